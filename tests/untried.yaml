@@ -15,19 +15,15 @@
 
 # Accepted without effect.
 "openssh_keypair backend": accepted without effect; the host's programs make keys
-"openssl_dhparam select_crypto_backend": accepted without effect; openssl does the work
-"openssl_privatekey_info select_crypto_backend": accepted without effect; openssl does the work
 "k8s_cluster_info invalidate_cache": accepted without effect; nothing is cached
 "mysql_user salt": refused with a hint, as `plugin_hash_string` does the same
 "acl use_nfsv4_acls": no test host has a file system with lists of NFSv4
 
 # What other modules hand to the same code is tried there.
-"authorized_key validate_certs": files come as those of get_url do
 "k8s* ca_cert": the servers of the tests speak HTTP; certificates are read where clients' are
 "k8s* client_key": the servers of the tests speak HTTP
 "k8s_info field_selectors": handed to the API server beside label_selectors, which are tried
 "etcd3 ca_cert": the servers of the tests speak HTTP
-"etcd3 client_key": the servers of the tests speak HTTP
 "etcd3 timeout": the servers of the tests answer at once
 "mongodb_user ssl_*": the servers of the tests take no certificates
 "znode auth_*": the ensembles of the tests let anybody in

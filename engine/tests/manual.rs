@@ -326,8 +326,15 @@ fn maps_of_the_code_name_what_is_there() {
             .filter(|name| !["runs/", "guards/", "mod.rs"].contains(name))
         {
             count += 1;
-            let places =
-                ["", "engine/src", "engine/src/apply", "modules", "modules/src", "engine/tests"];
+            let places = [
+                "",
+                "engine/src",
+                "engine/run/src",
+                "engine/run/src/apply",
+                "modules",
+                "modules/src",
+                "engine/tests",
+            ];
             if !places.iter().any(|place| root.join(place).join(name).exists()) {
                 wrong.push(format!("{page}: {name}"));
             }

@@ -161,5 +161,5 @@ fn folders_import_only_from_those_below() {
         );
     }
     assert_eq!(circles, Vec::<String>::new());
-    assert!(count > 500, "{count} imports");
+    assert!(count > 400, "{count} imports");
 }

@@ -5,7 +5,7 @@ use plan::event::{Changed, Event, Observer, Status, TaskName, TaskResult};
 use playbook::short_name;
 use protocol::value::{Map, Value};
 use terminal::legible::{json, lines};
-use terminal::output::{print, eprint};
+use terminal::output::{eprint, print};
 use terminal::paint::Paint;
 
 /// Writes to standard output.

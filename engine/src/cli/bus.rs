@@ -7,7 +7,7 @@ use super::exit::CommandResult;
 use super::setup::session::runtime;
 use language::diagnostic::EXIT_DONE;
 use std::path::PathBuf;
-use terminal::output::{print, eprint};
+use terminal::output::{eprint, print};
 use transport::bus::{
     BusAddress, BusFolder, Reach, WorkerOptions, checked_name, permissions, serve,
 };

@@ -9,7 +9,7 @@ use report::live::Live;
 use report::plan::{text, unreported};
 use std::io::IsTerminal;
 use std::sync::{Arc, Mutex};
-use terminal::output::{write_error, print};
+use terminal::output::{print, write_error};
 use terminal::paint::Paint;
 use terminal::prompt;
 use terminal::prompt::Terminal;

@@ -4,7 +4,7 @@ use language::diagnostic::{
     Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INPUT, EXIT_STALE, EXIT_UNREACHABLE, Kind,
 };
 use std::process::ExitCode;
-use terminal::output::{print, eprint};
+use terminal::output::{eprint, print};
 use terminal::paint::Paint;
 
 /// Prints errors to stderr.

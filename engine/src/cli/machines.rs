@@ -11,7 +11,7 @@ use std::os::unix::process::CommandExt;
 use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
-use terminal::output::{write_error, print, eprint};
+use terminal::output::{eprint, print, write_error};
 use terminal::paint::Paint;
 use terminal::prompt::Terminal;
 

@@ -21,7 +21,7 @@ use run::apply::{HostExit, Run};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use terminal::legible;
-use terminal::output::{print, eprint};
+use terminal::output::{eprint, print};
 use terminal::paint::Paint;
 use transport::quote;
 

@@ -18,7 +18,7 @@ use plan::saved::{Command, Extra, Extras, FORMAT, Saved, VERSION};
 use plan::staleness;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use terminal::output::{print, eprint};
+use terminal::output::{eprint, print};
 use terminal::paint::Paint;
 
 /// Show a saved plan.

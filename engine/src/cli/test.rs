@@ -14,7 +14,7 @@ use report::plan::text;
 use run::apply::{Disturbed, Prune, Run};
 use std::path::PathBuf;
 use std::sync::Arc;
-use terminal::output::{print, eprint};
+use terminal::output::{eprint, print};
 use terminal::paint::Paint;
 use terminal::prompt::Terminal;
 

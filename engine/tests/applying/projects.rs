@@ -165,7 +165,7 @@ fn applies_tell_of_other_names_and_of_what_stays() {
     std::fs::write(site.path("hosts"), hosts.replacen("web", "shop", 1)).unwrap();
     let said = site.engine(0, &["apply", "--yes", "job-1/site.yaml"]);
     assert!(
-        said.contains("shop was known as web until") && said.contains("is taken over"),
+        said.contains("shop was known as web until") && said.contains("are taken over"),
         "{said}"
     );
 

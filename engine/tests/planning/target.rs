@@ -77,7 +77,8 @@ fn only_what_is_asked_for_is_planned_and_done() {
         "{said}"
     );
     assert!(
-        engine(0, &["plan", "--target", &target("etc/nothing")]).contains("no task on a manages this resource")
+        engine(0, &["plan", "--target", &target("etc/nothing")])
+            .contains("no task on a manages this resource")
     );
     assert!(engine(1, &["plan", "--target", "c"]).contains("matches no host"));
     assert!(engine(1, &["plan", "--target", "a", "--prune"]).contains("needs a run of the whole"));

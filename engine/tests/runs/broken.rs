@@ -49,8 +49,12 @@ fn a_package_manager_comes_to_its_end_whatever_ends_the_run() {
         let (code, said) = ended(run);
         if signal == "-TERM" {
             assert_eq!(code, Some(130), "{said}");
-            let wanted =
-                ["Terminated by SIGTERM", "Not done:", "from `Packages` on", "`--resume` continues"];
+            let wanted = [
+                "Terminated by SIGTERM",
+                "Not done:",
+                "from `Packages` on",
+                "`--resume` continues",
+            ];
             assert!(wanted.iter().all(|part| said.contains(part)), "{said}");
         }
         assert_eq!(folder.read("log"), "", "it is at work");

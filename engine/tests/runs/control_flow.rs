@@ -356,7 +356,8 @@ fn ignore_errors_keeps_a_failure_that_it_cannot_ignore_from_stopping_other_hosts
 - hosts: a,b,c
   gather_facts: false
   tasks:
-  - {{{failure}, {keyword}: true, ignore_errors: true, when: inventory_hostname == 'a'}}
+  - block: [{{{failure}, ignore_errors: true, when: inventory_hostname == 'a'}}]
+    {keyword}: true
   - MARK(after)
 "
             );

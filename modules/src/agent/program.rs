@@ -14,7 +14,7 @@ pub fn full() -> ExitCode {
 }
 
 /// The `main` of `engine-core-agent`, which a host receives first. It fetches the full agent when a
-/// task needs it.
+/// task needs it. `--claim` identifies the run for which it locks the host at startup.
 pub fn core() -> ExitCode {
     run("core agent", |args| match args {
         ["agent"] => Some(super::main_of_core(None)),

@@ -54,7 +54,7 @@ fn all_of_them_are_there() {
         row!(system::packages::dnf, &["name", "list"]),
         row!(containers::docker::swarm::stack, &["name", "cli_context"]),
         row!(system::packages::selections::dpkg_divert, &["holder"]),
-        row!(system::packages::selections::dpkg_divert::debops, &["holder"]),
+        row!(system::packages::selections::dpkg_divert::debops, &["package"]),
         row!(system::packages::selections::dpkg_selections, &["name"]),
         row!(system::storage::filesystem, &["dev", "fstype"]),
         row!(system::network::firewalld, &["zone", "service", "interface", "source"]),

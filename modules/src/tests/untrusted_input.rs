@@ -76,7 +76,7 @@ impl Write for Server {
 }
 
 impl zookeeper::Stream for Server {
-    fn set_deadline(&mut self, _: Duration) {}
+    fn begin(&mut self, _: Duration) {}
 }
 
 /// Builds a ZooKeeper response: a header with request ID, transaction ID and error code, followed

@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::Write;
 use std::path::Path;
 use std::sync::Mutex;
-use terminal::output::{print_painted, eprint_painted};
+use terminal::output::{eprint_painted, print_painted};
 
 /// Prints lines and optionally logs them.
 #[derive(Debug, Default)]

@@ -6,7 +6,7 @@ use language::plugins::callbacks::{Callbacks, Said};
 use serde_json::{Value as Json, json};
 use std::path::PathBuf;
 use std::sync::Mutex;
-use terminal::output::{print_painted, eprint_painted};
+use terminal::output::{eprint_painted, print_painted};
 
 /// A plugin with its options.
 #[derive(Debug)]

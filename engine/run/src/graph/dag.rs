@@ -260,14 +260,12 @@ impl GraphBuilder<'_> {
     /// under the linear strategy, else one per host.
     fn add_expansion_node(&mut self, step: &Arc<Step>) {
         if self.order.strategy == Strategy::Linear {
-            return self
-                .join(Vertex::Unfold { step: step.clone(), hosts: self.hosts.clone() });
+            return self.join(Vertex::Unfold { step: step.clone(), hosts: self.hosts.clone() });
         }
         for host in self.hosts.iter() {
-            let node = self.dag.add_node(Vertex::Unfold {
-                step: step.clone(),
-                hosts: [host.clone()].into(),
-            });
+            let node = self
+                .dag
+                .add_node(Vertex::Unfold { step: step.clone(), hosts: [host.clone()].into() });
             if let Some(before) = self.tails.insert(host.clone(), node) {
                 self.dag.add_edge(before, node, Edge::Order);
             }

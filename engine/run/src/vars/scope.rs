@@ -454,6 +454,7 @@ impl Scope for Levels {
         (!is_tracked).then(|| self.fleet.age(name))
     }
 
+    /// Returns true in a plan that predicts an apply, as opposed to an apply or `--check`.
     fn is_prediction(&self) -> bool {
         self.fleet.prediction.is_some()
     }

@@ -60,7 +60,8 @@ fn token_request_body(auth: &Json) -> Result<Json> {
         ("token", json!({"id": token}))
     } else {
         let mut user = user()?;
-        user["password"] = json!(text(auth, "password").ok_or_else(|| missing_error("a `password`"))?);
+        user["password"] =
+            json!(text(auth, "password").ok_or_else(|| missing_error("a `password`"))?);
         ("password", json!({"user": user}))
     };
     let mut body = json!({"identity": {"methods": [method]}});

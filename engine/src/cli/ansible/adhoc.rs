@@ -15,7 +15,7 @@ use run::apply::Run;
 use serde_json::{Value as Json, json};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use terminal::output::{print, eprint};
+use terminal::output::{eprint, print};
 
 /// Options shared by the commands that run ad hoc tasks.
 #[derive(Debug, Clone, clap::Args)]

@@ -10,7 +10,7 @@ use language::diagnostic::{Diagnostic, EXIT_DONE};
 use playbook::{known_module, library};
 use std::io::{BufRead, IsTerminal};
 use std::path::PathBuf;
-use terminal::output::{print, eprint};
+use terminal::output::{eprint, print};
 
 /// Run tasks interactively, with the options of `ansible-console`.
 #[derive(Debug, Parser)]

@@ -20,7 +20,7 @@ use serde_json::{Map, Value as Json, json};
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use terminal::legible::{line, lines};
-use terminal::output::{print, eprint};
+use terminal::output::{eprint, print};
 
 /// Show documentation for modules, plugins and roles, with the options of `ansible-doc`.
 #[derive(Debug, Parser)]

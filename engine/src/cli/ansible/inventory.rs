@@ -9,7 +9,7 @@ use protocol::value::Value;
 use serde_json::{Value as Json, json};
 use std::collections::HashSet;
 use std::path::PathBuf;
-use terminal::output::{print, print_yaml, eprint};
+use terminal::output::{eprint, print, print_yaml};
 
 /// Show an inventory, with the options of `ansible-inventory`.
 ///
@@ -146,7 +146,9 @@ impl Listing {
         host: &str,
     ) -> Result<Option<String>, Vec<Diagnostic>> {
         if !inventory.hosts.contains_key(host) && !LOCAL_NAMES.contains(&host) {
-            eprint(&format!("[WARNING]: Could not match supplied host pattern, ignoring: {host}\n"));
+            eprint(&format!(
+                "[WARNING]: Could not match supplied host pattern, ignoring: {host}\n"
+            ));
             return Ok(None);
         }
         let variables = inventory.raw_variables(host, None);

@@ -13,7 +13,7 @@ use report::minimal::Minimal;
 use run::apply::{HostExit, PlayUse, Run};
 use std::process::ExitCode;
 use std::sync::Arc;
-use terminal::output::{print, eprint};
+use terminal::output::{eprint, print};
 use terminal::paint::Paint;
 
 /// Run playbooks, with the options and exit codes of `ansible-playbook`.

@@ -9,7 +9,7 @@ use language::collections::installed::home;
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
 use serde_json::{Map, Value as Json, json};
 use std::path::{Path, PathBuf};
-use terminal::output::{print, eprint};
+use terminal::output::{eprint, print};
 
 /// Check out a repository and run its playbooks on this machine, with the options and exit codes of
 /// `ansible-pull`.

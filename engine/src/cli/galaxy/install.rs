@@ -10,7 +10,7 @@ use galaxy::{Done as InstallResult, Installer};
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind as ErrorKind};
 use std::path::{Path, PathBuf};
 use terminal::legible::line;
-use terminal::output::{print, eprint};
+use terminal::output::{eprint, print};
 use terminal::paint::Paint;
 
 /// Options shared by `role install` and `collection install`.

@@ -9,7 +9,7 @@ use language::diagnostic::{Diagnostic, EXIT_DONE};
 use serde_json::{Value as Json, json};
 use std::path::PathBuf;
 use terminal::legible::line;
-use terminal::output::{print, print_json, eprint};
+use terminal::output::{eprint, print, print_json};
 
 /// `ansible-galaxy collection list`.
 #[derive(Debug, clap::Args)]

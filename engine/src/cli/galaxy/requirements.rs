@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use terminal::legible::line;
-use terminal::output::{print, eprint};
+use terminal::output::{eprint, print};
 use terminal::paint::Paint;
 use terminal::prompt::Screen;
 

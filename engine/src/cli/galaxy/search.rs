@@ -14,7 +14,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use terminal::legible::{line, lines};
-use terminal::output::{print, eprint};
+use terminal::output::{eprint, print};
 
 /// `ansible-galaxy role search`.
 #[derive(Debug, clap::Args)]

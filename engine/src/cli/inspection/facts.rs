@@ -7,7 +7,7 @@ use plan::event::{Event, Observer, Observers, Status};
 use report::live::Live;
 use run::apply::Run;
 use std::sync::{Arc, Mutex};
-use terminal::output::{print_json, eprint};
+use terminal::output::{eprint, print_json};
 
 /// Gather facts from hosts and print them as JSON.
 #[derive(Debug, clap::Args)]

@@ -6,7 +6,7 @@ use crate::cli::setup::session::{playbook_directory, read_inventory};
 use inventory::{Format, View};
 use language::diagnostic::{Diagnostic, EXIT_DONE};
 use std::path::PathBuf;
-use terminal::output::{print, print_json, eprint};
+use terminal::output::{eprint, print, print_json};
 
 /// Show the inventory's hosts, groups and variables.
 #[derive(Debug, clap::Args)]

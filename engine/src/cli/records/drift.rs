@@ -16,7 +16,7 @@ use std::collections::HashSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 use terminal::legible::line;
-use terminal::output::{print, print_json, eprint};
+use terminal::output::{eprint, print, print_json};
 use terminal::paint::Paint;
 
 /// The maximum number of unchecked tasks listed per reason, unless `-v` is given.

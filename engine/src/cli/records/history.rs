@@ -13,7 +13,7 @@ use run::apply::UserLedger;
 use std::fmt::Write;
 use std::sync::Arc;
 use terminal::legible::line;
-use terminal::output::{print, print_json, eprint};
+use terminal::output::{eprint, print, print_json};
 use terminal::paint::Paint;
 
 /// Show past runs on each host, with their time and user.

@@ -475,7 +475,7 @@ mod tests {
         for (fields, why) in [
             ("{token: 12}", "`token` has to be a text"),
             ("{token: t, as-groups: ops}", "`as-groups` has to be a list"),
-            ("{token: t, as-groups: [ops]}", "no user"),
+            ("{token: t, as-groups: [ops]}", "also requires a user to impersonate"),
             ("{token: t, asGroups: [ops]}", "`asGroups`, which engine does not know"),
             ("{token: t, username: ann}", "only one is allowed"),
             ("{tokenFile: none}", "there is none in /"),

@@ -45,7 +45,7 @@ pub struct Session {
 /// The transport of a session.
 pub trait Stream: Read + Write {
     /// Sets the deadline to `timeout` from now.
-    fn set_deadline(&mut self, timeout: Duration);
+    fn begin(&mut self, timeout: Duration);
 }
 
 /// A TCP connection with a deadline for the whole exchange, so that it times out even if data keeps
@@ -81,7 +81,7 @@ impl Write for Connection {
 }
 
 impl Stream for Connection {
-    fn set_deadline(&mut self, timeout: Duration) {
+    fn begin(&mut self, timeout: Duration) {
         self.end = Instant::now() + timeout;
     }
 }
@@ -300,7 +300,7 @@ impl Session {
     fn send(&mut self, bytes: &[u8]) -> Result<(), SessionError> {
         let mut framed = (bytes.len() as u32).to_be_bytes().to_vec();
         framed.extend_from_slice(bytes);
-        self.stream.set_deadline(REPLY_TIMEOUT);
+        self.stream.begin(REPLY_TIMEOUT);
         Ok(self.stream.write_all(&framed)?)
     }
 

@@ -342,6 +342,8 @@ pub(super) enum Ending<'a> {
     Earlier,
 }
 
+/// Counts the existing resources that tasks name. A by-product, such as a parent directory, counts
+/// only if its task names nothing else.
 fn count_resources(deployment: &Deployment) -> usize {
     let named = deployment.tasks.iter().flat_map(|task| {
         let has_primary = task.primary_claims().next().is_some();

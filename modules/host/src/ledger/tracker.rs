@@ -174,6 +174,8 @@ impl TrackedTask {
             .or_insert_with(|| Finding::new(id, kind, name.to_owned(), existed))
     }
 
+    /// Records that the task manages a part, such as a line, of a file or crontab whose previous
+    /// content was `before`.
     fn part(&mut self, container: ResourceId, before: &str, part: &Part, is_secret: bool) {
         let Some(holder) = self.findings.get_mut(&container) else { return };
         holder.removal = Removal::IfEmpty;

@@ -250,8 +250,8 @@ impl Packages<'_> {
         }
     }
 
-    /// Fetches from other hosts of the run the file lists of those new packages that are `homemade`
-    /// and have no cached archive here.
+    /// Fetches from other hosts of the run the file lists of the new third-party packages
+    /// that have no cached archive here.
     fn file_lists_from_other_hosts<'s>(
         &mut self,
         new: impl Iterator<Item = &'s Step>,

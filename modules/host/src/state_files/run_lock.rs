@@ -399,10 +399,7 @@ mod tests {
         while !works(busy.id()) {
             std::thread::sleep(std::time::Duration::from_millis(5));
         }
-        write(&LockHolder {
-            heard: 0,
-            ..held("busy", busy.id(), began(busy.id()), &boot_id())
-        });
+        write(&LockHolder { heard: 0, ..held("busy", busy.id(), began(busy.id()), &boot_id()) });
         assert_eq!(
             acquire_in(&file, &claim("two")),
             Ok(Some(claim("busy"))),

@@ -126,6 +126,7 @@ fn error_message(error: &Diagnostic) -> String {
 /// Converts an agent's response to an action result. `delegate` names the host that the task was
 /// delegated to.
 pub(crate) fn result_from_response(response: Response, delegate: Option<String>) -> ActionResult {
+    // With `--resume`, this is the result that the step had in the interrupted run.
     let earlier = response.earlier;
     let changed = match response.changes.as_slice() {
         [] if !earlier.is_some_and(|earlier| earlier.changed) => Changed::No,

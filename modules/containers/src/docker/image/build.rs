@@ -154,8 +154,8 @@ mod tests {
         let mut bench = Bench::new();
         for (more, message) in [
             (json!({"secrets": [{"id": "x"}]}), "`secrets` requires the BuildKit client"),
-            (json!({"outputs": [{"type": "tar"}]}), "`outputs` needs"),
-            (json!({"cli_context": "other"}), "`cli_context` needs"),
+            (json!({"outputs": [{"type": "tar"}]}), "`outputs` requires the BuildKit client"),
+            (json!({"cli_context": "other"}), "`cli_context` requires the BuildKit client"),
             (json!({"platform": "linux/amd64,linux/arm64"}), "one platform at a time"),
         ] {
             let given = merged(json!({"name": "a", "path": "/srv"}), &more);

@@ -35,7 +35,7 @@ impl Write for Forest {
 }
 
 impl Stream for Forest {
-    fn set_deadline(&mut self, _: Duration) {}
+    fn begin(&mut self, _: Duration) {}
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Tests for `git.rs`.
 
-use super::{RepoUrl, Args, Git, MODULE};
+use super::{Args, Git, MODULE, RepoUrl};
 use contract::test_support::{Bench, returned};
 use protocol::arguments::Arguments;
 use protocol::value::Value;

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 arguments! {
     pub struct Args {
-        @no_leading_dash ["holder"];
+        @no_leading_dash ["package"];
         /// The path of the file, as packages install it.
         path ["name"]: PathBuf,
         /// Whether the diversion should exist.
