@@ -1,6 +1,7 @@
 //! The module registry, with one line per module.
 
-use contract::module::{Foresight, Module, ModuleTraits};
+use contract::module::{Foresight, Module};
+use host::traits::ModuleTraits;
 use protocol::arguments::FromValue;
 use protocol::hash_map::HashMap;
 use protocol::value::{Map, Value};

@@ -66,7 +66,7 @@ impl Minimal {
         map.shift_remove("diff");
         // A command's output is printed verbatim.
         let module = short_name(&task.module);
-        let is_command = (module == "raw" || modules::registry::traits(module).starts_process)
+        let is_command = playbook::controller_actions::traits(module).starts_process
             && !map.contains_key("ansible_job_id");
         let text = match map.get("rc") {
             Some(rc) if is_command => self.format_command_result(host, status_label, rc, &map),

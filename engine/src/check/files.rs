@@ -174,15 +174,11 @@ impl Walk<'_> {
         search_path: &SearchPath,
         play_scope: &PlayScope,
     ) {
-        let module = short_name(&task.action.module);
-        if !(search_path.is_on_controller
-            || task.action.local
-            || matches!(module, "fetch" | "synchronize"))
-        {
+        let traits = playbook::controller_actions::traits(short_name(&task.action.module));
+        if !(search_path.is_on_controller || task.action.local || traits.writes_controller_files) {
             return;
         }
-        self.has_unknown_effects |= modules::registry::traits(module).writes_unnamed_files
-            || matches!(module, "raw" | "fetch");
+        self.has_unknown_effects |= traits.writes_unnamed_files;
         for node in OUTPUT_ARGUMENTS.iter().filter_map(|name| argument(task, name)) {
             let resolved = self.resolve(node, Some(task), search_path, play_scope);
             self.has_unknown_effects |= !resolved.is_complete;

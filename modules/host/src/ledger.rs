@@ -34,13 +34,12 @@ mod version1;
 pub use drift::{DriftReport, TaskDrift, UncheckedTask};
 pub use model::{Commit, TaskSummary};
 pub use parts::{Part, PartKind};
-pub use policy::declares_nothing;
 pub use prune::{Orphan, Retention};
 pub use queries::{
     DeclaredAccounts, Inspection, KeptResource, Query, RunReport, Summary, is_query,
     needs_full_agent,
 };
-pub use replay::RunModule;
+pub use replay::{ModuleRegistry, RunModule};
 pub use run_log::RunLog;
 pub use secret_names::TaskSecrets;
 pub use skipped::{SkippedTask, SkippedTasks};

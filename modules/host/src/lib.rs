@@ -32,6 +32,7 @@ pub mod state;
 mod state_files;
 pub mod system;
 pub mod test_support;
+pub mod traits;
 
 #[doc(hidden)]
 pub use crate::compat::*;

@@ -5,6 +5,7 @@ use super::work::{self, Log, handle_request, plan_conditional_task};
 use super::{Event, ModuleLookup, RunningStep, core_modules, ending, try_lock_host};
 use host::Host;
 use host::files::sync_directories;
+use host::ledger::ModuleRegistry;
 use host::rollback;
 use host::state::{applied_plans, journal, ledger_file, pending_handlers, run_lock, store};
 use protocol::ledger::Run;
@@ -173,7 +174,10 @@ pub(super) fn run_all(
             ToAgent::Close { run, well } => {
                 let closed = log.ledger.close(
                     &mut host,
-                    &|host, name, args| work::run(find, host, name, args),
+                    ModuleRegistry {
+                        run: &|host, name, args| work::run(find, host, name, args),
+                        traits: crate::registry::traits,
+                    },
                     &mut log.steps,
                     run,
                 );

@@ -7,7 +7,7 @@ use crate::registry;
 use contract::module::{Foresight, Module};
 use host::Host;
 use host::files::sync_new_files;
-use host::ledger::{self, RunLog, TaskSecrets, TrackedTask};
+use host::ledger::{self, ModuleRegistry, RunLog, TaskSecrets, TrackedTask};
 use host::overlay::makers::{HostObject, PossibleEffects};
 use host::processes::background;
 use host::processes::background::Job;
@@ -90,7 +90,10 @@ pub(super) fn handle_request(
     let mut response = if ledger::is_query(&request) {
         log.ledger.answer(
             host,
-            &|host, name, args| run(find, host, name, args),
+            ModuleRegistry {
+                run: &|host, name, args| run(find, host, name, args),
+                traits: registry::traits,
+            },
             &mut log.steps,
             &request,
         )
@@ -266,7 +269,7 @@ fn execute_request(
     if request.module == background::STARTER {
         return (begin_job(find, host, request), StepTraces::default());
     }
-    let tracked = TrackedTask::of(&request, log.secrets.clone());
+    let tracked = TrackedTask::of(&request, registry::traits(&request.module), log.secrets.clone());
     let Request {
         id,
         module,

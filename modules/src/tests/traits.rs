@@ -1,7 +1,7 @@
 //! Pins which modules have each trait, because the core's decisions depend on them.
 
 use crate::registry::{MODULES, traits};
-use contract::module::ModuleTraits;
+use host::traits::ModuleTraits;
 use std::collections::BTreeMap;
 
 /// Returns the names and aliases for which `select` returns a value, sorted, with those values.
@@ -67,6 +67,44 @@ fn each_trait_belongs_to_exactly_these_modules() {
     assert_eq!(
         flagged(|traits| traits.writes_unnamed_files),
         "command git make script shell synchronize unarchive"
+    );
+    assert_eq!(
+        flagged(|traits| traits.declares_nothing),
+        "async_status command docker_container_exec docker_prune expect make mysql_query ping \
+         postgresql_query script shell tempfile uri wait_for"
+    );
+    assert_eq!(flagged(|traits| traits.downloads_content), "binary get_url");
+    assert_eq!(
+        flagged(|traits| traits.installs_packages),
+        "apk apt dnf dnf5 package pacman yum zypper"
+    );
+    assert_eq!(flagged(|traits| traits.keeps_content), "file");
+    assert_eq!(flagged(|traits| traits.keeps_content_unless_forced), "copy");
+    assert_eq!(flagged(|traits| traits.name_accepts_list), "homebrew pip snap");
+    assert_eq!(flagged(|traits| traits.no_async), "copy script unarchive");
+    assert_eq!(flagged(|traits| traits.not_reviewed), "async_status");
+    assert_eq!(
+        flagged(|traits| traits.owns_files),
+        "assemble binary copy deb822_repository file get_url sudoers systemd_unit unarchive"
+    );
+    assert_eq!(flagged(|traits| traits.plan_has_side_effects), "uri");
+    assert_eq!(flagged(|traits| traits.runs_external_module), "foreign");
+    assert_eq!(
+        flagged(|traits| traits.writes_companion_files),
+        "apt_repository authorized_key blockinfile cron htpasswd ini_file known_hosts \
+         lineinfile sysctl user yum_repository"
+    );
+    assert_eq!(flagged(|traits| traits.writes_controller_files), "synchronize");
+    assert_eq!(
+        declared(|traits| traits.prune_argument),
+        [
+            ("docker_container", ("state", "absent")),
+            ("docker_network", ("state", "absent")),
+            ("firewall", ("state", "absent")),
+            ("firewalld", ("state", "disabled")),
+            ("iptables", ("state", "absent")),
+            ("ufw", ("delete", "true"))
+        ]
     );
     assert_eq!(
         listed(|traits| traits.fact_variables),

@@ -1,7 +1,7 @@
 //! Classifies the module names in tasks: controller actions, and modules that accept free-form
 //! text.
 
-use crate::controller_actions::{ACTIONS, Trait, has};
+use crate::controller_actions::{ACTIONS, Trait, has, traits};
 use crate::library;
 use modules::registry;
 
@@ -74,8 +74,7 @@ pub(crate) fn is_module(name: &str) -> bool {
 /// Returns true if this module's free-form text is a command line. Only `COMMAND_OPTIONS` are
 /// extracted from it.
 pub(crate) fn is_command(name: &str) -> bool {
-    let name = short_name(name);
-    name == "raw" || registry::traits(name).takes_command_line
+    traits(short_name(name)).takes_command_line
 }
 
 /// Returns true if a word's key is an option of the modules that run commands.

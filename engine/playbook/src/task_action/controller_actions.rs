@@ -2,9 +2,12 @@
 //! traits. They are implemented in `apply/action.rs`.
 
 use Trait::{
-    ArgumentsAreData, ChangesNoHost, DeclaresNothing, GathersFacts, HasModule, ObservesOwnHostOnly,
-    OnlyLooks, ReadsControllerFiles, Repeatable, RunsOncePerPlay, TakesFreeText,
+    ArgumentsAreData, ChangesNoHost, DeclaresNothing, GathersFacts, HasModule, LikeModule,
+    ObservesOwnHostOnly, OnlyLooks, ReadsControllerFiles, Repeatable, RunsOncePerPlay,
+    TakesFreeText,
 };
+use host::module_traits;
+use host::traits::ModuleTraits;
 
 /// The argument name for the free-form text after an action's name.
 pub const FREE: &str = "_raw_params";
@@ -63,6 +66,8 @@ pub enum Trait {
     ArgumentsAreData,
     /// A module of the same name documents it and validates its arguments.
     HasModule,
+    /// It has no module, but is treated like a module with these traits.
+    LikeModule(&'static ModuleTraits),
 }
 
 /// Returns the action with this name, unless a module documents it.
@@ -79,6 +84,26 @@ pub fn documented() -> impl Iterator<Item = &'static Action> {
 pub fn has(name: &str, wanted: Trait) -> bool {
     ACTIONS.iter().any(|action| action.name == name && action.traits.contains(&wanted))
 }
+
+/// Returns the traits of the module or controller action with this short name.
+pub fn traits(name: &str) -> &'static ModuleTraits {
+    let mut declared = find(name).into_iter().flat_map(|action| action.traits);
+    declared
+        .find_map(|declared| if let LikeModule(traits) = *declared { Some(traits) } else { None })
+        .unwrap_or_else(|| modules::registry::traits(name))
+}
+
+const FETCH: ModuleTraits =
+    module_traits![ignores_home_variable, no_async, writes_controller_files, writes_unnamed_files];
+const RAW: ModuleTraits = module_traits![
+    no_async,
+    runs_command,
+    starts_process,
+    takes_command_line,
+    writes_unnamed_files
+];
+const TEMPLATE: ModuleTraits = module_traits![diff_is_list, ignores_home_variable, no_async];
+const WAIT_FOR_CONNECTION: ModuleTraits = module_traits![is_health_check];
 
 /// The arguments of tasks that import or include a role.
 pub const ROLE: &[&str] = &[
@@ -143,7 +168,7 @@ pub(crate) const ACTIONS: &[Action] = &[
         doc: "Copies a file from the host to a directory on the controller.",
         arguments: &["src", "dest", "flat", "fail_on_missing", "validate_checksum", "mode"],
         needed: &[&["src"], &["dest"]],
-        traits: &[],
+        traits: &[LikeModule(&FETCH)],
     },
     Action {
         name: "gather_facts",
@@ -234,7 +259,7 @@ pub(crate) const ACTIONS: &[Action] = &[
               host. As in Ansible, `creates` and `removes` are accepted but ignored.",
         arguments: &["executable", "creates", "removes"],
         needed: &[&[FREE]],
-        traits: &[DeclaresNothing],
+        traits: &[DeclaresNothing, LikeModule(&RAW)],
     },
     Action {
         name: "reboot",
@@ -324,7 +349,7 @@ pub(crate) const ACTIONS: &[Action] = &[
             "unsafe_writes",
         ],
         needed: &[&["src"], &["dest"]],
-        traits: &[ObservesOwnHostOnly, ReadsControllerFiles],
+        traits: &[ObservesOwnHostOnly, ReadsControllerFiles, Repeatable, LikeModule(&TEMPLATE)],
     },
     Action {
         name: "validate_argument_spec",
@@ -338,6 +363,6 @@ pub(crate) const ACTIONS: &[Action] = &[
         doc: "Waits until the host is reachable.",
         arguments: &["timeout", "delay", "sleep", "connect_timeout"],
         needed: &[],
-        traits: &[OnlyLooks],
+        traits: &[OnlyLooks, LikeModule(&WAIT_FOR_CONNECTION)],
     },
 ];

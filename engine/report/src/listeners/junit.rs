@@ -105,10 +105,8 @@ impl Junit {
     fn add_case(&self, data: &Map<String, Json>, outcome: Outcome) {
         let options = &self.options;
         let named = qualified_task_name(data);
-        let is_setup = matches!(
-            string_field(data, "task_action").rsplit('.').next(),
-            Some("setup" | "gather_facts")
-        );
+        let module = string_field(data, "task_action").rsplit('.').next().unwrap_or_default();
+        let is_setup = modules::registry::traits(module).gathers_standard_facts;
         let is_case = outcome == Outcome::Error || named.starts_with(&options.test_case_prefix);
         if is_setup && !options.include_setup_tasks_in_report || !is_case {
             return;

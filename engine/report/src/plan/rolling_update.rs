@@ -61,8 +61,7 @@ fn describe_rollout(plays: &[PlannedPlay]) -> Rollout {
     }
     let mut checks: Vec<&str> = Vec::new();
     for task in plays.iter().flat_map(|play| &play.tasks).filter(|task| {
-        let module = short_name(&task.module);
-        module == "wait_for_connection" || modules::registry::traits(module).is_health_check
+        playbook::controller_actions::traits(short_name(&task.module)).is_health_check
     }) {
         if !checks.contains(&task.name.as_str()) {
             checks.push(&task.name);

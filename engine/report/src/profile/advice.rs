@@ -2,7 +2,7 @@
 //! calling it repeatedly.
 
 use super::{MAX_ROWS, Profile, Span, format_seconds, group_by_host};
-use indexmap::IndexMap;
+use indexmap::{IndexMap, IndexSet};
 use std::fmt::Write;
 use std::time::Duration;
 use terminal::legible::line;
@@ -12,13 +12,6 @@ use terminal::paint::Paint;
 const MIN_SAVING: Duration = Duration::from_millis(500);
 /// The number of repeated calls that triggers advice.
 const MIN_REPEATED_CALLS: usize = 5;
-
-/// Modules whose `name` accepts a list and handles it in one call.
-const LIST_MODULES: [&str; 3] = ["pip", "homebrew", "snap"];
-/// Package modules that also accept lists. Their loop items and adjacent tasks are already batched
-/// if that gives the same result.
-const BATCHED_MODULES: [&str; 8] =
-    ["apt", "package", "dnf", "dnf5", "yum", "zypper", "apk", "pacman"];
 
 /// A way to save time.
 #[derive(Debug, PartialEq)]
@@ -40,10 +33,16 @@ impl Profile {
         };
         for spans in group_by_host(&self.tasks).values() {
             let spans: Vec<&Span> = spans.iter().copied().filter(|span| !span.is_skipped).collect();
-            for module in LIST_MODULES.into_iter().chain(BATCHED_MODULES) {
+            let used: IndexSet<&str> = spans.iter().map(|span| span.module()).collect();
+            for module in used {
+                let traits = modules::registry::traits(module);
+                // Loop items and adjacent tasks are already batched if the result is the same.
+                let is_batched = traits.installs_packages;
+                if !is_batched && !traits.name_accepts_list {
+                    continue;
+                }
                 let own: Vec<&Span> =
                     spans.iter().copied().filter(|span| span.module() == module).collect();
-                let is_batched = BATCHED_MODULES.contains(&module);
                 let calls: usize =
                     own.iter().map(|span| if is_batched { 1 } else { span.items.max(1) }).sum();
                 if calls >= MIN_REPEATED_CALLS {
@@ -77,8 +76,7 @@ impl Profile {
             }
             for span in spans.iter().filter(|span| {
                 span.items >= MIN_REPEATED_CALLS
-                    && (span.module() == "raw"
-                        || modules::registry::traits(span.module()).starts_process)
+                    && playbook::controller_actions::traits(span.module()).starts_process
             }) {
                 let (module, items, place) =
                     (span.module(), span.items, span.place.as_deref().unwrap_or_default());

@@ -29,10 +29,6 @@ use playbook::{library, short_name};
 use protocol::value::Map;
 use std::sync::Arc;
 
-/// Actions that do not support `async`, because part of their work runs on the controller.
-const ACTIONS_WITHOUT_ASYNC: [&str; 6] =
-    ["copy", "template", "unarchive", "script", "fetch", "raw"];
-
 /// Renders a task's arguments, runs its action once (for the task or for one loop item), and
 /// redacts secrets in the result.
 pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionResult> {
@@ -93,7 +89,7 @@ pub(crate) async fn dispatch(
     args: Map,
 ) -> Result<ActionResult> {
     let name = short_name(called);
-    if ACTIONS_WITHOUT_ASYNC.contains(&name)
+    if playbook::controller_actions::traits(name).no_async
         && ctx.number(ctx.task.background.as_ref(), "async", scope)?.is_some_and(|s| s > 0.0)
     {
         return Ok(ActionResult::failed(format!("This action ({name}) does not support async.")));

@@ -150,8 +150,8 @@ pub(crate) async fn on_host(
     } else {
         target(ctx, scope)?
     };
-    // Even a GET request may have side effects.
-    if known.name == "uri" && must_not_execute() {
+    let traits = modules::registry::traits(known.name);
+    if traits.plan_has_side_effects && must_not_execute() {
         return Ok(ActionResult::unknown(NOT_IN_CHECK_MODE));
     }
     let job = background::async_settings(ctx, scope)?;
@@ -160,13 +160,12 @@ pub(crate) async fn on_host(
         return Box::pin(background::run(ctx, scope, &target, known.name, args, async_options))
             .await;
     }
-    let traits = modules::registry::traits(known.name);
     // `creates` and `removes` depend only on files, so even a plan can determine whether the
     // command would run.
     let decided =
         traits.runs_command && ["creates", "removes"].iter().any(|name| args.contains_key(*name));
     // External modules report their own secret arguments.
-    let invocation = (includes_invocation(ctx, scope) && known.name != "foreign")
+    let invocation = (includes_invocation(ctx, scope) && !traits.runs_external_module)
         .then(|| invocation::invocation(known, &args));
     args.extend(gaps.map(|what| (PLACEHOLDERS_ARGUMENT.into(), what)));
     args.extend(redacted_content.map(|text| (REDACTED_CONTENT_ARGUMENT.into(), text)));

@@ -41,6 +41,7 @@ arguments! {
 
 module! {
     name: "docker_container_exec", collection: "community.docker", aliases: [], effects: World,
+    traits: [declares_nothing],
     doc: "Runs a command in a running container. Its effects cannot be predicted, so a plan shows \
           only that it will run.",
     examples: [r#"{"container": "db", "argv": ["pg_isready"]}"#, r#"{"container": "web", "command": "nginx -s reload", "user": "root"}"#],

@@ -76,6 +76,7 @@ arguments! {
 
 module! {
     name: "docker_network", collection: "community.docker", aliases: [], effects: World,
+    traits: [prune_argument = Some(("state", "absent"))],
     doc: "Manages Docker networks. A network whose settings differ is recreated, and its \
           containers are reconnected. If the task lists containers, all others are disconnected \
           unless `appends` is set.",

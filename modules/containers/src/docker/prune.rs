@@ -49,6 +49,7 @@ arguments! {
 
 module! {
     name: "docker_prune", collection: "community.docker", aliases: [], effects: World,
+    traits: [declares_nothing],
     doc: "Removes unused containers, images, networks, volumes and build cache. A plan lists each \
           object with its size, including objects that become unused only through this task, and \
           only those are removed.",

@@ -32,6 +32,7 @@ arguments! {
 
 module! {
     name: "mysql_query", collection: "community.mysql", aliases: [], effects: World,
+    traits: [declares_nothing],
     doc: "Runs SQL statements on a MySQL or MariaDB server. Read-only statements also run during \
           a plan, in a read-only transaction; for all others, the plan shows that they will run. \
           Integers are returned as numbers and all other values as strings.",

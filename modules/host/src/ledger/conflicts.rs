@@ -2,7 +2,7 @@
 
 use super::drift::Checker;
 use super::model::{Aspects, Deployment, Ledger, ResourceId, TaskRecord};
-use super::replay::RunModule;
+use super::replay::ModuleRegistry;
 use crate::Host;
 use indexmap::IndexSet;
 use protocol::change::{Action, Change};
@@ -99,7 +99,7 @@ fn warning(kind: &str, name: &str, other: &Deployment, task: &TaskRecord) -> Str
 /// another project's record.
 pub(super) fn run_conflict_warnings(
     host: &mut Host,
-    modules: RunModule<'_>,
+    modules: ModuleRegistry<'_>,
     ledger: &Ledger,
     deployment: &Deployment,
 ) -> Vec<String> {
@@ -126,7 +126,7 @@ pub(super) fn run_conflict_warnings(
 /// declares.
 pub(super) fn drift_conflict_warnings(
     host: &mut Host,
-    modules: RunModule<'_>,
+    modules: ModuleRegistry<'_>,
     ledger: &Ledger,
     deployment: &Deployment,
     drifted: &HashSet<ResourceId>,

@@ -5,7 +5,7 @@ use super::conflicts;
 use super::model::{
     Aspects, Check, Deployment, Ledger, ResourceId, Status, TaskRecord, TaskSummary, is_path_kind,
 };
-use super::replay::{self, RunModule};
+use super::replay::{self, ModuleRegistry};
 use crate::overlay::OverlayEntry;
 use crate::state_files::pending_handlers;
 use crate::{Host, ONLY_ITS_PLAYBOOK};
@@ -100,7 +100,7 @@ impl<'a> Checker<'a> {
     pub(super) fn check(
         &mut self,
         host: &mut Host,
-        modules: RunModule<'_>,
+        modules: ModuleRegistry<'_>,
         task: &'a TaskRecord,
     ) -> TaskCheck {
         let mut result = TaskCheck::default();
@@ -235,7 +235,7 @@ impl Ledger {
     pub(super) fn drift(
         &self,
         host: &mut Host,
-        modules: RunModule<'_>,
+        modules: ModuleRegistry<'_>,
         name: &str,
         project: Option<&str>,
     ) -> DriftReport {
@@ -265,7 +265,7 @@ impl Ledger {
     fn check_deployment(
         &self,
         host: &mut Host,
-        modules: RunModule<'_>,
+        modules: ModuleRegistry<'_>,
         deployment: &Deployment,
         report: &mut DriftReport,
     ) {

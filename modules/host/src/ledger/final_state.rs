@@ -7,7 +7,7 @@ use super::model::{
     TaskRecord,
 };
 use super::policy;
-use super::replay::{self, RunModule};
+use super::replay::{self, ModuleRegistry};
 use super::tracker::{Declaration, mark};
 use crate::Host;
 use crate::files::FileKind;
@@ -239,7 +239,7 @@ impl<'r> RunActivity<'r> {
     pub(super) fn record_baselines(
         &self,
         host: &mut Host,
-        modules: RunModule<'_>,
+        modules: ModuleRegistry<'_>,
         deployment: &mut Deployment,
         positions: &HashMap<(String, String), usize>,
         edited: &HashSet<ResourceId>,

@@ -4,7 +4,6 @@ use super::model::{
     Aspects, Claim, Deployment, EDIT, Entry, Ledger, Origin, Removal, ResourceId, Status,
     TaskRecord,
 };
-use super::policy;
 use super::queries::RunReport;
 use super::skipped::{Recorded, file_of};
 use super::tracker::{Declaration, Finding};
@@ -418,7 +417,7 @@ impl<'t> Predecessors<'t> {
             let is_reworded = is_silent
                 && (!declaration.changed || task.location.is_some())
                 && task.argument("state") != Some("absent");
-            let may_write_elsewhere = policy::file_use(&task.module) == policy::FileUse::Companions;
+            let may_write_elsewhere = declaration.writes_companion_files;
             let mut keys =
                 similarity_keys(task).into_iter().filter(|_| is_reworded && !may_write_elsewhere);
             keys.find_map(|key| self.unmatched.get_mut(&key)?.pop())

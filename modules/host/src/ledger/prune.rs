@@ -8,8 +8,7 @@ use super::model::{
     CRONTAB, Claim, Deployment, EDIT, Entry, Ledger, Origin, Removal, ResourceId, Status,
     TaskRecord, TaskSummary,
 };
-use super::policy;
-use super::replay::{self, RunModule};
+use super::replay::{self, ModuleRegistry};
 use super::secret_names::MASK;
 use super::tracker::Declaration;
 use crate::Host;
@@ -240,7 +239,7 @@ impl Ledger {
     pub(super) fn orphans(
         &self,
         host: &mut Host,
-        modules: RunModule<'_>,
+        modules: ModuleRegistry<'_>,
         index: usize,
         run: &Run,
         declarations: &[Declaration],
@@ -317,7 +316,7 @@ impl Search<'_> {
     fn orphan(
         &mut self,
         host: &mut Host,
-        modules: RunModule<'_>,
+        modules: ModuleRegistry<'_>,
         id: &ResourceId,
         claims: &[(&TaskRecord, &Claim)],
     ) -> Option<Orphan> {
@@ -377,7 +376,7 @@ impl Search<'_> {
     fn retention(
         &mut self,
         host: &mut Host,
-        modules: RunModule<'_>,
+        modules: ModuleRegistry<'_>,
         id: &ResourceId,
         entry: &Entry,
         task: &TaskRecord,
@@ -420,12 +419,11 @@ impl Search<'_> {
             }
             Origin::Created => {}
         }
+        let traits = (modules.traits)(&task.module);
         match entry.kind.as_str() {
             "user" | "group" | CRONTAB => None,
-            "package" if policy::installs_packages(&task.module) => {
-                package_retention(host, entry, task)
-            }
-            _ if id.is_named() && policy::inverse_argument(&task.module).is_none() => cannot_undo(),
+            "package" if traits.installs_packages => package_retention(host, entry, task),
+            _ if id.is_named() && traits.prune_argument.is_none() => cannot_undo(),
             _ if id.is_named() => task
                 .args
                 .is_none()
@@ -456,7 +454,7 @@ impl Search<'_> {
     fn task_that_needs(
         &self,
         host: &mut Host,
-        modules: RunModule<'_>,
+        modules: ModuleRegistry<'_>,
         id: &ResourceId,
     ) -> Option<String> {
         let file = id.container().unwrap_or(id);

@@ -2,9 +2,8 @@
 
 use super::compare;
 use super::model::{CRONTAB, Removal, ResourceId};
-use super::policy;
 use super::prune::{Orphan, Retention, leads_to};
-use super::replay::{self, RunModule};
+use super::replay::{self, ModuleRegistry};
 use crate::Host;
 use crate::accounts::parse_group;
 use crate::files::edit::crontabs::Crontab;
@@ -56,7 +55,7 @@ fn absent(name: impl Into<Value>) -> Map {
 /// the module run that removes them starts.
 pub(super) fn prepare(
     host: &mut Host,
-    modules: RunModule<'_>,
+    modules: ModuleRegistry<'_>,
     orphans: &[Orphan],
     removes_packages: bool,
 ) -> Result<Vec<Step>, ModuleError> {
@@ -152,13 +151,13 @@ fn prepare_group(host: &mut Host, orphan: &Orphan) -> Result<Step, ModuleError> 
 /// `orphans`.
 fn prepare_inverse(
     host: &mut Host,
-    modules: RunModule<'_>,
+    modules: ModuleRegistry<'_>,
     orphan: &Orphan,
     orphans: &[Orphan],
 ) -> Step {
     let module = &orphan.record.module;
     let Some((mut args, (name, value))) =
-        orphan.record.arguments().zip(policy::inverse_argument(module))
+        orphan.record.arguments().zip((modules.traits)(module).prune_argument)
     else {
         return Step::Keep(Retention::forever(format!("prune cannot undo the module `{module}`")));
     };
@@ -192,7 +191,7 @@ fn prepare_inverse(
 /// Prepares one transaction for the packages, provided that no other package depends on them.
 fn prepare_packages(
     host: &mut Host,
-    modules: RunModule<'_>,
+    modules: ModuleRegistry<'_>,
     orphans: &[Orphan],
     steps: &mut [Step],
 ) {
@@ -232,7 +231,7 @@ fn prepare_packages(
 /// Performs a step. Returns the reason if the orphan is kept.
 pub(super) fn perform(
     host: &mut Host,
-    modules: RunModule<'_>,
+    modules: ModuleRegistry<'_>,
     orphan: &Orphan,
     step: &Step,
 ) -> Result<Option<Retention>, ModuleError> {
@@ -247,7 +246,7 @@ pub(super) fn perform(
             {
                 host.warn(format!("the crontab of the removed user {user} stays: it has entries that this project did not create"));
             }
-            modules(host, module, args).map(|_| None)
+            (modules.run)(host, module, args).map(|_| None)
         }
         Step::Delete if orphan.id.container().is_some() => remove_part(host, orphan),
         Step::Delete => match orphan.id.path() {
@@ -332,7 +331,7 @@ fn remove_crontab(host: &mut Host, orphan: &Orphan) -> Result<Option<Retention>,
 
 fn remove_path(
     host: &mut Host,
-    modules: RunModule<'_>,
+    modules: ModuleRegistry<'_>,
     orphan: &Orphan,
     path: &Path,
 ) -> Result<Option<Retention>, ModuleError> {
@@ -345,7 +344,7 @@ fn remove_path(
     match (orphan.record.arguments().filter(|_| is_own_unit && !orphan.is_unit_declared), unit) {
         (Some(mut args), _) => {
             args.insert("state".into(), "absent".into());
-            modules(host, "systemd_unit", &args)?;
+            (modules.run)(host, "systemd_unit", &args)?;
         }
         // A template unit cannot be stopped itself, and a declared unit has another file now.
         (None, Some(unit))
@@ -361,7 +360,7 @@ fn remove_path(
                     .parent()
                     .map(|directory| ("path".into(), directory.display().to_string().into())),
             );
-            modules(host, "systemd_unit", &args)?;
+            (modules.run)(host, "systemd_unit", &args)?;
         }
         (None, None) => delete(host, &orphan.id, path_as_written, "")?,
     }

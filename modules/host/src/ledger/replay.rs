@@ -2,6 +2,7 @@
 
 use super::model::{TaskRecord, digest};
 use crate::Host;
+use crate::traits::ModuleTraits;
 use protocol::change::{Change, Field};
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::Map;
@@ -11,6 +12,15 @@ use std::time::Duration;
 /// Runs a module by its short name.
 pub type RunModule<'a> = &'a dyn Fn(&mut Host, &str, &Map) -> Result<Outcome, ModuleError>;
 
+/// Gives the ledger access to the modules, which are in crates that depend on this one.
+#[derive(Clone, Copy)]
+pub struct ModuleRegistry<'a> {
+    /// Runs a module.
+    pub run: RunModule<'a>,
+    /// Returns the traits of the module with this short name.
+    pub traits: fn(&str) -> &'static ModuleTraits,
+}
+
 /// A server that does not respond must not block the end of a run, or the check of other resources.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -18,7 +28,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 /// Ends the current module run.
 pub(super) fn plan(
     host: &mut Host,
-    modules: RunModule<'_>,
+    modules: ModuleRegistry<'_>,
     task: &TaskRecord,
     module: &str,
     args: &Map,
@@ -31,7 +41,7 @@ pub(super) fn plan(
     let previous = task.directory.as_ref().and_then(|directory| {
         std::env::current_dir().ok().filter(|_| std::env::set_current_dir(directory).is_ok())
     });
-    let result = modules(host, module, args);
+    let result = (modules.run)(host, module, args);
     if let Some(previous) = previous {
         // If the directory is gone, no task can have relied on it.
         let _ = std::env::set_current_dir(previous);
@@ -45,7 +55,7 @@ pub(super) fn plan(
 /// Like `plan`, but leaves the overlay as it was.
 pub(super) fn simulate(
     host: &mut Host,
-    modules: RunModule<'_>,
+    modules: ModuleRegistry<'_>,
     task: &TaskRecord,
     module: &str,
     args: &Map,
@@ -59,7 +69,7 @@ pub(super) fn simulate(
 /// Returns what a task would change now, or `None` if the ledger lacks its arguments.
 fn changes(
     host: &mut Host,
-    modules: RunModule<'_>,
+    modules: ModuleRegistry<'_>,
     task: &TaskRecord,
 ) -> Option<Result<Vec<Change>, ModuleError>> {
     Some(simulate(host, modules, task, &task.module, &task.arguments()?))
@@ -68,7 +78,7 @@ fn changes(
 /// Returns the digests of the current differences, for `TaskRecord::accepted`.
 pub(super) fn baseline(
     host: &mut Host,
-    modules: RunModule<'_>,
+    modules: ModuleRegistry<'_>,
     task: &TaskRecord,
 ) -> Option<Result<BTreeSet<String>, ModuleError>> {
     let digests = |change: &Change| {
@@ -86,7 +96,7 @@ pub(super) fn baseline(
 /// Returns what a task would change now, apart from the differences that its run has left.
 pub(super) fn differences(
     host: &mut Host,
-    modules: RunModule<'_>,
+    modules: ModuleRegistry<'_>,
     task: &TaskRecord,
 ) -> Option<Result<Vec<Change>, ModuleError>> {
     let is_new = |change: &mut Change| {

@@ -9,7 +9,7 @@ use super::prune::{Needs, Orphan};
 use super::queries::{
     DeclaredAccounts, Inspection, KeptResource, Query, RunReport, Summary, with_answer,
 };
-use super::replay::RunModule;
+use super::replay::ModuleRegistry;
 use super::secret_names::TaskSecrets;
 use super::tracker::{Declaration, TrackedTask};
 use super::{conflicts, removal, storage, version1};
@@ -67,7 +67,7 @@ impl RunLog {
     pub fn answer(
         &mut self,
         host: &mut Host,
-        modules: RunModule<'_>,
+        modules: ModuleRegistry<'_>,
         steps: &mut Steps,
         request: &Request,
     ) -> Response {
@@ -113,7 +113,7 @@ impl RunLog {
     fn inspect(
         &mut self,
         host: &mut Host,
-        modules: RunModule<'_>,
+        modules: ModuleRegistry<'_>,
         steps: &mut Steps,
         report: &RunReport,
     ) -> Result<Inspection, String> {
@@ -199,7 +199,7 @@ impl RunLog {
     fn remove(
         &mut self,
         host: &mut Host,
-        modules: RunModule<'_>,
+        modules: ModuleRegistry<'_>,
         request: &Request,
         (owner, orphans): (&Name, &[Orphan]),
         removes_packages: bool,
@@ -212,7 +212,7 @@ impl RunLog {
         host.owes.clone_from(&request.owes);
         host.reviewed.clone_from(&request.packages);
         request.access.iter().for_each(|run| host.keep_who_gets_in(run.clone()));
-        TrackedTask::of(request, TaskSecrets::default())
+        TrackedTask::of(request, (modules.traits)(&request.module), TaskSecrets::default())
             .into_iter()
             .for_each(|task| host.track(task));
         let mut results = Vec::new();
@@ -267,7 +267,7 @@ impl RunLog {
     fn undo_version1_task(
         &mut self,
         host: &mut Host,
-        modules: RunModule<'_>,
+        modules: ModuleRegistry<'_>,
         request: &Request,
         undo: &protocol::messages::Undo,
     ) -> Response {
@@ -292,7 +292,7 @@ impl RunLog {
     pub fn close(
         &mut self,
         host: &mut Host,
-        modules: RunModule<'_>,
+        modules: ModuleRegistry<'_>,
         steps: &mut Steps,
         run: Run,
     ) -> Result<(), String> {
@@ -336,7 +336,7 @@ impl RunLog {
 /// How a run has ended on this host.
 #[derive(Clone, Copy)]
 pub(super) enum Ending<'a> {
-    Succeeded(RunModule<'a>),
+    Succeeded(ModuleRegistry<'a>),
     Failed,
     /// It was killed, and a later run has found its journal.
     Earlier,

@@ -4,11 +4,12 @@ use super::model::{
     Aspects, CRONTAB, Check, Claim, EDIT, Removal, ResourceId, TaskRecord, digest, is_path_kind,
 };
 use super::parts::{Part, PartKind, quoted};
-use super::policy::{self, FileUse};
+use super::policy;
 use super::secret_names::TaskSecrets;
 use crate::Host;
 use crate::files::edit::crontabs::Crontab;
 use crate::files::{Desired, Entry, FileKind, shown_path};
+use crate::traits::ModuleTraits;
 use indexmap::{IndexMap, IndexSet};
 use protocol::change::{Action, Change, PACKAGE_LISTS};
 use protocol::ledger::Name;
@@ -42,6 +43,9 @@ pub struct Declaration {
     pub(super) links: IndexSet<ResourceId>,
     /// The files that it has read without declaring them.
     pub(super) reads: IndexSet<ResourceId>,
+    /// The module's trait of this name. A journal is merged without access to the registry.
+    #[serde(default)]
+    pub(super) writes_companion_files: bool,
 }
 
 /// The state in which a task found one resource, and what it changed.
@@ -69,8 +73,7 @@ pub struct TrackedTask {
     declaration: Declaration,
     secrets: TaskSecrets,
     is_live: bool,
-    /// True if the task names the paths that it writes.
-    owns_files: bool,
+    traits: &'static ModuleTraits,
     /// True if the arguments select an operation that only reads.
     is_query: bool,
     findings: IndexMap<ResourceId, Finding>,
@@ -112,13 +115,18 @@ impl Declaration {
 
 impl TrackedTask {
     /// Prepares to track a request. Returns `None` for a plan that records nothing.
-    pub fn of(request: &Request, secrets: TaskSecrets) -> Option<TrackedTask> {
+    pub fn of(
+        request: &Request,
+        traits: &'static ModuleTraits,
+        secrets: TaskSecrets,
+    ) -> Option<TrackedTask> {
         if request.record.is_none() && !request.live {
             return None;
         }
         // A hasher has random keys.
         let mut declaration = Declaration {
             id: Some(RandomState::new().hash_one(request.id)),
+            writes_companion_files: traits.writes_companion_files,
             ..Declaration::default()
         };
         declaration.task.module.clone_from(&request.module);
@@ -141,12 +149,11 @@ impl TrackedTask {
                 ..declaration.task
             };
         }
-        let owns_files = policy::file_use(&request.module) == FileUse::Owns;
         Some(TrackedTask {
             declaration,
             secrets,
             is_live: request.live,
-            owns_files,
+            traits,
             is_query: false,
             findings: IndexMap::new(),
         })
@@ -213,10 +220,9 @@ impl TrackedTask {
     /// Completes the declaration once the module has returned. `is_read_only` is true for modules
     /// that declare nothing.
     pub fn finish(self, args: &Map, is_read_only: bool, failed: bool) -> Option<Declaration> {
-        let TrackedTask { mut declaration, secrets, is_live, is_query, findings, .. } = self;
-        let module = declaration.task.module.clone();
-        let (file_use, keeps_content) =
-            (policy::file_use(&module), policy::keeps_content(&module, args));
+        let TrackedTask { mut declaration, secrets, is_live, traits, is_query, findings } = self;
+        let keeps_content = policy::keeps_content(traits, args);
+        let may_remove_paths = traits.owns_files || traits.writes_companion_files;
         declaration.failed = failed;
         declaration.reads.retain(|id| !findings.contains_key(id));
         for mut finding in findings.into_values().filter(|finding| finding.changed || !failed) {
@@ -227,22 +233,22 @@ impl TrackedTask {
                 } else {
                     finding.marks.0.clone()
                 };
-                if finding.removal == Removal::Never {
-                    finding.removal = file_use.removal();
+                if finding.removal == Removal::Never && may_remove_paths {
+                    finding.removal = Removal::IfUnchanged;
                 }
                 // Any other module writes a whole file to change only a part of it.
-                finding.sets_content &= file_use == FileUse::Owns || finding.kind == "link";
+                finding.sets_content &= traits.owns_files || finding.kind == "link";
                 let is_file = finding.kind == "file" && !finding.absent;
                 finding.claim.aspects.content = finding.sets_content && !(is_file && keeps_content)
-                    || is_file && policy::downloads(&module);
+                    || is_file && traits.downloads_content;
             }
             finding.name = secrets.mask(&finding.name);
             declaration.findings.push(finding);
         }
         let declares_nothing = is_read_only
             || is_query
-            || policy::declares_nothing(&module)
-            || declaration.ran_command && !policy::is_external(&module);
+            || traits.declares_nothing
+            || declaration.ran_command && !traits.runs_external_module;
         if declaration.findings.is_empty() && (declares_nothing || failed) {
             declaration.owner = None;
         }
@@ -251,7 +257,7 @@ impl TrackedTask {
                 .then_some(declaration);
         }
         declaration.add_unlocated_edits(args);
-        declaration.task.check = declaration.check(args);
+        declaration.task.check = declaration.check(traits, args);
         declaration.task.location = ["path", "dest"]
             .iter()
             .find_map(|name| args.get(*name))
@@ -280,16 +286,14 @@ impl Declaration {
         self.findings.extend(edits);
     }
 
-    fn check(&self, args: &Map) -> Check {
-        let module = self.task.module.as_str();
+    fn check(&self, traits: &ModuleTraits, args: &Map) -> Check {
         let has_only_paths = !self.findings.is_empty()
             && self.findings.iter().all(|finding| finding.claim.id.is_path());
-        let is_recorded_whole = policy::file_use(module) == FileUse::Owns
-            && has_only_paths
-            && !policy::sets_unrecorded_state(args);
-        if policy::is_external(module) {
+        let is_recorded_whole =
+            traits.owns_files && has_only_paths && !policy::sets_unrecorded_state(args);
+        if traits.runs_external_module {
             Check::Impossible
-        } else if is_recorded_whole || policy::declares_nothing(module) {
+        } else if is_recorded_whole || traits.declares_nothing {
             Check::StateOnly
         } else {
             Check::Replay
@@ -430,7 +434,7 @@ impl Host {
         let is_secret = desired.secret || self.secret;
         let Some(tracker) = self.tracker() else { return Ok(()) };
         tracker.declaration.links.extend(links.iter().map(|(link, _)| ResourceId::of_path(link)));
-        let owns_files = tracker.owns_files;
+        let owns_files = tracker.traits.owns_files;
         let finding = tracker.path(&at, kind.word(), path, found.is_some());
         kind.word().clone_into(&mut finding.kind);
         finding.claim.incidental = !owns_files;
@@ -505,7 +509,7 @@ impl Host {
     pub(crate) fn track_read(&mut self, at: &Path) {
         if let Some(tracker) = self
             .tracker()
-            .filter(|tracker| !tracker.owns_files && tracker.declaration.owner.is_some())
+            .filter(|tracker| !tracker.traits.owns_files && tracker.declaration.owner.is_some())
         {
             tracker.declaration.reads.insert(ResourceId::of_path(at));
         }

@@ -1,11 +1,12 @@
 //! Converts from and to format 1, which lists tasks with their resources. Released programs read
 //! the ledger in that form.
 
+mod modules;
+
 use super::model::{
     Aspects, CRONTAB, Check, Claim, Content, Deployment, EDIT, Entry, Ledger, Origin, Removal,
     ResourceId, Status, TaskRecord, VERSION, digest, is_path_kind,
 };
-use super::policy::{self, FileUse};
 use super::prune::Orphan;
 use super::tracker::{Declaration, Finding, edit_id, mark};
 use protocol::ledger::{self as v1, Name, Record, Resource, Seen, Undone};
@@ -29,9 +30,9 @@ fn entries(
     edited: &HashSet<ResourceId>,
 ) -> Vec<(Claim, Entry)> {
     let id = id_of(resource);
-    let file_use = policy::file_use(&task.module);
-    let holds_part = policy::added_parts_in_version1(&task.module)
-        && matches!(resource.kind.as_str(), "file" | CRONTAB);
+    let owns_files = modules::owns_files(&task.module);
+    let holds_part =
+        modules::adds_parts(&task.module) && matches!(resource.kind.as_str(), "file" | CRONTAB);
     // Format 1 marked a file as made, for all of its tasks, once any of them had added a part.
     // `whole` is reliable.
     let origin = match (resource.made, edited.contains(&id)) {
@@ -47,7 +48,7 @@ fn entries(
     let removal = match resource.kind.as_str() {
         "directory" => Removal::IfEmpty,
         _ if holds_part => Removal::IfEmpty,
-        _ if file_use == FileUse::Owns => Removal::IfUnchanged,
+        _ if owns_files => Removal::IfUnchanged,
         _ => Removal::Never,
     };
     let Resource { kind, name, absent, secret, mark, .. } = resource.clone();
@@ -60,7 +61,7 @@ fn entries(
         "package" => {
             task.args.as_ref().is_none_or(|args| args.to_string().contains(&resource.name))
         }
-        _ => id.is_path() && file_use == FileUse::Owns,
+        _ => id.is_path() && owns_files,
     };
     let mut entries =
         vec![(Claim { id, incidental: !is_named_by_task, aspects: Aspects::default() }, entry)];
@@ -88,7 +89,7 @@ impl Ledger {
     pub(super) fn migrate(&mut self) {
         self.version = VERSION;
         let tasks = std::mem::take(&mut self.version1_tasks);
-        let part_tasks = tasks.iter().filter(|task| policy::added_parts_in_version1(&task.module));
+        let part_tasks = tasks.iter().filter(|task| modules::adds_parts(&task.module));
         let edited: HashSet<ResourceId> = part_tasks
             .flat_map(|task| &task.resources)
             .filter(|r| r.kind != "directory")
@@ -113,7 +114,7 @@ impl Ledger {
             let (status, location) =
                 (dropped.map_or(Status::Declared, Status::Dropped), location(args.as_ref()));
             let check =
-                if policy::declares_nothing(&module) { Check::StateOnly } else { Check::Replay };
+                if modules::declares_nothing(&module) { Check::StateOnly } else { Check::Replay };
             let mut record = TaskRecord {
                 name,
                 place,
@@ -245,11 +246,8 @@ pub(crate) fn declaration_of(seen: Seen) -> Declaration {
         check: Check::Replay,
         ..TaskRecord::default()
     };
-    let edited: HashSet<ResourceId> = resources
-        .iter()
-        .filter(|_| policy::added_parts_in_version1(&task.module))
-        .map(id_of)
-        .collect();
+    let edited: HashSet<ResourceId> =
+        resources.iter().filter(|_| modules::adds_parts(&task.module)).map(id_of).collect();
     let finding = |(claim, entry): (Claim, Entry)| {
         let mark = claim.id.path().and_then(|path| mark(&path));
         let finding = Finding::new(
@@ -273,9 +271,18 @@ pub(crate) fn declaration_of(seen: Seen) -> Declaration {
         .flat_map(|resource| entries(&task, resource, &edited))
         .map(finding)
         .collect();
-    let owner = (!findings.is_empty() || !policy::declares_nothing(&task.module))
+    let owner = (!findings.is_empty() || !modules::declares_nothing(&task.module))
         .then_some(Name { project, host });
-    Declaration { owner, task, findings, has_secrets: secret, changed, ..Declaration::default() }
+    let writes_companion_files = modules::writes_companion_files(&task.module);
+    Declaration {
+        owner,
+        task,
+        findings,
+        writes_companion_files,
+        has_secrets: secret,
+        changed,
+        ..Declaration::default()
+    }
 }
 
 pub(crate) fn seen_of(declaration: &Declaration) -> Option<Seen> {

@@ -49,7 +49,7 @@ module! {
     name: "authorized_key", collection: "ansible.posix", aliases: [], effects: Local,
     foresight: Edits,
     values: Lines,
-    traits: [removal_argument = Some(("state", "absent"))],
+    traits: [writes_companion_files, removal_argument = Some(("state", "absent"))],
     doc: "Manages the SSH keys that can log in as a user. Comments in the file are preserved, and \
           so are other keys unless `exclusive` is set.",
     examples: [r#"{"user": "root", "key": "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIExample me@example.org"}"#],

@@ -43,7 +43,7 @@ module! {
     name: "htpasswd", collection: "community.general", aliases: [], effects: Local,
     foresight: Edits,
     values: Lines,
-    traits: [removal_argument = Some(("state", "absent"))],
+    traits: [writes_companion_files, removal_argument = Some(("state", "absent"))],
     doc: "Manages users in a web server password file. A password that matches the existing hash \
           is not hashed again.",
     examples: [

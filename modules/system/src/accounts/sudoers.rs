@@ -45,6 +45,7 @@ module! {
     name: "sudoers", collection: "community.general", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
+    traits: [owns_files],
     doc: "Manages sudo rules, one file per rule. Each rule is checked with `visudo` before it is \
           written.",
     examples: [

@@ -105,6 +105,7 @@ module! {
     name: "user", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
+    traits: [writes_companion_files],
     doc: "Manages users and their UIDs, groups, shells, home directories, passwords and SSH keys.",
     examples: [
         r#"{"name": "engine-example", "shell": "/bin/bash", "groups": ["adm"], "append": true}"#,

@@ -34,7 +34,7 @@ arguments! {
 module! {
     name: "async_status", collection: "ansible.builtin", aliases: [], effects: World,
     foresight: Reads,
-    traits: [not_journalled, not_pipelined],
+    traits: [declares_nothing, not_journalled, not_pipelined, not_reviewed],
     doc: "Reports the status of a background task (`async` with `poll: 0`), and its result once \
           it has finished.",
     examples: [r#"{"jid": "j360874038559.4169"}"#, r#"{"jid": "j360874038559.4169", "mode": "cleanup"}"#],

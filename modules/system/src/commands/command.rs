@@ -44,7 +44,14 @@ arguments! {
 
 module! {
     name: "command", collection: "ansible.builtin", aliases: [], effects: World, foresight: Declares,
-    traits: [only_runs, runs_command, starts_process, takes_command_line, writes_unnamed_files],
+    traits: [
+        declares_nothing,
+        only_runs,
+        runs_command,
+        starts_process,
+        takes_command_line,
+        writes_unnamed_files,
+    ],
     doc: "Runs a program without a shell, so `|`, `>` and `*` have no special meaning. A plan \
           cannot predict the command's effects. With `creates` or `removes`, both plan and apply \
           skip the command if it is not needed.",

@@ -34,7 +34,7 @@ arguments! {
 
 module! {
     name: "expect", collection: "ansible.builtin", aliases: [], effects: World,
-    traits: [only_runs, takes_command_line],
+    traits: [declares_nothing, only_runs, takes_command_line],
     doc: "Runs a program in a pseudo-terminal and answers its prompts. A plan cannot predict the \
           command's effects. With `creates` or `removes`, both plan and apply skip the command if \
           it is not needed.",

@@ -46,7 +46,7 @@ contract::arguments! {
 
 contract::module! {
     name: "foreign", collection: "engine", aliases: [], effects: World,
-    traits: [not_pipelined, reports_skipped],
+    traits: [not_pipelined, reports_skipped, runs_external_module],
     doc: "Runs a module, written in any language, from a `library` directory, a collection or an \
           installed ansible-core. Tasks do not use `foreign` directly; they call such a module by \
           its own name.",

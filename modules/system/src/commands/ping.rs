@@ -13,6 +13,7 @@ contract::arguments! {
 contract::module! {
     name: "ping", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Reads,
+    traits: [declares_nothing],
     doc: "Returns `pong`, which shows that the host is reachable and can run modules. This is not \
           an ICMP ping.",
     examples: [r#"{}"#, r#"{"data": "hello"}"#],

@@ -34,6 +34,8 @@ module! {
     name: "script", collection: "ansible.builtin", aliases: [], effects: World, foresight: Declares,
     traits: [
         completed_on_controller,
+        declares_nothing,
+        no_async,
         only_runs,
         reads_controller_files,
         reports_skipped,

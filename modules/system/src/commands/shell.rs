@@ -39,7 +39,14 @@ arguments! {
 
 module! {
     name: "shell", collection: "ansible.builtin", aliases: [], effects: World, foresight: Declares,
-    traits: [only_runs, runs_command, starts_process, takes_command_line, writes_unnamed_files],
+    traits: [
+        declares_nothing,
+        only_runs,
+        runs_command,
+        starts_process,
+        takes_command_line,
+        writes_unnamed_files,
+    ],
     doc: "Runs a command line in a shell (`/bin/sh -c`). A plan cannot predict the command's \
           effects. With `creates` or `removes`, both plan and apply skip the command if it is not \
           needed.",

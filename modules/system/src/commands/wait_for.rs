@@ -55,7 +55,7 @@ contract::arguments! {
 contract::module! {
     name: "wait_for", collection: "ansible.builtin", aliases: [], effects: World,
     foresight: Reads,
-    traits: [is_health_check, not_journalled, only_runs],
+    traits: [declares_nothing, is_health_check, not_journalled, only_runs],
     doc: "Waits for a port to open, close or drain, for a file to appear, contain a string or \
           disappear, or for a fixed time. A plan checks once; if the condition is not met yet, \
           the result is known after apply.",

@@ -41,6 +41,7 @@ contract::module! {
     traits: [
         ignores_home_variable,
         manages_paths,
+        owns_files,
         reads_controller_files,
         runs_partly_on_controller,
         sets_whole_content,

@@ -60,7 +60,7 @@ contract::arguments! {
 contract::module! {
     name: "file", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Declares,
-    traits: [manages_paths, only_touches_files],
+    traits: [keeps_content, manages_paths, only_touches_files, owns_files],
     doc: "Creates, removes and links files and directories, and sets their owner, group and mode.",
     examples: [
         r#"{"path": "/scratch/etc/loom/keys", "state": "directory", "mode": "0750"}"#,

@@ -93,6 +93,7 @@ module! {
         not_pipelined,
         reads_controller_files,
         runs_partly_on_controller,
+        writes_controller_files,
         writes_unnamed_files,
     ],
     doc: "Synchronizes a directory from the controller to a host, or the reverse, with rsync over \

@@ -23,7 +23,7 @@ contract::arguments! {
 
 contract::module! {
     name: "tempfile", collection: "ansible.builtin", aliases: [], effects: Local,
-    traits: [returns_temporary_path],
+    traits: [declares_nothing, returns_temporary_path],
     doc: "Creates a file (mode 0600) or directory (mode 0700) with a unique name. Its `path` is \
           known after apply.",
     examples: [r#"{"state": "directory", "suffix": ".build"}"#],

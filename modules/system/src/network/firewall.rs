@@ -35,7 +35,10 @@ arguments! {
 
 module! {
     name: "firewall", collection: "engine", aliases: [], effects: World,
-    traits: [removal_argument = Some(("state", "absent"))],
+    traits: [
+        prune_argument = Some(("state", "absent")),
+        removal_argument = Some(("state", "absent")),
+    ],
     doc: "Opens or closes ports in the host's active firewall (firewalld, ufw, nftables or \
           iptables), both immediately and for the next boot. If no firewall is active, every port \
           is already open, so the module only warns. Ports that containers publish bypass the \

@@ -69,7 +69,10 @@ arguments! {
 module! {
     name: "firewalld", collection: "ansible.posix", aliases: [], effects: World,
     foresight: Declares,
-    traits: [removal_argument = Some(("state", "disabled"))],
+    traits: [
+        prune_argument = Some(("state", "disabled")),
+        removal_argument = Some(("state", "disabled")),
+    ],
     doc: "Manages the services, ports, rules, sources and interfaces of firewalld zones, in the \
           runtime configuration, the permanent configuration or both.",
     examples: [

@@ -122,7 +122,10 @@ arguments! {
 module! {
     name: "iptables", collection: "ansible.builtin", aliases: [], effects: World,
     foresight: Declares,
-    traits: [removal_argument = Some(("state", "absent"))],
+    traits: [
+        prune_argument = Some(("state", "absent")),
+        removal_argument = Some(("state", "absent")),
+    ],
     doc: "Manages iptables rules, policies and chains in the running kernel. Changes do not \
           survive a reboot unless you save them separately.",
     examples: [

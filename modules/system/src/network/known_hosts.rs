@@ -39,7 +39,7 @@ contract::module! {
     name: "known_hosts", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Edits,
     values: Lines,
-    traits: [removal_argument = Some(("state", "absent"))],
+    traits: [writes_companion_files, removal_argument = Some(("state", "absent"))],
     doc: "Adds or removes a host's key in a `known_hosts` file. A new key replaces the host's \
           existing key of the same type. Other hosts that share the line keep their key.",
     examples: [

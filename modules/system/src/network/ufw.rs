@@ -81,7 +81,10 @@ arguments! {
 module! {
     name: "ufw", collection: "community.general", aliases: [], effects: World,
     foresight: Declares,
-    traits: [removal_argument = Some(("delete", "true"))],
+    traits: [
+        prune_argument = Some(("delete", "true")),
+        removal_argument = Some(("delete", "true")),
+    ],
     doc: "Manages the Uncomplicated Firewall (ufw): whether it is enabled, its default policies \
           and its rules. Rule changes are detected with ufw's own dry run.",
     examples: [

@@ -39,6 +39,7 @@ const WORLD_FILE: &str = "/etc/apk/world";
 module! {
     name: "apk", collection: "community.general", aliases: [], effects: Local,
     one_of: ["name", "update_cache", "upgrade"],
+    traits: [installs_packages],
     doc: "Installs, upgrades or removes Alpine packages, all in one transaction.",
     examples: [r#"{"name": ["foo", "bar"], "update_cache": true}"#, r#"{"name": "foo", "state": "absent"}"#],
 }

@@ -78,7 +78,7 @@ arguments! {
 
 module! {
     name: "apt", collection: "ansible.builtin", aliases: [], effects: Local,
-    traits: [resolves_packages_ahead],
+    traits: [installs_packages, resolves_packages_ahead],
     doc: "Manages packages on Debian, Ubuntu and their derivatives. The plan shows every package \
           that apt-get would install or remove, with its version.",
     examples: [

@@ -58,7 +58,13 @@ contract::arguments! {
 contract::module! {
     name: "binary", collection: "engine", aliases: [], effects: World,
     foresight: Declares,
-    traits: [completed_on_controller, reads_controller_files, runs_partly_on_controller],
+    traits: [
+        completed_on_controller,
+        downloads_content,
+        owns_files,
+        reads_controller_files,
+        runs_partly_on_controller,
+    ],
     doc: "Installs a single program from a file or URL, extracting it from an archive if \
           necessary. The old program is replaced atomically, so running processes keep using the \
           old file. The mode defaults to 0755.",

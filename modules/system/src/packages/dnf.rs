@@ -83,7 +83,7 @@ arguments! {
 
 module! {
     name: "dnf", collection: "ansible.builtin", aliases: ["yum", "dnf5"], effects: Local,
-    traits: [resolves_packages_ahead],
+    traits: [installs_packages, resolves_packages_ahead],
     doc: "Manages packages on Fedora, RHEL and their derivatives with dnf, or with yum if dnf is \
           not installed.",
     examples: [r#"{"name": ["curl", "tar"]}"#, r#"{"name": "telnet", "state": "absent"}"#],

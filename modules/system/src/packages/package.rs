@@ -1,9 +1,10 @@
 //! The `package` module: manages packages with the host's package manager.
 
 use contract::arguments;
-use contract::module::{Effects, Foresight, Module, ModuleTraits, converge_with};
+use contract::module::{Effects, Foresight, Module, converge_with};
 use host::Host;
 use host::packages::{Manager, Wanted};
+use host::traits::ModuleTraits;
 use protocol::arguments as args;
 use protocol::arguments::{Argument, ArgumentError, Arguments, FromValue, page};
 use protocol::choices;
@@ -54,7 +55,8 @@ pub const MODULE: Module = Module {
 };
 
 /// What the core needs to know about the module.
-pub const MODULE_TRAITS: ModuleTraits = contract::module_traits![resolves_packages_ahead];
+pub const MODULE_TRAITS: ModuleTraits =
+    host::module_traits![installs_packages, resolves_packages_ahead];
 
 /// Returns the union of all package manager modules' arguments.
 fn declared() -> &'static [Argument] {

@@ -46,6 +46,7 @@ arguments! {
 module! {
     name: "pacman", collection: "community.general", aliases: [], effects: Local,
     one_of: ["name", "update_cache", "upgrade"],
+    traits: [installs_packages],
     doc: "Installs, upgrades or removes packages on Arch Linux and its derivatives.",
     examples: [r#"{"name": ["foo", "bar"], "update_cache": true}"#, r#"{"name": "foo", "state": "absent"}"#],
 }

@@ -72,6 +72,7 @@ arguments! {
 
 module! {
     name: "zypper", collection: "community.general", aliases: [], effects: Local,
+    traits: [installs_packages],
     doc: "Manages packages on SUSE and openSUSE.",
     examples: [r#"{"name": "nmap", "update_cache": true}"#, r#"{"name": "nmap", "state": "absent"}"#],
 }

@@ -67,7 +67,7 @@ module! {
     name: "cron", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Edits,
     values: Lines,
-    traits: [removal_argument = Some(("state", "absent"))],
+    traits: [writes_companion_files, removal_argument = Some(("state", "absent"))],
     doc: "Manages the entries and variables of a user's crontab or of a file in `/etc/cron.d`. \
           Each entry is identified by the comment `#Ansible: NAME` above it. Invalid entries are \
           rejected, because cron would ignore the whole crontab.",

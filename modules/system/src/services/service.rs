@@ -2,9 +2,10 @@
 
 use crate::services::systemd::{State, service_outcome};
 use contract::arguments;
-use contract::module::{Effects, Foresight, Module, ModuleTraits, converge_with};
+use contract::module::{Effects, Foresight, Module, converge_with};
 use host::Host;
 use host::services::init_scripts::{Init, Service};
+use host::traits::ModuleTraits;
 use protocol::arguments as args;
 use protocol::arguments::{Argument, ArgumentError, Arguments};
 use protocol::outcome::{ModuleError, Outcome};
@@ -53,7 +54,7 @@ pub const MODULE: Module = Module {
 
 /// What the core needs to know about the module.
 pub const MODULE_TRAITS: ModuleTraits =
-    contract::module_traits![controls_systemd_units, manages_service];
+    host::module_traits![controls_systemd_units, manages_service];
 
 fn declared() -> &'static [Argument] {
     static ALL: LazyLock<Vec<Argument>> = LazyLock::new(|| {

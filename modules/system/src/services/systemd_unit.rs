@@ -58,7 +58,7 @@ arguments! {
 module! {
     name: "systemd_unit", collection: "engine", aliases: [], effects: World,
     foresight: Declares,
-    traits: [removal_argument = Some(("state", "absent"))],
+    traits: [owns_files, removal_argument = Some(("state", "absent"))],
     doc: "Manages a whole systemd unit: its file, whether it is enabled and running, and that the \
           running unit matches the file and program on disk. systemd is reloaded if the file \
           changes. A running unit is restarted if its file, its program or a watched path has \

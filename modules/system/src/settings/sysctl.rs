@@ -42,6 +42,7 @@ module! {
     name: "sysctl", collection: "ansible.posix", aliases: [], effects: Local,
     foresight: Edits,
     values: Lines,
+    traits: [writes_companion_files],
     doc: "Manages kernel parameters in a sysctl file and in the running kernel.",
     examples: [
         r#"{"name": "net.ipv4.ip_forward", "value": "1", "sysctl_set": true, "sysctl_file": "/etc/sysctl.d/90-forward.conf"}"#,

@@ -98,7 +98,14 @@ contract::arguments! {
 
 contract::module! {
     name: "uri", collection: "ansible.builtin", aliases: [], effects: World, foresight: Reads,
-    traits: [is_health_check, only_runs, reads_controller_files, runs_partly_on_controller],
+    traits: [
+        declares_nothing,
+        is_health_check,
+        only_runs,
+        plan_has_side_effects,
+        reads_controller_files,
+        runs_partly_on_controller,
+    ],
     doc: "Sends an HTTP request and returns the response. Read-only requests are also sent during \
           a plan.",
     examples: [r#"{"url": "http://127.0.0.1:1/", "creates": "/etc/passwd"}"#],

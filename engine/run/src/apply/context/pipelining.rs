@@ -57,8 +57,9 @@ pub(crate) fn turn_rule(run: &Run, step: &Step, previous: Option<&Step>) -> Turn
 fn is_independent_in_plan(task: &Task) -> bool {
     let name = short_name(&task.action.module);
     let is_plain_module = || {
-        modules::registry::find(name)
-            .is_some_and(|module| !module.tells_facts && module.name != "foreign")
+        modules::registry::find(name).is_some_and(|module| {
+            !module.tells_facts && !modules::registry::traits(module.name).runs_external_module
+        })
     };
     let sets_nothing = matches!(name, "assert" | "debug" | "fail" | "template")
         || is_plain_module() && !controller_actions::has(name, Trait::GathersFacts);
@@ -105,10 +106,7 @@ fn is_repeatable(step: &Step, task: &Task, live: bool) -> bool {
             || task.action.args.iter().any(|(name, _)| name == "cacheable")
     };
     let sets_fact = || name == "set_fact" && task.looped.is_none() && !is_cached();
-    let is_known = controller_actions::has(name, Trait::Repeatable)
-        || sets_fact()
-        || name == "template"
-        || is_module();
+    let is_known = controller_actions::has(name, Trait::Repeatable) || sets_fact() || is_module();
     // `changed_when` may cancel handlers that the host has recorded as pending. That must be
     // resolved before the host records anything else.
     let may_notify = task.notify.is_some() || !step.context.notify.is_empty();

@@ -45,7 +45,7 @@ impl CommandWords {
         if !is_controller(target) {
             return None;
         }
-        let is_command = module == "raw" || modules::registry::traits(module).runs_command;
+        let is_command = playbook::controller_actions::traits(module).runs_command;
         let leaves =
             !is_command || !host::processes::effects::left_by_task(module, args).is_nothing();
         leaves.then(|| CommandWords(Value::from(args.clone()).to_json().to_string()))

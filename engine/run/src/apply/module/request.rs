@@ -17,7 +17,7 @@ use crate::apply::run::review::Reviewer;
 use crate::vars::HostScope;
 use crate::vars::prediction::mark_dependent;
 use contract::module::{Effects, Module};
-use host::ledger::{self, TaskSecrets};
+use host::ledger::TaskSecrets;
 use host::processes::background::STARTER;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::yaml::Data;
@@ -83,20 +83,22 @@ pub(crate) async fn send_as(
     let mut step = ctx.run.records.journal.met(step);
     report_escalation(ctx, target)?;
     let timeout = ctx.time_limit(scope)?.map_or(0, |limit| limit.as_secs());
+    let traits = playbook::controller_actions::traits(module);
     // An external module's arguments determine whether it may change anything.
-    let only =
-        ctx.selected_on(target).map(|only| if module == "foreign" { Vec::new() } else { only });
+    let only = ctx
+        .selected_on(target)
+        .map(|only| if traits.runs_external_module { Vec::new() } else { only });
     // Rendered first, because a plan does not execute a task whose environment depends on
     // `ansible_check_mode`.
     let (mut environment, hidden) = environment(ctx, scope)?;
     // Even with `check_mode: false`, a plan gains nothing from running these for real, and they
     // would miss the changes of earlier tasks.
     let is_simulated = ctx.run.fleet.prediction.is_some()
-        && (modules::registry::traits(module).returns_temporary_path || reads_own_host(module));
-    let live = may_change(ctx, scope)? && !(module == "foreign" && only.is_some()) && !is_simulated;
-    if modules::registry::traits(module).ignores_home_variable
-        || matches!(module, "fetch" | "template")
-    {
+        && (traits.returns_temporary_path || reads_own_host(module));
+    let live = may_change(ctx, scope)?
+        && !(traits.runs_external_module && only.is_some())
+        && !is_simulated;
+    if traits.ignores_home_variable {
         environment.retain(|(name, _)| name != "HOME");
     }
     // Even a plan must record declarations, in order to find orphans and conflicts with other
@@ -118,9 +120,8 @@ pub(crate) async fn send_as(
             &Redactor::of_parts(args.values().chain(&hidden), ctx.run.templates.vault()),
         );
     }
-    let may_declare = !ctx.name.handler
-        && !modules::registry::only_reads(module)
-        && !ledger::declares_nothing(module);
+    let may_declare =
+        !ctx.name.handler && !modules::registry::only_reads(module) && !traits.declares_nothing;
     let is_recorded = record.is_some() && module != STARTER;
     if may_declare && is_recorded {
         ctx.run.records.ledger_use.note_task(ctx.host, &ctx.name.name, target);
@@ -274,7 +275,7 @@ fn reviewer<'a>(
     args: &Map,
     redactor: &Arc<Redactor>,
 ) -> Option<Reviewer<'a>> {
-    if modules::registry::only_reads(module) || module == "async_status" {
+    if modules::registry::only_reads(module) || modules::registry::traits(module).not_reviewed {
         return None;
     }
     let mut reviewer = ctx.reviewer(scope)?;
@@ -296,7 +297,9 @@ fn reviewer<'a>(
             .iter()
             .any(|call| reviewer.review().lists_external_module(call))
     };
-    if module == "foreign" && is_listed(external::call_as_change(args)) {
+    if modules::registry::traits(module).runs_external_module
+        && is_listed(external::call_as_change(args))
+    {
         return None;
     }
     Some(reviewer)

@@ -28,9 +28,7 @@ pub(crate) fn diff(module: &str, changes: &[Change]) -> Value {
         Value::map(others.into_iter().chain(before))
     };
     match changes {
-        [change] if module != "template" && !modules::registry::traits(module).diff_is_list => {
-            entry(change)
-        }
+        [change] if !playbook::controller_actions::traits(module).diff_is_list => entry(change),
         changes => Value::list(changes.iter().map(entry)),
     }
 }

@@ -352,7 +352,10 @@ arguments! {
 
 module! {
     name: "docker_container", collection: "community.docker", aliases: [], effects: World,
-    traits: [removal_argument = Some(("state", "absent"))],
+    traits: [
+        prune_argument = Some(("state", "absent")),
+        removal_argument = Some(("state", "absent")),
+    ],
     doc: "Manages Docker containers through the Docker Engine API. Every option that the task \
           sets is compared with the container. Differences are applied in place if Docker allows \
           it; otherwise the container is recreated. With `pull: always`, the registry is queried \

@@ -63,6 +63,8 @@ contract::module! {
         completed_on_controller,
         fills_directory,
         ignores_home_variable,
+        no_async,
+        owns_files,
         reads_controller_files,
         reports_skipped,
         runs_partly_on_controller,

@@ -53,7 +53,11 @@ contract::arguments! {
 contract::module! {
     name: "blockinfile", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Edits,
-    traits: [only_touches_files, removal_argument = Some(("state", "absent"))],
+    traits: [
+        only_touches_files,
+        writes_companion_files,
+        removal_argument = Some(("state", "absent")),
+    ],
     doc: "Inserts, updates or removes a block of lines between marker lines in a text file.",
     examples: [
         r#"{"path": "/scratch/hosts", "block": "10.0.0.1 a\n10.0.0.2 b", "create": true}"#,

@@ -68,6 +68,7 @@ contract::module! {
     name: "ini_file", collection: "community.general", aliases: [], effects: Local,
     foresight: Edits,
     values: Lines,
+    traits: [writes_companion_files],
     doc: "Sets or removes an option in a section of an INI file, leaving the rest of the file \
           unchanged.",
     examples: [

@@ -57,8 +57,9 @@ contract::module! {
     traits: [
         diff_is_list,
         only_touches_files,
-        replacing_arguments = &["regexp", "search_string", "regex"],
+        writes_companion_files,
         removal_argument = Some(("state", "absent")),
+        replacing_arguments = &["regexp", "search_string", "regex"],
     ],
     doc: "Ensures that a line is present in or absent from a text file.",
     examples: [

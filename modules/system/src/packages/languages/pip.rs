@@ -53,7 +53,7 @@ module! {
     name: "pip", collection: "ansible.builtin", aliases: [], effects: World,
     foresight: Declares,
     one_of: ["name", "requirements", "virtualenv"],
-    traits: [fills_directory],
+    traits: [fills_directory, name_accepts_list],
     doc: "Manages Python packages with the host's pip. If a package has no pinned version, the \
           version that pip chooses is known after apply.",
     examples: [

@@ -43,7 +43,7 @@ module! {
     name: "apt_repository", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
-    traits: [removal_argument = Some(("state", "absent"))],
+    traits: [writes_companion_files, removal_argument = Some(("state", "absent"))],
     doc: "Manages a one-line apt source in a file in `/etc/apt/sources.list.d`. A source that \
           already exists in any file is left there.",
     examples: [

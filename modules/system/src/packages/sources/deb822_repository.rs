@@ -71,7 +71,7 @@ module! {
     name: "deb822_repository", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
-    traits: [removal_argument = Some(("state", "absent"))],
+    traits: [owns_files, removal_argument = Some(("state", "absent"))],
     doc: "Manages an apt repository in deb822 format, along with its signing key. It does not \
           update the package lists; use `apt` with `update_cache` for that.",
     examples: [

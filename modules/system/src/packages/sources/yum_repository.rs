@@ -121,7 +121,7 @@ module! {
     name: "yum_repository", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
-    traits: [removal_argument = Some(("state", "absent"))],
+    traits: [writes_companion_files, removal_argument = Some(("state", "absent"))],
     doc: "Manages a yum or dnf repository, which is a section of a file in `/etc/yum.repos.d`. \
           Other sections of the file are left unchanged. A file that becomes empty is deleted.",
     examples: [

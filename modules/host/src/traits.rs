@@ -1,4 +1,5 @@
-//! What the controller and the agent need to know about a module, beyond its registry entry.
+//! What the controller, the agent and the ledger need to know about a module, beyond its registry
+//! entry.
 
 /// A module's traits, declared with the key `traits` of `module!`. A flag is true if its
 /// description applies to the module.
@@ -9,9 +10,13 @@ pub struct ModuleTraits {
     pub completed_on_controller: bool,
     /// It can stop, disable or mask the systemd unit in its argument `name`.
     pub controls_systemd_units: bool,
+    /// It has no state to compare, so it needs no entry in the ledger.
+    pub declares_nothing: bool,
     /// Its `diff` is always a list, because it shows content and attributes separately. Otherwise,
     /// a single change is a dictionary.
     pub diff_is_list: bool,
+    /// It manages a file's content, but only writes the file if the source has changed.
+    pub downloads_content: bool,
     /// It fills a directory with content that a plan may not know: a copied directory, a checkout,
     /// an archive's files, libraries.
     pub fills_directory: bool,
@@ -20,20 +25,36 @@ pub struct ModuleTraits {
     /// In its paths, `~` is the home directory of the user that the task runs as, regardless of the
     /// task's `environment`.
     pub ignores_home_variable: bool,
+    /// It installs system packages in batches, and `--prune` may remove them.
+    pub installs_packages: bool,
     /// Its tasks count as health checks for a wave of a rolling update.
     pub is_health_check: bool,
+    /// It never changes the content of an existing file.
+    pub keeps_content: bool,
+    /// With `force: false`, it keeps the content of an existing file.
+    pub keeps_content_unless_forced: bool,
     /// It restores the paths that it created, so `engine test` may remove them.
     pub manages_paths: bool,
     /// It starts and enables services, so `engine test` may stop and disable them.
     pub manages_service: bool,
+    /// It handles a list in `name` in one call, but its tasks are not batched.
+    pub name_accepts_list: bool,
+    /// It does not support `async`, because part of its work runs on the controller.
+    pub no_async: bool,
     /// It only waits, so a resumed run repeats it.
     pub not_journalled: bool,
     /// Its tasks cannot safely be prepared twice, so they are not pipelined.
     pub not_pipelined: bool,
+    /// It only reports the result of an earlier task, so it is not compared with a reviewed plan.
+    pub not_reviewed: bool,
     /// It only runs something, so the statistics do not expect it to declare resources.
     pub only_runs: bool,
     /// It only works on files, so it finishes quickly and cannot affect the connection.
     pub only_touches_files: bool,
+    /// Its tasks declare the paths that they write, so `--prune` may remove those paths.
+    pub owns_files: bool,
+    /// Even its plan may have side effects, so it is not planned if nothing may be executed.
+    pub plan_has_side_effects: bool,
     /// It reads files on the controller, so it must wait for tasks that write them.
     pub reads_controller_files: bool,
     /// If the agent skips it, the task counts as skipped.
@@ -44,6 +65,8 @@ pub struct ModuleTraits {
     pub returns_temporary_path: bool,
     /// It runs a command that is on the host, unless `creates` or `removes` prevents that.
     pub runs_command: bool,
+    /// It runs a module from a collection or role.
+    pub runs_external_module: bool,
     /// It runs partly on the controller, so a module file cannot override it.
     pub runs_partly_on_controller: bool,
     /// It sets a file's whole content, so `engine test` may append to the file.
@@ -55,6 +78,10 @@ pub struct ModuleTraits {
     /// The controller uploads its `src`. If an action plugin calls the module, `src` is already on
     /// the host.
     pub uploads_src: bool,
+    /// Its tasks declare an account or a part of a file, and may create paths for that resource.
+    pub writes_companion_files: bool,
+    /// It can write files on the controller, even if the task runs on another host.
+    pub writes_controller_files: bool,
     /// It can create files that its arguments do not name.
     pub writes_unnamed_files: bool,
     /// The top-level variables that it sets as facts.
@@ -66,6 +93,9 @@ pub struct ModuleTraits {
     pub replacing_arguments: &'static [&'static str],
     /// The secret arguments that cannot be recognized by name.
     pub secret_arguments: &'static [&'static str],
+    /// The argument and value with which `--prune` makes a task remove a named resource, such as a
+    /// container, that it has created.
+    pub prune_argument: Option<(&'static str, &'static str)>,
     /// The argument and value with which `engine test` makes a task remove what it has created.
     pub removal_argument: Option<(&'static str, &'static str)>,
 }
@@ -75,32 +105,46 @@ impl ModuleTraits {
     pub const NONE: ModuleTraits = ModuleTraits {
         completed_on_controller: false,
         controls_systemd_units: false,
+        declares_nothing: false,
         diff_is_list: false,
+        downloads_content: false,
         fills_directory: false,
         gathers_standard_facts: false,
         ignores_home_variable: false,
+        installs_packages: false,
         is_health_check: false,
+        keeps_content: false,
+        keeps_content_unless_forced: false,
         manages_paths: false,
         manages_service: false,
+        name_accepts_list: false,
+        no_async: false,
         not_journalled: false,
         not_pipelined: false,
+        not_reviewed: false,
         only_runs: false,
         only_touches_files: false,
+        owns_files: false,
+        plan_has_side_effects: false,
         reads_controller_files: false,
         reports_skipped: false,
         resolves_packages_ahead: false,
         returns_temporary_path: false,
         runs_command: false,
+        runs_external_module: false,
         runs_partly_on_controller: false,
         sets_whole_content: false,
         starts_process: false,
         takes_command_line: false,
         uploads_src: false,
+        writes_companion_files: false,
+        writes_controller_files: false,
         writes_unnamed_files: false,
         fact_variables: &[],
         file_content_arguments: &[],
         replacing_arguments: &[],
         secret_arguments: &[],
+        prune_argument: None,
         removal_argument: None,
     };
 }
@@ -114,9 +158,9 @@ impl ModuleTraits {
 macro_rules! module_traits {
     (@value) => { true };
     (@value $value:expr) => { $value };
-    () => { $crate::module::ModuleTraits::NONE };
+    () => { $crate::traits::ModuleTraits::NONE };
     ($($field:ident $(= $value:expr)?),+ $(,)?) => {{
-        let mut traits = $crate::module::ModuleTraits::NONE;
+        let mut traits = $crate::traits::ModuleTraits::NONE;
         $(traits.$field = $crate::module_traits!(@value $($value)?);)+
         traits
     }};

@@ -1,0 +1,54 @@
+//! How format 1 treated the tasks of each module. These lists are part of that format, so new
+//! modules are not added to them.
+
+/// Returns true if the module's tasks declare the paths that they write.
+pub(super) fn owns_files(module: &str) -> bool {
+    matches!(
+        module,
+        "assemble"
+            | "binary"
+            | "copy"
+            | "deb822_repository"
+            | "file"
+            | "get_url"
+            | "sudoers"
+            | "systemd_unit"
+            | "unarchive"
+    )
+}
+
+/// Returns true if the module's file was recorded as created whenever a task changed it.
+pub(super) fn adds_parts(module: &str) -> bool {
+    matches!(
+        module,
+        "apt_repository"
+            | "authorized_key"
+            | "blockinfile"
+            | "cron"
+            | "htpasswd"
+            | "known_hosts"
+            | "lineinfile"
+    )
+}
+
+/// Returns true if the module's tasks may create paths for an account or a part of a file.
+pub(super) fn writes_companion_files(module: &str) -> bool {
+    adds_parts(module) || matches!(module, "ini_file" | "sysctl" | "user" | "yum_repository")
+}
+
+/// Returns true if the module has no state to compare.
+pub(super) fn declares_nothing(module: &str) -> bool {
+    matches!(
+        module,
+        "async_status"
+            | "command"
+            | "expect"
+            | "make"
+            | "ping"
+            | "script"
+            | "shell"
+            | "tempfile"
+            | "uri"
+            | "wait_for"
+    ) || ["_exec", "_prune", "_query", "_script"].iter().any(|suffix| module.ends_with(suffix))
+}
