@@ -169,7 +169,7 @@ impl Deployment {
         }
         let (tasks, positions): (Vec<TaskRecord>, Vec<usize>) = tasks.into_values().unzip();
         let replaced = Replacements::new(&tasks);
-        for task in &mut self.tasks {
+        for task in self.tasks.iter_mut().filter(|task| report.covers(&task.name)) {
             let resource_names = task
                 .primary_claims()
                 .filter_map(|claim| self.resources.get(&claim.id))

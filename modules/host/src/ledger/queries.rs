@@ -8,7 +8,7 @@ use super::prune::Orphan;
 use super::skipped::SkippedTasks;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use protocol::ledger::{Known, Run};
+use protocol::ledger::{Known, Name, Run};
 use protocol::messages::{Request, Response, Status};
 use protocol::value::Value;
 use serde::de::DeserializeOwned;
@@ -37,7 +37,7 @@ pub enum Query {
     /// Removes the orphans of one task, and returns a [`KeptResource`] for each one that is kept.
     Remove {
         /// The project and the inventory host.
-        owner: protocol::ledger::Name,
+        owner: Name,
         /// The orphans.
         orphans: Vec<Orphan>,
         /// Whether packages are removed too.
@@ -70,6 +70,9 @@ pub struct RunReport {
     pub has_several_connections: bool,
     /// True if the user interrupted it, and is waiting for it to end.
     pub is_interrupted: bool,
+    /// The only role that the run covers. The tasks of all other roles remain declared.
+    #[serde(default)]
+    pub role: Option<String>,
 }
 
 /// The ledger data that `ReadLedger` does not return.
@@ -105,6 +108,12 @@ pub struct Inspection {
     pub root_has_ledger: bool,
     /// Secrets that may appear in names.
     pub secrets: Vec<String>,
+    /// The other projects and host names that have resources in the ledger.
+    #[serde(default)]
+    pub other_names: Vec<Name>,
+    /// The roles whose tasks have resources of the project.
+    #[serde(default)]
+    pub roles: BTreeSet<String>,
 }
 
 /// An orphan that was not removed.
@@ -133,6 +142,16 @@ impl RunReport {
     pub fn of(run: Run) -> RunReport {
         RunReport { run, ..RunReport::default() }
     }
+
+    /// Returns false if the run is limited to a role, and the recorded task is not in that role.
+    pub fn covers(&self, task_name: &str) -> bool {
+        self.role.as_deref().is_none_or(|role| role_of(task_name) == Some(role))
+    }
+}
+
+/// Extracts the role from a recorded task name, which has the form `ROLE : TASK`.
+pub(super) fn role_of(task_name: &str) -> Option<&str> {
+    task_name.split_once(" : ").map(|(role, _)| role)
 }
 
 pub(super) fn encode(value: &impl Serialize) -> Value {

@@ -7,7 +7,7 @@ use super::journal::Steps;
 use super::model::{Claim, Deployment, Ledger, RecordedRun, ResourceId, digest};
 use super::prune::{Needs, Orphan};
 use super::queries::{
-    DeclaredAccounts, Inspection, KeptResource, Query, RunReport, Summary, with_answer,
+    DeclaredAccounts, Inspection, KeptResource, Query, RunReport, Summary, role_of, with_answer,
 };
 use super::replay::ModuleRegistry;
 use super::secret_names::TaskSecrets;
@@ -135,6 +135,17 @@ impl RunLog {
                 .any(|n| n.project == other.project && n.host == other.host)
         };
         inspection.managed = ledger.deployments.iter().filter(is_own).map(count_resources).sum();
+        for deployment in ledger.deployments.iter().filter(|one| !one.resources.is_empty()) {
+            if is_own(&deployment) {
+                let tasks = deployment.tasks.iter().filter(|task| !task.claims.is_empty());
+                inspection
+                    .roles
+                    .extend(tasks.filter_map(|task| role_of(&task.name)).map(str::to_owned));
+            } else {
+                let (project, host) = (deployment.project.clone(), deployment.host.clone());
+                inspection.other_names.push(Name { project, host });
+            }
+        }
         inspection.similar = ledger.similar_deployments(&name, &self.declarations);
         inspection.last_commit =
             ledger.last_run(&name).and_then(|recorded| recorded.commit.clone());
