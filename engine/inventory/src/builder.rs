@@ -1,5 +1,6 @@
 //! Builds an inventory as its sources are read. The parsers of all formats write to the builder.
 
+use super::origins::{Definition, Owner};
 use super::{
     Group, GroupNames, Host, Inventory, Reading, Var, Vars, as_integer, host_names,
     variable_location,
@@ -164,6 +165,7 @@ impl InventoryBuilder {
     /// Sets a host variable. Does nothing for an unknown host.
     pub(super) fn host_var(&mut self, host: &str, name: &str, var: Var) {
         self.check(name, &var);
+        self.record_definition(|_| Owner::Host(host.to_owned()), name, &var);
         let merge = self.reading.merge;
         if let Some(host) = self.inventory.hosts.get_mut(host) {
             set_variable(Arc::make_mut(&mut host.vars), name, var, merge);
@@ -176,7 +178,8 @@ impl InventoryBuilder {
         self.check(name, &var);
         if name != "ansible_group_priority" {
             let merge = self.reading.merge;
-            set_variable(Arc::make_mut(&mut self.group(group).vars), name, var, merge);
+            set_variable(Arc::make_mut(&mut self.group(group).vars), name, var.clone(), merge);
+            self.record_definition(|builder| Owner::Group(builder.group_name(group)), name, &var);
             return;
         }
         match as_integer(&var) {
@@ -189,6 +192,14 @@ impl InventoryBuilder {
                 });
             }
         }
+    }
+
+    /// Records a definition, if the inventory keeps them.
+    fn record_definition(&mut self, owner: impl FnOnce(&mut Self) -> Owner, name: &str, var: &Var) {
+        let Some(mut all) = self.inventory.inline_definitions.take() else { return };
+        let definition = Definition { var: var.clone(), source: self.source.clone() };
+        Arc::make_mut(&mut all).entry(owner(self)).or_default().push((name.to_owned(), definition));
+        self.inventory.inline_definitions = Some(all);
     }
 
     /// Rejects an address or user name that `ssh` would parse as an option.

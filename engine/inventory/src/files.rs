@@ -1,6 +1,7 @@
 //! Reads `group_vars/` and `host_vars/`, which contain files or directories named after groups and
 //! hosts.
 
+use super::origins::Owner;
 use super::{PlaybookVars, UnreadableVars, Var, Vars};
 use indexmap::IndexMap;
 use language::diagnostic::{Diagnostic, Result};
@@ -47,6 +48,23 @@ impl VarsDirs {
         self.hosts
             .get(name)
             .map_or(Ok(Vars::default()), |paths| read_all(paths, &self.vault, warnings))
+    }
+
+    /// Returns the definitions of one variable in the files of a host or group, in reading order.
+    pub(super) fn definitions(&self, owner: &Owner, name: &str) -> Result<Vec<Var>> {
+        let paths = match owner {
+            Owner::Host(host) => self.hosts.get(host),
+            Owner::Group(group) => self.groups.get(group),
+        };
+        let mut found = Vec::new();
+        for path in paths.into_iter().flatten() {
+            visit_files(path, &mut |file| {
+                // The warnings were reported when the file was first read.
+                found.extend(read_file(file, &self.vault, &mut Vec::new())?.get(name).cloned());
+                Ok(())
+            })?;
+        }
+        Ok(found)
     }
 
     /// Reads the variables of every group and host that has a file here, and returns the errors
@@ -134,17 +152,19 @@ fn files_by_name(folder: &Path) -> Result<IndexMap<String, Vec<PathBuf>>> {
 fn read_all(paths: &[PathBuf], vault: &Vault, warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
     let mut vars = Vars::default();
     for path in paths {
-        vars.extend(read(path, vault, warnings)?);
+        visit_files(path, &mut |file| {
+            vars.extend(read_file(file, vault, warnings)?);
+            Ok(())
+        })?;
     }
     Ok(vars)
 }
 
-/// Reads the variables in a file, or in all files of a directory. Later files take precedence.
-fn read(path: &Path, vault: &Vault, warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
+/// Calls `visit` for a file, or for each variable file below a directory, in order.
+fn visit_files(path: &Path, visit: &mut dyn FnMut(&Path) -> Result<()>) -> Result<()> {
     if !path.is_dir() {
-        return read_file(path, vault, warnings);
+        return visit(path);
     }
-    let mut vars = Vars::default();
     for name in entries(path)?.iter().filter(|n| !n.starts_with('.') && !n.ends_with('~')) {
         let inner = path.join(name);
         let ending = Path::new(name)
@@ -154,10 +174,10 @@ fn read(path: &Path, vault: &Vault, warnings: &mut Vec<Diagnostic>) -> Result<Va
         if (inner.is_dir() && ending.is_empty())
             || (inner.is_file() && EXTENSIONS.contains(&ending.as_str()))
         {
-            vars.extend(read(&inner, vault, warnings)?);
+            visit_files(&inner, visit)?;
         }
     }
-    Ok(vars)
+    Ok(())
 }
 
 fn read_file(path: &Path, vault: &Vault, warnings: &mut Vec<Diagnostic>) -> Result<Vars> {

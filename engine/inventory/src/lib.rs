@@ -12,6 +12,7 @@ mod formats;
 mod host_names;
 pub mod merge;
 mod options;
+pub mod origins;
 mod pattern;
 mod plugins;
 mod show;
@@ -28,6 +29,7 @@ use language::template::Binding;
 use language::vault::Vault;
 use language::yaml::{Data, Node};
 use machines::Cluster;
+use origins::{InlineDefinitions, LayerKind};
 pub use pattern::is_like;
 use protocol::value::Value;
 pub use show::View;
@@ -103,6 +105,8 @@ pub struct Inventory {
     unreadable: UnreadableVars,
     /// The virtual machines that the sources declare.
     clusters: Vec<Arc<Cluster>>,
+    /// Every definition in the sources. Only `engine explain` records them.
+    inline_definitions: Option<Arc<InlineDefinitions>>,
     /// Derived from `groups`, and cleared whenever they change.
     index: OnceLock<Index>,
 }
@@ -224,6 +228,7 @@ impl Default for Inventory {
             beside: Arc::default(),
             unreadable: UnreadableVars::default(),
             clusters: Vec::new(),
+            inline_definitions: None,
             index: OnceLock::new(),
         }
     }
@@ -336,63 +341,68 @@ impl Inventory {
     /// host files. The `group_vars` and `host_vars` of `playbook_dir`, if given, follow those next
     /// to the inventory at each level.
     pub fn variables(&self, host: &str, playbook_dir: Option<&PlaybookVars>) -> Vec<Arc<Vars>> {
+        let mut layers = Vec::new();
+        self.visit_layers(host, playbook_dir, |_, _, vars| layers.push(vars.clone()));
+        layers
+    }
+
+    /// Calls `visit` with the kind, the group and the variables of each of a host's layers that is
+    /// not empty, lowest precedence first.
+    fn visit_layers(
+        &self,
+        host: &str,
+        playbook_dir: Option<&PlaybookVars>,
+        mut visit: impl FnMut(LayerKind, Option<&str>, &Arc<Vars>),
+    ) {
         let depth = |name: &String| self.index().depth.get(name).copied().unwrap_or_default();
         let mut groups: Vec<(&String, &Group)> =
             self.groups_of(host).iter().filter_map(|g| self.groups.get_key_value(g)).collect();
         groups.sort_by_cached_key(|(name, group)| (depth(name), group.priority, (*name).clone()));
         let all = self.groups.get_key_value("all");
-        let beside = |vars: fn(&PlaybookVars) -> &IndexMap<String, Arc<Vars>>, name: &str| {
-            playbook_dir.and_then(|p| vars(p).get(name)).cloned()
-        };
 
-        let mut layers: Vec<Arc<Vars>> = Vec::new();
-        let mut add = |level: &str| match level {
-            "all_inventory" => layers.extend(all.iter().map(|(_, g)| g.vars.clone())),
-            "groups_inventory" => layers.extend(groups.iter().map(|(_, g)| g.vars.clone())),
-            "all_plugins_inventory" => layers.extend(all.iter().map(|(_, g)| g.files.clone())),
-            "groups_plugins_inventory" => {
-                layers.extend(groups.iter().map(|(_, g)| g.files.clone()))
+        let mut add = |kind: LayerKind, group: Option<&str>, vars: Option<&Arc<Vars>>| {
+            if let Some(vars) = vars.filter(|vars| !vars.is_empty()) {
+                visit(kind, group, vars);
             }
-            "all_plugins_play" => {
-                layers.extend(all.iter().filter_map(|(name, _)| beside(|p| &p.groups, name)))
+        };
+        let mut add_level = |level: &str| {
+            let (members, kind) = match level {
+                "all_inventory" => (all.as_slice(), LayerKind::Inline),
+                "groups_inventory" => (groups.as_slice(), LayerKind::Inline),
+                "all_plugins_inventory" => (all.as_slice(), LayerKind::BesideInventory),
+                "groups_plugins_inventory" => (groups.as_slice(), LayerKind::BesideInventory),
+                "all_plugins_play" => (all.as_slice(), LayerKind::BesidePlaybook),
+                "groups_plugins_play" => (groups.as_slice(), LayerKind::BesidePlaybook),
+                _ => return,
+            };
+            for &(name, group) in members {
+                let vars = match kind {
+                    LayerKind::Inline => Some(&group.vars),
+                    LayerKind::BesideInventory => Some(&group.files),
+                    LayerKind::BesidePlaybook => playbook_dir.and_then(|p| p.groups.get(name)),
+                };
+                add(kind, Some(name.as_str()), vars);
             }
-            "groups_plugins_play" => {
-                layers.extend(groups.iter().filter_map(|(name, _)| beside(|p| &p.groups, name)))
-            }
-            _ => {}
         };
         match self.reading.precedence.as_slice() {
-            [] => PRECEDENCE.iter().for_each(|level| add(level)),
-            configured => configured.iter().for_each(|level| add(level)),
+            [] => PRECEDENCE.iter().for_each(|level| add_level(level)),
+            configured => configured.iter().for_each(|level| add_level(level)),
         }
         match self.hosts.get(host) {
-            Some(host) => layers.extend([host.vars.clone(), host.files.clone()]),
+            Some(host) => {
+                add(LayerKind::Inline, None, Some(&host.vars));
+                add(LayerKind::BesideInventory, None, Some(&host.files));
+            }
             None if LOCAL_NAMES.contains(&host) => {
-                layers.extend(self.implicit_localhost_layers(host))
+                add(LayerKind::Inline, None, Some(&Arc::new(implicit_localhost_vars())));
+                // Errors were recorded when the inventory was read.
+                for vars in self.folders.iter().filter_map(|f| f.host(host, &mut Vec::new()).ok()) {
+                    add(LayerKind::BesideInventory, None, Some(&Arc::new(vars)));
+                }
             }
             None => {}
         }
-        layers.extend(beside(|p| &p.hosts, host));
-        layers.retain(|layer| !layer.is_empty());
-        layers
-    }
-
-    /// Returns the variable layers of the implicit localhost: the local connection and Python
-    /// interpreter, then its `host_vars/`.
-    fn implicit_localhost_layers(&self, name: &str) -> Vec<Arc<Vars>> {
-        let mut own =
-            Vars::from_iter([("ansible_connection".to_owned(), Var::Data(Value::str("local")))]);
-        own.extend(
-            python().map(|path| {
-                ("ansible_python_interpreter".to_owned(), Var::Data(Value::from(path)))
-            }),
-        );
-        let mut layers = vec![Arc::new(own)];
-        // Errors were recorded when the inventory was read.
-        layers.extend(
-            self.folders.iter().filter_map(|f| f.host(name, &mut Vec::new()).ok()).map(Arc::new),
-        );
-        layers
+        add(LayerKind::BesidePlaybook, None, playbook_dir.and_then(|p| p.hosts.get(host)));
     }
 
     /// Adds a host with its groups and variables, for `add_host`. Returns true if anything changed.
@@ -514,6 +524,17 @@ impl PlaybookVars {
         let (vars, unreadable) = PlaybookVars::read_deferring(playbook_dir, vault)?;
         unreadable.into_errors().into_iter().next().map_or(Ok(vars), |error| Err(Box::new(error)))
     }
+}
+
+/// Returns the variables of the implicit localhost: the local connection and Python interpreter.
+fn implicit_localhost_vars() -> Vars {
+    let mut vars =
+        Vars::from_iter([("ansible_connection".to_owned(), Var::Data(Value::str("local")))]);
+    vars.extend(
+        python()
+            .map(|path| ("ansible_python_interpreter".to_owned(), Var::Data(Value::from(path)))),
+    );
+    vars
 }
 
 /// Returns the source location of a user-written variable.

@@ -22,9 +22,14 @@ const VAGRANTFILE: &str = "Vagrantfile";
 /// The maximum directory nesting depth.
 const DEPTH_LIMIT: usize = 20;
 
-/// Reads all sources, and reports all errors at once.
-pub(super) fn read(sources: &[String], reading: &Reading) -> Result<Inventory, Vec<Diagnostic>> {
-    let mut draft = InventoryBuilder { reading: reading.clone(), ..InventoryBuilder::default() };
+/// Reads all sources into an empty inventory, and reports all errors at once.
+pub(super) fn read(
+    sources: &[String],
+    reading: &Reading,
+    inventory: Inventory,
+) -> Result<Inventory, Vec<Diagnostic>> {
+    let mut draft =
+        InventoryBuilder { inventory, reading: reading.clone(), ..InventoryBuilder::default() };
     draft.inventory.reading = reading.clone();
     let mut read = 0;
     for written in sources {

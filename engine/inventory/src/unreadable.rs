@@ -61,7 +61,7 @@ impl Inventory {
         sources: &[String],
         reading: &Reading,
     ) -> Result<Inventory, Vec<Diagnostic>> {
-        sources::read(sources, reading)
+        sources::read(sources, reading, Inventory::default())
     }
 
     /// Attaches the variables next to a playbook for display, deferring errors in individual files.
