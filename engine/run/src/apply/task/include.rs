@@ -3,7 +3,7 @@
 
 mod unknown;
 
-use super::loops::Items;
+use super::loops::{Items, combine_items};
 use crate::apply::context::TaskContext;
 use crate::apply::module::arguments::arguments;
 use crate::apply::outcome::TaskOutcome;
@@ -14,11 +14,13 @@ use crate::graph::{Context, Step};
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
+use language::source::Place;
 use language::template::Condition;
 use language::yaml::Node;
 use playbook::{Item, Vars, short_name};
 use protocol::arguments::FromValue;
 use protocol::value::{Map, Value};
+use std::path::Path;
 use std::sync::Arc;
 
 pub(crate) use unknown::plan_uncertain_include;
@@ -27,10 +29,14 @@ pub(crate) use unknown::plan_uncertain_include;
 pub(crate) async fn request(ctx: &TaskContext<'_>, step: &Step, host: &Arc<str>) -> TaskOutcome {
     match requests(ctx, step) {
         // The include was evaluated too early and will be evaluated again.
-        Ok(IncludeDecision::Wanted(_) | IncludeDecision::PartlyWanted(..))
-            if !ctx.may_send(&ctx.scope) =>
-        {
-            TaskOutcome::skipped(None)
+        Ok(
+            IncludeDecision::Wanted(_)
+            | IncludeDecision::PartlyWanted(..)
+            | IncludeDecision::Unloadable(_),
+        ) if !ctx.may_send(&ctx.scope) => TaskOutcome::skipped(None),
+        // The loop is empty.
+        Ok(IncludeDecision::Wanted(wanted)) if wanted.is_empty() => {
+            combine_items(Vec::new(), false)
         }
         Ok(IncludeDecision::Wanted(wanted)) => {
             store_requests(ctx, step, host, wanted.clone());
@@ -44,7 +50,10 @@ pub(crate) async fn request(ctx: &TaskContext<'_>, step: &Step, host: &Arc<str>)
             store_requests(ctx, step, host, wanted);
             TaskOutcome { ignored: true, ..failed_outcome(ctx, &error) }
         }
-        Ok(IncludeDecision::Unloadable(error)) => {
+        Ok(IncludeDecision::Unloadable(LoadError { error, ends_run })) => {
+            if ends_run && is_rescuable(ctx) {
+                ctx.run.reject((*error).clone());
+            }
             TaskOutcome { cannot_be_ignored: true, ..failed_outcome(ctx, &error) }
         }
         Ok(IncludeDecision::Skipped(condition)) => ctx.skipped_by_condition(condition),
@@ -77,8 +86,8 @@ fn failed_outcome(ctx: &TaskContext<'_>, error: &Diagnostic) -> TaskOutcome {
     TaskOutcome { hidden: ctx.no_log_of_loop(), ..TaskOutcome::include_failed(error) }
 }
 
-/// Returns true unless `include_role` sets `rescuable: false`, in which case a missing or invalid
-/// role ends the run.
+/// Returns true unless `include_role` sets `rescuable: false`, in which case a missing role ends
+/// the run.
 fn is_rescuable(ctx: &TaskContext<'_>) -> bool {
     let asked =
         ctx.task.action.args.iter().find(|(name, _)| name == "rescuable").map(|(_, node)| node);
@@ -92,9 +101,29 @@ enum IncludeDecision {
     /// items, and the first error.
     PartlyWanted(Vec<IncludeRequest>, Box<Diagnostic>),
     /// The file or role is missing or invalid. As in Ansible, `ignore_errors` does not apply.
-    Unloadable(Box<Diagnostic>),
+    Unloadable(LoadError),
     Skipped(Option<String>),
     Unknown(String),
+}
+
+/// The reason why a file or role cannot be included.
+pub(crate) struct LoadError {
+    error: Box<Diagnostic>,
+    /// As in Ansible, a syntax error ends the whole run. Other errors fail only the host.
+    ends_run: bool,
+}
+
+impl LoadError {
+    /// Classifies an error from reading a task file. It has a location only if the file was read.
+    fn from_parser(error: Box<Diagnostic>) -> LoadError {
+        LoadError { ends_run: error.kind == Kind::Input && error.place.is_some(), error }
+    }
+}
+
+impl From<Box<Diagnostic>> for LoadError {
+    fn from(error: Box<Diagnostic>) -> LoadError {
+        LoadError { error, ends_run: false }
+    }
 }
 
 /// Decides what this host includes across all loop items: a list of files or roles, or that the
@@ -182,7 +211,7 @@ fn evaluate_item(
     }
     match resolve_include(ctx, step, scope, locals, &args) {
         Ok(wanted) => Ok(IncludeDecision::Wanted(vec![wanted])),
-        Err(error) if error.kind == Kind::Unknown => {
+        Err(LoadError { error, .. }) if error.kind == Kind::Unknown => {
             Ok(IncludeDecision::Unknown(format!("includes {}", error.summary)))
         }
         Err(error) => Ok(IncludeDecision::Unloadable(error)),
@@ -197,14 +226,14 @@ pub(crate) fn resolve_include(
     scope: &HostScope,
     locals: Map,
     args: &Map,
-) -> Result<IncludeRequest> {
+) -> Result<IncludeRequest, LoadError> {
     let mut context = inherited_by_included(ctx, step, locals)?;
     let text = |name: &str| args.get(name).map(|v| v.reveal().to_string());
     let (what, key) = match short_name(&ctx.task.action.module) {
         "include_role" => {
             let call = role_call(ctx, &text, args)?;
-            // Load the role now, so that a missing or invalid role fails this task and a `rescue`
-            // can handle it.
+            // Load the role now, so that a missing role fails this task and a `rescue` can handle
+            // it.
             let near = context.role.as_ref().and_then(|role| role.role.path.parent());
             let role = ctx
                 .run
@@ -212,15 +241,15 @@ pub(crate) fn resolve_include(
                 .loader
                 .role(&call.name, &ctx.batch.instance.dir, near)
                 .map_err(|e| e.at(&call.place))?;
-            role.tasks(&call.tasks_from)?;
-            role.handlers(&call.handlers_from)?;
+            let tasks = role.tasks(&call.tasks_from).map_err(LoadError::from_parser)?;
+            role.handlers(&call.handlers_from).map_err(LoadError::from_parser)?;
             for (kind, from) in [("vars", &call.vars_from), ("defaults", &call.defaults_from)] {
                 from.iter()
                     .try_for_each(|from| role.variables(kind, from).map(drop))
                     .map_err(|e| e.at(&call.place))?;
             }
             let key = call.key();
-            if has_imports(&role.tasks(&call.tasks_from)?) && !is_requested(ctx, step, &key) {
+            if has_imports(&tasks) && !is_requested(ctx, step, &key) {
                 ctx.run
                     .compiler
                     .include_role(&ctx.run.fleet, &ctx.batch.instance, &call, &context)
@@ -238,7 +267,7 @@ pub(crate) fn resolve_include(
             let path = task_file(&name, &context, &ctx.batch.instance);
             let path =
                 path.ok_or_else(|| missing_file(&name, &context, &ctx.batch.instance, place))?;
-            let items = ctx.run.compiler.loader.tasks(&path).map_err(|e| e.at(place))?;
+            let items = load_tasks(ctx, &path, place)?;
             let key =
                 std::path::absolute(&path).unwrap_or_else(|_| path.clone()).display().to_string();
             if has_imports(&items) && !is_requested(ctx, step, &key) {
@@ -260,6 +289,18 @@ pub(crate) fn resolve_include(
         number: 0,
         label: None,
         hidden: ctx.evaluate_no_log(scope),
+    })
+}
+
+/// Parses the task file that the include at `place` names.
+fn load_tasks(ctx: &TaskContext<'_>, path: &Path, place: &Place) -> Result<Vec<Item>, LoadError> {
+    let loader = &ctx.run.compiler.loader;
+    loader.tasks(path).map_err(|error| {
+        let LoadError { error, ends_run } = LoadError::from_parser(error);
+        // Ansible does not count valid YAML other than a list as a syntax error.
+        let is_not_list =
+            matches!(loader.document(path), Ok(Some(document)) if document.as_list().is_none());
+        LoadError { error: error.at(place).into(), ends_run: ends_run && !is_not_list }
     })
 }
 

@@ -467,7 +467,7 @@ impl LoopControl {
 
 /// Combines the outcomes of all items into the task's outcome. `failure_ignored` is true if
 /// `ignore_errors` was true for any item, which ignores all failures.
-fn combine_items(outcomes: Vec<TaskOutcome>, failure_ignored: bool) -> TaskOutcome {
+pub(super) fn combine_items(outcomes: Vec<TaskOutcome>, failure_ignored: bool) -> TaskOutcome {
     let any = |status: Status| outcomes.iter().any(|o| o.status == status);
     let ignored = match any(Status::Unreachable) {
         true => outcomes.iter().any(|o| o.status == Status::Unreachable && o.ignored),
