@@ -18,6 +18,7 @@ HERE = Path(__file__).resolve().parent
 TIMEOUT_SECONDS = 120
 RECAP = re.compile(r"^(\w+) +: (ok=.*?) *$", re.MULTILINE)
 FAILED_TASK = re.compile(r"^ *(?:failed|ignored|rescued|unreachable)  [\w, ]+?  (?:\w+ : )?(\w+)", re.MULTILINE)
+UNKNOWN_INCLUDE = re.compile(r"^ *\? include_\w+  # (\w+)", re.MULTILINE)
 PLAN_DEVIATION_EXIT_CODE = 5
 PLAN_PREDICTS_FAILURE = "the plan predicts a failure"
 STOPPED_AFTER_SURPRISE = "the saved plan stops after a failure that it could not predict"
@@ -90,13 +91,15 @@ def run_engine(program: Path, mode: str, project: Project, delay: float) -> Outc
             return observe(directory, *run(directory / "ansible-playbook", *common))
         if mode != "saved-plan":
             return observe(directory, *run(program, "apply", "--yes", *common, *(["--lockstep"] if mode == "lockstep" else [])))
-        planned = observe(directory, *run(program, "plan", "--out", "plan.json", *common))
+        exit_code, plan = run(program, "plan", "--out", "plan.json", *common)
+        planned = observe(directory, exit_code, plan)
         if planned["files"]:
             return {**planned, "error": "the plan changed files"}
         if not planned["succeeded"]:
             return {"succeeded": False, PLAN_PREDICTS_FAILURE: True}
         exit_code, output = run(program, "apply", "plan.json", "-e", f"delay={delay}")
-        is_stopped = exit_code == PLAN_DEVIATION_EXIT_CODE and bool(failed_tasks(output) & commands(project))
+        unpredictable = commands(project) | set(UNKNOWN_INCLUDE.findall(plan))
+        is_stopped = exit_code == PLAN_DEVIATION_EXIT_CODE and bool(failed_tasks(output) & unpredictable)
         return {**observe(directory, exit_code, output), **({STOPPED_AFTER_SURPRISE: True} if is_stopped else {})}
 
 
