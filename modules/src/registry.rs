@@ -11,7 +11,11 @@ use std::sync::OnceLock;
 macro_rules! register {
     ($($($path:ident)::+,)*) => {
         /// All modules.
-        pub const MODULES: &[Module] = &[$($($path)::+::MODULE),*];
+        pub const MODULES: &[Module] = &TABLE;
+
+        /// A constant table would be compiled again, with the modules' generic code, in every crate
+        /// that uses it.
+        static TABLE: [Module; [$(stringify!($($path)::+)),*].len()] = [$($($path)::+::MODULE),*];
 
         /// Each module's name, aliases and traits. Unlike `MODULES`, it refers to no code, so the
         /// core agent can use it.

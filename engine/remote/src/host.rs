@@ -7,6 +7,7 @@ use super::agent::{Agent, HostLedger, answered};
 use super::shared_once::SharedOnce;
 use super::timings::Step;
 use super::{Shared, bootstrap, raw};
+use futures::future::BoxFuture;
 use host::{Output, RollbackState};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use protocol::hash_map::HashMap;
@@ -429,13 +430,7 @@ impl Host {
     /// Returns the host's transport, opening it if needed and reopening it if it is dead. The
     /// caller must hold a permit of `connecting`.
     async fn transport(self: &Arc<Self>, shared: &Arc<Shared>) -> Result<Transport> {
-        let open = || {
-            let (host, shared) = (self.clone(), shared.clone());
-            async move {
-                let opening = shared.open(&host.connection);
-                shared.timings.note(&host.connection.host, Step::Connection, opening).await
-            }
-        };
+        let open = || self.clone().boxed_open(shared.clone());
         let transport = self.transport.get_or_create(|_| true, open).await?;
         if transport.alive().await {
             return Ok(transport);
@@ -443,6 +438,15 @@ impl Host {
         tracing::debug!(host = self.name(), "the connection is dead; reconnecting");
         self.transport.clear();
         self.transport.get_or_create(|_| true, open).await
+    }
+
+    /// Opens the transport. An async function is compiled in every crate that awaits it, unless it
+    /// is boxed.
+    fn boxed_open(self: Arc<Self>, shared: Arc<Shared>) -> BoxFuture<'static, Result<Transport>> {
+        Box::pin(async move {
+            let opening = shared.open(&self.connection);
+            shared.timings.note(&self.connection.host, Step::Connection, opening).await
+        })
     }
 
     /// Returns the live agent of a `become` user, or of the login user for `None`, and starts one
@@ -453,11 +457,17 @@ impl Host {
         user: Option<&Become>,
     ) -> Result<Arc<Agent>> {
         let slot = self.agents().entry(user.cloned()).or_default().clone();
-        let start = || {
-            let (host, shared, user) = (self.clone(), shared.clone(), user.cloned());
-            async move { host.start(&shared, user.as_ref()).await }
-        };
+        let start = || self.clone().boxed_start(shared.clone(), user.cloned());
         slot.get_or_create(|agent| agent.alive(), start).await
+    }
+
+    /// Boxes `start`, so that it is compiled only in this crate.
+    fn boxed_start(
+        self: Arc<Self>,
+        shared: Arc<Shared>,
+        user: Option<Become>,
+    ) -> BoxFuture<'static, Result<Arc<Agent>>> {
+        Box::pin(async move { self.start(&shared, user.as_ref()).await })
     }
 
     /// Starts an agent for a user, reconnecting if the transport turns out to be dead, and takes

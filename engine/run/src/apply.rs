@@ -15,6 +15,7 @@ mod task;
 
 use crate::graph::Context;
 use crate::vars::HostScope;
+use futures::future::BoxFuture;
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Result};
 use playbook::{Keywords, PlayItem, playbook_file};
@@ -45,6 +46,19 @@ impl Run {
     /// Returns errors in the input. The first play with an error does not start. Failures on hosts
     /// are not errors: they are reported as events and counted by [`Progress`].
     pub async fn playbooks(self: &Arc<Run>, paths: &[PathBuf]) -> Result<(), Vec<Diagnostic>> {
+        self.boxed_playbooks(paths).await
+    }
+
+    /// An async function is compiled in the crate that awaits it. The box keeps nearly all of this
+    /// crate from being compiled again in its callers.
+    fn boxed_playbooks<'a>(
+        self: &'a Arc<Run>,
+        paths: &'a [PathBuf],
+    ) -> BoxFuture<'a, Result<(), Vec<Diagnostic>>> {
+        Box::pin(self.run_playbooks(paths))
+    }
+
+    async fn run_playbooks(self: &Arc<Run>, paths: &[PathBuf]) -> Result<(), Vec<Diagnostic>> {
         // Load everything before running anything, so that all errors are reported at once.
         let read = self.graphs(paths);
         self.report_file_warnings();

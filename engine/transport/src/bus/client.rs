@@ -2,6 +2,7 @@
 
 use super::keys::BusFolder;
 use async_nats::{Client, ConnectErrorKind, ConnectOptions, ServerAddr};
+use futures::future::BoxFuture;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use percent_encoding::percent_decode_str;
 use std::time::Duration;
@@ -19,7 +20,12 @@ pub struct BusAddress {
 impl BusAddress {
     /// Connects to NATS with `name` as the client name, using the key directory's credentials and
     /// certificate and any login in the URL.
-    pub(super) async fn connect(&self, name: &str) -> Result<Client> {
+    /// The future is boxed so that the NATS client is compiled only in this crate.
+    pub(super) fn connect<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Client>> {
+        Box::pin(self.log_in(name))
+    }
+
+    async fn log_in(&self, name: &str) -> Result<Client> {
         let refuse = |summary: String, why: String| {
             Box::new(Diagnostic::new(Kind::System, summary).note(why))
         };
