@@ -31,6 +31,7 @@ pub use maintenance::ledgers::UserLedger;
 pub use plan::event::{Counts, UnfinishedHost};
 pub use run::batch::prompts::{Ask, Prompts};
 pub use run::confirmation::Confirmation;
+pub use run::destroy::Destroy;
 pub use run::progress::{HostExit, Progress};
 pub use run::selection::TargetFilter;
 pub use run::settings::{CommandLine, MoreSettings, Prune, ReviewedPlan, Settings};

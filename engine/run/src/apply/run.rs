@@ -4,6 +4,7 @@ pub(crate) mod access;
 pub(crate) mod batch;
 pub(crate) mod confirmation;
 pub(crate) mod connection_options;
+pub(crate) mod destroy;
 pub(crate) mod grouped_warnings;
 pub(crate) mod host_queue;
 pub(crate) mod inventory_state;

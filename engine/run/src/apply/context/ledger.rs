@@ -1,11 +1,8 @@
 //! Information that a task provides to the ledger and the lockout guard in addition to its request.
 
 use super::TaskContext;
-use crate::apply::run::access::ALLOW_LOCKOUT;
 use crate::vars::HostScope;
-use language::diagnostic::{Diagnostic, Result};
-use language::template::{Binding, Scope};
-use protocol::arguments::FromValue;
+use language::diagnostic::Result;
 use protocol::value::Value;
 use transport::Connection;
 
@@ -37,14 +34,7 @@ impl TaskContext<'_> {
         connection: &Connection,
     ) -> Result<Option<String>> {
         let Some(id) = self.run.lockout_rollback_id(connection) else { return Ok(None) };
-        let value = match scope.lookup(ALLOW_LOCKOUT) {
-            Some(Binding::Value(value)) => value,
-            Some(Binding::Source(node)) => self.run.templates.value(&node, &scope.shared())?,
-            _ => return Ok(Some(id)),
-        };
-        if !bool::from_value(&value)
-            .map_err(|why| Box::new(Diagnostic::input(format!("`{ALLOW_LOCKOUT}` {why}"))))?
-        {
+        if !self.run.allows_lockout(scope)? {
             return Ok(Some(id));
         }
         self.run.access_changes.allow_lockout(&connection.host);

@@ -227,7 +227,7 @@ impl Run {
     }
 
     /// Reports that a host's ledger could not be read, and marks the host as failed or unreachable.
-    fn report_unread_ledger(&self, host: &str, error: &Diagnostic) {
+    pub(super) fn report_unread_ledger(&self, host: &str, error: &Diagnostic) {
         let (exit, status) = match error.kind {
             Kind::Failed => (HostExit::Failed, Status::Failed),
             _ => (HostExit::Unreachable, Status::Unreachable),

@@ -2,6 +2,7 @@
 //! runs the handlers that their tasks notified. The host's ledger decides what may be removed, and
 //! in which order.
 
+mod destroy;
 mod handlers;
 mod search;
 
@@ -332,21 +333,23 @@ impl HostPrune<'_> {
     }
 
     fn warn_of_kept(&self) {
-        let limit = if self.run.fleet.options.verbosity > 0 { usize::MAX } else { MAX_NAMED };
         for (reason, labels) in &self.kept {
-            let labels: IndexSet<&str> = labels.iter().map(String::as_str).collect();
-            let named = labels.iter().copied().take(limit).collect::<Vec<_>>().join(", ");
-            let warning = match labels.len() {
-                1 => format!("{named} is no longer declared and stays: {reason}"),
-                count if count <= limit => {
-                    format!("{named} are no longer declared and stay: {reason}")
-                }
-                count => format!(
-                    "{named} and {} more (listed with `-v`) are no longer declared and stay: {reason}",
-                    count - limit
-                ),
+            let warning = match self.list_labels(labels) {
+                (labels, 1) => format!("{labels} is no longer declared and stays: {reason}"),
+                (labels, _) => format!("{labels} are no longer declared and stay: {reason}"),
             };
             self.warnings.add(self.host, warning);
+        }
+    }
+
+    /// Returns the distinct labels as a list for a message, and their number.
+    fn list_labels(&self, labels: &[String]) -> (String, usize) {
+        let limit = if self.run.fleet.options.verbosity > 0 { usize::MAX } else { MAX_NAMED };
+        let labels: IndexSet<&str> = labels.iter().map(String::as_str).collect();
+        let named = labels.iter().copied().take(limit).collect::<Vec<_>>().join(", ");
+        match labels.len().saturating_sub(limit) {
+            0 => (named, labels.len()),
+            more => (format!("{named} and {more} more (listed with `-v`)"), labels.len()),
         }
     }
 }

@@ -7,9 +7,12 @@ mod other_accounts;
 use super::Run;
 use super::progress::HostExit;
 use super::records::queries::Login;
+use crate::vars::HostScope;
 use host::RollbackState;
 use language::diagnostic::{Diagnostic, Kind};
 use language::locks::lock;
+use language::template::{Binding, Scope};
+use protocol::arguments::FromValue;
 use std::collections::HashSet;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -28,7 +31,7 @@ const LIST_SSH_PORTS: &str =
     "PATH=$PATH:/usr/sbin:/sbin; sshd -T 2>/dev/null | sed -n 's/^port //p'";
 
 /// The variable that disables the lockout guard for a host.
-pub(crate) const ALLOW_LOCKOUT: &str = "engine_allow_lockout";
+const ALLOW_LOCKOUT: &str = "engine_allow_lockout";
 
 /// A login check started while the run continues. Yields an error if the host has rolled back the
 /// run's changes.
@@ -83,6 +86,17 @@ impl Run {
     /// or `None` unless the connection is SSH.
     pub(crate) fn lockout_rollback_id(&self, connection: &Connection) -> Option<String> {
         connection.kind.ssh().map(|_| self.run_rollback_id())
+    }
+
+    /// Returns true if `ALLOW_LOCKOUT` is set in a scope.
+    pub(crate) fn allows_lockout(&self, scope: &HostScope) -> Result<bool, Box<Diagnostic>> {
+        let value = match scope.lookup(ALLOW_LOCKOUT) {
+            Some(Binding::Value(value)) => value,
+            Some(Binding::Source(node)) => self.templates.value(&node, &scope.shared())?,
+            _ => return Ok(false),
+        };
+        bool::from_value(&value)
+            .map_err(|why| Box::new(Diagnostic::input(format!("`{ALLOW_LOCKOUT}` {why}"))))
     }
 
     /// Schedules a login check if a `raw` command, for which the host keeps no rollback data, may

@@ -13,7 +13,7 @@ const MAX_LISTED_HOSTS: usize = 8;
 type WarningWithHints = (String, Vec<String>);
 
 /// Warnings and the hosts that they apply to.
-#[derive(Default)]
+#[derive(Debug, Default)]
 pub(crate) struct GroupedWarnings(Mutex<IndexMap<WarningWithHints, IndexSet<String>>>);
 
 impl GroupedWarnings {
@@ -30,12 +30,19 @@ impl GroupedWarnings {
 
     /// Emits each collected warning once, prefixed with its hosts, and clears the collection.
     pub(crate) fn emit(&self, run: &Run) {
-        let warnings = std::mem::take(&mut *lock(&self.0));
-        for ((text, hints), hosts) in warnings {
+        self.take().into_iter().for_each(|warning| run.warn(warning));
+    }
+
+    /// Like `emit`, but returns the warnings.
+    pub(crate) fn take(&self) -> Vec<Diagnostic> {
+        let mut warnings = Vec::new();
+        let collected = std::mem::take(&mut *lock(&self.0));
+        for ((text, hints), hosts) in collected {
             let hosts: Vec<String> = hosts.into_iter().collect();
             let warning = Diagnostic::input(format!("{}: {text}", format_host_list(&hosts)));
-            run.warn(hints.into_iter().fold(warning, Diagnostic::hint));
+            warnings.push(hints.into_iter().fold(warning, Diagnostic::hint));
         }
+        warnings
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::batch::prompts::Prompts;
 use super::confirmation::Confirmation;
+use super::destroy::Destroy;
 use super::selection::TargetFilter;
 use plan::Plan;
 use std::collections::HashSet;
@@ -116,6 +117,8 @@ pub struct MoreSettings {
     pub command: Option<CommandLine>,
     /// The ID of a run to take over from a controller that has died.
     pub takes_over: Option<String>,
+    /// The scope of `engine destroy`. [`Settings::prune`] must also be set.
+    pub destroy: Option<Arc<Destroy>>,
 }
 
 /// An `engine` command line and its working directory.

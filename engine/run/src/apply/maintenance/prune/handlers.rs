@@ -74,6 +74,13 @@ impl Notifications {
     ) {
         for handler in &orphan.handlers {
             let (_, name) = handler;
+            if let Some(destroy) = &run.more.destroy {
+                let text = format!(
+                    "the handler `{name}` does not run: if its service stays, restart or reload it"
+                );
+                destroy.remains.add(host, text);
+                continue;
+            }
             match self.batch_of(run, host, handler) {
                 Some(index) => {
                     lock(&self.notified).entry(index).or_default().entry(host.to_owned()).or_default().insert(name.clone());

@@ -8,6 +8,7 @@ use crate::apply::run::redaction::Redactor;
 use host::ledger::{Inspection, Orphan, Query, RunReport};
 use indexmap::IndexSet;
 use language::diagnostic::{Kind, Result};
+use protocol::ledger::Name;
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
@@ -19,6 +20,10 @@ pub(super) struct LedgerOrphans {
     pub(super) managed: usize,
     /// Masks the secrets in names.
     pub(super) redactor: Arc<Redactor>,
+    /// The other projects and host names that have resources in this ledger.
+    pub(super) other_names: Vec<Name>,
+    /// The project's roles that have resources in this ledger.
+    pub(super) roles: BTreeSet<String>,
 }
 
 impl Run {
@@ -53,7 +58,7 @@ impl Run {
         })
     }
 
-    async fn search_ledgers(
+    pub(super) async fn search_ledgers(
         &self,
         host: &str,
         report: &RunReport,
@@ -77,7 +82,8 @@ impl Run {
             .filter(is_available)
             .collect();
         let mut all = Vec::new();
-        for (login, Inspection { mut orphans, managed, secrets, .. }) in ledgers {
+        for (login, Inspection { mut orphans, managed, secrets, other_names, roles, .. }) in ledgers
+        {
             for other in logins.iter().filter(|other| **other != login) {
                 if !orphans.is_empty() {
                     let needed: HashSet<usize> =
@@ -100,7 +106,7 @@ impl Run {
                 .filter(|orphan| orphan.has_secret_name())
                 .map(|orphan| &orphan.change_name);
             let redactor = Arc::new(Redactor::of_names(secrets.iter().chain(secret_names)));
-            all.push(LedgerOrphans { login, orphans, managed, redactor });
+            all.push(LedgerOrphans { login, orphans, managed, redactor, other_names, roles });
         }
         Ok(all)
     }
@@ -131,6 +137,11 @@ impl Run {
         }
         let mut users: BTreeSet<String> =
             ledgers.iter().flat_map(|(_, inspection)| inspection.users.clone()).collect();
+        // A destroy must not succeed without the ledger of a user that the project has become.
+        let mut required = if self.is_destroy() { users.clone() } else { BTreeSet::new() };
+        // These ledgers hold this run's own declarations, which may protect an orphan in another
+        // ledger.
+        required.extend(report.users.iter().cloned());
         users.extend(report.users.iter().cloned());
         users.extend(
             ledgers
@@ -150,9 +161,7 @@ impl Run {
                 }
                 Ok(_) => {}
                 Err(error) if error.kind == Kind::NoUser => {}
-                // That ledger holds this run's own declarations, which may protect an orphan in
-                // another ledger.
-                Err(error) if report.users.contains(&user) => return Err(error),
+                Err(error) if required.contains(&user) => return Err(error),
                 Err(_) => {
                     warnings.add(host, format!("the ledger of {user} could not be read: add `-K` if becoming {user} requires a password"))
                 }

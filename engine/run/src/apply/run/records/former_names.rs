@@ -214,7 +214,7 @@ impl Run {
 
     /// Returns true if `name` may be a former name of this project, or of this host because it is
     /// no longer in the inventory.
-    fn may_be_former_name(&self, host: &str, name: &Name) -> bool {
+    pub(crate) fn may_be_former_name(&self, host: &str, name: &Name) -> bool {
         match (name.host == host, self.settings.project.as_ref() == Some(&name.project)) {
             (false, true) => {
                 !language::locks::read(&self.fleet.inventory).hosts.contains_key(&name.host)

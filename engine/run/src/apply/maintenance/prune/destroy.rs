@@ -1,0 +1,187 @@
+//! `engine destroy`: prunes a project, or one of its roles, as if none of its tasks were declared.
+//!
+//! No task runs. Nor does any handler, because it may depend on the results of tasks, or restart a
+//! service that was just removed.
+
+use super::HostPrune;
+use super::handlers::Notifications;
+use super::search::LedgerOrphans;
+use crate::apply::run::Run;
+use crate::apply::run::destroy::Destroy;
+use crate::apply::run::grouped_warnings::GroupedWarnings;
+use crate::apply::run::settings::Prune;
+use crate::vars::HostScope;
+use indexmap::IndexMap;
+use language::diagnostic::{Diagnostic, Result};
+use language::locks::read;
+use plan::event::Event;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::Arc;
+
+impl Run {
+    /// Returns true if this run is for [`Run::destroy`].
+    pub fn is_destroy(&self) -> bool {
+        self.more.destroy.is_some()
+    }
+
+    /// Removes, or plans to remove, what the project has created. The playbooks supply only the
+    /// order of the hosts and their variables.
+    ///
+    /// # Errors
+    /// Fails, before any host is contacted, if a playbook or a host's variables cannot be read.
+    pub async fn destroy(self: &Arc<Run>, playbooks: &[PathBuf]) -> Result<(), Vec<Diagnostic>> {
+        let (Some(destroy), Some(options)) = (self.more.destroy.as_deref(), &self.settings.prune)
+        else {
+            return Ok(());
+        };
+        let waves = self.waves_in_reverse(destroy, playbooks)?;
+        for host in waves.iter().flatten() {
+            self.fleet.require_variables(host)?;
+            if self.allows_lockout(&HostScope::of_host(&self.fleet, host))? {
+                self.access_changes.allow_lockout(host);
+            }
+        }
+        let warnings = GroupedWarnings::default();
+        let mut ledgers: Vec<LedgerOrphans> = Vec::new();
+        for hosts in waves.iter().take_while(|_| !self.stopped()) {
+            self.observer.observe(&Event::PlayStarted {
+                play: "destroy".into(),
+                hosts: hosts.clone(),
+                free: false,
+                checks: !self.live,
+                wave: None,
+            });
+            let removals =
+                hosts.iter().map(|host| self.destroy_host(destroy, options, host, &warnings));
+            ledgers.extend(futures::future::join_all(removals).await.into_iter().flatten());
+        }
+        warnings.emit(self);
+        if !self.live && !ledgers.is_empty() {
+            self.warn_if_unrecorded(destroy, &ledgers);
+        }
+        Ok(())
+    }
+
+    /// Removes a host's resources, and returns what its ledgers listed before that.
+    async fn destroy_host(
+        &self,
+        destroy: &Destroy,
+        options: &Prune,
+        host: &str,
+        warnings: &GroupedWarnings,
+    ) -> Vec<LedgerOrphans> {
+        self.progress.enter_play(host);
+        let ledgers = match self.find_created(destroy, host, warnings).await {
+            Ok(ledgers) => ledgers,
+            Err(error) => {
+                self.report_unread_ledger(host, &error);
+                return Vec::new();
+            }
+        };
+        let notifications = &Notifications::of(self);
+        let mut prune =
+            HostPrune { run: self, options, host, notifications, warnings, kept: IndexMap::new() };
+        prune.remove_all(&ledgers).await;
+        for (reason, labels) in &prune.kept {
+            let (labels, count) = prune.list_labels(labels);
+            let verb = if count == 1 { "stays" } else { "stay" };
+            destroy.remains.add(host, format!("{labels} {verb}: {reason}"));
+        }
+        ledgers
+    }
+
+    /// Groups the hosts by their last play, and returns the groups from the last play to the first.
+    /// Hosts without a play come last.
+    fn waves_in_reverse(
+        self: &Arc<Run>,
+        destroy: &Destroy,
+        playbooks: &[PathBuf],
+    ) -> Result<Vec<Vec<String>>, Vec<Diagnostic>> {
+        let mut plays = Vec::new();
+        for playbook in playbooks {
+            plays.extend(self.listings(playbook).map_err(|errors| self.suggest_project(errors))?);
+        }
+        let mut last_plays: IndexMap<String, Option<usize>> =
+            destroy.hosts.iter().map(|host| (host.clone(), None)).collect();
+        let inventory = read(&self.fleet.inventory);
+        for (number, play) in plays.into_iter().enumerate() {
+            for host in play.hosts {
+                // The implicit `localhost` has no entry in the inventory.
+                if last_plays.contains_key(&host) || !inventory.hosts.contains_key(&host) {
+                    last_plays.insert(host, Some(number));
+                }
+            }
+        }
+        let mut waves: BTreeMap<Option<usize>, Vec<String>> = BTreeMap::new();
+        for (host, last_play) in last_plays {
+            waves.entry(last_play).or_default().push(host);
+        }
+        Ok(waves.into_values().rev().collect())
+    }
+
+    fn suggest_project(&self, mut errors: Vec<Diagnostic>) -> Vec<Diagnostic> {
+        if let Some((error, project)) = errors.last_mut().zip(self.settings.project.as_deref()) {
+            error.hints.push(format!(
+                "to destroy the project without its playbook, pass only `--project {}`",
+                transport::quote(project)
+            ));
+        }
+        errors
+    }
+
+    /// Returns a host's resources within the scope, from the ledgers of all of the project's users.
+    async fn find_created(
+        &self,
+        destroy: &Destroy,
+        host: &str,
+        warnings: &GroupedWarnings,
+    ) -> Result<Vec<LedgerOrphans>> {
+        let Some(mut report) = self.report_of(host) else { return Ok(Vec::new()) };
+        report.role.clone_from(&destroy.role);
+        report.run.hosts.iter_mut().for_each(|own| own.complete = true);
+        let mut ledgers = self.search_ledgers(host, &report, warnings).await?;
+        for ledger in &mut ledgers {
+            // Another role may have orphans of its own.
+            ledger.orphans.retain(|orphan| report.covers(&orphan.task.name));
+            // Only an apply can confirm a former name, because it compares the tasks.
+            for name in ledger.other_names.iter().filter(|name| self.may_be_former_name(host, name))
+            {
+                let text = format!(
+                    "resources that `{}` applied to the host name `{}` stay: only an apply takes them over",
+                    name.project, name.host
+                );
+                destroy.remains.add(host, text);
+            }
+        }
+        Ok(ledgers)
+    }
+
+    /// Warns if the project or role has no resources on any host, because its name may be wrong.
+    fn warn_if_unrecorded(&self, destroy: &Destroy, ledgers: &[LedgerOrphans]) {
+        let list = |names: &BTreeSet<&str>| names.iter().copied().collect::<Vec<_>>().join(", ");
+        let project = self.settings.project.as_deref().unwrap_or_default();
+        let roles: BTreeSet<&str> =
+            ledgers.iter().flat_map(|ledger| &ledger.roles).map(String::as_str).collect();
+        if ledgers.iter().all(|ledger| ledger.managed == 0) {
+            let names = ledgers.iter().flat_map(|ledger| &ledger.other_names);
+            let others: BTreeSet<&str> =
+                names.map(|name| name.project.as_str()).filter(|other| *other != project).collect();
+            let mut warning =
+                Diagnostic::input(format!("no host has resources of the project `{project}`"));
+            if !others.is_empty() {
+                warning = warning
+                    .note(format!("these projects have resources: {}", list(&others)))
+                    .hint("to select a project, pass its playbook or `--project NAME`");
+            }
+            self.warn(warning);
+        } else if let Some(role) = destroy.role.as_deref().filter(|role| !roles.contains(role)) {
+            let mut warning =
+                Diagnostic::input(format!("no host has resources of the role `{role}`"));
+            if !roles.is_empty() {
+                warning = warning.note(format!("these roles have resources: {}", list(&roles)));
+            }
+            self.warn(warning);
+        }
+    }
+}

@@ -1,0 +1,31 @@
+//! The scope of `engine destroy`, and what it leaves on the hosts.
+
+use super::grouped_warnings::GroupedWarnings;
+
+/// What a destroy removes. The runs that plan and apply it share one value.
+#[derive(Debug)]
+pub struct Destroy {
+    /// The inventory hosts to remove resources from.
+    pub(crate) hosts: Vec<String>,
+    /// The only role whose resources are removed.
+    pub(crate) role: Option<String>,
+    pub(crate) remains: GroupedWarnings,
+}
+
+impl Destroy {
+    /// Creates the scope for a project's resources on these hosts, or for those of one role.
+    pub fn new(hosts: Vec<String>, role: Option<String>) -> Destroy {
+        Destroy { hosts, role, remains: GroupedWarnings::default() }
+    }
+
+    /// Returns true unless only one role is removed.
+    pub fn is_whole_project(&self) -> bool {
+        self.role.is_none()
+    }
+
+    /// Returns and clears the descriptions of what the last run did not undo. Each starts with its
+    /// hosts.
+    pub fn take_remains(&self) -> Vec<String> {
+        self.remains.take().into_iter().map(|remainder| remainder.summary).collect()
+    }
+}
