@@ -7,8 +7,8 @@
 mod clouds;
 mod environment;
 mod failure;
-mod patience;
 mod rest;
+mod retry;
 pub mod sops;
 #[doc(hidden)]
 pub mod test_support;
@@ -20,6 +20,6 @@ pub use clouds::aws::encoded;
 pub use clouds::{aws, azure, google, openstack, vsphere};
 pub use environment::Environment;
 pub use failure::{Failure, Result};
-pub use patience::{ask, json};
 pub use rest::{Api, page_of};
+pub use retry::{ask, json};
 pub use together::side_by_side;

@@ -1,7 +1,7 @@
 //! A generic client for JSON APIs over HTTP.
 
 use crate::xml::Answer;
-use crate::{Environment, Failure, Result, patience};
+use crate::{Environment, Failure, Result, retry};
 use host::clients::http::{Request, Response};
 use serde_json::Value as Json;
 use std::path::PathBuf;
@@ -85,7 +85,7 @@ impl<'a> Api<'a> {
             agent: concat!("engine/", env!("CARGO_PKG_VERSION")).into(),
             ..Request::get(&url)
         };
-        let response = patience::send_with_retries(
+        let response = retry::send_with_retries(
             &request,
             self.around,
             |response| response.status.is_some_and(|status| self.settled.contains(&status)),

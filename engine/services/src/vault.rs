@@ -2,7 +2,7 @@
 //!
 //! Source: <https://developer.hashicorp.com/vault/api-docs>.
 
-use crate::{Environment, Failure, Result, patience};
+use crate::{Environment, Failure, Result, retry};
 use host::clients::http::{Request, Response};
 use serde_json::{Value as Json, json};
 use std::path::PathBuf;
@@ -99,7 +99,7 @@ impl Session<'_> {
             response.status == Some(503)
                 && String::from_utf8_lossy(&response.body).contains("sealed")
         };
-        let response = patience::send_with_retries(&request, self.around, is_sealed, |_| false)?;
+        let response = retry::send_with_retries(&request, self.around, is_sealed, |_| false)?;
         if is_sealed(&response) {
             let failure = Failure {
                 status: response.status,

@@ -77,6 +77,9 @@ pub struct Failure {
 #[derive(Debug, Clone)]
 pub struct Refused(pub String);
 
+/// Ansible's `msg` for a command that exits with a non-zero code. Playbooks match on it.
+pub const NON_ZERO_EXIT: &str = "non-zero return code";
+
 impl Failure {
     /// Creates a failure with a message.
     pub fn new(message: impl Into<String>) -> Failure {
@@ -93,6 +96,11 @@ impl Failure {
     pub fn with(mut self, name: &str, value: impl Into<Value>) -> Failure {
         self.returns.insert(Value::str(name), value.into());
         self
+    }
+    /// Returns true if a command ran and exited with a non-zero code. Ansible's modules report that
+    /// only by including [`NON_ZERO_EXIT`] in their `msg`, so the built-in modules do the same.
+    pub fn is_non_zero_exit(&self) -> bool {
+        self.message.contains(NON_ZERO_EXIT)
     }
 }
 

@@ -19,7 +19,7 @@ pub use query::Query;
 pub use shapes::Shape;
 pub use signature::encoded;
 
-use crate::{Environment, Failure, Result, patience};
+use crate::{Environment, Failure, Result, retry};
 use host::clients::http::{Request, Response};
 use std::time::Duration;
 
@@ -67,7 +67,7 @@ impl Client<'_> {
             ..request
         };
         let signed = signature::sign_request(request, self, signature::now());
-        patience::ask(&signed, self.around, |response| {
+        retry::ask(&signed, self.around, |response| {
             response.status.is_some_and(|status| status >= 400) && {
                 let body_text = String::from_utf8_lossy(&response.body);
                 RETRYABLE_ERROR_CODES.iter().any(|code| {
@@ -114,7 +114,7 @@ impl Client<'_> {
 
     /// Adds the region to a failure, and a hint to check it if the host name did not resolve.
     fn with_region(&self, failure: Failure) -> Failure {
-        let unknown = failure.notes.iter().any(|note| note.contains("host name is not known"));
+        let unknown = failure.code.as_deref() == Some(retry::HOST_NOT_FOUND_CODE);
         let failure = failure.note(format!("the region is {}", self.region));
         if unknown {
             failure.hint("check the name of the region, and the network")

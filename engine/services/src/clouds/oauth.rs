@@ -1,6 +1,6 @@
 //! OAuth 2.0 access tokens (RFC 6749), including JWT assertions (RFC 7523).
 
-use crate::{Environment, Failure, Result, encoded, patience};
+use crate::{Environment, Failure, Result, encoded, retry};
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use host::clients::http::Request;
@@ -27,7 +27,7 @@ pub(crate) fn token(
         body: Some(body.join("&").into_bytes()),
         ..Request::get(url)
     };
-    let response = patience::ask(&request, around, |_| false)?;
+    let response = retry::ask(&request, around, |_| false)?;
     let token_json = crate::json(&response).unwrap_or_default();
     if let Some(token) = token_json.get("access_token").and_then(Json::as_str) {
         return Ok(token.to_owned());

@@ -7,7 +7,7 @@ use host::Host;
 use host::clients::docker::{Call, escaped, streams};
 use protocol::byte_text;
 use protocol::change::{Action, Change};
-use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::outcome::{Failure, ModuleError, NON_ZERO_EXIT, Outcome};
 use protocol::value::{Map, Value};
 use serde_json::json;
 use std::time::Duration;
@@ -132,7 +132,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         })
     };
     if rc != 0 {
-        return Err(Failure::new("non-zero return code")
+        return Err(Failure::new(NON_ZERO_EXIT)
             .with("stdout", shown(out))
             .with("stderr", shown(err))
             .with("rc", rc)

@@ -341,6 +341,17 @@ pub enum Trouble {
     },
 }
 
+/// The reason in [`Trouble::Request`] if the host name has no address. The enum is released, so it
+/// cannot get a variant for that.
+const HOST_NOT_FOUND: &str = "the host name is not known";
+
+impl Trouble {
+    /// Returns true if the server's host name has no address.
+    pub fn is_host_not_found(&self) -> bool {
+        matches!(self, Trouble::Request(why) if why == HOST_NOT_FOUND)
+    }
+}
+
 impl From<String> for Trouble {
     fn from(why: String) -> Trouble {
         Trouble::Request(why)
@@ -356,7 +367,7 @@ fn error_message(error: ureq::Error) -> String {
         }
         ureq::Error::Io(e) => e.to_string(),
         ureq::Error::ConnectionFailed => "connection refused".to_string(),
-        ureq::Error::HostNotFound => "the host name is not known".to_string(),
+        ureq::Error::HostNotFound => HOST_NOT_FOUND.to_string(),
         ureq::Error::Other(e) => e.to_string(),
         e => e.to_string(),
     };

@@ -86,10 +86,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     }
     let stdin = stdin_bytes(args.stdin.as_deref(), args.stdin_add_newline);
-    run_and_report(host, shown, args.strip_empty_ends, |host| {
+    run_and_report(host, shown, args.strip_empty_ends, COMMAND_FAILED, |host| {
         host.execute(&Command { cwd: chdir.clone(), stdin, of_task: true, ..Command::new(argv) })
     })
-    .map_err(reword_exit_failure)
 }
 
 /// Ansible's error message for a missing command.
@@ -288,27 +287,18 @@ pub(crate) fn skipped_outcome(cmd: Value, why: Reason) -> Outcome {
     outcome
 }
 
-/// Rewords a "non-zero return code" failure as ansible-core does since 2.21; `script` and others
-/// keep the shorter message. Other errors pass through unchanged.
-pub(crate) fn reword_exit_failure(halt: ModuleError) -> ModuleError {
-    match halt {
-        ModuleError::Failed(mut failure) if failure.message == NON_ZERO => {
-            failure.message = format!("The command exited with a {NON_ZERO}.");
-            ModuleError::Failed(failure)
-        }
-        other => other,
-    }
-}
-
-const NON_ZERO: &str = "non-zero return code";
+/// The `msg` of `command` and `shell` for a non-zero exit code, as in ansible-core since 2.21.
+/// Other modules use the shorter `NON_ZERO_EXIT`.
+pub(crate) const COMMAND_FAILED: &str = "The command exited with a non-zero return code.";
 
 /// Calls `execute` and builds the return values of Ansible's command modules (`rc`, `stdout`,
-/// `delta` …), failing on a non-zero exit code. They are unknown if `execute` returns `None`, as in
-/// a plan.
+/// `delta` …), which are unknown if `execute` returns `None`, as in a plan. Fails with
+/// `exit_message` on a non-zero exit code.
 pub(crate) fn run_and_report(
     host: &mut Host,
     cmd: Value,
     strip: bool,
+    exit_message: &str,
     execute: impl FnOnce(&mut Host) -> Result<Option<Output>, ModuleError>,
 ) -> Result<Outcome, ModuleError> {
     let start = SystemTime::now();
@@ -335,7 +325,7 @@ pub(crate) fn run_and_report(
         returns.insert(Value::str("msg"), "".into());
         return Ok(Outcome { returns, ..Outcome::default() });
     }
-    Err(Failure { returns, ..Failure::new(NON_ZERO) }.into())
+    Err(Failure { returns, ..Failure::new(exit_message) }.into())
 }
 
 /// Returns the result of a command that only the apply runs.

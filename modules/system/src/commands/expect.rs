@@ -6,7 +6,7 @@ use host::formats::python_regex::{Flags, Pattern};
 use host::processes::prompts::{Dialogue, Question};
 use host::processes::shell_words;
 use host::{Command, Host};
-use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::outcome::{Failure, ModuleError, NON_ZERO_EXIT, Outcome};
 use protocol::value::{Map, Value};
 use std::time::Duration;
 
@@ -71,7 +71,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         patience: u64::try_from(args.timeout).ok().map(Duration::from_secs),
     };
     let mut late = false;
-    let done = run_and_report(host, shown, true, |host| {
+    let done = run_and_report(host, shown, true, NON_ZERO_EXIT, |host| {
         let ended =
             host.converse(&Command { cwd: chdir.clone(), ..Command::new(argv) }, &dialogue)?;
         late = ended.as_ref().is_some_and(|ended| ended.late);

@@ -4,7 +4,7 @@ use crate::commands::command::{Conditions, run_and_report, skipped_outcome};
 use contract::{arguments, module};
 use host::Host;
 use host::processes::shell_words;
-use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::outcome::{Failure, ModuleError, NON_ZERO_EXIT, Outcome};
 use protocol::value::Value;
 
 arguments! {
@@ -84,7 +84,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     })?;
     let interpreter =
         shell_words::split(args.executable.as_deref().unwrap_or_default()).unwrap_or_default();
-    run_and_report(host, Value::str(line), false, |host| {
+    run_and_report(host, Value::str(line), false, NON_ZERO_EXIT, |host| {
         host.execute_script(&name, blob, &interpreter, words.get(1..).unwrap_or_default(), chdir)
     })
 }

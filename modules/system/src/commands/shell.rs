@@ -1,8 +1,8 @@
 //! The `shell` module: runs a command line in a shell.
 
 use crate::commands::command::{
-    Conditions, NO_COMMAND, WARN_REMOVED_MESSAGE, reword_exit_failure, run_and_report,
-    skipped_outcome, stdin_bytes,
+    COMMAND_FAILED, Conditions, NO_COMMAND, WARN_REMOVED_MESSAGE, run_and_report, skipped_outcome,
+    stdin_bytes,
 };
 use contract::{arguments, module};
 use host::{Command, Host};
@@ -84,6 +84,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let shell = args.executable.as_deref().unwrap_or("/bin/sh");
     let stdin = stdin_bytes(args.stdin.as_deref(), args.stdin_add_newline);
     let command = Command { cwd: chdir.clone(), stdin, ..Command::new([shell, "-c", line]) };
-    run_and_report(host, Value::str(line), args.strip_empty_ends, |host| host.execute(&command))
-        .map_err(reword_exit_failure)
+    run_and_report(host, Value::str(line), args.strip_empty_ends, COMMAND_FAILED, |host| {
+        host.execute(&command)
+    })
 }

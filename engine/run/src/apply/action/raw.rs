@@ -84,7 +84,7 @@ pub(crate) async fn raw(
         true => done,
         false => {
             let mut done = done;
-            done.returns.insert("msg".into(), "non-zero return code".into());
+            done.returns.insert("msg".into(), protocol::outcome::NON_ZERO_EXIT.into());
             ActionResult {
                 status: Status::Failed,
                 message: Some(format!("the command exited with code {}", output.code)),

@@ -139,13 +139,14 @@ pub(crate) fn result_from_response(response: Response, delegate: Option<String>)
     match response.status {
         WireStatus::Done | WireStatus::Skipped => done,
         WireStatus::Failed(failure) => {
+            let is_non_zero_exit = failure.is_non_zero_exit();
             let mut returns = done.returns;
             returns.extend(failure.returns);
             // Keep the module's own `msg`, which may use Ansible's wording because playbooks match
             // on it.
             returns.entry("msg".into()).or_insert_with(|| failure.message.as_str().into());
             let message = match returns.get("rc").and_then(Value::as_int) {
-                Some(code) if failure.message.contains("non-zero return code") => {
+                Some(code) if is_non_zero_exit => {
                     format!("the command exited with code {code}")
                 }
                 _ => failure.message,

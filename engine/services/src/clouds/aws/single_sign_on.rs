@@ -3,7 +3,7 @@
 //! Source: <https://docs.aws.amazon.com/sdkref/latest/guide/feature-sso-credentials.html>.
 
 use super::{Credentials, Profiles, credentials::credentials_from_json, endpoint, signature};
-use crate::{Environment, Failure, Result, patience};
+use crate::{Environment, Failure, Result, retry};
 use host::clients::http::Request;
 use host::formats::digest;
 use jiff::Timestamp;
@@ -63,7 +63,7 @@ pub(super) fn credentials(
         signature::encoded(role)
     );
     let headers = vec![("x-amz-sso_bearer_token".to_owned(), field("accessToken").to_owned())];
-    let response = patience::ask(&Request { headers, ..Request::get(&url) }, around, |_| false)?;
+    let response = retry::ask(&Request { headers, ..Request::get(&url) }, around, |_| false)?;
     match response.status {
         Some(200) => {}
         Some(401) => return Err(login_required("the login has expired")),

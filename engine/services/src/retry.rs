@@ -4,6 +4,8 @@ use crate::{Environment, Failure, Result};
 use host::clients::http::{self, Request, Response, without_password};
 use std::time::Duration;
 
+/// The [`Failure::code`] of a request to a host name that has no address.
+pub(crate) const HOST_NOT_FOUND_CODE: &str = "HostNotFound";
 /// The maximum number of attempts per request.
 const MAX_ATTEMPTS: u32 = 6;
 /// The longest delay before a retry. A longer `Retry-After` is treated as a final response.
@@ -60,10 +62,11 @@ pub(crate) fn send_with_retries(
             // A truncated response is worth retrying. An unreachable service is unlikely to recover
             // soon.
             Err(http::Trouble::Broken { .. }) if attempts < 3 => backoff(attempts),
-            Err(trouble) => {
-                return Err(Box::new(
-                    Failure::new(format!("no answer from {display_url}")).note(trouble.to_string()),
-                ));
+            Err(error) => {
+                let failure =
+                    Failure::new(format!("no answer from {display_url}")).note(error.to_string());
+                let code = error.is_host_not_found().then(|| HOST_NOT_FOUND_CODE.to_owned());
+                return Err(Box::new(Failure { code, ..failure }));
             }
         };
         std::thread::sleep(wait);
