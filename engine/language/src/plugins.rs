@@ -150,6 +150,9 @@ pub fn find(kind: Kind, name: &str, native: bool) -> Result<Option<Plugin>> {
             .find(|path| path.file_stem().is_some_and(|stem| stem == short))
             .and_then(found));
     }
+    if crate::confinement::is_active() {
+        return Ok(files.iter().find(|path| files::mentions_name(path, short)).and_then(found));
+    }
     let mut broken = None;
     for path in files.iter().filter(|path| !native || files::mentions_name(path, short)) {
         match defined_plugin_names(kind, path).as_ref() {

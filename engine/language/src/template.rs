@@ -19,6 +19,7 @@ mod scope;
 mod syntax;
 mod values;
 
+use crate::confinement::Identity;
 use crate::diagnostic::Result;
 use crate::plugins::Question;
 use crate::source::{Place, Source};
@@ -41,7 +42,7 @@ use std::sync::Arc;
 pub use syntax::free_variables::Names;
 pub use syntax::truth_values::{Kind, NoTruthValue};
 use values::frame::{Engine, Frame};
-use values::{convert, errors, node_values};
+use values::{convert, errors, identify, node_values, unreadable};
 
 /// The template renderer. One instance serves the whole run and caches parsed templates.
 #[derive(Default)]
@@ -81,6 +82,27 @@ impl Templates {
         Frame::new(scope.clone(), self.environments.clone())
     }
 
+    /// Calls `render` with a new frame. If a variable is undefined that an unreadable source may
+    /// define, calls it again with such variables unknown.
+    fn render<T>(
+        &self,
+        scope: &Arc<dyn Scope>,
+        render: impl Fn(&Arc<Frame>) -> Result<T>,
+    ) -> Result<T> {
+        match render(&self.frame(scope)) {
+            Err(error) if error.kind == crate::diagnostic::Kind::Undefined => {
+                unreadable::with_all_defined(|| render(&self.frame(scope))).unwrap_or(Err(error))
+            }
+            result => result,
+        }
+    }
+
+    /// In a confined process, identifies files and directories by their content and by the variables
+    /// that they may read.
+    pub fn identify_paths(&self, paths: &[PathBuf], scope: &Arc<dyn Scope>) -> Identity {
+        identify::identify_paths(paths, &self.frame(scope))
+    }
+
     /// Marks registered secrets in the result, and reports it to the scope if it contains any
     /// secret.
     fn report_secrets(&self, value: Result<Value>, scope: &Arc<dyn Scope>) -> Result<Value> {
@@ -103,7 +125,7 @@ impl Templates {
         match node_values::constant_value(node) {
             Some(value) => self.report_secrets(Ok(value), scope),
             None => {
-                let render = || evaluate::node_value(node, &self.frame(scope));
+                let render = || self.render(scope, |frame| evaluate::node_value(node, frame));
                 self.report_secrets(self.values.of(NodeKey(node.clone()), scope, render), scope)
             }
         }
@@ -115,7 +137,7 @@ impl Templates {
     /// # Errors
     /// The same as [`Templates::value`]. Also fails if the result is not a boolean.
     pub fn condition(&self, node: &Node, scope: &Arc<dyn Scope>) -> Result<Condition> {
-        let evaluate_condition = || condition::condition(node, &self.frame(scope));
+        let evaluate_condition = || self.render(scope, |frame| condition::condition(node, frame));
         if node.as_str().is_some() {
             self.conditions.of(NodeKey(node.clone()), scope, evaluate_condition)
         } else {
@@ -184,7 +206,8 @@ impl Templates {
         scope: &Arc<dyn Scope>,
     ) -> Result<Value> {
         let place = Place { source: file.clone(), line: 1, column: 1, length: 0 };
-        let render = || files::render_file(file.text(), options, &place, &self.frame(scope));
+        let render =
+            || self.render(scope, |frame| files::render_file(file.text(), options, &place, frame));
         self.report_secrets(
             self.files.of(FileKey(file.clone(), options.to_vec()), scope, render),
             scope,
@@ -195,7 +218,8 @@ impl Templates {
     /// and the parts that depend on them, and [`crate::vault::REDACTED`] replaces secrets. Returns
     /// `None` if the rest cannot be rendered either.
     pub fn sketch(&self, node: &Node, scope: &Arc<dyn Scope>) -> Option<String> {
-        gaps::text_with_gaps(node, &self.frame(scope))
+        let sketch = || gaps::text_with_gaps(node, &self.frame(scope));
+        sketch().or_else(|| unreadable::with_all_defined(sketch).flatten())
     }
 
     /// Renders a template file partially, as `sketch` does, with placeholders for unknown values
@@ -207,7 +231,8 @@ impl Templates {
         scope: &Arc<dyn Scope>,
     ) -> Option<String> {
         let place = Place { source: file.clone(), line: 1, column: 1, length: 0 };
-        gaps::file_with_gaps(file.text(), options, &place, &self.frame(scope))
+        let sketch = || gaps::file_with_gaps(file.text(), options, &place, &self.frame(scope));
+        sketch().or_else(|| unreadable::with_all_defined(sketch).flatten())
     }
 
     /// Handles a request from a Python plugin that runs outside a template, such as a variable
@@ -242,8 +267,14 @@ impl Templates {
         module: &str,
         scope: &Arc<dyn Scope>,
     ) -> Result<Value> {
-        self.report_secrets(lookups::with_lookup(name, terms, module, &self.frame(scope)), scope)
+        let found = self.render(scope, |frame| lookups::with_lookup(name, terms, module, frame));
+        self.report_secrets(found, scope)
     }
+}
+
+/// In a confined process, returns the sources of a scope's variables that cannot be read.
+pub fn unreadable_sources(scope: &Arc<dyn Scope>) -> Vec<Identity> {
+    unreadable::sources(scope, false)
 }
 
 /// Returns the files that match a glob pattern with `*`, `?` and `[…]`.

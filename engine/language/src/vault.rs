@@ -4,6 +4,7 @@ mod cipher;
 mod envelope;
 mod masking;
 mod password;
+mod placeholders;
 mod redaction;
 pub(crate) mod sops;
 
@@ -249,6 +250,11 @@ impl Vault {
     /// # Errors
     /// The same as [`Vault::open`].
     pub fn plain(&self, source: Source) -> Result<Source> {
+        if crate::confinement::is_active()
+            && let Some(placeholder) = self.placeholder_for(&source)
+        {
+            return Ok(placeholder);
+        }
         if !is_encrypted(source.text().as_bytes()) {
             let opened = if sops::may_be_encrypted(source.text()) {
                 sops::decrypt_variables(&source)?

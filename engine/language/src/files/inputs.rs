@@ -31,6 +31,9 @@ pub fn read(path: &Path) -> io::Result<Vec<u8>> {
         // The plan creates this file, so it is not an input.
         return Ok(content);
     }
+    if !crate::confinement::may_read(path) {
+        return Err(io::Error::other("it is outside the repository"));
+    }
     let file = fs::File::open(path)?;
     let length = file.metadata()?.len().min(LIMIT);
     let mut bytes = Vec::with_capacity(usize::try_from(length).unwrap_or(0) + 1);

@@ -3,6 +3,7 @@
 //!
 //! The state is process-wide, like [`super::inputs`]. It is empty during apply.
 
+use crate::confinement;
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -66,6 +67,11 @@ fn write_planned() -> RwLockWriteGuard<'static, Planned> {
 fn absolute_path(path: &Path) -> PathBuf {
     std::path::absolute(path)
         .map_or_else(|_| path.to_path_buf(), |path| path.components().collect())
+}
+
+/// Describes a path that a confined process may not read.
+fn outside_repository(path: &Path) -> String {
+    format!("{}, which is outside the repository", path.display())
 }
 
 /// Clears all planned changes of local files, for a new run.
@@ -177,6 +183,9 @@ pub fn matching(
     found: Vec<PathBuf>,
     fits: &dyn Fn(&str) -> bool,
 ) -> Result<Vec<PathBuf>, String> {
+    if !confinement::may_read(pattern) || !found.iter().all(|path| confinement::may_read(path)) {
+        return Err(outside_repository(pattern));
+    }
     let planned = read_planned();
     if planned.paths.is_empty() && planned.creators.is_empty() {
         return Ok(found);
@@ -250,6 +259,9 @@ impl Planned {
     /// Returns whether a path exists once the planned changes are made, or `Open` if only apply can
     /// tell. With `file`, only a regular file counts.
     fn at(&self, path: &Path, file: bool) -> Found {
+        if !confinement::may_read(path) {
+            return Found::Open(outside_repository(path));
+        }
         let exists_on_disk = || if file { path.is_file() } else { path.exists() };
         if self.paths.is_empty() && self.creators.is_empty() {
             return if exists_on_disk() {

@@ -21,6 +21,7 @@ use super::values::errors::{
 };
 use super::values::frame::{self, Frame};
 use super::values::{containers, lazy_value, taint};
+use crate::confinement::{self, Identity, IdentityBuilder};
 use crate::diagnostic::{Diagnostic, Kind, Result};
 use crate::plugins::{Kind as PluginKind, Plugin};
 use crate::yaml::Node;
@@ -99,6 +100,16 @@ impl Implementation {
         }
     }
 
+    /// Returns true if the lookup depends only on its terms, variables and the project's files. Only
+    /// such lookups run in a confined process.
+    fn reads_only_project(&self, short: &str) -> bool {
+        let tables = [lists::LOOKUPS, sequence::LOOKUPS, files::LOOKUPS, tables::LOOKUPS];
+        let mut names = tables.into_iter().flatten().map(|(name, _)| *name);
+        matches!(self, Implementation::Own(_))
+            && (matches!(short, "varnames" | "inventory_hostnames")
+                || names.any(|name| name == short))
+    }
+
     /// Fails if the lookup accesses external state (a user's plugin, or one of `EXTERNAL_LOOKUPS`)
     /// while earlier tasks have not finished. Speculative rendering may only use lookups that
     /// depend solely on their terms and on variables.
@@ -109,6 +120,9 @@ impl Implementation {
                 if short == "vars" || lists::LOOKUPS.iter().any(|(own, _)| *own == short) =>
             {
                 Ok(())
+            }
+            _ if confinement::is_active() && !self.reads_only_project(short) => {
+                Err(taint::unknown(&format!("the lookup `{short}`")))
             }
             _ if guess::is_guess() => Err(template_error("its task has not started")),
             Implementation::Own(_) if !EXTERNAL_LOOKUPS.contains(&short) => Ok(()),
@@ -189,6 +203,11 @@ pub(crate) fn lookup_function(
         (Err(_), Some("ignore" | "warn")) if !taint::is_unknown() => {
             return Ok(to_jinja(if wants_list { Value::list([]) } else { Value::Null }));
         }
+        // A placeholder lets partial rendering show the rest of the template.
+        (Err(_), _) if confinement::is_active() && taint::is_unknown() => {
+            let short = name.rsplit('.').next().unwrap_or(&name);
+            return Ok(taint::unknown_value(&format!("the lookup `{short}`")));
+        }
         // The result is undefined as the variable itself would be, so that `default` applies to it.
         (Err(e), _)
             if !wants_list
@@ -230,6 +249,35 @@ pub(crate) fn with_lookup(
     module: &str,
     frame: &Arc<Frame>,
 ) -> Result<Value> {
+    let found = run_for_loop(name, terms, module, frame)?;
+    match found.reveal() {
+        Value::Unknown(label) if confinement::is_active() => {
+            let mut builder = IdentityBuilder::default();
+            builder.text(name.rsplit('.').next().unwrap_or(name));
+            builder.identity(&Identity::of_label(label));
+            identify_terms(terms, frame, &mut builder);
+            Ok(Value::unknown(builder.finish().label()))
+        }
+        _ => Ok(found),
+    }
+}
+
+/// Adds each term of a lookup to an identity: its value, or its text if it is undefined.
+fn identify_terms(terms: &Node, frame: &Arc<Frame>, builder: &mut IdentityBuilder) {
+    match (node_value(terms, frame), terms.as_list(), terms.as_map()) {
+        (Ok(value), ..) => builder.value(&value),
+        (Err(_), Some(items), _) => {
+            items.iter().for_each(|item| identify_terms(item, frame, builder));
+        }
+        (Err(_), _, Some(pairs)) => {
+            pairs.iter().for_each(|(_, item)| identify_terms(item, frame, builder));
+        }
+        (Err(_), ..) => builder.value(&terms.raw()),
+    }
+}
+
+/// Renders the terms of `with_NAME` and runs the lookup.
+fn run_for_loop(name: &str, terms: &Node, module: &str, frame: &Arc<Frame>) -> Result<Value> {
     let lookup = find(name).map_err(|e| Box::new(diagnose(&e, terms.place(), None, frame)))?;
     let short = name.rsplit('.').next().unwrap_or(name);
     let value = match (short, terms.as_list()) {

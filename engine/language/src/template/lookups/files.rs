@@ -86,6 +86,9 @@ pub(crate) fn read_bytes(
         find_file(request, name, kind)?.ok_or_else(|| not_found_error(request, name, kind))?;
     let bytes = crate::files::inputs::read(&path)
         .map_err(|e| template_error(format!("cannot read {}: {e}", path.display())))?;
+    if let Some(identity) = request.frame.engine().vault().undecryptable(&path, &bytes) {
+        return Err(taint::unknown(&identity.label()));
+    }
     let plain =
         request.frame.engine().vault().content(&path, &bytes).map_err(|d| from_diagnostic(*d))?;
     let planned_secret = matches!(planned::content(&path), Ok(Some((_, true))));

@@ -9,6 +9,7 @@ use crate::template::scope::configured::allows_broken_conditions;
 use crate::template::syntax::free_variables::Names;
 use crate::template::syntax::{is_template, rewrite};
 use crate::template::values::frame::Frame;
+use crate::template::values::identify::Template;
 use crate::template::values::node_values;
 use crate::yaml::{Data, Node};
 use protocol::value::Value;
@@ -85,6 +86,7 @@ fn evaluate_string(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condit
         evaluate_expression(&template, node.place(), frame)
     })
     .map_err(|e| Box::new(as_condition_error(*e)))?;
+    let value = Template::new(&template, node.place()).identify(value, frame);
     if let Some(what) = value.first_unknown() {
         let truth = lone(&template).and_then(|inner| {
             partial_condition::evaluate_three_valued(inner, &mut |part| {
@@ -128,6 +130,7 @@ fn evaluate_part(part: &str, node: &Node, frame: &Arc<Frame>) -> Option<bool> {
 fn evaluate_blocks(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condition> {
     let value = compute_as_data(node.place(), frame, || evaluate(text, node.place(), frame))
         .map_err(|e| Box::new(as_condition_error(*e)))?;
+    let value = Template::new(text, node.place()).identify(value, frame);
     if let Some(what) = value.first_unknown() {
         return Ok(Condition::Unknown(what.to_owned()));
     }

@@ -10,6 +10,7 @@ use crate::template::syntax::{is_template, template_name};
 use crate::template::values::convert::data;
 use crate::template::values::errors::{diagnose, from_diagnostic};
 use crate::template::values::frame::{Frame, Names};
+use crate::template::values::identify::Template;
 use crate::template::values::node_values::{decrypt_value, unrendered_value, with_secrecy};
 use crate::template::values::taint;
 use crate::yaml::{Data, Node};
@@ -145,6 +146,7 @@ pub(crate) fn node_value(node: &Node, frame: &Arc<Frame>) -> Result<Value> {
             let value =
                 compute_as_data(node.place(), frame, || evaluate(text, node.place(), frame))
                     .map(without_omitted)?;
+            let value = Template::new(text, node.place()).identify(value, frame);
             Ok(with_secrecy(value, node, frame))
         }
         Data::List(items) => {

@@ -8,6 +8,7 @@ use crate::template::syntax::template_name;
 use crate::template::values::convert::output_text;
 use crate::template::values::errors::diagnose;
 use crate::template::values::frame::Frame;
+use crate::template::values::identify::Template;
 use crate::template::values::taint;
 use minijinja::value::ValueKind;
 use minijinja::{Error, Value as JinjaValue};
@@ -91,7 +92,7 @@ pub(crate) fn render_file(
 ) -> Result<Value> {
     let (syntax, body, lines) =
         split_header(text, options).map_err(|e| Box::new(diagnose(&e, place, None, frame)))?;
-    compute_as_data(place, frame, || {
+    let rendered = compute_as_data(place, frame, || {
         let value = evaluate_with(&syntax, &body, place, Some(lines), frame)?;
         match value.kind() {
             ValueKind::None => Ok(JinjaValue::from("")),
@@ -99,5 +100,6 @@ pub(crate) fn render_file(
                 .map(JinjaValue::from)
                 .map_err(|e| Box::new(diagnose(&e, place, Some(lines), frame))),
         }
-    })
+    })?;
+    Ok(Template { text, options, place }.identify(rendered, frame))
 }

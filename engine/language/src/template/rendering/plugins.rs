@@ -135,6 +135,9 @@ pub(crate) fn run(
     if guess::is_guess() {
         return Err(template_error("its task has not started"));
     }
+    if crate::confinement::is_active() {
+        return Err(taint::unknown(&format!("the {} `{name}`", plugin.kind.word())));
+    }
     let named = call
         .named
         .iter()

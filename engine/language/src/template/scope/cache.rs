@@ -69,6 +69,12 @@ impl RenderResult for Value {
     }
 }
 
+/// Returns true if a result holds for every scope with the same variables. In a confined process,
+/// that includes unknown results, because they do not depend on the progress of a plan.
+fn is_reusable(result: &impl RenderResult) -> bool {
+    result.is_known() || crate::confinement::is_active()
+}
+
 /// Cached render results, keyed by template.
 pub(crate) struct RenderCache<S, T>(RwLock<HashMap<S, Results<T>>>);
 
@@ -196,7 +202,7 @@ impl<S: Hash + Eq, T: RenderResult> RenderCache<S, T> {
             self.store_result(
                 template,
                 Some((reads, result.clone()))
-                    .filter(|(_, result)| !is_uncacheable && result.is_known()),
+                    .filter(|(_, result)| !is_uncacheable && is_reusable(result)),
             );
         }
         result

@@ -5,7 +5,7 @@ use super::errors::{
     template_error,
 };
 use super::lazy_value::LazyValue;
-use super::taint;
+use super::{taint, unreadable};
 use crate::diagnostic::{Diagnostic, Kind, Result};
 use crate::plugins::Kind as PluginKind;
 use crate::source::Place;
@@ -197,8 +197,17 @@ impl Frame {
                     let is_variable =
                         !rewrite::is_internal_name(name) && !FUNCTIONS.contains(&name);
                     if let Some(what) = self.scope.open(name).filter(|_| is_variable) {
+                        // The cache tracks such variables only in `hostvars`.
+                        if !self.is_host() {
+                            cache::mark_uncacheable();
+                        }
                         // Even whether it is defined is unknown.
                         return Some(taint::unknown_name(&format!("{name}, {what}")));
+                    }
+                    if is_variable
+                        && let Some(label) = unreadable::label(&self.scope, self.is_host(), name)
+                    {
+                        return Some(taint::unknown_name(&label));
                     }
                     self.record_miss(name);
                     return None;

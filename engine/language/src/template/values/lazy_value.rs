@@ -3,6 +3,7 @@
 use super::containers::{Dict, List};
 use super::errors::from_diagnostic;
 use super::frame::{self, Frame};
+use super::identify::Template;
 use super::{convert, node_values, taint};
 use crate::diagnostic::{Diagnostic, Kind};
 use crate::template::{datetime, syntax};
@@ -193,6 +194,7 @@ fn render_variable(text: &str, node: &Node, frame: &Arc<Frame>) -> LazyValue {
     let result = touched.redact(result, frame.engine().vault());
     if !touched.unknown.is_empty() {
         let unknown = Value::unknown(touched.names());
+        let unknown = Template::new(text, node.place()).identify(unknown, frame);
         return LazyValue::Data(if touched.secret { unknown.into_secret() } else { unknown });
     }
     match result {

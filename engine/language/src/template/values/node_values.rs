@@ -1,6 +1,7 @@
 //! Converts YAML nodes that need no rendering to data.
 
 use super::frame::Frame;
+use crate::confinement::{self, Identity};
 use crate::diagnostic::Result;
 use crate::python::datetime::Temporal;
 use crate::template::datetime;
@@ -44,9 +45,30 @@ pub(crate) fn with_secrecy(value: Value, node: &Node, frame: &Frame) -> Value {
     value.into_secret()
 }
 
-/// Decrypts a `!vault` string to a secret value. It is data: templates in it are not rendered.
+/// Decrypts a `!vault` string to a secret value. It is data: templates in it are not rendered. In a
+/// confined process, a string that cannot be decrypted is unknown.
 pub(crate) fn decrypt_value(text: &str, node: &Node, frame: &Frame) -> Result<Value> {
-    Ok(Value::Str(frame.engine().vault().text(text, node.place())?).into_sealed(text.into()))
+    match frame.engine().vault().text(text, node.place()) {
+        Ok(plain) => Ok(Value::Str(plain).into_sealed(text.into())),
+        Err(_) if confinement::is_active() => {
+            let ciphertext: String = text.split_whitespace().collect();
+            let identity = Identity::of_input(&describe_secret(node), ciphertext.as_bytes());
+            Ok(Value::unknown(identity.label()))
+        }
+        Err(error) => Err(error),
+    }
+}
+
+/// Returns a noun phrase for a `!vault` string, with the key that it is written under.
+fn describe_secret(node: &Node) -> String {
+    let (place, file) = (node.place(), node.place().source.path().display());
+    let line = place.source.line(place.line).filter(|_| !place.source.is_secret());
+    match line.and_then(|line| line.split_once(':')) {
+        Some((key, _)) => {
+            format!("the secret `{}` in {file}", key.trim_matches([' ', '-', '"', '\'']))
+        }
+        None => format!("a secret in {file}"),
+    }
 }
 
 /// Returns a scalar node's value if it needs no rendering; `None` for templates, containers and

@@ -1,0 +1,70 @@
+//! Evaluation of an untrusted project, as `engine diff` does it.
+//!
+//! A confined process treats everything outside the project's files as unknown: programs, servers,
+//! environment variables and other files. This module only decides what evaluates to an unknown
+//! value. The caller must also have the kernel refuse such access, so that a path which is not
+//! covered here fails instead of succeeding.
+
+mod identity;
+
+use crate::locks::{read, write};
+pub use identity::{Identity, IdentityBuilder, without_identities};
+use std::path::{Component, Path, PathBuf};
+use std::sync::{OnceLock, RwLock};
+
+/// The files and directories that a confined process may read.
+static READABLE: OnceLock<Vec<PathBuf>> = OnceLock::new();
+
+/// The names that `marker_variable` has returned.
+static MARKERS: RwLock<Vec<String>> = RwLock::new(Vec::new());
+
+/// Confines this process for the rest of its life. `readable` holds canonical paths. Later calls
+/// have no effect.
+pub fn confine(readable: Vec<PathBuf>) {
+    READABLE.get_or_init(|| readable);
+}
+
+/// Returns true if this process is confined.
+pub fn is_active() -> bool {
+    READABLE.get().is_some()
+}
+
+/// Returns true unless this process is confined and the path leads out of what it may read.
+pub fn may_read(path: &Path) -> bool {
+    let Some(readable) = READABLE.get() else { return true };
+    let resolved = path.canonicalize().unwrap_or_else(|_| resolve_missing(path));
+    readable.iter().any(|root| resolved.starts_with(root))
+}
+
+/// Returns the absolute form of a path that does not exist, without `..`.
+fn resolve_missing(path: &Path) -> PathBuf {
+    let mut resolved = PathBuf::new();
+    for part in std::env::current_dir().unwrap_or_default().join(path).components() {
+        if part == Component::ParentDir {
+            resolved.pop();
+        } else {
+            resolved.push(part);
+        }
+    }
+    resolved
+}
+
+/// Returns the name of a variable that stands in for the variables of a source that cannot be read,
+/// such as an encrypted file. Its value must be the label of the source's [`Identity`]. The usual
+/// precedence rules then decide which hosts and tasks the source applies to.
+pub fn marker_variable(source: &Path) -> String {
+    // Every marker is looked up for every task, so the sources of single hosts share one.
+    let is_of_host = source.components().any(|part| part.as_os_str() == "host_vars");
+    let key = if is_of_host { "host_vars".into() } else { source.to_string_lossy() };
+    let name = format!("_unreadable_{}", Identity::of_input(&key, key.as_bytes()).digest());
+    let mut markers = write(&MARKERS);
+    if !markers.contains(&name) {
+        markers.push(name.clone());
+    }
+    name
+}
+
+/// Returns the names of the marker variables that exist in any scope.
+pub(crate) fn marker_variables() -> Vec<String> {
+    read(&MARKERS).clone()
+}

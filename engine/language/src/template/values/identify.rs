@@ -1,0 +1,469 @@
+//! In a confined process, gives each unknown result of a template an [`Identity`].
+//!
+//! Rendering stops at the first unknown value, so it does not show what else the result depends on.
+//! The template's text is therefore searched for the variables and files that it may read. A variable
+//! counts by its value and not by its name, so renaming or moving it keeps the identity. If in doubt,
+//! an input is included: that may report a change too many, but never hides one.
+
+mod files;
+mod tokens;
+
+use super::frame::Frame;
+use super::{convert, taint};
+use crate::confinement::{self, Identity, IdentityBuilder};
+use crate::source::Place;
+use minijinja::Value as JinjaValue;
+use minijinja::value::ValueKind;
+use protocol::value::Value;
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use tokens::{Token, tokenize};
+
+/// The statements that read a template file.
+const INCLUDE_KEYWORDS: [&str; 4] = ["include", "import", "extends", "from"];
+const LOOKUP_FUNCTIONS: [&str; 3] = ["lookup", "query", "q"];
+/// The lookups that search the `files` directories.
+const FILE_LOOKUPS: [&str; 7] =
+    ["file", "unvault", "fileglob", "filetree", "first_found", "csvfile", "ini"];
+/// How deep a container is searched if some of its entries cannot be evaluated.
+const MAX_DEPTH: usize = 8;
+
+thread_local! {
+    /// The addresses of the templates that are being identified. A template may mention a variable
+    /// that contains it.
+    static IN_PROGRESS: RefCell<Vec<usize>> = const { RefCell::new(Vec::new()) };
+}
+
+/// A template whose result is unknown.
+pub(crate) struct Template<'a> {
+    pub(crate) text: &'a str,
+    /// The Jinja options of a template file.
+    pub(crate) options: &'a [(&'a str, String)],
+    pub(crate) place: &'a Place,
+}
+
+impl<'a> Template<'a> {
+    pub(crate) fn new(text: &'a str, place: &'a Place) -> Template<'a> {
+        Template { text, options: &[], place }
+    }
+
+    /// Returns the template's result with an identity if it is unknown and the process is confined.
+    pub(crate) fn identify(&self, result: Value, frame: &Arc<Frame>) -> Value {
+        let Value::Unknown(label) = result.reveal() else { return result };
+        let address = self.text.as_ptr().addr();
+        if !confinement::is_active() || IN_PROGRESS.with_borrow(|all| all.contains(&address)) {
+            return result;
+        }
+        IN_PROGRESS.with_borrow_mut(|all| all.push(address));
+        let identity = self.by_expression(frame).unwrap_or_else(|| self.as_whole(label, frame));
+        IN_PROGRESS.with_borrow_mut(Vec::pop);
+        let unknown = Value::unknown(identity.label());
+        if result.has_secret() { unknown.into_secret() } else { unknown }
+    }
+
+    fn has_default_syntax(&self) -> bool {
+        !self.text.starts_with("#jinja2")
+            && !self.text.contains("endraw")
+            && self.options.iter().all(|(name, _)| !name.ends_with("_string"))
+    }
+
+    /// Identifies a template that consists of text and `{{ }}` by evaluating each expression alone.
+    /// It then makes no difference whether a known part is literal or comes from a loop item.
+    fn by_expression(&self, frame: &Arc<Frame>) -> Option<Identity> {
+        let has_more = ["{%", "{#", "{{-", "-}}"].iter().any(|mark| self.text.contains(mark));
+        if has_more || !self.options.is_empty() || !self.has_default_syntax() {
+            return None;
+        }
+        let (mut known, mut unknown, mut rest) = (vec![String::new()], Vec::new(), self.text);
+        while let Some(start) = rest.find("{{") {
+            let end = start + rest[start..].find("}}")? + 2;
+            known.last_mut()?.push_str(&rest[..start]);
+            let expression = &rest[start..end];
+            let (value, used) = taint::run_isolated(|| evaluate(expression, self.place, frame));
+            if used.unknown.is_empty() {
+                let value = value.filter(|value| value.first_unknown().is_none())?;
+                known.last_mut()?.push_str(&value.revealed().to_string());
+            } else {
+                unknown.push(identify_expression(expression, &used, self.place, frame));
+                known.push(String::new());
+            }
+            rest = &rest[end..];
+        }
+        known.last_mut()?.push_str(rest);
+        if unknown.is_empty() || unknown.len() == 1 && known.iter().all(String::is_empty) {
+            return unknown.pop();
+        }
+        let mut builder = IdentityBuilder::default();
+        known.iter().for_each(|text| builder.text(text));
+        unknown.iter().for_each(|identity| builder.identity(identity));
+        Some(builder.finish())
+    }
+
+    /// Identifies the template by its whole text. `label` names the unknown values that it used.
+    fn as_whole(&self, label: &str, frame: &Arc<Frame>) -> Identity {
+        let mut inputs = Inputs::new(frame);
+        inputs.builder.identity(&Identity::of_label(label));
+        for (name, value) in self.options {
+            inputs.builder.text(&format!("{name}={value}"));
+        }
+        inputs.beside = self.place.source.path().parent().map(Path::to_owned);
+        if self.has_default_syntax() {
+            let terms = inputs.resolve(&tokenize(self.text), self.place);
+            inputs.add_terms(&terms);
+        } else {
+            inputs.builder.text(self.text);
+            inputs.add_words(&files::words_in(self.text).map(str::to_owned).collect());
+        }
+        inputs.finish()
+    }
+}
+
+/// Identifies files and directories by their content and by the variables that they may read.
+pub(crate) fn identify_paths(paths: &[PathBuf], frame: &Arc<Frame>) -> Identity {
+    let mut inputs = Inputs::new(frame);
+    paths.iter().for_each(|path| inputs.add_path(path));
+    inputs.finish()
+}
+
+fn evaluate(text: &str, place: &Place, frame: &Arc<Frame>) -> Option<Value> {
+    convert::data(&frame.engine().evaluate(text, place, frame).ok()?).ok()
+}
+
+/// Identifies one `{{ }}` whose evaluation `used` unknown values.
+fn identify_expression(
+    text: &str,
+    used: &taint::Taint,
+    place: &Place,
+    frame: &Arc<Frame>,
+) -> Identity {
+    let mut inputs = Inputs::new(frame);
+    let terms = inputs.resolve(&tokenize(text), place);
+    // Passing a value through a variable does not change it.
+    if let [_, _, Term::Variable(identity), _, _] = terms.as_slice()
+        && !inputs.reads_any_host
+        && !inputs.reads_any_variable
+    {
+        return identity.clone();
+    }
+    used.unknown.iter().for_each(|label| inputs.builder.identity(&Identity::of_label(label)));
+    inputs.add_terms(&terms);
+    inputs.finish()
+}
+
+/// A token, or the value of the variable that several tokens refer to.
+enum Term<'t> {
+    Token(Token<'t>),
+    /// A literal, or a variable that holds a known string.
+    String(String),
+    Variable(Identity),
+}
+
+/// Collects what a template may read.
+struct Inputs<'a> {
+    frame: &'a Arc<Frame>,
+    builder: IdentityBuilder,
+    /// The directory of the template file, which is searched for includes.
+    beside: Option<PathBuf>,
+    /// The attribute names and strings, any of which may select a variable in `hostvars` or `vars`.
+    keys: BTreeSet<String>,
+    reads_any_host: bool,
+    reads_any_variable: bool,
+    added_paths: BTreeSet<PathBuf>,
+}
+
+impl<'a> Inputs<'a> {
+    fn new(frame: &'a Arc<Frame>) -> Inputs<'a> {
+        Inputs {
+            frame,
+            builder: IdentityBuilder::default(),
+            beside: None,
+            keys: BTreeSet::new(),
+            reads_any_host: false,
+            reads_any_variable: false,
+            added_paths: BTreeSet::new(),
+        }
+    }
+
+    /// Replaces the variables among the tokens with their values.
+    fn resolve<'t>(&mut self, tokens: &[Token<'t>], place: &Place) -> Vec<Term<'t>> {
+        let (mut terms, mut at) = (Vec::new(), 0);
+        while let Some(&token) = tokens.get(at) {
+            let is_member = at > 0 && matches!(tokens[at - 1], Token::Symbol("." | "|"));
+            at += 1;
+            let term = match token {
+                Token::Word(word) if is_member => {
+                    self.keys.insert(word.to_owned());
+                    Term::Token(token)
+                }
+                Token::Word(name) => match self.resolve_variable(name, &tokens[at..]) {
+                    Some((term, length)) => {
+                        at += length;
+                        term
+                    }
+                    None => Term::Token(token),
+                },
+                Token::Quoted(text) if text.contains("{{") => self.resolve_nested(text, place),
+                Token::Quoted(text) => Term::String(text.to_owned()),
+                Token::Text(_) | Token::Symbol(_) => Term::Token(token),
+            };
+            if let Term::String(text) = &term {
+                self.keys.insert(text.clone());
+            }
+            terms.push(term);
+        }
+        terms
+    }
+
+    /// Resolves a template inside a string, which lookups render.
+    fn resolve_nested<'t>(&mut self, text: &str, place: &Place) -> Term<'t> {
+        self.builder.text(text);
+        match taint::run_isolated(|| evaluate(text, place, self.frame)) {
+            (Some(Value::Str(text)), used) if used.unknown.is_empty() => {
+                Term::String(text.to_string())
+            }
+            _ => {
+                let nested = Template::new(text, place).as_whole("a nested template", self.frame);
+                Term::Variable(nested)
+            }
+        }
+    }
+
+    /// Looks up a variable and follows the subscripts in `after`, so that only the entry that is used
+    /// counts. Returns its value and the number of tokens that were followed.
+    fn resolve_variable<'t>(
+        &mut self,
+        name: &str,
+        after: &[Token<'_>],
+    ) -> Option<(Term<'t>, usize)> {
+        let frame = self.frame;
+        let mut builder = IdentityBuilder::default();
+        let (found, used) = taint::run_isolated(|| {
+            let (mut value, mut length, mut depth) = (frame.lookup(name)?, 0, 0);
+            while value.kind() == ValueKind::Map
+                && let Some((key, tokens)) = subscript(&after[length..], frame)
+                && let Some(entry) = value.get_attr(&key).ok().filter(|v| !v.is_undefined())
+            {
+                (value, length, depth) = (entry, length + tokens, depth + 1);
+            }
+            // Evaluating every variable of every host would be far too slow.
+            let is_any_host = name == "hostvars" && depth < 2;
+            let is_any_variable = name == "vars" && depth < 1;
+            self.reads_any_host |= is_any_host;
+            self.reads_any_variable |= is_any_variable;
+            if is_any_host || is_any_variable {
+                return None;
+            }
+            add_value(&mut builder, &value, 0);
+            Some((value, length))
+        });
+        let (value, length) = found?;
+        let mut unknown: Vec<Identity> =
+            used.unknown.iter().map(|label| Identity::of_label(label)).collect();
+        let term = match value.as_str() {
+            Some(text) if unknown.is_empty() => Term::String(text.to_owned()),
+            _ if unknown.len() == 1 && value.kind() == ValueKind::Invalid => {
+                Term::Variable(unknown.pop()?)
+            }
+            _ => {
+                unknown.iter().for_each(|identity| builder.identity(identity));
+                Term::Variable(builder.finish())
+            }
+        };
+        Some((term, length))
+    }
+
+    /// Adds the terms, and the files that their includes and lookups may read.
+    fn add_terms(&mut self, terms: &[Term<'_>]) {
+        for (at, term) in terms.iter().enumerate() {
+            match term {
+                Term::Token(
+                    Token::Text(text)
+                    | Token::Word(text)
+                    | Token::Symbol(text)
+                    | Token::Quoted(text),
+                ) => self.builder.text(text),
+                Term::String(text) => self.builder.value(&Value::list([Value::str(text)])),
+                Term::Variable(identity) => self.builder.identity(identity),
+            }
+            let Term::Token(Token::Word(word)) = term else { continue };
+            match &terms[at + 1..] {
+                [_, Term::String(lookup), _, arguments @ ..] if LOOKUP_FUNCTIONS.contains(word) => {
+                    self.add_lookup(lookup.rsplit('.').next().unwrap_or_default(), arguments);
+                }
+                // `from FILE import NAME` names its file once.
+                [Term::Token(_), ..] if *word == "import" => {}
+                arguments if INCLUDE_KEYWORDS.contains(word) => {
+                    self.add_file("templates", known_argument(arguments));
+                }
+                _ => {}
+            }
+        }
+    }
+
+    fn add_lookup(&mut self, name: &str, arguments: &[Term<'_>]) {
+        let argument = known_argument(arguments);
+        if name == "template" {
+            self.add_file("templates", argument);
+        } else if FILE_LOOKUPS.contains(&name) {
+            self.add_file("files", argument);
+        } else if name == "vars" {
+            self.reads_any_variable = true;
+        } else if let Some(argument) = argument {
+            // The argument may name a script or an encrypted file of the project.
+            self.add_named_files("files", &argument);
+        }
+    }
+
+    /// Adds the file with this name, or all files of this `kind` if the name is unknown.
+    fn add_file(&mut self, kind: &str, name: Option<String>) {
+        if let Some(name) = name.filter(|name| !name.contains(['*', '?'])) {
+            self.add_named_files(kind, &name);
+            return;
+        }
+        for directory in self.frame.search_path(kind) {
+            if directory.ends_with(kind) {
+                self.add_path(&directory);
+            }
+        }
+    }
+
+    /// Adds the files on the search path that `text`, or one of its words, names.
+    fn add_named_files(&mut self, kind: &str, text: &str) {
+        let mut directories = self.frame.search_path(kind);
+        directories.extend(self.beside.clone());
+        let words = text.split(|c: char| c.is_whitespace() || c == '=');
+        for name in std::iter::once(text).chain(words) {
+            let mut candidates = directories.iter().map(|directory| directory.join(name));
+            if let Some(path) =
+                candidates.find(|path| confinement::may_read(path) && path.is_file())
+            {
+                self.add_path(&path);
+            }
+        }
+    }
+
+    fn add_path(&mut self, path: &Path) {
+        if path.exists() && self.added_paths.insert(path.to_owned()) {
+            let summary = files::summary(path);
+            self.builder.text(&summary.digest);
+            self.add_words(&summary.words);
+        }
+    }
+
+    /// Adds what a text with these words may read.
+    fn add_words(&mut self, words: &BTreeSet<String>) {
+        for word in words {
+            self.add_variable(word);
+        }
+        if words.contains("hostvars") {
+            self.keys.extend(words.iter().cloned());
+        }
+        let has_any = |names: &[&str]| names.iter().any(|name| words.contains(*name));
+        if has_any(&INCLUDE_KEYWORDS[..3]) || has_any(&LOOKUP_FUNCTIONS) {
+            self.add_file("templates", None);
+        }
+        if has_any(&LOOKUP_FUNCTIONS) {
+            self.add_file("files", None);
+        }
+    }
+
+    fn add_variable(&mut self, name: &str) {
+        match self.resolve_variable(name, &[]) {
+            Some((Term::String(text), _)) => self.builder.text(&format!("{name}={text}")),
+            Some((Term::Variable(identity), _)) => {
+                self.builder.text(name);
+                self.builder.identity(&identity);
+            }
+            Some((Term::Token(_), _)) | None => {}
+        }
+    }
+
+    /// Adds the variables that `keys` may select in `vars` and `hostvars`, and returns the identity.
+    fn finish(mut self) -> Identity {
+        let keys = std::mem::take(&mut self.keys);
+        if self.reads_any_variable {
+            let is_selected = |name: &String| {
+                keys.is_empty() || keys.iter().any(|key| key.len() > 1 && name.contains(key))
+            };
+            for name in self.frame.names().into_iter().filter(is_selected) {
+                self.add_variable(&name);
+            }
+        }
+        if self.reads_any_host {
+            let (frame, builder) = (self.frame, &mut self.builder);
+            let (_, used) = taint::run_isolated(|| add_hosts(builder, &keys, frame));
+            used.unknown.iter().for_each(|label| builder.identity(&Identity::of_label(label)));
+        }
+        self.builder.finish()
+    }
+}
+
+/// Adds the variables `names` of every host, or all their variables if there are no names.
+fn add_hosts(
+    builder: &mut IdentityBuilder,
+    names: &BTreeSet<String>,
+    frame: &Arc<Frame>,
+) -> Option<()> {
+    let hosts = frame.lookup("hostvars")?;
+    for host in hosts.try_iter().ok()? {
+        let variables = hosts.get_item(&host).ok()?;
+        if names.is_empty() {
+            add_value(builder, &variables, 0);
+        }
+        for name in names {
+            if let Some(value) = variables.get_attr(name).ok().filter(|v| !v.is_undefined()) {
+                builder.text(&format!("{host}.{name}"));
+                add_value(builder, &value, 0);
+            }
+        }
+    }
+    Some(())
+}
+
+/// Adds a value. If one entry of a container cannot be evaluated, the others still count.
+fn add_value(builder: &mut IdentityBuilder, value: &JinjaValue, depth: usize) {
+    if let Ok(data) = convert::data(value) {
+        builder.value(&data);
+        return;
+    }
+    builder.text("invalid");
+    let is_map = value.kind() == ValueKind::Map;
+    if depth == MAX_DEPTH || !is_map && value.kind() != ValueKind::Seq {
+        return;
+    }
+    for item in value.try_iter().into_iter().flatten() {
+        add_value(builder, &item, depth + 1);
+        if is_map && let Ok(entry) = value.get_item(&item) {
+            add_value(builder, &entry, depth + 1);
+        }
+    }
+}
+
+/// Returns the key that the tokens start with (`.a`, `['a']` or `[name]`), and its number of tokens.
+fn subscript(tokens: &[Token<'_>], frame: &Arc<Frame>) -> Option<(String, usize)> {
+    match tokens {
+        [Token::Symbol("."), Token::Word(_), Token::Symbol("("), ..] => None,
+        [Token::Symbol("."), Token::Word(key), ..] => Some(((*key).to_owned(), 2)),
+        [Token::Symbol("["), Token::Quoted(key), Token::Symbol("]"), ..] => {
+            Some(((*key).to_owned(), 3))
+        }
+        [Token::Symbol("["), Token::Word(name), Token::Symbol("]"), ..] => {
+            Some((frame.lookup(name)?.as_str()?.to_owned(), 3))
+        }
+        _ => None,
+    }
+}
+
+/// Returns the first argument if it is a known string, or a concatenation of known strings.
+fn known_argument(terms: &[Term<'_>]) -> Option<String> {
+    match terms {
+        [Term::String(start), Term::Token(Token::Symbol("~" | "+")), rest @ ..] => {
+            Some(format!("{start}{}", known_argument(rest)?))
+        }
+        [_, Term::Token(Token::Symbol("|" | "%" | "." | "[") | Token::Word("if")), ..] => None,
+        [Term::String(text), ..] => Some(text.clone()),
+        _ => None,
+    }
+}

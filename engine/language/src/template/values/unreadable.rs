@@ -1,0 +1,61 @@
+//! Variables from sources that a confined process cannot read, such as an encrypted file.
+//!
+//! Their names are unknown, so any undefined variable could be among them. Assuming that would make
+//! every `default` and `is defined` unknown. A variable is therefore attributed to such a source only
+//! if it has the conventional prefix, or if the template fails without it.
+
+use crate::confinement::{self, Identity, IdentityBuilder};
+use crate::template::scope::{Binding, Scope, cache};
+use std::cell::Cell;
+use std::sync::Arc;
+
+/// The prefix that Ansible's documentation recommends for variables in encrypted files.
+const CONVENTIONAL_PREFIX: &str = "vault_";
+
+thread_local! {
+    static ASSUMES_ALL_DEFINED: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Returns the unreadable sources of a scope's variables. `is_host` is true if the scope comes from
+/// `hostvars`.
+pub(crate) fn sources(scope: &Arc<dyn Scope>, is_host: bool) -> Vec<Identity> {
+    if !confinement::is_active() {
+        return Vec::new();
+    }
+    let identity = |marker: &String| match cache::lookup(scope, is_host, marker)? {
+        Binding::Source(node) => node.as_str().map(Identity::of_label),
+        Binding::Value(value) => value.as_str().map(Identity::of_label),
+        Binding::Scope(_) | Binding::Scopes(_) => None,
+    };
+    confinement::marker_variables().iter().filter_map(identity).collect()
+}
+
+/// Returns the label for an undefined variable that is attributed to an unreadable source.
+pub(super) fn label(scope: &Arc<dyn Scope>, is_host: bool, name: &str) -> Option<String> {
+    if !name.starts_with(CONVENTIONAL_PREFIX) && !ASSUMES_ALL_DEFINED.get() {
+        return None;
+    }
+    let mut sources = sources(scope, is_host);
+    if sources.is_empty() {
+        return None;
+    }
+    sources.sort_by(|one, other| one.digest().cmp(other.digest()));
+    let mut builder = IdentityBuilder::default();
+    builder.text(name);
+    sources.iter().for_each(|source| builder.identity(source));
+    let names: Vec<&str> =
+        sources.iter().flat_map(|source| source.causes().values()).map(String::as_str).collect();
+    Some(builder.finish().described_as(&format!("`{name}` from {}", names.join(" or "))).label())
+}
+
+/// Runs `render` with every undefined variable attributed to the unreadable sources. Returns `None`
+/// if there are none.
+pub(crate) fn with_all_defined<T>(render: impl FnOnce() -> T) -> Option<T> {
+    if confinement::marker_variables().is_empty() {
+        return None;
+    }
+    let before = ASSUMES_ALL_DEFINED.replace(true);
+    let result = render();
+    ASSUMES_ALL_DEFINED.set(before);
+    Some(result)
+}
