@@ -17,6 +17,7 @@ pub mod log;
 mod output;
 mod panics;
 pub mod program;
+mod removal_size;
 mod runner;
 pub mod undo;
 pub(crate) mod work;

@@ -12,6 +12,7 @@ use indexmap::IndexMap;
 use language::printable::brief;
 use language::vault::REDACTED;
 use protocol::change::{Action, BELOW, OR_NEWER, Partial};
+use protocol::protection::{FILE_COUNT, MIN_FILE_COUNT, is_path_kind as is_path};
 use protocol::value::Value;
 use std::collections::{HashMap, VecDeque};
 use std::path::Path;
@@ -383,9 +384,10 @@ fn matching(planned: &PlannedChange, found: &VecDeque<&PlannedChange>) -> Option
     found.iter().position(|other| is_same(other) && shares(other) || is_matching_removal(other))
 }
 
-/// Returns true for the resource kinds `file`, `directory` and `link`.
-fn is_path(kind: &str) -> bool {
-    matches!(kind, "file" | "directory" | "link")
+/// Returns true for the number of files in a directory that is removed. Only plans count them, and
+/// the number may change before the apply.
+pub(crate) fn is_file_count(change: &PlannedChange, field: &PlannedField) -> bool {
+    change.action == Action::Delete && matches!(field.name.as_str(), FILE_COUNT | MIN_FILE_COUNT)
 }
 
 /// Returns true if `found` creates a parent directory of a planned file, where a package was
@@ -500,7 +502,7 @@ fn fields(
 ) -> Vec<(String, String, String)> {
     let name = |field: &str| format!("{}: {field}", resource(planned));
     let mut all = Vec::new();
-    for field in &planned.fields {
+    for field in planned.fields.iter().filter(|field| !is_file_count(planned, field)) {
         let Some(other) = found.fields.iter().find(|f| f.name == field.name) else {
             if rules.all_needed && !has_unknown_old_value(field) {
                 all.push((name(&field.name), value(field, &field.before), "as declared".into()));
@@ -575,6 +577,7 @@ fn fields(
         planned.fields.iter().all(|p| p.name != f.name)
             && !is_implied_by_creation(f)
             && !was_not_recorded(f)
+            && !is_file_count(found, f)
     });
     all.extend(
         new.map(|field| (name(&field.name), "as declared".into(), value(field, &field.before))),

@@ -6,6 +6,7 @@
 // All output must go through `terminal::output`, which escapes control characters.
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
+pub mod annotations;
 pub mod compare;
 mod compat;
 mod conflicts;
@@ -13,6 +14,7 @@ pub mod event;
 pub mod fingerprint;
 mod part;
 mod record;
+pub mod rules;
 pub mod saved;
 pub mod staleness;
 pub mod unified_diff;
@@ -205,9 +207,12 @@ impl PlannedChange {
             }
             Action::Update | Action::Run => false,
         };
-        // A plan stores only the fingerprint of an external module's arguments.
+        // A plan stores only the fingerprint of an external module's arguments. A file count would
+        // set apart hosts that make the same change.
         self.fields.iter().filter(move |field| {
-            field.name != compare::ARGUMENTS_FIELD && (field.name != "state" || !describe(field))
+            field.name != compare::ARGUMENTS_FIELD
+                && !compare::is_file_count(self, field)
+                && (field.name != "state" || !describe(field))
         })
     }
 }
@@ -233,6 +238,34 @@ pub struct Totals {
 }
 
 impl Totals {
+    /// Adds the result of one task on one host.
+    pub fn count(&mut self, row: &Row) {
+        match row.status {
+            Status::Unreachable => self.unreachable += usize::from(row.failed),
+            _ => self.failed += usize::from(row.failed),
+        }
+        if row.is_unknown() {
+            self.unknown += 1;
+            return;
+        }
+        let mut last: Option<&PlannedChange> = None;
+        for change in &row.changes {
+            // A service that is enabled and started is one resource.
+            let is_same = |last: &PlannedChange| {
+                (last.action, &last.kind, &last.name) == (change.action, &change.kind, &change.name)
+            };
+            if last.replace(change).is_some_and(is_same) && change.action != Action::Run {
+                continue;
+            }
+            match change.action {
+                Action::Create => self.create += 1,
+                Action::Update => self.update += 1,
+                Action::Delete => self.delete += 1,
+                Action::Run => self.run += 1,
+            }
+        }
+    }
+
     /// Returns true if there is anything to do.
     pub fn any(&self) -> bool {
         self.create + self.update + self.delete + self.run + self.unknown > 0
@@ -275,31 +308,7 @@ impl Plan {
     pub fn totals(&self) -> Totals {
         let mut totals = Totals::default();
         for row in self.plays.iter().flat_map(|p| &p.tasks).flat_map(|t| t.hosts.values()) {
-            match row.status {
-                Status::Unreachable => totals.unreachable += usize::from(row.failed),
-                _ => totals.failed += usize::from(row.failed),
-            }
-            if row.is_unknown() {
-                totals.unknown += 1;
-                continue;
-            }
-            let mut last: Option<&PlannedChange> = None;
-            for change in &row.changes {
-                // A service that is enabled and started is one resource.
-                let is_same = |last: &PlannedChange| {
-                    (last.action, &last.kind, &last.name)
-                        == (change.action, &change.kind, &change.name)
-                };
-                if last.replace(change).is_some_and(is_same) && change.action != Action::Run {
-                    continue;
-                }
-                match change.action {
-                    Action::Create => totals.create += 1,
-                    Action::Update => totals.update += 1,
-                    Action::Delete => totals.delete += 1,
-                    Action::Run => totals.run += 1,
-                }
-            }
+            totals.count(row);
         }
         totals
     }

@@ -1,5 +1,6 @@
 //! Saved plans: JSON in the `engine-plan` format, without secrets or full file contents.
 
+use super::annotations::Annotations;
 use super::unreported::Unreported;
 use super::{Plan, PlannedChange, PlannedField, Totals};
 use host::ledger::Commit;
@@ -61,6 +62,8 @@ struct File<'a> {
     digest: String,
     #[serde(flatten)]
     extras: &'a Extras,
+    #[serde(flatten)]
+    annotations: &'a Annotations,
 }
 
 /// The fields of a plan file that cannot be added to the published struct [`Saved`].
@@ -310,6 +313,11 @@ impl Saved {
 
     /// Serialises the plan as the JSON of its file, with its digest and `extras`.
     pub fn text_with(&self, extras: &Extras) -> String {
+        self.annotated_text(extras, &Annotations::default())
+    }
+
+    /// Serialises the plan as the JSON of its file, with its digest, `extras` and `annotations`.
+    pub fn annotated_text(&self, extras: &Extras, annotations: &Annotations) -> String {
         // This cannot fail, because the plan is plain data with string keys. An edited plan keeps
         // its mismatched digest.
         let digest = self
@@ -317,8 +325,8 @@ impl Saved {
             .clone()
             .filter(|_| self.is_edited())
             .unwrap_or_else(|| self.compute_digest());
-        let text =
-            serde_json::to_string_pretty(&File { saved: self, digest, extras }).unwrap_or_default();
+        let text = serde_json::to_string_pretty(&File { saved: self, digest, extras, annotations })
+            .unwrap_or_default();
         format!("{}\n", language::printable::json(&text))
     }
 
@@ -358,6 +366,16 @@ impl Saved {
     /// Writes the plan as `write` does, together with `extras`.
     pub fn write_with(&self, path: &Path, extras: &Extras) -> Result<()> {
         write_private_file(path, &self.text_with(extras))
+    }
+
+    /// Writes the plan as `write` does, together with `extras` and `annotations`.
+    pub fn write_annotated(
+        &self,
+        path: &Path,
+        extras: &Extras,
+        annotations: &Annotations,
+    ) -> Result<()> {
+        write_private_file(path, &self.annotated_text(extras, annotations))
     }
 
     /// Returns true if the plan file at `path` is marked as applied in full.

@@ -22,6 +22,7 @@ pub mod packages;
 mod privileges;
 pub mod processes;
 mod program_context;
+mod protection;
 mod record;
 pub mod replacement;
 pub mod review;

@@ -3,13 +3,14 @@
 //!
 //! A change that matches the request's [`Review`] exactly is approved on the spot. The controller
 //! decides about any other one, because only it has the plan's diffs and allowances, and can ask
-//! the user. After a refusal, the module run can change nothing more.
+//! the user. A change that would destroy a protected resource is always refused. After a refusal,
+//! the module run can change nothing more.
 //!
 //! Most modules record a change and then make it. A module that starts to act before it has
 //! recorded anything is stopped and *rehearsed*: it runs as a plan, the changes of that plan are
 //! checked, and then it runs again.
 
-use crate::Host;
+use crate::{Host, protection};
 use hmac::{Hmac, Mac};
 use protocol::change::{Action, Change, Field};
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -41,6 +42,8 @@ pub(crate) struct Restriction {
     request: u64,
     review: Review,
     stage: Stage,
+    /// Why a change was refused, if it would have destroyed a protected resource.
+    broken_rule: Option<Failure>,
     /// Digests of the changes that the controller has approved, so that it is not asked twice.
     approved: HashSet<blake3::Hash>,
     /// What plans show in place of the file content that is being written.
@@ -96,7 +99,8 @@ impl Restriction {
                 && action_matches
                 && change.fields.iter().all(|field| has_field(reviewed, field))
         };
-        self.review.named(&change.name).any(matches)
+        self.review.is_open
+            || self.review.named(&change.name).any(matches)
             || digest(change).is_some_and(|digest| self.approved.contains(&digest))
     }
 }
@@ -117,6 +121,7 @@ impl Host {
             request,
             review,
             stage: Stage::Unchecked,
+            broken_rule: None,
             approved: HashSet::new(),
             content_placeholder: None,
             aliases: HashMap::new(),
@@ -156,6 +161,11 @@ impl Host {
         let (mut unmatched, mut is_empty) = (Vec::new(), true);
         for change in changes {
             is_empty = false;
+            if let Some(failure) = protection::refusal(&restriction.review.protection, change) {
+                restriction.stage = Stage::Refused;
+                restriction.broken_rule = Some(failure.clone());
+                return Err(failure.into());
+            }
             let change = restriction.as_planned(change);
             if !restriction.permits(&change) {
                 unmatched.push(change.into_owned());
@@ -200,7 +210,10 @@ impl Host {
     /// Fails if the module run must not change anything more.
     pub(crate) fn require_not_refused(&self) -> Result<(), ModuleError> {
         match self.stage() {
-            Some(Stage::Refused | Stage::NeedsRehearsal) => Err(unreviewed_change_error()),
+            Some(Stage::Refused | Stage::NeedsRehearsal) => {
+                let broken_rule = self.restriction.as_ref().and_then(|own| own.broken_rule.clone());
+                Err(broken_rule.map_or_else(unreviewed_change_error, ModuleError::from))
+            }
             _ => Ok(()),
         }
     }

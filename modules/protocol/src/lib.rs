@@ -9,6 +9,7 @@ pub mod ledger;
 pub mod listing;
 pub mod messages;
 pub mod outcome;
+pub mod protection;
 pub mod review;
 pub mod value;
 pub mod wildcard;

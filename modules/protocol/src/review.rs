@@ -2,6 +2,7 @@
 
 use crate::change::Action;
 use crate::messages::Request;
+use crate::protection::Protection;
 use crate::value::Value;
 use serde::{Deserialize, Serialize};
 
@@ -32,6 +33,12 @@ pub struct Review {
     /// changing anything.
     #[serde(default)]
     pub is_read_only: bool,
+    /// True if there is no plan, so that every change is permitted that `protection` allows.
+    #[serde(default)]
+    pub is_open: bool,
+    /// What the request must not destroy, even if `changes` lists it.
+    #[serde(default, skip_serializing_if = "Protection::is_empty")]
+    pub protection: Protection,
 }
 
 /// A reviewed change to one resource.
@@ -64,7 +71,12 @@ impl Review {
     /// Creates a review of these changes, whose fingerprints were made with `key`.
     pub fn new(key: String, mut changes: Vec<ReviewedChange>) -> Review {
         changes.sort_by(|a, b| a.name.cmp(&b.name));
-        Review { key, changes, is_read_only: false }
+        Review { key, changes, ..Review::default() }
+    }
+
+    /// Creates the review of a request that is not held to a plan.
+    pub fn open() -> Review {
+        Review { is_open: true, ..Review::default() }
     }
 
     /// Creates the review of a probe, which may change nothing.

@@ -2,7 +2,7 @@
 //! interrupted run.
 
 use super::ModuleLookup;
-use crate::agent::{disturb, panics};
+use crate::agent::{disturb, panics, removal_size};
 use crate::registry;
 use contract::module::{Foresight, Module};
 use host::Host;
@@ -98,7 +98,12 @@ pub(super) fn handle_request(
             &request,
         )
     } else {
-        run_or_resume(find, host, request, is_probe, limit, log)
+        let is_for_review = !request.live && !request.fresh && !request.remembered;
+        let mut response = run_or_resume(find, host, request, is_probe, limit, log);
+        if is_for_review {
+            removal_size::add_file_counts(&mut response.changes);
+        }
+        response
     };
     host.restrict(response.id, None);
     response.warnings.extend(store::take_notices());

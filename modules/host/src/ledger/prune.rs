@@ -70,6 +70,11 @@ impl Retention {
 }
 
 impl Orphan {
+    /// Returns the kind of resource.
+    pub fn kind(&self) -> &str {
+        &self.entry.kind
+    }
+
     /// Returns true if it is a system package, which only `--prune-packages` removes.
     pub fn is_package(&self) -> bool {
         self.entry.kind == "package"

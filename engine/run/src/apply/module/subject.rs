@@ -63,7 +63,17 @@ pub(super) fn unrendered_argument<'a>(ctx: &'a TaskContext<'_>, name: &str) -> O
 
 /// Returns the change that a plan shows for a task that it cannot examine.
 pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, args: &Map) -> Change {
-    Change::new(Action::Run, module, of(ctx, scope, args))
+    let change = Change::new(Action::Run, module, of(ctx, scope, args));
+    // With a path, only `file` removes its subject. Other modules remove a part of that file.
+    let is_whole = module == "file" || ["name", "pkg"].iter().any(|name| args.contains_key(*name));
+    let state = unrendered_argument(ctx, "state")
+        .filter(|_| is_whole)
+        .and_then(|node| ctx.run.templates.value(node, &scope.shared()).ok());
+    if state.is_some_and(|state| state.as_str() == Some("absent")) {
+        change.field("state", Value::Null, "absent")
+    } else {
+        change
+    }
 }
 
 /// Returns true if tasks that use this module may change a host.

@@ -1,0 +1,140 @@
+//! What a reviewer needs to know about a plan besides its changes: the groups of its hosts, what it
+//! was compared with, and the verdicts of rules.
+
+use crate::Row;
+use crate::rules::{ChangeClass, Verdict};
+use indexmap::IndexMap;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use serde::{Deserialize, Serialize};
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::path::Path;
+
+/// The annotations of a plan. They are stored as top-level fields of its file.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Annotations {
+    /// The plan's hosts by inventory group, without the group `all`.
+    #[serde(skip_serializing_if = "IndexMap::is_empty")]
+    pub groups: IndexMap<String, Vec<String>>,
+    /// The revision that the planned one was compared with.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub base: Option<Base>,
+    /// True if the changes are differences between two revisions, found without contacting hosts.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_diff: bool,
+    /// The snapshot that a diff took its facts from.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub snapshot: Option<Snapshot>,
+    /// The changes that the base revision would make too.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    drift: BTreeSet<Position>,
+    /// `--fail-on`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub fail_on: Vec<ChangeClass>,
+    /// The results of the rules that were checked.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub verdicts: Vec<Verdict>,
+}
+
+/// The revision that a plan or diff is relative to.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Base {
+    /// The revision as the user named it.
+    pub revision: String,
+    /// The ID of its commit.
+    pub commit: String,
+}
+
+impl Base {
+    /// Creates a base from the revision's name and the ID of its commit.
+    pub fn new(revision: String, commit: String) -> Base {
+        Base { revision, commit }
+    }
+}
+
+/// When the snapshot of a diff was recorded.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Snapshot {
+    /// The time of recording, in RFC 3339.
+    pub made: String,
+    /// The snapshot's age when the diff was made.
+    pub age_seconds: u64,
+}
+
+impl Snapshot {
+    /// Describes a snapshot by its time of recording and its age.
+    pub fn new(made: String, age_seconds: u64) -> Snapshot {
+        Snapshot { made, age_seconds }
+    }
+}
+
+/// The position of a change in a plan, or of a task's whole result if `change` is `None`.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+struct Position {
+    play: usize,
+    task: usize,
+    host: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    change: Option<usize>,
+}
+
+impl Annotations {
+    /// Reads the annotations from a plan file. A plan from a release without them has none.
+    ///
+    /// # Errors
+    /// If the file cannot be read, or with kind `Stale` if it is damaged.
+    pub fn read(path: &Path) -> Result<Annotations> {
+        let bytes = std::fs::read(path).map_err(|e| language::files::unreadable(path, &e))?;
+        let damaged =
+            || Diagnostic::new(Kind::Stale, format!("the plan `{}` is damaged", path.display()));
+        serde_json::from_slice(&bytes).map_err(|e| Box::new(damaged().note(e.to_string())))
+    }
+
+    /// Returns true if a rule has rejected the plan.
+    pub fn is_rejected(&self) -> bool {
+        self.verdicts.iter().any(|verdict| !verdict.passed)
+    }
+
+    /// Returns true if the plan distinguishes drift from the changes of its commit.
+    pub fn separates_drift(&self) -> bool {
+        self.base.is_some() && !self.is_diff
+    }
+
+    /// Marks a change as drift, given the indexes of its play, its task and itself. With `None`,
+    /// marks the task's whole result on the host.
+    pub fn mark_drift(&mut self, play: usize, task: usize, host: &str, change: Option<usize>) {
+        self.drift.insert(Position { play, task, host: host.to_owned(), change });
+    }
+
+    /// Returns true if a change, or with `None` a task's whole result, is marked as drift.
+    pub fn is_drift(&self, play: usize, task: usize, host: &str, change: Option<usize>) -> bool {
+        let is_marked =
+            |change| self.drift.contains(&Position { play, task, host: host.to_owned(), change });
+        !self.drift.is_empty() && (is_marked(None) || is_marked(change))
+    }
+
+    /// Returns the part of a task's result on a host that is drift, or with `wants_drift` false,
+    /// the rest. Returns `None` if there is no such part.
+    pub fn select<'r>(
+        &self,
+        (play, task, host): (usize, usize, &str),
+        row: &'r Row,
+        wants_drift: bool,
+    ) -> Option<Cow<'r, Row>> {
+        let is_wanted = |change| self.is_drift(play, task, host, change) == wants_drift;
+        // A failure is reported once, whatever its task changed before it failed.
+        if row.changes.is_empty() || row.failed {
+            return is_wanted(None).then_some(Cow::Borrowed(row));
+        }
+        let wanted: Vec<usize> = (0..row.changes.len()).filter(|at| is_wanted(Some(*at))).collect();
+        if wanted.len() == row.changes.len() {
+            return Some(Cow::Borrowed(row));
+        }
+        let changes: Vec<_> = wanted.into_iter().map(|at| row.changes[at].clone()).collect();
+        (!changes.is_empty()).then(|| Cow::Owned(Row { changes, ..row.clone() }))
+    }
+}

@@ -1,0 +1,204 @@
+//! Checks a plan against `--fail-on` and against the protected resources of its hosts.
+
+use crate::unreported::Unreported;
+use crate::{Plan, PlannedChange, PlannedTask, Row};
+use indexmap::{IndexMap, IndexSet};
+use language::printable::brief;
+use protocol::change::Action;
+use protocol::protection::{Destruction, Protection};
+use protocol::value::Value;
+use serde::{Deserialize, Serialize};
+
+/// The number of hosts that a message names. The others are counted.
+const MAX_NAMED_HOSTS: usize = 3;
+/// Longer resource names, such as scripts, are shortened in messages.
+const MAX_NAME_CHARS: usize = 200;
+
+/// A class of changes that `--fail-on` can reject.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum ChangeClass {
+    /// A resource is created.
+    Create,
+    /// An existing resource is changed or replaced.
+    Change,
+    /// A resource is removed.
+    Remove,
+    /// A resource is removed and created again.
+    Replace,
+    /// A command runs.
+    Run,
+    /// What a task does is known only after apply.
+    Unknown,
+}
+
+impl ChangeClass {
+    /// All classes.
+    pub const ALL: [ChangeClass; 6] = [
+        ChangeClass::Create,
+        ChangeClass::Change,
+        ChangeClass::Remove,
+        ChangeClass::Replace,
+        ChangeClass::Run,
+        ChangeClass::Unknown,
+    ];
+
+    /// Returns the class's name on the command line.
+    pub fn name(self) -> &'static str {
+        match self {
+            ChangeClass::Create => "create",
+            ChangeClass::Change => "change",
+            ChangeClass::Remove => "remove",
+            ChangeClass::Replace => "replace",
+            ChangeClass::Run => "run",
+            ChangeClass::Unknown => "unknown",
+        }
+    }
+
+    /// Returns true if a change may belong to this class. `change` is `None` for a result that is
+    /// known only after apply and names no resource.
+    fn includes(self, row: &Row, change: Option<&PlannedChange>) -> bool {
+        let destroys = |how| change.and_then(PlannedChange::destruction) == Some(how);
+        let may_do = |action| row.is_unknown() || change.is_some_and(|own| own.action == action);
+        match self {
+            // Hosts refuse these two during the apply, so an unknown result cannot hide them.
+            ChangeClass::Remove => destroys(Destruction::Removal),
+            ChangeClass::Replace => destroys(Destruction::Replacement),
+            ChangeClass::Create => may_do(Action::Create),
+            ChangeClass::Change => may_do(Action::Update),
+            ChangeClass::Run => may_do(Action::Run),
+            ChangeClass::Unknown => row.is_unknown(),
+        }
+    }
+}
+
+/// The result of checking a plan against one rule.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Verdict {
+    /// The rule as the user wrote it, such as `--fail-on remove`.
+    pub rule: String,
+    /// False if the rule rejects the plan.
+    pub passed: bool,
+    /// The changes that break the rule, or the lines that a policy printed.
+    #[serde(default)]
+    pub messages: Vec<String>,
+}
+
+impl Verdict {
+    /// Creates a verdict.
+    pub fn new(rule: String, passed: bool, messages: Vec<String>) -> Verdict {
+        Verdict { rule, passed, messages }
+    }
+
+    /// Creates a verdict that passes only if there are no violations.
+    fn of_violations(rule: String, violations: Violations<'_>) -> Verdict {
+        let describe = |(what, hosts): (String, IndexSet<&str>)| {
+            let named: Vec<&str> = hosts.iter().copied().take(MAX_NAMED_HOSTS).collect();
+            match hosts.len() - named.len() {
+                0 => format!("{what} on {}", named.join(", ")),
+                more => format!("{what} on {} and {more} more", named.join(", ")),
+            }
+        };
+        Verdict::new(rule, violations.is_empty(), violations.into_iter().map(describe).collect())
+    }
+}
+
+/// Descriptions of changes, each with its hosts.
+type Violations<'a> = IndexMap<String, IndexSet<&'a str>>;
+
+impl PlannedChange {
+    /// Returns how the change destroys its resource, or `None` if the resource survives.
+    pub fn destruction(&self) -> Option<Destruction> {
+        // This is how a plan shows a removal that is known only after apply.
+        let is_absent =
+            |name: &str, after: &Value| name == "state" && after.as_str() == Some("absent");
+        if self.action == Action::Run && self.fields.iter().any(|f| is_absent(&f.name, &f.after)) {
+            return Some(Destruction::Removal);
+        }
+        let fields = self.fields.iter().map(|f| (f.name.as_str(), &f.before, &f.after));
+        Destruction::of(self.action, &self.kind, fields)
+    }
+
+    /// Returns the home directory that the change removes together with its user.
+    pub fn removed_home(&self) -> Option<&str> {
+        if self.action != Action::Delete || self.kind != "user" {
+            return None;
+        }
+        self.fields.iter().find(|field| field.name == "home")?.before.as_str()
+    }
+}
+
+/// Checks that a plan has no change of a class.
+pub fn check_class(plan: &Plan, unreported: &[Unreported], class: ChangeClass) -> Verdict {
+    let mut violations = Violations::new();
+    for (task, host, row) in rows(plan) {
+        if row.changes.is_empty() && class.includes(row, None) {
+            violations.entry(format!("may run {}", task.module)).or_default().insert(host);
+        }
+        for change in row.changes.iter().filter(|change| class.includes(row, Some(change))) {
+            violations.entry(describe(row, change)).or_default().insert(host);
+        }
+    }
+    // These are not pending changes, but they do run.
+    for Unreported { action, hosts } in unreported.iter().filter(|_| class == ChangeClass::Run) {
+        let what = format!("run {} {}", action.kind, shortened(&action.name));
+        violations.entry(what).or_default().extend(hosts.iter().map(String::as_str));
+    }
+    Verdict::of_violations(format!("--fail-on {}", class.name()), violations)
+}
+
+/// Checks that a plan destroys nothing that the host of the change protects. The verdict is named
+/// `rule`.
+///
+/// # Errors
+/// The errors of `protection_of`, which is only called for hosts with destructive changes.
+pub fn check_protection<E>(
+    plan: &Plan,
+    rule: &str,
+    mut protection_of: impl FnMut(&str) -> Result<Protection, E>,
+) -> Result<Verdict, E> {
+    let mut violations = Violations::new();
+    for (_, host, row) in rows(plan) {
+        let destructive: Vec<&PlannedChange> =
+            row.changes.iter().filter(|change| change.destruction().is_some()).collect();
+        if destructive.is_empty() {
+            continue;
+        }
+        let host = row.delegate.as_deref().unwrap_or(host);
+        let protection = protection_of(host)?;
+        for change in destructive {
+            let home = || protection.pattern_for("directory", change.removed_home()?);
+            // A plan that cannot examine a path names it after the module `file`.
+            let kind =
+                if row.is_unknown() && change.kind == "file" { "directory" } else { &change.kind };
+            if let Some(pattern) = protection.pattern_for(kind, &change.name).or_else(home) {
+                let what = format!("{} (protected by `{pattern}`)", describe(row, change));
+                violations.entry(what).or_default().insert(host);
+            }
+        }
+    }
+    Ok(Verdict::of_violations(rule.to_owned(), violations))
+}
+
+fn rows(plan: &Plan) -> impl Iterator<Item = (&PlannedTask, &str, &Row)> {
+    let tasks = plan.plays.iter().flat_map(|play| &play.tasks);
+    tasks.flat_map(|task| task.hosts.iter().map(move |(host, row)| (task, host.as_str(), row)))
+}
+
+/// Describes a change as `remove file /etc/motd`.
+fn describe(row: &Row, change: &PlannedChange) -> String {
+    let verb = match (change.destruction(), change.action) {
+        (Some(destruction), _) => destruction.verb(),
+        (None, Action::Create) => "create",
+        (None, Action::Run) => "run",
+        (None, Action::Update | Action::Delete) => "change",
+    };
+    let doubt = if row.is_unknown() { "may " } else { "" };
+    format!("{doubt}{verb} {} {}", change.kind, shortened(&change.name))
+}
+
+fn shortened(name: &str) -> String {
+    brief(&Value::str(name), MAX_NAME_CHARS)
+}

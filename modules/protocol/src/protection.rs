@@ -1,0 +1,205 @@
+//! Destructive changes, and the rules that protect resources from them.
+
+use crate::change::{Action, Change};
+use crate::value::Value;
+use crate::wildcard::matches;
+use serde::{Deserialize, Serialize};
+use std::path::{Component, Path};
+
+/// The attribute with the number of files in a directory that a plan removes. It is only
+/// information: the apply removes whatever the directory contains by then.
+pub const FILE_COUNT: &str = "files";
+/// Replaces [`FILE_COUNT`] if not all files could be counted.
+pub const MIN_FILE_COUNT: &str = "files (at least)";
+
+/// The return value that marks a failure as a refusal to destroy a protected resource.
+pub const REFUSED_BY_RULE: &str = "refused_by_rule";
+
+/// How a change destroys its resource.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Destruction {
+    /// The resource is removed.
+    Removal,
+    /// The resource is removed, and a new one is created in its place.
+    Replacement,
+}
+
+impl Destruction {
+    /// Classifies a change, given the name, old value and new value of each changed attribute.
+    /// Returns `None` if the resource survives the change.
+    pub fn of<'a>(
+        action: Action,
+        kind: &str,
+        fields: impl IntoIterator<Item = (&'a str, &'a Value, &'a Value)>,
+    ) -> Option<Destruction> {
+        let replaces = |(name, before, after): (&str, &Value, &Value)| match (kind, name) {
+            (_, "recreated") | ("file system", "type") => true,
+            ("link", "state") => matches!(before.as_str(), Some("file" | "directory")),
+            (_, "state") => after.as_str() == Some("recreated"),
+            // Podman cannot change an option in place.
+            ("podman container" | "podman pod", _) => true,
+            _ => false,
+        };
+        match action {
+            Action::Delete => Some(Destruction::Removal),
+            Action::Update => fields.into_iter().any(replaces).then_some(Destruction::Replacement),
+            Action::Create | Action::Run => None,
+        }
+    }
+
+    /// Classifies a change. Returns `None` if the resource survives it.
+    pub fn of_change(change: &Change) -> Option<Destruction> {
+        let fields = change.fields.iter().map(|f| (f.name.as_str(), &f.before, &f.after));
+        Destruction::of(change.action, &change.kind, fields)
+    }
+
+    /// Returns `remove` or `replace`.
+    pub fn verb(self) -> &'static str {
+        match self {
+            Destruction::Removal => "remove",
+            Destruction::Replacement => "replace",
+        }
+    }
+}
+
+/// Returns true for the resource kinds `file`, `directory` and `link`.
+pub fn is_path_kind(kind: &str) -> bool {
+    matches!(kind, "file" | "directory" | "link")
+}
+
+/// Returns the home directory that a change removes together with its user.
+pub fn removed_home(change: &Change) -> Option<&str> {
+    if change.action != Action::Delete || change.kind != "user" {
+        return None;
+    }
+    change.fields.iter().find(|field| field.name == "home")?.before.as_str()
+}
+
+/// What a run must not destroy on a host.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Protection {
+    /// The protected resources, each as `KIND NAME` with shell wildcards.
+    pub patterns: Vec<String>,
+    /// True if nothing at all may be removed.
+    pub forbids_removals: bool,
+    /// True if nothing at all may be replaced.
+    pub forbids_replacements: bool,
+}
+
+impl Protection {
+    /// Returns true if every change is allowed.
+    pub fn is_empty(&self) -> bool {
+        self.patterns.is_empty() && !self.forbids_removals && !self.forbids_replacements
+    }
+
+    /// Returns true if no resource may be destroyed in this way.
+    pub fn forbids(&self, destruction: Destruction) -> bool {
+        match destruction {
+            Destruction::Removal => self.forbids_removals,
+            Destruction::Replacement => self.forbids_replacements,
+        }
+    }
+
+    /// Returns the first pattern that protects a resource. A pattern with a path also protects
+    /// everything below that path, and the directories and links above it.
+    pub fn pattern_for(&self, kind: &str, name: &str) -> Option<&str> {
+        let resource = format!("{kind} {name}");
+        let protects = |pattern: &&str| {
+            // The first comparison is for names that contain wildcard characters.
+            *pattern == resource
+                || matches(pattern, &resource)
+                || is_path_kind(kind)
+                    && pattern_path(pattern).is_some_and(|path| overlaps(path, kind, name))
+        };
+        self.patterns.iter().map(String::as_str).find(protects)
+    }
+}
+
+/// Returns the absolute path in a pattern. The kind is ignored, so that `file /srv/data` also
+/// protects a directory.
+pub fn pattern_path(pattern: &str) -> Option<&str> {
+    pattern.find(" /").map(|at| &pattern[at + 1..])
+}
+
+/// Returns true if removing the entry at `path` removes or cuts off something that is at or below
+/// the path `pattern`.
+fn overlaps(pattern: &str, kind: &str, path: &str) -> bool {
+    let (wanted, found) = (components(pattern), components(path));
+    path.starts_with('/')
+        && (kind != "file" || found.len() >= wanted.len())
+        && wanted
+            .iter()
+            .zip(&found)
+            .all(|(pattern, name)| pattern == name || matches(pattern, name))
+}
+
+/// Splits a path into its names, resolving `.` and `..`.
+fn components(path: &str) -> Vec<&str> {
+    let mut names = Vec::new();
+    for component in Path::new(path).components() {
+        match component {
+            Component::Normal(name) => names.extend(name.to_str()),
+            Component::ParentDir => names.truncate(names.len().saturating_sub(1)),
+            Component::RootDir | Component::CurDir | Component::Prefix(_) => {}
+        }
+    }
+    names
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn patterns_protect_resources_and_the_paths_around_them() {
+        for (pattern, kind, name, is_protected) in [
+            ("user postgres", "user", "postgres", true),
+            ("user postgres", "group", "postgres", false),
+            ("logical volume vg0/*", "logical volume", "vg0/data", true),
+            ("file system /dev/sdb1", "file system", "/dev/sdb1", true),
+            ("* shop", "database", "shop", true),
+            ("directory /srv/data", "directory", "/srv/data/", true),
+            ("directory /srv/data/", "directory", "/srv/x/..//data", true),
+            ("file /srv/data", "directory", "/srv/data", true),
+            ("directory /srv/data", "file", "/srv/data/a/b", true),
+            ("directory /srv/data", "directory", "/srv", true),
+            ("directory /srv/data", "link", "/srv", true),
+            ("directory /srv/data", "directory", "/srv/data2", false),
+            ("directory /srv/*/data", "directory", "/srv/shop", true),
+            ("directory /srv/*/data", "file", "/srv/notes", false),
+            ("directory /srv/*/data", "directory", "/srv/shop/cache", false),
+            ("directory /srv/[a]", "file", "/srv/[a]/x", true),
+            ("directory /srv/data", "mount", "/srv/data", false),
+        ] {
+            let protection = Protection { patterns: vec![pattern.into()], ..Protection::default() };
+            assert_eq!(
+                protection.pattern_for(kind, name).is_some(),
+                is_protected,
+                "{pattern} against {kind} {name}"
+            );
+        }
+    }
+
+    #[test]
+    fn recreating_a_resource_is_a_replacement() {
+        let update = |kind| Change::new(Action::Update, kind, "x");
+        for change in [
+            update("volume").field("recreated", false, true),
+            update("file system").field("type", "ext4", "xfs"),
+            update("link").field("state", "file", "link"),
+            update("podman pod").field("state", "running", "recreated"),
+            update("podman container").field("image", "a", "b"),
+        ] {
+            assert_eq!(Destruction::of_change(&change), Some(Destruction::Replacement));
+        }
+        for change in [
+            update("file").field("content", "a", "b"),
+            update("link").field("target", "a", "b"),
+            update("podman container").field("state", "stopped", "running"),
+            Change::new(Action::Create, "file system", "x").field("type", Value::Null, "xfs"),
+        ] {
+            assert_eq!(Destruction::of_change(&change), None, "{change:?}");
+        }
+    }
+}

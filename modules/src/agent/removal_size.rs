@@ -1,0 +1,72 @@
+//! Counts the files that a planned removal would delete, so that a reviewer sees its size.
+
+use protocol::change::{Action, Change, Field};
+use protocol::protection::{FILE_COUNT, MIN_FILE_COUNT, removed_home};
+use protocol::value::Value;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+/// How long one task may spend counting. After that, counts are lower bounds.
+const COUNT_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Adds the number of files to each change that removes a directory with files in it.
+pub(super) fn add_file_counts(changes: &mut [Change]) {
+    let deadline = Instant::now() + COUNT_TIMEOUT;
+    for change in changes.iter_mut().filter(|change| change.action == Action::Delete) {
+        let directory = (change.kind == "directory").then_some(change.name.as_str());
+        let Some(directory) = directory.or_else(|| removed_home(change)) else { continue };
+        let (count, is_complete) = count_files(Path::new(directory), deadline);
+        if count > 0 {
+            let name = if is_complete { FILE_COUNT } else { MIN_FILE_COUNT }.to_owned();
+            change.fields.push(Field {
+                name,
+                before: count.into(),
+                after: Value::Null,
+                partial: None,
+            });
+        }
+    }
+}
+
+/// Returns the number of entries below a directory that are not directories, and whether all of
+/// them were counted. Symlinks are not followed.
+fn count_files(directory: &Path, deadline: Instant) -> (usize, bool) {
+    let (mut count, mut is_complete) = (0, true);
+    let mut pending: Vec<PathBuf> = vec![directory.to_owned()];
+    while let Some(directory) = pending.pop() {
+        let Ok(entries) = std::fs::read_dir(directory) else {
+            is_complete = false;
+            continue;
+        };
+        for entry in entries {
+            match entry.and_then(|entry| Ok((entry.file_type()?, entry))) {
+                Ok((kind, entry)) if kind.is_dir() => pending.push(entry.path()),
+                Ok(_) => count += 1,
+                Err(_) => is_complete = false,
+            }
+            if Instant::now() >= deadline {
+                return (count, false);
+            }
+        }
+    }
+    (count, is_complete)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn files_are_counted_without_following_symlinks() {
+        let temporary = tempfile::tempdir().unwrap();
+        let root = temporary.path();
+        std::fs::create_dir_all(root.join("a/b")).unwrap();
+        std::fs::write(root.join("a/b/file"), "").unwrap();
+        std::os::unix::fs::symlink("/usr", root.join("link")).unwrap();
+        let mut changes = [Change::new(Action::Delete, "directory", root.to_string_lossy())];
+        add_file_counts(&mut changes);
+        let field = &changes[0].fields[0];
+        assert_eq!((field.name.as_str(), &field.before), (FILE_COUNT, &Value::Int(2)));
+        assert!(!count_files(root, Instant::now()).1, "there was no time to finish");
+    }
+}
