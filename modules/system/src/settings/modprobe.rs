@@ -1,7 +1,7 @@
 //! The `modprobe` module: loads and unloads kernel modules.
 
 use contract::{arguments, module};
-use host::files::edit::lines::one;
+use host::files::edit::lines::{Lines, one};
 use host::files::{Content, Desired, Entry};
 use host::system::settings::Setting;
 use host::{Command, Host};
@@ -111,25 +111,60 @@ fn is_built_in(host: &mut Host, name: &str) -> Result<bool, ModuleError> {
     Ok(String::from_utf8_lossy(&list).lines().any(is))
 }
 
-/// Writes or removes the module's files in `/etc/modules-load.d` and `/etc/modprobe.d`, according
+/// Writes or removes the module's lines in `/etc/modules-load.d` and `/etc/modprobe.d`, according
 /// to `persistent`.
 fn persist(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
     let Args { name, params, persistent, .. } = args;
-    let load = PathBuf::from(format!("/etc/modules-load.d/{name}.conf"));
-    let options = PathBuf::from(format!("/etc/modprobe.d/{name}.conf"));
-    let file = |text: String| Some(Entry::File(Content::of(text.into_bytes())));
-    let (first, second) = match persistent {
-        Persistent::Disabled => return Ok(()),
-        Persistent::Absent => (Some(Entry::Absent), Some(Entry::Absent)),
-        Persistent::Present if params.is_empty() => {
-            (file(format!("{name}\n")), Some(Entry::Absent))
-        }
-        Persistent::Present => {
-            (file(format!("{name}\n")), file(format!("options {name} {params}\n")))
-        }
-    };
-    for (path, entry) in [(load, first), (options, second)] {
-        host.files().converge(&path, &Desired { entry, ..Desired::default() })?;
+    if *persistent == Persistent::Disabled {
+        return Ok(());
+    }
+    let load = (*persistent == Persistent::Present).then(|| name.clone());
+    let options =
+        (load.is_some() && !params.is_empty()).then(|| format!("options {name} {params}"));
+    let files: [(&str, &[&str], _); 2] =
+        [("modules-load.d", &[name], load), ("modprobe.d", &["options", name], options)];
+    for (directory, first_words, line) in files {
+        let path = PathBuf::from(format!("/etc/{directory}/{name}.conf"));
+        let existing = host.lines(&path)?;
+        let lines = with_line(existing, first_words, line.as_deref())?;
+        let entry =
+            if lines.is_empty() { Entry::Absent } else { Entry::File(Content::of(lines.bytes())) };
+        host.files().converge(&path, &Desired { entry: Some(entry), ..Desired::default() })?;
     }
     Ok(())
+}
+
+/// Replaces the lines that start with `first_words` by `line`. The file may also hold a `blacklist`
+/// or other modules, so all other lines are kept.
+fn with_line(
+    mut lines: Lines,
+    first_words: &[&str],
+    line: Option<&str>,
+) -> Result<Lines, ModuleError> {
+    let is_managed = |text: &str| {
+        text.split_whitespace().take(first_words.len()).eq(first_words.iter().copied())
+    };
+    lines.retain(|text| !is_managed(text) || Some(text) == line);
+    if let Some(line) = line.filter(|line| !lines.texts().any(|text| text == *line)) {
+        lines.push(line)?;
+    }
+    Ok(lines)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn changes_only_the_lines_of_its_module() {
+        let before = "blacklist other\noptions dummy a=1\noptions dummy2 a=1\n";
+        let edited =
+            |line| with_line(Lines::read(before), &["options", "dummy"], line).unwrap().whole();
+        assert_eq!(edited(Some("options dummy a=1")), before);
+        assert_eq!(edited(None), "blacklist other\noptions dummy2 a=1\n");
+        assert_eq!(
+            edited(Some("options dummy a=2")),
+            "blacklist other\noptions dummy2 a=1\noptions dummy a=2\n"
+        );
+    }
 }

@@ -23,8 +23,17 @@ impl Host {
             ))
             .into());
         }
-        let text = fs::read_to_string(folder.join(".dockerignore")).unwrap_or_default();
-        let rules = parse_ignore_rules(&text);
+        let ignore_file = folder.join(".dockerignore");
+        // Without the rules, the files that they exclude would end up in the image.
+        let text = match fs::read(&ignore_file) {
+            Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => String::new(),
+            Err(error) => {
+                let message = format!("cannot read {}: {error}", ignore_file.display());
+                return Err(Failure::new(message).into());
+            }
+        };
+        let rules = parse_ignore_rules(text.trim_start_matches('\u{feff}'));
         let mut archive = tar::Builder::new(Vec::new());
         archive.follow_symlinks(false);
         add_directory(folder, "", &rules, dockerfile, &mut archive)
@@ -172,5 +181,20 @@ mod tests {
             .collect();
         assert_eq!(names, [".dockerignore", "Dockerfile", "bin", "bin/run"]);
         assert!(bench.host.build_context(&path.join("nothing"), "Dockerfile").is_err());
+    }
+
+    #[test]
+    fn ignore_rules_are_never_dropped() {
+        let mut bench = TestHost::new();
+        bench.write("app/secret", "y");
+        let (path, ignore_file) = (bench.path("app"), bench.path("app/.dockerignore"));
+        for rules in [&b"\xef\xbb\xbfsecret\r\n"[..], b"# caf\xe9\nsecret\n"] {
+            fs::write(&ignore_file, rules).unwrap();
+            let packed = bench.host.build_context(&path, "Dockerfile").unwrap();
+            assert_eq!(tar::Archive::new(packed.as_slice()).entries().unwrap().count(), 1);
+        }
+        fs::remove_file(&ignore_file).unwrap();
+        fs::create_dir(&ignore_file).unwrap();
+        assert!(bench.host.build_context(&path, "Dockerfile").is_err());
     }
 }
