@@ -80,13 +80,13 @@ contract::arguments! {
         owner: Option<String>,
         /// The group, as a name or GID.
         group: Option<String>,
-        /// The user part of the SELinux context. Ignored on hosts without SELinux.
+        /// The user part of the SELinux context. Not applied; use `sefcontext`.
         seuser: Option<String>,
-        /// The role part of the SELinux context. Ignored on hosts without SELinux.
+        /// The role part of the SELinux context. Not applied; use `sefcontext`.
         serole: Option<String>,
-        /// The type part of the SELinux context. Ignored on hosts without SELinux.
+        /// The type part of the SELinux context. Not applied; use `sefcontext`.
         setype: Option<String>,
-        /// The level part of the SELinux context. Ignored on hosts without SELinux.
+        /// The level part of the SELinux context. Not applied; use `sefcontext`.
         selevel: Option<String>,
         /// File attributes in `chattr` syntax: letters after `+`, `-` or `=`. Without an operator,
         /// exactly these attributes are set.
