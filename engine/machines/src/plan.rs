@@ -245,7 +245,9 @@ impl Change {
                     fields.filter(|(name, _)| *name != "ssh_port" || after.ssh_port.is_some());
                 let fields: Vec<String> =
                     fields.map(|(name, value)| format!("{name}: {value}")).collect();
-                text += &format!("\n    {}", fields.join(", "));
+                // The image and architecture get their own line, because a URL can be long.
+                let (image, hardware) = fields.split_at(2);
+                text += &format!("\n    {}\n    {}", image.join(", "), hardware.join(", "));
             }
             (Some(before), Some(after)) => {
                 for ((name, old), (_, new)) in before.fields().into_iter().zip(after.fields()) {

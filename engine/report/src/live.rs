@@ -1,5 +1,5 @@
-//! Live output of a run, task by task. Hosts with the same result share a line, and failures are
-//! repeated at the end.
+//! Live output of a run, task by task. Hosts with the same result share a line. The causes of
+//! failures are printed once, at the end.
 
 mod ending;
 mod progress;
@@ -18,8 +18,9 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tally::{ResultLine, Tally};
 use terminal::legible::{self, json, lines};
-use terminal::output::eprint;
+use terminal::output::{eprint, eprint_painted};
 use terminal::paint::Paint;
+use terminal::wrap;
 
 /// Shows a run on standard error.
 pub struct Live {
@@ -39,6 +40,8 @@ struct State {
     warnings: Vec<String>,
     /// True while undeclared resources are being pruned; each one is then listed.
     is_pruning: bool,
+    /// True if the changes of every task are listed.
+    lists_changes: bool,
     /// Warnings already shown in this run's plan.
     already_shown_warnings: HashSet<String>,
 }
@@ -56,6 +59,7 @@ impl Live {
             failures: Vec::new(),
             warnings: Vec::new(),
             is_pruning: false,
+            lists_changes: false,
             already_shown_warnings: HashSet::new(),
         };
         let state = Arc::new(Mutex::new(state));
@@ -78,20 +82,36 @@ impl Live {
         Live { paint, verbosity, quiet, started: Instant::now(), bars, state }
     }
 
-    /// Prints a line to stderr, above the progress bars if there are any.
+    /// Lists each task's changes below its result, as `-v` does.
+    pub fn list_changes(&self) {
+        lock(&self.state).lists_changes = true;
+    }
+
+    /// Prints a message to stderr, above the progress bars if there are any.
     fn print_line(&self, text: &str) {
+        self.print_verbatim(&wrap::for_stderr(text));
+    }
+
+    /// Prints a result. Its details are not wrapped, because the user may copy what `debug` prints.
+    fn print_result(&self, text: &str) {
+        let (heading, details) = text.split_at(text.find('\n').unwrap_or(text.len()));
+        self.print_verbatim(&format!("{}{details}", wrap::for_stderr(heading)));
+    }
+
+    fn print_verbatim(&self, text: &str) {
+        let print = || eprint_painted(&format!("{text}\n"), self.paint.colour);
         match &self.bars {
             // Clear the bars, print the line, and redraw them below it.
-            Some(bars) => bars.suspend(|| eprint(&format!("{text}\n"))),
+            Some(bars) => bars.suspend(print),
             None => {
                 lock(&self.state).progress.reset_silence_timer();
-                eprint(&format!("{text}\n"));
+                print();
             }
         }
     }
 
     fn print_lines(&self, lines: Vec<String>) {
-        lines.iter().for_each(|line| self.print_line(line));
+        lines.iter().for_each(|line| self.print_result(line));
     }
 
     /// Starts tracking a new play's hosts, and prints the lines still pending from the previous
@@ -147,7 +167,7 @@ impl Live {
         if prints_debug_message {
             let _ = write!(line, "\n{}", debug_message(&result.value));
         }
-        self.print_line(&line);
+        self.print_result(&line);
     }
 
     /// Builds the result line of a task on a host, or `None` if the verbosity or quiet mode hides
@@ -182,16 +202,10 @@ impl Live {
         if debug {
             let _ = write!(line, "\n{}", debug_message(&result.value));
         }
-        if failed {
+        // The cause of a fatal failure is printed at the end of the run.
+        if failed && !result.is_failure() {
             // Messages are already escaped, but diagnostics are not.
-            let full_reason = result.reason();
-            // A fatal failure is printed in full at the end of the run.
-            let reason = match full_reason.split_once('\n') {
-                Some((first, _)) if self.verbosity == 0 && result.is_failure() => {
-                    &format!("{first} …")
-                }
-                _ => full_reason,
-            };
+            let reason = result.reason();
             let _ = write!(
                 line,
                 "\n{}",
@@ -200,7 +214,11 @@ impl Live {
         }
         // A task that failed partway may have left changes behind.
         let is_partly_applied = failed && result.changes.iter().any(Change::lasts);
-        if self.verbosity > 0 || self.quiet || is_partly_applied || lock(&self.state).is_pruning {
+        let lists_changes = {
+            let state = lock(&self.state);
+            state.is_pruning || state.lists_changes
+        };
+        if self.verbosity > 0 || self.quiet || is_partly_applied || lists_changes {
             self.append_details(&mut line, result);
         }
         // Pad before colouring, since colour codes would count towards the width.
@@ -367,6 +385,8 @@ impl Observer for Live {
             Event::TaskStarted { task, host } => self.on_task_started(host, task),
             Event::TaskDone { task, host, result } => self.on_task_done(task, host, result),
             Event::ItemDone { task, host, result } => self.on_item_done(task, host, result),
+            // A log gets a `running` line instead, if the task takes long.
+            Event::Retry { .. } if self.bars.is_none() && self.verbosity == 0 => {}
             Event::Retry { task, host, left } if !self.quiet => {
                 self.print_line(&format!(
                     "      again  {host}  {}  {left} {} left",

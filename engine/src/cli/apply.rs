@@ -4,7 +4,7 @@
 use super::confirm::{self, ask_confirmation, confirm_plan};
 use super::exit::CommandResult;
 use super::machines::{MachineScope, PendingMachineChanges};
-use super::plan::{format_commit_line, run_exit_code, run_plan};
+use super::plan::{format_commit_line, run_exit_code, run_plan, without_repeated_failures};
 use super::saved::{self, ReviewedPlan};
 use super::setup::options::{
     ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions, PruneOptions,
@@ -63,7 +63,7 @@ Examples:
 pub(super) struct Apply {
     /// Show the plan without applying it, like `engine plan`; for a saved plan, only check that it
     /// is not stale
-    #[arg(short = 'C', long)]
+    #[arg(short = 'C', long, alias = "dry-run")]
     check: bool,
     /// Show diffs of the applied changes
     #[arg(short = 'D', long)]
@@ -73,7 +73,7 @@ pub(super) struct Apply {
     report: Option<PathBuf>,
     /// Apply immediately, without showing a plan or asking for confirmation (implied if there is no
     /// terminal)
-    #[arg(short = 'y', long, overrides_with = "yes")]
+    #[arg(short = 'y', long, alias = "auto-approve", overrides_with = "yes")]
     yes: bool,
     /// Resume the last interrupted apply of these playbooks; completed tasks are checked but not
     /// repeated
@@ -169,10 +169,10 @@ impl Apply {
             }
             let ((plan, unreported), run) =
                 run_plan(&session, &self.profile.only_if(self.check), |plan, extras| {
-                    print(
-                        &(text::styled(&plan, Style::stdout(session.verbosity > 0))
-                            + &format_commit_line(&extras)),
-                    );
+                    let brief = without_repeated_failures(&plan);
+                    let style = Style::stdout(session.verbosity > 0);
+                    print(&text::styled(brief.as_ref().unwrap_or(&plan), style));
+                    print(&format_commit_line(&extras));
                     Ok((plan, extras.unreported.unwrap_or_default()))
                 })?;
             let code = run_exit_code(&run);
@@ -218,6 +218,17 @@ impl Apply {
             outcome = self.apply_and_report(&session, reviewed.clone(), &[]);
         }
         outcome
+    }
+
+    /// Applies only the changes of a plan that the caller has shown and, if necessary, had confirmed.
+    pub(super) fn apply_shown_plan(
+        &self,
+        session: &Session,
+        plan: plan::Plan,
+        unreported: Vec<Unreported>,
+    ) -> CommandResult {
+        let reviewed = Reviewed { plan, unreported: Some(unreported), is_interactive: !self.yes };
+        self.apply_and_report(session, Some(reviewed), &[])
     }
 
     /// Returns true unless `--check` makes this only a plan.
@@ -372,6 +383,10 @@ impl Apply {
         observers.extend(listeners.clone().map(|listeners| listeners as Arc<dyn Observer>));
         let run = session.run(true, Arc::new(Observers(observers)))?;
         run.claim_hosts();
+        if run.is_destroy() {
+            // A task's name describes what it created, not its removal.
+            live.list_changes();
+        }
         if let Some(guard) = &guard {
             guard.watch(&run);
             run.hold_to(guard.clone());
@@ -468,9 +483,13 @@ pub(super) async fn run_apply(
     run: &Arc<Run>,
     playbooks: &[PathBuf],
 ) -> Result<(), Vec<Diagnostic>> {
-    let outcome = run.playbooks(playbooks).await;
+    let outcome = if run.is_destroy() {
+        run.destroy(playbooks).await
+    } else {
+        run.playbooks(playbooks).await
+    };
     let mut pending = None;
-    if outcome.is_ok() {
+    if outcome.is_ok() && !run.is_destroy() {
         pending = Some(run.begin_recognising().await);
         run.prune().await;
     }

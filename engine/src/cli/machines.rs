@@ -14,6 +14,7 @@ use std::time::Duration;
 use terminal::output::{eprint, print, write_error};
 use terminal::paint::Paint;
 use terminal::prompt::Terminal;
+use terminal::wrap;
 
 /// Examples that `--help` prints after the options.
 const EXAMPLES: &str = "\
@@ -76,7 +77,7 @@ enum Command {
 #[derive(Debug, clap::Args)]
 struct ChangeOptions {
     /// Replace and remove machines without confirmation (required if there is no terminal)
-    #[arg(short = 'y', long)]
+    #[arg(short = 'y', long, alias = "auto-approve")]
     yes: bool,
     #[command(flatten)]
     hosts: InventoryOptions,
@@ -184,6 +185,20 @@ impl MachineScope {
         let mut plans = self.plans(Plan::up)?;
         plans.retain(|plan| !plan.is_empty());
         Ok(plans)
+    }
+
+    /// Returns the plans that are not empty for removing the machines.
+    pub(super) fn removals(&self) -> Result<Vec<Plan<'_>>, Vec<Diagnostic>> {
+        let mut plans =
+            self.plans(|cluster, selection| Plan::destroy(&cluster.store, selection))?;
+        plans.retain(|plan| !plan.is_empty());
+        Ok(plans)
+    }
+
+    /// Returns true if a host is a declared machine.
+    pub(super) fn declares(&self, host: &str) -> bool {
+        let mut machines = self.clusters.iter().flat_map(|cluster| &cluster.machines);
+        machines.any(|machine| machine.name == host)
     }
 
     fn list(&self) -> CommandResult {
@@ -375,8 +390,10 @@ pub(super) enum PendingMachineChanges {
     Boot,
 }
 
-fn render(plans: &[Plan<'_>], paint: Paint) -> String {
-    plans.iter().map(|plan| plan.render(paint)).collect()
+/// Renders plans as text, wrapped if stdout is a terminal.
+pub(super) fn render(plans: &[Plan<'_>], paint: Paint) -> String {
+    let text: String = plans.iter().map(|plan| plan.render(paint)).collect();
+    wrap::for_stdout(&text).into_owned()
 }
 
 /// Applies the plans of an `engine machines` command, which asks only before it deletes disks.
@@ -416,7 +433,8 @@ fn confirm_and_apply(plans: &[Plan<'_>], yes: bool, always_asks: bool) -> Comman
     apply(plans)
 }
 
-fn apply(plans: &[Plan<'_>]) -> CommandResult {
+/// Applies plans without asking.
+pub(super) fn apply(plans: &[Plan<'_>]) -> CommandResult {
     for plan in plans {
         if plan.apply()? == Outcome::Interrupted {
             eprint("Interrupted.\n");

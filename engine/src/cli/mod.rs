@@ -4,6 +4,7 @@ mod ansible;
 mod apply;
 mod bus;
 mod confirm;
+mod destroy;
 mod exit;
 mod galaxy;
 mod inspection;
@@ -15,6 +16,7 @@ mod records;
 mod saved;
 mod serve;
 mod setup;
+mod terraform;
 mod test;
 mod vault;
 
@@ -58,12 +60,14 @@ struct Cli {
 enum Command {
     Plan(plan::Plan),
     Apply(apply::Apply),
+    Destroy(destroy::Destroy),
     Run(adhoc::RunTask),
     Show(saved::Show),
     Drift(drift::Drift),
     History(history::History),
     Project(project::Project),
     Test(test::Test),
+    #[command(alias = "validate")]
     Check(check::Check),
     Graph(graph::Graph),
     Inventory(inventory::Show),
@@ -125,6 +129,20 @@ fn is_agent_for_controller() -> bool {
         && !arguments.any(|argument| argument.as_encoded_bytes().starts_with(b"--bus"))
 }
 
+/// Parses the command line. Otherwise prints the help or a usage error, and returns the exit code.
+fn parse_arguments() -> Result<Cli, ExitCode> {
+    let reject = |error: Diagnostic| {
+        print_errors(&[error]);
+        ExitCode::from(EXIT_INPUT)
+    };
+    if let Some(error) = terraform::single_dash_error(std::env::args_os().skip(1)) {
+        return Err(reject(error));
+    }
+    Cli::try_parse().map_err(|error| {
+        terraform::explain(&error).map_or_else(|| report_clap_error(&error, EXIT_INPUT), reject)
+    })
+}
+
 /// Runs the program. The exit codes are defined in [`language::diagnostic`].
 pub fn main() -> ExitCode {
     if !is_agent_for_controller()
@@ -136,14 +154,15 @@ pub fn main() -> ExitCode {
     if let Some(code) = program_name::main() {
         return code;
     }
-    let cli = match Cli::try_parse() {
+    let cli = match parse_arguments() {
         Ok(cli) => cli,
-        Err(error) => return report_clap_error(&error, EXIT_INPUT),
+        Err(code) => return code,
     };
     // For commands that change hosts, the exit code reports the outcome on the hosts even if the
     // output could not be written.
     let output_is_result = match &cli.command {
         Command::Apply(command) => !command.may_change_hosts(),
+        Command::Destroy(command) => !command.may_change_hosts(),
         Command::Enroll(_) => false,
         Command::Test(_) => false,
         Command::Machines(command) => command.only_prints(),
@@ -152,6 +171,7 @@ pub fn main() -> ExitCode {
     let outcome = match cli.command {
         Command::Plan(command) => command.run(),
         Command::Apply(command) => command.run(),
+        Command::Destroy(command) => command.run(),
         Command::Run(command) => command.run(),
         Command::Show(command) => command.run(),
         Command::Drift(command) => command.run(),

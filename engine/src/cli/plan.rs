@@ -21,7 +21,7 @@ use run::apply::{HostExit, Run};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use terminal::legible;
-use terminal::output::{eprint, print};
+use terminal::output::{eprint, print, streams_are_merged};
 use terminal::paint::Paint;
 use transport::quote;
 
@@ -140,6 +140,20 @@ pub(super) fn format_commit_line(extras: &Extras) -> String {
     extras.commits.sentence().map(|text| format!("{}\n", legible::line(&text))).unwrap_or_default()
 }
 
+/// Returns a copy of the plan without the causes of its failures, if the reader also sees stderr,
+/// where they follow in full. Returns `None` if the plan can be printed as it is.
+pub(super) fn without_repeated_failures(plan: &plan::Plan) -> Option<plan::Plan> {
+    let totals = plan.totals();
+    if totals.failed + totals.unreachable == 0 || !streams_are_merged() {
+        return None;
+    }
+    let mut plan = plan.clone();
+    let tasks = plan.plays.iter_mut().flat_map(|play| &mut play.tasks);
+    let rows = tasks.flat_map(|task| task.hosts.values_mut());
+    rows.filter(|row| row.failed).for_each(|row| row.reason = None);
+    Some(plan)
+}
+
 impl Plan {
     pub(super) fn run(&self) -> CommandResult {
         let mut session = Session::open(&self.hosts, &self.playbook, &self.connection, true)?;
@@ -171,9 +185,14 @@ impl Plan {
                 saved::warn_about_external_files(&command);
             }
             let saved = saved::build_saved_plan(plan, command, &key);
-            self.show.print(&saved, &extras, session.verbosity > 0 || self.diff, || {
-                super::inspection::graph::svg_if_small(&session)
-            });
+            let brief = self.show.is_text().then(|| without_repeated_failures(&saved.plan));
+            let brief = brief.flatten().map(|plan| Saved { plan, ..saved.clone() });
+            self.show.print(
+                brief.as_ref().unwrap_or(&saved),
+                &extras,
+                session.verbosity > 0 || self.diff,
+                || super::inspection::graph::svg_if_small(&session),
+            );
             self.out.as_ref().map_or(Ok(()), |path| saved.write_with(path, &extras))?;
             Ok(saved.plan)
         })?;

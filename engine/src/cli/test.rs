@@ -17,6 +17,7 @@ use std::sync::Arc;
 use terminal::output::{eprint, print};
 use terminal::paint::Paint;
 use terminal::prompt::Terminal;
+use terminal::wrap;
 
 /// Test playbooks on disposable hosts (destructive).
 ///
@@ -31,7 +32,7 @@ use terminal::prompt::Terminal;
 #[derive(Debug, clap::Args)]
 pub(super) struct Test {
     /// Skip the confirmation prompt (required if there is no terminal)
-    #[arg(short = 'y', long)]
+    #[arg(short = 'y', long, alias = "auto-approve")]
     yes: bool,
     /// Skip the final removal step and keep the applied resources and any new virtual machines
     #[arg(long)]
@@ -85,7 +86,10 @@ impl Test {
         let paint = Paint::stdout();
         for (description, step) in steps.into_iter().take(if self.keep { 3 } else { 4 }) {
             match step(&mut test_run)? {
-                Ok(more) => print(&format!("{}  {description}{more}\n", paint.green("kept  "))),
+                Ok(more) => {
+                    let line = format!("{}  {description}{more}\n", paint.green("kept  "));
+                    print(&wrap::for_stdout(&line));
+                }
                 Err(why) => {
                     print(&format!("{}  {description}\n{why}\n", paint.red("broken")));
                     return Ok(EXIT_FAILED);

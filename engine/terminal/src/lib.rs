@@ -9,3 +9,4 @@ pub mod legible;
 pub mod output;
 pub mod paint;
 pub mod prompt;
+pub mod wrap;

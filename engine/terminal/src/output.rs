@@ -3,6 +3,7 @@
 
 use super::legible::{escape_controls, json};
 use super::paint::Paint;
+use super::wrap;
 use std::io::{ErrorKind, IsTerminal, Write};
 use std::os::fd::BorrowedFd;
 use std::sync::OnceLock;
@@ -67,18 +68,27 @@ pub fn print_bytes(bytes: &[u8]) {
     }
 }
 
-/// Prints text to stderr with control characters escaped, ignoring write errors.
+/// Prints a message to stderr with control characters escaped, ignoring write errors. On a
+/// terminal, long lines are wrapped between words.
 pub fn eprint(text: &str) {
-    eprint_painted(text, Paint::stderr().colour);
+    eprint_painted(&wrap::for_stderr(text), Paint::stderr().colour);
 }
 
-/// Prints text to stderr with control characters escaped. With `colours`, this program's colour
-/// codes are kept, even without a terminal.
+/// Prints text to stderr with control characters escaped, and without wrapping it. With `colours`,
+/// this program's colour codes are kept, even without a terminal.
 pub fn eprint_painted(text: &str, colours: bool) {
     let text = escape_controls(text, colours);
     let mut err = std::io::stderr().lock();
     // There is nowhere left to report this error.
     let _ = err.write_all(text.as_bytes()).and_then(|()| err.flush());
+}
+
+/// Returns true if stdout and stderr are the same terminal, file or pipe, so that a reader sees both.
+pub fn streams_are_merged() -> bool {
+    match (rustix::fs::fstat(std::io::stdout()), rustix::fs::fstat(std::io::stderr())) {
+        (Ok(out), Ok(err)) => (out.st_dev, out.st_ino) == (err.st_dev, err.st_ino),
+        _ => false,
+    }
 }
 
 /// Returns the first error in writing to stdout, if there was one. A broken pipe does not count.

@@ -1,6 +1,7 @@
 //! Prompts on the user's terminal, even if output is redirected.
 
 use super::legible::escape_controls;
+use super::wrap;
 use indicatif::TermLike;
 use language::locks::lock;
 use rustix::termios::tcgetwinsize;
@@ -41,7 +42,7 @@ impl Terminal {
     /// Prints a question and returns the line typed in answer, without its line end. Returns an
     /// empty string at the end of input.
     pub fn ask(&self, question: &str) -> Result<String> {
-        self.write_escaped(question)?;
+        self.write_escaped(&wrap::for_terminal(&self.0, question))?;
         let mut line = String::new();
         if BufReader::new(&self.0).read_line(&mut line)? == 0 {
             // End of input does not echo a newline, so end the prompt's line here.

@@ -5,6 +5,7 @@ use super::{Ssh, quote};
 use host::accounts::parse_passwd;
 use language::diagnostic::{Diagnostic, Kind};
 use std::os::unix::fs::MetadataExt;
+use std::path::Path;
 
 /// Appears in the error summary if a host rejects a login.
 pub const REFUSED: &str = " refused the login";
@@ -107,6 +108,10 @@ const KNOWN_ERRORS: &[(&str, &str, &[&str])] = &[
 /// Builds the error for a failed connection from ssh's stderr, with the recognised cause as its
 /// summary and hints on what to do.
 pub(crate) fn unreachable(host: &str, ssh: &Ssh, stderr_text: &str) -> Diagnostic {
+    if is_stopped_machine(ssh, stderr_text) {
+        return Diagnostic::new(Kind::Unreachable, format!("machine `{host}` is not running"))
+            .hint("start it with `engine machines up`");
+    }
     let address = match ssh.port {
         Some(port) => format!("{} port {port}", ssh.address),
         None => ssh.address.clone(),
@@ -171,6 +176,19 @@ pub(crate) fn unreachable(host: &str, ssh: &Ssh, stderr_text: &str) -> Diagnosti
         }
     }
     error
+}
+
+/// Returns true if the host is one of the inventory's virtual machines, and is not running. Such a
+/// host's ssh configuration is `engine/machines/ID/NAME/ssh_config`, which exists once it has started.
+fn is_stopped_machine(ssh: &Ssh, stderr_text: &str) -> bool {
+    let is_machine_config = |argument: &String| {
+        let store = Path::new(argument).ancestors().nth(3);
+        store.is_some_and(|store| store.ends_with("engine/machines"))
+    };
+    ssh.args.iter().any(is_machine_config)
+        && ["Can't open user config file", "Connection refused"]
+            .iter()
+            .any(|words| stderr_text.contains(words))
 }
 
 /// Replaces each placeholder in `text` with its value. Values are not rescanned, since a host may
@@ -268,7 +286,7 @@ fn reported_key_problem(stderr_text: &str) -> Option<(String, String)> {
 fn unreported_key_problem(ssh: &Ssh) -> Option<(String, String)> {
     let file = ssh.key_file.as_ref()?;
     let path = match file.strip_prefix("~/") {
-        Some(rest) => std::path::Path::new(&std::env::var_os("HOME")?).join(rest),
+        Some(rest) => Path::new(&std::env::var_os("HOME")?).join(rest),
         None => file.into(),
     };
     let is = std::fs::metadata(&path).ok()?;

@@ -10,8 +10,8 @@ use crate::alike::HOSTNAME_PLACEHOLDER;
 use plan::{Plan, PlannedChange, PlannedTask, Row};
 use protocol::change::Action;
 use std::fmt::Write;
-use terminal::legible;
 use terminal::paint::{Paint, columns};
+use terminal::{legible, wrap};
 
 /// Longer host lists are collapsed into ranges.
 const MAX_HOSTS_WITHOUT_RANGES: usize = 8;
@@ -53,21 +53,21 @@ pub fn styled(plan: &Plan, style: Style) -> String {
     let outline = Outline::of(plan);
     let mut out = render_changes(&outline, style);
     for rollout in rolling_update::find_rollouts(plan) {
-        let _ = writeln!(out, "{}", paint.bold(&legible::line(&rollout.title())));
+        write_prose(&mut out, &paint.bold(&legible::line(&rollout.title())));
         let Rollout { waves, rule, .. } = rollout;
         for (number, hosts) in waves.iter().enumerate() {
-            let _ = writeln!(out, "  {}  {}", number + 1, legible::line(hosts));
+            write_prose(&mut out, &format!("  {}  {}", number + 1, legible::line(hosts)));
         }
-        let _ = writeln!(out, "  {}\n", paint.dim(&legible::line(&rule)));
+        write_prose(&mut out, &format!("  {}\n", paint.dim(&legible::line(&rule))));
     }
-    let _ = writeln!(out, "{}", summary(plan));
+    write_prose(&mut out, &summary(plan));
     if let Some(left) = super::leftovers::told(&plan.left) {
-        let _ = writeln!(out, "{}", legible::line(&left));
+        write_prose(&mut out, &legible::line(&left));
     }
     if let Some((certain, causes)) =
         outline.certainty.summarize(|task| format!("`{}` ({})", task.name, task.place))
     {
-        let _ = writeln!(out, "{certain}");
+        write_prose(&mut out, &certain);
         for line in causes {
             let mut flow = WrappedLine::new(2, "", str::to_owned, 4, style.width);
             flow.add_sentence("", &legible::line(&line), str::to_owned);
@@ -95,7 +95,7 @@ fn render_changes(outline: &Outline<'_>, style: Style) -> String {
         .sections(|task_summary, task, row| render_task(outline, task_summary, task, row, style));
     let mut out = String::new();
     for section in &all.sections {
-        let _ = writeln!(out, "{}", style.paint.bold(&names(&section.hosts)));
+        write_prose(&mut out, &style.paint.bold(&names(&section.hosts)));
         for (at, (group, summaries)) in
             outline::group_by_heading(all.entries_in(section)).into_iter().enumerate()
         {
@@ -110,19 +110,23 @@ fn render_changes(outline: &Outline<'_>, style: Style) -> String {
         .contains(HOSTNAME_PLACEHOLDER)
         .then(|| format!("{HOSTNAME_PLACEHOLDER} stands for the name of each host"));
     for note in placeholder_note.iter().cloned().chain(outline.footnotes()) {
-        let _ = writeln!(out, "{}", style.paint.dim(&legible::line(&note)));
+        write_prose(&mut out, &style.paint.dim(&legible::line(&note)));
     }
     if placeholder_note.is_some() || outline.footnotes().next().is_some() {
         out.push('\n');
     }
     if !all.unchanged_hosts.is_empty() {
-        let _ = writeln!(
-            out,
-            "{}\n",
-            style.paint.dim(&format!("no changes: {}", names(&all.unchanged_hosts)))
-        );
+        let unchanged = format!("no changes: {}", names(&all.unchanged_hosts));
+        write_prose(&mut out, &style.paint.dim(&unchanged));
+        out.push('\n');
     }
     out
+}
+
+/// Appends a line that is wrapped only on a terminal.
+fn write_prose(out: &mut String, line: &str) {
+    out.push_str(&wrap::for_stdout(line));
+    out.push('\n');
 }
 
 /// Appends a group of tasks (of a role, undeclared, or unknown for one reason) under its heading.
@@ -293,7 +297,7 @@ impl Writer<'_> {
         self.end_line(line);
         let below = self.margin + DETAIL_INDENT;
         for text in legible::lines(self.row.reason.as_deref().unwrap_or_default()).lines() {
-            let _ = writeln!(self.out, "{:below$}{}", "", colour(paint, text));
+            write_prose(&mut self.out, &format!("{:below$}{}", "", colour(paint, text)));
         }
     }
 

@@ -1,7 +1,7 @@
 //! `engine drift`: reports where hosts differ from their last applied state.
 
 use crate::cli::exit::CommandResult;
-use crate::cli::plan::run_exit_code;
+use crate::cli::plan::{run_exit_code, without_repeated_failures};
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions};
 use crate::cli::setup::session::{Session, runtime};
 use indexmap::{IndexMap, IndexSet};
@@ -18,6 +18,7 @@ use std::sync::Arc;
 use terminal::legible::line;
 use terminal::output::{eprint, print, print_json};
 use terminal::paint::Paint;
+use terminal::wrap;
 
 /// The maximum number of unchecked tasks listed per reason, unless `-v` is given.
 const MAX_NAMED_TASKS: usize = 5;
@@ -89,17 +90,19 @@ impl Drift {
         match self.format {
             Format::Text => {
                 let found = without_partly_checked(&plan, &gaps);
+                let found = without_repeated_failures(&found).unwrap_or(found);
                 let (changes, uncoloured) = (
                     text::found(&found, Paint::stdout()),
                     text::found(&found, Paint { colour: false }),
                 );
                 let shows_lines = uncoloured.lines().any(|line| line.trim_start().starts_with('-'));
                 let unchecked = format_unchecked_tasks(&gaps.unchecked, session.verbosity > 0);
-                print(&format!(
-                    "{changes}{}{}\n{unchecked}",
+                print(&changes);
+                print(&wrap::for_stdout(&format!(
+                    "{}{}\n{unchecked}",
                     self.format_unknown_hosts(hosts_without_answer),
                     format_summary(&plan, &gaps, shows_lines)
-                ));
+                )));
             }
             Format::Json => {
                 print_json(&Json { plan: only_drift(&plan), unchecked: &gaps.unchecked });

@@ -20,7 +20,7 @@ use playbook::{Duplicates, Loader};
 use remote::{Contents, Remotes};
 use report::listeners::Hearing;
 use run::apply::{
-    CommandLine, MoreSettings, Prune, ReviewedPlan, Run, Settings, Setup, TargetFilter,
+    CommandLine, Destroy, MoreSettings, Prune, ReviewedPlan, Run, Settings, Setup, TargetFilter,
 };
 use run::graph::compile::Compiler;
 use run::graph::tags::Selection;
@@ -127,6 +127,17 @@ impl Session {
         connection: &ConnectionOptions,
     ) -> Result<Session, Vec<Diagnostic>> {
         Session::build(hosts, &PlaybookOptions::default(), connection, false, &Config::read())
+    }
+
+    /// Opens a session without playbooks for the project that `--project` names, if any.
+    pub(crate) fn for_project(
+        hosts: &InventoryOptions,
+        playbook: &PlaybookOptions,
+        connection: &ConnectionOptions,
+    ) -> Result<Session, Vec<Diagnostic>> {
+        let mut session = Session::build(hosts, playbook, connection, true, &Config::read())?;
+        session.settings.project.clone_from(&playbook.project);
+        Ok(session)
     }
 
     /// Builds a session: reads the vault passwords, the inventory and the settings, and prints
@@ -298,6 +309,15 @@ impl Session {
         }
         self.settings.prune = prune;
         Ok(())
+    }
+
+    /// Makes runs remove what the project has created, including `packages` if that is true.
+    pub(crate) fn set_destroy(&mut self, destroy: Arc<Destroy>, packages: bool) {
+        // With `--limit`, the whole project is still removed from each selected host.
+        self.settings.whole = destroy.is_whole_project();
+        self.settings.prune = Some(Prune { most: Some(usize::MAX), packages, reviewed: None });
+        self.more.destroy = Some(destroy);
+        self.disable_prompts();
     }
 
     /// Returns the project's name in the hosts' ledgers.

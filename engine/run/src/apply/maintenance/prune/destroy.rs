@@ -11,6 +11,7 @@ use crate::apply::run::destroy::Destroy;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::settings::Prune;
 use crate::vars::HostScope;
+use host::ledger::SkippedTasks;
 use indexmap::IndexMap;
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::read;
@@ -139,6 +140,8 @@ impl Run {
     ) -> Result<Vec<LedgerOrphans>> {
         let Some(mut report) = self.report_of(host) else { return Ok(Vec::new()) };
         report.role.clone_from(&destroy.role);
+        // Tags, such as `never`, protect no task from a destroy.
+        report.skipped = SkippedTasks::default();
         report.run.hosts.iter_mut().for_each(|own| own.complete = true);
         let mut ledgers = self.search_ledgers(host, &report, warnings).await?;
         for ledger in &mut ledgers {

@@ -1,0 +1,247 @@
+//! `engine destroy`: removes what a project has created.
+
+use super::apply::Apply;
+use super::confirm::confirm_plan;
+use super::exit::CommandResult;
+use super::machines::{self, MachineScope};
+use super::plan::{run_exit_code, without_repeated_failures};
+use super::saved;
+use super::setup::config::Config;
+use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
+use super::setup::playbooks::default_playbook;
+use super::setup::session::{LOCK_TIMEOUT, Session, inventory_sources, runtime};
+use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INTERRUPTED};
+use plan::event::Observers;
+use plan::fingerprint::Fingerprinter;
+use plan::unreported::Unreported;
+use plan::{Plan, Recorder};
+use report::live::Live;
+use report::plan::text::{self, Style};
+use run::apply::Destroy as Scope;
+use std::path::PathBuf;
+use std::sync::Arc;
+use terminal::output::{eprint, print};
+use terminal::paint::Paint;
+use terminal::prompt::Terminal;
+use terminal::{legible, wrap};
+
+/// Examples that `--help` prints after the options.
+const EXAMPLES: &str = "\
+Examples:
+  engine destroy -i hosts.yaml                  Remove what site.yaml has created
+  engine destroy -i hosts.yaml --check          Only show what would be removed
+  engine destroy -i hosts.yaml --role nginx     Remove what one role has created
+  engine destroy -i hosts.yaml --project NAME   Remove a project whose playbook is gone";
+
+/// Remove what a project has created (destructive).
+///
+/// Shows a plan, asks for confirmation, and then removes the resources in reverse order. As with
+/// `engine apply --prune`, a resource is removed only if this project created it and it has not been
+/// modified since. Whatever stays is listed. No task or handler runs.
+///
+/// Virtual machines that the inventory declares are removed with all their data.
+///
+/// Unlike `engine apply`, this command changes nothing without a terminal, unless you pass `--yes`.
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(super) struct Destroy {
+    /// The project's playbooks, as passed to `engine apply` [default: site.yaml]
+    #[arg(value_name = "PLAYBOOK")]
+    playbooks: Vec<PathBuf>,
+    /// Project name, as shown by `engine history`; no playbook is then needed
+    #[arg(long, value_name = "NAME", env = "ENGINE_PROJECT")]
+    project: Option<String>,
+    /// Remove only what this role has created, and keep virtual machines
+    #[arg(long, value_name = "NAME")]
+    role: Option<String>,
+    /// Also uninstall the packages that the project installed
+    #[arg(long)]
+    prune_packages: bool,
+    /// Keep virtual machines, and remove only the project's resources on them
+    #[arg(long)]
+    keep_machines: bool,
+    /// Show the plan without removing anything
+    #[arg(short = 'C', long, alias = "dry-run")]
+    check: bool,
+    /// Skip the confirmation prompt (required if there is no terminal)
+    #[arg(short = 'y', long, alias = "auto-approve")]
+    yes: bool,
+    /// Set extra variables from `name=value` pairs, inline YAML or JSON, or `@FILE` (repeatable)
+    #[arg(short = 'e', long = "extra-vars", value_name = "VARS")]
+    extra_vars: Vec<String>,
+    /// Seconds to wait for a host that is locked by another apply
+    #[arg(long, value_name = "SECONDS", default_value_t = LOCK_TIMEOUT)]
+    lock_timeout: u64,
+    #[command(flatten, next_help_heading = "Inventory and vault options")]
+    hosts: InventoryOptions,
+    #[command(flatten, next_help_heading = "Connection options")]
+    connection: ConnectionOptions,
+}
+
+/// The plan for removing the project's resources from its hosts.
+#[derive(Default)]
+struct HostPlan {
+    plan: Plan,
+    unreported: Vec<Unreported>,
+    exit_code: u8,
+}
+
+impl Destroy {
+    pub(super) fn run(&self) -> CommandResult {
+        let (mut session, missing_playbook) = self.open_session()?;
+        let machine_scope = MachineScope::for_session(&session)?;
+        let keeps_machines = self.keep_machines || self.role.is_some();
+        let machine_plans = if keeps_machines { Vec::new() } else { machine_scope.removals()? };
+        let (inventory, limit) = session.inventory_and_limit();
+        let mut hosts = inventory.select(limit.unwrap_or("all"))?;
+        let selected_count = hosts.len();
+        // A machine's resources are removed with its disks, so it does not have to be running.
+        hosts.retain(|host| keeps_machines || !machine_scope.declares(host));
+        let has_only_machines =
+            hosts.is_empty() && (selected_count > 0 || !machine_plans.is_empty());
+        let scope = Arc::new(Scope::new(hosts, self.role.clone()));
+        session.set_destroy(scope.clone(), self.prune_packages);
+        session.set_lock_timeout(self.lock_timeout);
+        session.set_fingerprinter(Arc::new(Fingerprinter::ephemeral(saved::random_key()?)));
+        let HostPlan { plan, unreported, exit_code } = match missing_playbook {
+            None => show_plan(&session, &scope)?,
+            Some(_) if has_only_machines => HostPlan::default(),
+            Some(errors) => return Err(errors),
+        };
+        print(&machines::render(&machine_plans, Paint::stdout()));
+
+        let changes_hosts = plan.totals().any();
+        if !changes_hosts && machine_plans.is_empty() {
+            if exit_code == EXIT_DONE {
+                print("Nothing to destroy.\n");
+            }
+            return Ok(exit_code);
+        }
+        if self.check {
+            return Ok(exit_code);
+        }
+        if exit_code == EXIT_FAILED {
+            eprint(
+                "\nNothing was changed, since the plan failed. To leave out the failed hosts, use `--limit`.\n",
+            );
+            return Ok(exit_code);
+        }
+        if !self.confirm(&plan, &unreported, !machine_plans.is_empty())? {
+            eprint("Nothing was changed.\n");
+            return Ok(EXIT_INTERRUPTED);
+        }
+
+        let mut exit_code = exit_code;
+        if changes_hosts {
+            let (hosts, connection) = (self.hosts.clone(), self.connection.clone());
+            let apply =
+                Apply::for_playbooks(PlaybookOptions::default(), hosts, connection, self.yes);
+            let outcome = apply.apply_shown_plan(&session, plan, unreported);
+            eprint(&format_remains(&scope.take_remains(), Paint::stderr()));
+            exit_code = outcome?;
+        }
+        if exit_code == EXIT_INTERRUPTED {
+            return Ok(exit_code);
+        }
+        Ok(match machines::apply(&machine_plans)? {
+            EXIT_DONE => exit_code,
+            code => code,
+        })
+    }
+
+    /// Returns true unless `--check` makes this only a plan.
+    pub(super) fn may_change_hosts(&self) -> bool {
+        !self.check
+    }
+
+    /// Opens the session. If nothing identifies the project, also returns the error about that,
+    /// which does not matter if all hosts are machines to remove.
+    fn open_session(&self) -> Result<(Session, Option<Vec<Diagnostic>>), Vec<Diagnostic>> {
+        let options = PlaybookOptions {
+            playbooks: self.playbooks.clone(),
+            extra_vars: self.extra_vars.clone(),
+            project: self.project.clone(),
+            ..PlaybookOptions::default()
+        };
+        let mut missing_playbook = None;
+        if self.playbooks.is_empty() && self.project.is_none() {
+            let sources = inventory_sources(&self.hosts, &Config::read());
+            missing_playbook = default_playbook(&sources).err();
+        }
+        for error in missing_playbook.iter_mut().flatten() {
+            error.hints = vec!["pass the project's playbook, or `--project NAME`".to_owned()];
+        }
+        // With only `--project`, a `site.yaml` may belong to another project.
+        let has_playbook =
+            !self.playbooks.is_empty() || self.project.is_none() && missing_playbook.is_none();
+        let session = if has_playbook {
+            Session::open(&self.hosts, &options, &self.connection, true)?
+        } else {
+            Session::for_project(&self.hosts, &options, &self.connection)?
+        };
+        Ok((session, missing_playbook))
+    }
+
+    /// Returns true if `--yes` is given or the user confirms the plan.
+    ///
+    /// # Errors
+    /// Fails if there is no terminal. A script that runs this command by mistake, or with the wrong
+    /// inventory, must not remove anything.
+    fn confirm(
+        &self,
+        plan: &Plan,
+        unreported: &[Unreported],
+        removes_machines: bool,
+    ) -> Result<bool, Vec<Diagnostic>> {
+        if self.yes {
+            return Ok(true);
+        }
+        if Terminal::open().is_none() {
+            let error = Diagnostic::input("`engine destroy` needs confirmation")
+                .note("there is no terminal to prompt on; nothing was changed");
+            return Err(vec![error.hint("to remove what the plan lists, add `--yes`")]);
+        }
+        let question = if removes_machines {
+            "Remove all of this? All data on the machines is lost, including that of other projects."
+        } else {
+            "Remove these resources? This cannot be undone."
+        };
+        confirm_plan(question, plan, unreported)
+    }
+}
+
+/// Plans the removals from the hosts, and prints the plan with what stays.
+fn show_plan(session: &Session, scope: &Scope) -> Result<HostPlan, Vec<Diagnostic>> {
+    let (recorder, live) =
+        (Arc::new(Recorder::default()), Arc::new(Live::new(session.verbosity, true)));
+    let run = session.plan(Arc::new(Observers(vec![recorder.clone(), live.clone()])))?;
+    runtime()?.block_on(async {
+        let outcome = run.destroy(&session.playbooks).await;
+        run.foresee_access().await;
+        run.remotes.close().await;
+        outcome
+    })?;
+    live.tell_rest();
+    let plan = recorder.take_plan();
+    if !plan.hosts().is_empty() {
+        let brief = without_repeated_failures(&plan);
+        let style = Style::stdout(session.verbosity > 0);
+        print(&text::styled(brief.as_ref().unwrap_or(&plan), style));
+    }
+    if plan.totals().any() {
+        print("Changes made by commands, handlers and delegated tasks are not undone.\n");
+    }
+    print(&wrap::for_stdout(&format_remains(&scope.take_remains(), Paint::stdout())));
+    eprint(&live.failures());
+    Ok(HostPlan { plan, unreported: recorder.take_unreported(), exit_code: run_exit_code(&run) })
+}
+
+/// Returns the section that lists what stays on the hosts, or an empty string.
+fn format_remains(remains: &[String], paint: Paint) -> String {
+    if remains.is_empty() {
+        return String::new();
+    }
+    let lines: Vec<String> =
+        remains.iter().map(|remainder| format!("  {}\n", legible::line(remainder))).collect();
+    format!("\n{}\n{}", paint.bold("Not undone:"), lines.concat())
+}
