@@ -149,7 +149,7 @@ pub fn check_class(plan: &Plan, unreported: &[Unreported], class: ChangeClass) -
     Verdict::of_violations(format!("--fail-on {}", class.name()), violations)
 }
 
-/// Checks that a plan destroys nothing that the host of the change protects. The verdict is named
+/// Checks that a plan destroys nothing that its host or delegate protects. The verdict is named
 /// `rule`.
 ///
 /// # Errors
@@ -166,8 +166,10 @@ pub fn check_protection<E>(
         if destructive.is_empty() {
             continue;
         }
-        let host = row.delegate.as_deref().unwrap_or(host);
-        let protection = protection_of(host)?;
+        let mut protection = protection_of(host)?;
+        if let Some(delegate) = &row.delegate {
+            protection.patterns.extend(protection_of(delegate)?.patterns);
+        }
         for change in destructive {
             let home = || protection.pattern_for("directory", change.removed_home()?);
             // A plan that cannot examine a path names it after the module `file`.

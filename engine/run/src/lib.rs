@@ -8,4 +8,5 @@
 pub mod apply;
 mod compat;
 pub mod graph;
+pub mod rules;
 pub mod vars;

@@ -18,6 +18,7 @@ pub(crate) use variables::{add_host, facts, include_vars, set_stats};
 use crate::apply::context::TaskContext;
 use crate::apply::module::arguments::{arguments, content, render_module_name};
 use crate::apply::module::request::throttle;
+use crate::apply::module::rules::refuse_without_plan;
 use crate::apply::module::target::with_delegated_vars;
 use crate::apply::module::{background, depends_on_unknown, external, on_host, subject};
 use crate::apply::outcome::action_result::ActionResult;
@@ -43,6 +44,9 @@ pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
     }
     if ctx.task.action.stray {
         return Err(Box::new(crate::graph::check::stray_text(ctx.task)));
+    }
+    if let Some(refused) = refuse_without_plan(ctx, scope, name).await? {
+        return Ok(refused);
     }
     let mut args = with_secrets_marked(name, arguments(ctx, scope)?, scope.hidden);
     ctx.run.host_secrets.mark(ctx.host, &mut args);

@@ -10,6 +10,7 @@ pub(crate) mod external;
 pub(crate) mod journal;
 pub(crate) mod request;
 pub(crate) mod revert_after;
+pub(crate) mod rules;
 pub(crate) mod subject;
 pub(crate) mod target;
 

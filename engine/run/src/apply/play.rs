@@ -6,6 +6,7 @@ pub(crate) mod include;
 pub(crate) mod order;
 pub(crate) mod steps;
 
+use crate::apply::module::rules::needs_plan;
 use crate::apply::run::batch::Batch;
 use crate::apply::run::batch::forced_handlers::ForcedHandlers;
 use crate::apply::run::batch::handler_table::HandlerTable;
@@ -75,6 +76,12 @@ pub(crate) fn graph(
     hosts.iter().try_for_each(|host| run.fleet.require_variables(host))?;
     let instance = instance(run, used, dir, name.clone(), vars, hosts.clone(), hosts)?;
     let (batch, steps) = compile(run, used, instance, Vec::new(), &scope)?;
+    let may_change =
+        |step: &Arc<Step>| step.is_include() || step.task().is_some() && needs_plan(step.module());
+    // One refusal is enough for all plays.
+    if !run.is_rejected() && steps.iter().any(may_change) {
+        run.require_plan_for(&batch.instance.batch)?;
+    }
     if !run.live {
         run.package_tasks.expect_play(&batch.instance, &steps);
     }

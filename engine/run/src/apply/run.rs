@@ -15,6 +15,7 @@ pub(crate) mod progress;
 pub(crate) mod records;
 pub(crate) mod redaction;
 pub(crate) mod review;
+pub(crate) mod rules;
 pub(crate) mod selection;
 pub(crate) mod settings;
 pub(crate) mod turns;
@@ -40,6 +41,7 @@ use protocol::arguments::FromValue;
 use records::RunRecords;
 use records::commit::CommitProbe;
 use remote::Remotes;
+use rules::RunRules;
 use selection::MatchedTargets;
 use settings::{MoreSettings, Settings};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -80,6 +82,7 @@ pub struct Run {
     pub(crate) finished_batches: Mutex<Vec<(Arc<Batch>, Arc<Step>)>>,
     /// The saved plan being applied. Only its changes are allowed.
     pub(crate) reviewed_plan: OnceLock<Arc<Guard>>,
+    pub(crate) rules: RunRules,
     /// Connections over which the run has changed login access.
     pub(crate) access_changes: AccessChanges,
     /// The `--target` resources that matched a task.
@@ -173,6 +176,7 @@ impl Run {
             package_tasks: PackageTasks::default(),
             records: RunRecords::start(),
             reviewed_plan: OnceLock::new(),
+            rules: RunRules::default(),
             access_changes: AccessChanges::default(),
             matched_targets: MatchedTargets::default(),
             inventory: InventoryState::new(setup.inventory_sources),

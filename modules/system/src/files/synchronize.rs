@@ -148,11 +148,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.delete && args.remote.is_none() {
         require_no_mounts(args, &lines, host)?;
     }
-    for line in lines.iter().take(MAX_REPORTED_CHANGES) {
-        host.record(parse_itemized_change(line, &args.dest));
+    let mut unlisted = 0;
+    for (number, line) in lines.iter().enumerate() {
+        let change = parse_itemized_change(line, &args.dest);
+        // Reviewers and the rules that protect resources must see every removal.
+        if number < MAX_REPORTED_CHANGES || change.action == Action::Delete {
+            host.record(change);
+        } else {
+            unlisted += 1;
+        }
     }
-    if lines.len() > MAX_REPORTED_CHANGES {
-        let more = format!("{} more beneath {}", lines.len() - MAX_REPORTED_CHANGES, args.dest);
+    if unlisted > 0 {
+        let more = format!("{unlisted} more beneath {}", args.dest);
         host.record(Change::new(Action::Update, "file", more));
     }
     let shown = |text: &str| text.replace(CHANGE_PREFIX, "");

@@ -12,8 +12,10 @@ use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::redaction::Redactor;
+use crate::apply::run::rules::missing_plan_error;
 use crate::apply::run::settings::Prune;
 use crate::apply::task::statistics;
+use crate::rules::PROTECT;
 use handlers::Notifications;
 use host::ledger::{KeptResource, Orphan, Query, TaskSummary};
 use indexmap::{IndexMap, IndexSet};
@@ -23,6 +25,7 @@ use protocol::change::Change;
 use protocol::hash_map::HashMap;
 use protocol::ledger::Name;
 use protocol::messages::Response;
+use protocol::protection::Protection;
 use search::LedgerOrphans;
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -96,22 +99,44 @@ impl Run {
 
 impl HostPrune<'_> {
     async fn remove_all(&mut self, ledgers: &[LedgerOrphans]) {
-        if !self.is_within_limit(ledgers) {
+        let protection = match self.check_rules() {
+            Ok(protection) => protection,
+            Err(error) => return self.fail(error.summary.clone(), error.hints.first().cloned()),
+        };
+        if !self.is_within_limit(ledgers, &protection) {
             return;
         }
         for ledger in ledgers {
-            if !self.remove_from(ledger).await {
+            if !self.remove_from(ledger, &protection).await {
                 return;
             }
         }
     }
 
+    /// Returns the host's protected resources, or an error if this run must not change the host.
+    fn check_rules(&self) -> Result<Protection> {
+        if self.run.lacks_plan_for(self.host)? {
+            self.run.rules.note_refusal(self.host);
+            return Err(Box::new(missing_plan_error(&[self.host])));
+        }
+        self.run.protection(self.host, None)
+    }
+
+    /// Fails the host before anything is removed.
+    fn fail(&self, summary: String, hint: Option<String>) {
+        self.run.progress.leave(self.host, HostExit::Failed);
+        let name =
+            recorded_task_name("remove what is no longer declared", "prune", self.host, "", false);
+        self.report(name, TaskResult { hint, ..TaskResult::plain(Status::Failed, Some(summary)) });
+    }
+
     /// Fails the host if there are so many removals that the wrong inventory or playbook may be in
     /// use.
-    fn is_within_limit(&self, ledgers: &[LedgerOrphans]) -> bool {
+    fn is_within_limit(&self, ledgers: &[LedgerOrphans], protection: &Protection) -> bool {
         let counts = |orphan: &&Orphan| {
             orphan.retention.is_none()
                 && !orphan.is_companion
+                && protection.pattern_for(orphan.kind(), &orphan.change_name).is_none()
                 && (self.options.packages || !orphan.is_package())
         };
         let removals: Vec<&str> = ledgers
@@ -136,25 +161,36 @@ impl HostPrune<'_> {
         let hint = format!(
             "check the inventory and the playbook; to remove them, add `--prune-max {count}`"
         );
-        self.run.progress.leave(self.host, HostExit::Failed);
-        let name =
-            recorded_task_name("remove what is no longer declared", "prune", self.host, "", false);
-        self.report(
-            name,
-            TaskResult { hint: Some(hint), ..TaskResult::plain(Status::Failed, Some(summary)) },
-        );
+        self.fail(summary, Some(hint));
         false
     }
 
     /// Returns the orphans to send to the host. A saved plan removes only what it lists.
-    fn selected(&mut self, ledger: &LedgerOrphans) -> Vec<Orphan> {
+    fn selected(&mut self, ledger: &LedgerOrphans, protection: &Protection) -> Vec<Orphan> {
         let reviewed =
             self.options.reviewed.as_ref().map(|all| {
                 all.iter().filter(|(host, ..)| host == self.host).map(|(.., name)| name)
             });
         let reviewed: Option<HashSet<&String>> = reviewed.map(Iterator::collect);
+        let pattern_for =
+            |orphan: &Orphan| protection.pattern_for(orphan.kind(), &orphan.change_name);
+        // What was created along with a protected resource, such as a user's home, stays too.
+        let protected_tasks: HashMap<&TaskSummary, &str> = ledger
+            .orphans
+            .iter()
+            .filter(|orphan| !orphan.is_companion)
+            .filter_map(|orphan| Some((&orphan.task, pattern_for(orphan)?)))
+            .collect();
         let mut selected = Vec::new();
         for orphan in &ledger.orphans {
+            let of_task =
+                || protected_tasks.get(&orphan.task).copied().filter(|_| orphan.is_companion);
+            if let Some(pattern) =
+                pattern_for(orphan).or_else(of_task).filter(|_| orphan.retention.is_none())
+            {
+                self.keep(&ledger.redactor, orphan, &format!("`{PROTECT}` lists `{pattern}`"));
+                continue;
+            }
             match &orphan.retention {
                 Some(retention) if !retention.is_final => {
                     self.keep(&ledger.redactor, orphan, &retention.reason)
@@ -169,8 +205,8 @@ impl HostPrune<'_> {
     }
 
     /// Removes the orphans of one ledger. Returns false if the host cannot continue.
-    async fn remove_from(&mut self, ledger: &LedgerOrphans) -> bool {
-        let orphans = self.selected(ledger);
+    async fn remove_from(&mut self, ledger: &LedgerOrphans, protection: &Protection) -> bool {
+        let orphans = self.selected(ledger, protection);
         // A request that removes a user first stops that user's agents, so it cannot be batched.
         let batches: Vec<&[Orphan]> = orphans
             .chunk_by(|a, b| a.task == b.task && a.user().is_none() && b.user().is_none())

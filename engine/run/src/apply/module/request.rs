@@ -4,7 +4,7 @@ use super::check_mode::may_change;
 use super::environment::environment;
 use super::{
     PLACEHOLDERS_ARGUMENT, REDACTED_CONTENT_ARGUMENT, controller_files, external, journal,
-    revert_after,
+    revert_after, rules,
 };
 use crate::apply::context::TaskContext;
 use crate::apply::context::probes::Probe;
@@ -190,15 +190,18 @@ pub(crate) async fn send_as(
             run.package_tasks.guess(&run.fleet, &run.templates, &host, &module)
         })
     });
+    if let Some(reviewer) = &reviewer {
+        let subject = ctx
+            .task
+            .looped
+            .as_ref()
+            .and_then(|_| Attempt::current())
+            .map(|attempt| attempt.subject);
+        reviewer.restrict(&mut request, subject.as_deref());
+    }
+    rules::protect(ctx, target, &mut request)?;
     let sent = match reviewer {
         Some(reviewer) => {
-            let subject = ctx
-                .task
-                .looped
-                .as_ref()
-                .and_then(|_| Attempt::current())
-                .map(|attempt| attempt.subject);
-            reviewer.restrict(&mut request, subject.as_deref());
             Box::pin(
                 reviewer
                     .supervise(request.id, exchange(ctx, scope, target, request), || ctx.start()),
@@ -232,6 +235,7 @@ pub(crate) async fn send_as(
         ctx.note_unevaluated();
     }
     let mut response = sent?;
+    rules::note_refusal(ctx, &response);
     if !ctx.run.live && !live {
         controller_files::record_planned_changes(ctx, target, words, secret, &response).await;
     }

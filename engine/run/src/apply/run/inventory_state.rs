@@ -4,7 +4,7 @@ use crate::graph::dependencies::Dependencies;
 use crate::vars::Fleet;
 use language::diagnostic::Result;
 use language::locks::{lock, read};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 
 /// What a run needs to extend and reload the inventory, which itself is in the [`Fleet`].
 pub(crate) struct InventoryState {
@@ -12,6 +12,8 @@ pub(crate) struct InventoryState {
     sources: Vec<String>,
     /// The hosts and groups that tasks have added, in order. They are added again after a refresh.
     additions: Mutex<Vec<InventoryAddition>>,
+    /// The inventory as it was before a task first changed it.
+    original: OnceLock<inventory::Inventory>,
     /// The cached dependencies of inventory variables, with the inventory generation they are valid
     /// for.
     dependencies: Mutex<Option<(u64, Arc<Dependencies>)>>,
@@ -28,12 +30,30 @@ pub(crate) enum InventoryAddition {
 
 impl InventoryState {
     pub(crate) fn new(sources: Vec<String>) -> InventoryState {
-        InventoryState { sources, additions: Mutex::default(), dependencies: Mutex::default() }
+        InventoryState {
+            sources,
+            additions: Mutex::default(),
+            original: OnceLock::new(),
+            dependencies: Mutex::default(),
+        }
+    }
+
+    /// Returns the inventory that the run started with, or `None` if no task has changed it.
+    pub(crate) fn original(&self) -> Option<&inventory::Inventory> {
+        self.original.get()
+    }
+
+    /// Changes the inventory, and keeps a copy of it before the first change.
+    fn change<T>(&self, fleet: &Fleet, change: impl FnOnce(&mut inventory::Inventory) -> T) -> T {
+        fleet.change_inventory(|inventory| {
+            self.original.get_or_init(|| inventory.clone());
+            change(inventory)
+        })
     }
 
     /// Adds a host or group to the inventory. Returns true if it is new.
     pub(crate) fn add(&self, fleet: &Fleet, addition: InventoryAddition) -> bool {
-        let is_new = fleet.change_inventory(|inventory| addition.apply_to(inventory));
+        let is_new = self.change(fleet, |inventory| addition.apply_to(inventory));
         lock(&self.additions).push(addition);
         is_new
     }
@@ -47,7 +67,7 @@ impl InventoryState {
         for addition in additions.iter() {
             addition.apply_to(&mut inventory);
         }
-        fleet.change_inventory(|old| *old = inventory);
+        self.change(fleet, |old| *old = inventory);
         Ok(())
     }
 

@@ -50,9 +50,11 @@ impl Run {
         })
     }
 
-    /// Returns true if the host was stopped because it deviated from the reviewed plan.
+    /// Returns true if the host was stopped because it deviated from the reviewed plan or broke a
+    /// rule.
     pub(crate) fn has_deviated(&self, host: &str) -> bool {
         self.reviewed_plan.get().is_some_and(|guard| guard.has_stopped(host))
+            || self.rules.has_refused(host)
     }
 }
 

@@ -46,7 +46,9 @@ pub(crate) fn fail(ctx: &TaskContext<'_>, step: &Step, outcome: &TaskOutcome, al
         }
         // A `rescue` is meant for task failures, and may be destructive.
         _ if has_deviated => {
-            ctx.batch.remove_host(run, ctx.host, HostExit::Stale);
+            let exit =
+                if run.rules.has_refused(ctx.host) { HostExit::Failed } else { HostExit::Stale };
+            ctx.batch.remove_host(run, ctx.host, exit);
             false
         }
         _ => ctx.batch.fail_host(run, ctx.host, sections, step.context.handler, failure),
