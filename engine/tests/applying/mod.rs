@@ -5,6 +5,7 @@ mod crowd;
 mod familiar;
 mod handlers;
 mod ledger;
+mod messages;
 mod profile;
 mod projects;
 mod report;

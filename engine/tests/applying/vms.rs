@@ -99,6 +99,19 @@ fn a_plan_lists_machines_and_creates_nothing() {
 }
 
 #[test]
+fn a_machine_that_was_never_started_is_reported_with_a_hint() {
+    let project = declare("[{name: web}]");
+    for command in ["drift -i vms.yaml", "run -i vms.yaml web true"] {
+        let error = project.run(4, command);
+        assert!(error.contains("machine `web` is not running"), "{error}");
+        assert!(error.contains("`engine machines up`"), "{error}");
+    }
+    // Destroying the project needs neither a running machine nor a playbook.
+    std::fs::remove_file(project.path("site.yaml")).unwrap();
+    assert!(project.run(0, "destroy -i vms.yaml").contains("Nothing to destroy."));
+}
+
+#[test]
 fn an_invalid_declaration_is_located() {
     let error = declare("[{name: web, memroy: 1G}]").run(1, "machines list -i vms.yaml");
     assert!(error.contains("vms.yaml:3") && error.contains("did you mean `memory`?"), "{error}");
@@ -161,9 +174,15 @@ fn removing_a_machine_needs_confirmation() {
     });
     project.write(&record, json.to_string());
     assert!(project.run(0, "machines list -i vms.yaml").contains("stopped, not declared"));
-    for (code, command) in
-        [(0, "plan"), (1, "apply"), (1, "machines up"), (1, "machines destroy"), (1, "test --yes")]
-    {
+    for (code, command) in [
+        (0, "plan"),
+        (1, "apply"),
+        (1, "machines up"),
+        (1, "machines destroy"),
+        (1, "test --yes"),
+        (1, "destroy"),
+        (0, "destroy --check"),
+    ] {
         let output = run_without_qemu(&project, code, &format!("{command} -i vms.yaml"));
         assert!(output.contains("- remove machine old (destructive"), "{command}: {output}");
         assert!(project.path(&record).exists(), "{command}");

@@ -5,3 +5,4 @@ mod called;
 mod documentation;
 mod output_settings;
 mod pulling;
+mod terraform;

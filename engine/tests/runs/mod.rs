@@ -5,6 +5,7 @@
 mod ahead;
 mod broken;
 mod control_flow;
+mod destroy;
 mod drift;
 mod generated;
 mod kept;

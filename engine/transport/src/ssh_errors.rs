@@ -109,8 +109,11 @@ const KNOWN_ERRORS: &[(&str, &str, &[&str])] = &[
 /// summary and hints on what to do.
 pub(crate) fn unreachable(host: &str, ssh: &Ssh, stderr_text: &str) -> Diagnostic {
     if is_stopped_machine(ssh, stderr_text) {
-        return Diagnostic::new(Kind::Unreachable, format!("machine `{host}` is not running"))
-            .hint("start it with `engine machines up`");
+        let summary = format!("machine `{host}` is not running");
+        let hint = "start it with `engine machines up`";
+        // Ansible's output formats have no place for hints.
+        let message = format!("{summary}; {hint}");
+        return Diagnostic::new(Kind::Unreachable, summary).said(message).hint(hint);
     }
     let address = match ssh.port {
         Some(port) => format!("{} port {port}", ssh.address),

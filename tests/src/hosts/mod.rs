@@ -5,6 +5,7 @@
 //! run in parallel. A file lock reserves the number. If a run is killed, the next run to take its
 //! number first removes the leftovers.
 
+mod cloud_image;
 mod image;
 mod machine;
 mod sites;
@@ -17,6 +18,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::time::Duration;
 
+pub use cloud_image::cloud_image;
 pub use image::{CAROLS_PASSWORD, prepare};
 pub use sites::Sites;
 

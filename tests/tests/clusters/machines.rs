@@ -7,29 +7,13 @@ use std::fs::File;
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
 use std::os::fd::AsFd;
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::Path;
 use tests::Program;
 use tests::checkout::Checkout;
-use tests::hosts::cache;
-use tests::program::repository;
+use tests::hosts::cloud_image;
 use tests::sandbox::Sandbox;
 
 const INVENTORY: &str = "inventory/vms.yaml";
-
-/// Returns a cloud image made from Debian's packages, and builds it unless it is cached.
-fn cloud_image() -> PathBuf {
-    let script = repository().join("tests/tests/clusters/machines/image.sh");
-    let digest = format!("{:x}", Sha256::digest(std::fs::read(&script).unwrap()));
-    let image = cache().join(format!("cloud-{}.qcow2", &digest[..8]));
-    std::fs::create_dir_all(cache()).unwrap();
-    let lock = File::create(cache().join("cloud.lock")).unwrap();
-    lock.lock().unwrap();
-    if !image.exists() {
-        assert!(Command::new(script).arg(&image).status().unwrap().success());
-    }
-    image
-}
 
 /// Serves the image and its checksum file on the sandbox's loopback, and returns the server's URL.
 fn serve(image: &Path, sandbox: &Sandbox) -> String {
@@ -69,7 +53,7 @@ fn virtual_machines_run_loom_and_leave_nothing_behind() {
         eprintln!("not run: ENGINE_TESTS=local skips tests on real hosts");
         return;
     }
-    let image = cloud_image();
+    let image = cloud_image().unwrap();
     // The sandbox keeps the guests off the network, and kills QEMU if the test fails.
     let (checkout, sandbox) = (Checkout::new(), Sandbox::new());
     let url = serve(&image, &sandbox);

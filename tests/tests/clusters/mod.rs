@@ -6,6 +6,7 @@ mod ethereum;
 mod geth;
 mod jubatus;
 mod kubernetes;
+mod machine_lifecycle;
 mod machines;
 mod public_playbooks;
 mod quorum;

@@ -8,6 +8,7 @@ mod folders;
 mod install;
 mod inventory;
 mod loads;
+mod machines;
 mod packages;
 mod peers;
 mod report;
@@ -87,6 +88,8 @@ enum Other {
         #[arg(long, default_value_t = 10)]
         part: usize,
     },
+    /// Time booting a virtual machine, compared with the same QEMU command and with `vagrant up`
+    Machines,
     /// Time a plan for many aliases of a few hosts, compared with one `ssh host true` per alias
     Names {
         /// Number of aliases
@@ -163,6 +166,7 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
         Some(Other::Loads { part }) => {
             loads::measure((*part).max(1), cli.rounds, &peers::installed()?)
         }
+        Some(Other::Machines) => machines::measure(cli.rounds),
         Some(Other::Names { names }) => names::measure(cli.hosts, *names, cli.rounds),
         Some(Other::Packages) => packages::measure(cli.rounds, &peers::installed()?),
         Some(Other::Roles { names }) => {

@@ -1,0 +1,56 @@
+//! Times booting a virtual machine up to its first login, compared with plain QEMU and Vagrant.
+
+use super::Failure;
+use super::report::{Goal, Row, median, note};
+use std::process::Command;
+use tests::Hosts;
+use tests::hosts::cloud_image;
+use tests::program::{built, repository};
+
+/// How long `engine` may take, relative to the same QEMU command.
+const OVERHEAD: Goal = Goal::AtMost(1.1);
+const PACKAGES: [&str; 7] = [
+    "vagrant",
+    "vagrant-libvirt",
+    "qemu-system-x86",
+    "qemu-utils",
+    "libvirt-daemon-system",
+    "dnsmasq-base",
+    "python3",
+];
+
+/// Runs `tests/benchmark/machines/measure.sh` on a test host, because libvirt changes its network.
+pub(super) fn measure(rounds: usize) -> Result<Vec<Row>, Failure> {
+    let image = cloud_image()?;
+    let hosts = Hosts::start_with(1, &PACKAGES)?;
+    let directory = hosts.root(0).join("root");
+    std::fs::copy(image, directory.join("cloud.qcow2"))?;
+    let mut copy = Command::new("cp");
+    copy.arg("-r").arg(repository().join("tests/benchmark/machines")).arg(built("engine"));
+    if !copy.arg(&directory).status()?.success() {
+        return Err("cannot copy the benchmark to the host".into());
+    }
+    let output = hosts.sh(0, &format!("machines/measure.sh engine cloud.qcow2 {rounds}"));
+    let mut times = Vec::new();
+    for (contender, seconds) in output.lines().filter_map(|line| line.split_once(' ')) {
+        let seconds: f64 = seconds.parse()?;
+        note("first login", contender, seconds);
+        times.push((contender, seconds));
+    }
+    let [qemu, engine, vagrant] = ["qemu", "engine", "vagrant"].map(|wanted| {
+        let own = times.iter().filter(|(contender, _)| *contender == wanted);
+        own.map(|(_, seconds)| *seconds).collect::<Vec<f64>>()
+    });
+    // Only the times of one round were measured under the same load.
+    let ratio = |slower: &[f64], faster: &[f64]| {
+        median(slower.iter().zip(faster).map(|(slower, faster)| slower / faster).collect())
+    };
+    let (overhead, speedup) = (ratio(&engine, &qemu), ratio(&vagrant, &engine));
+    let row = Row::new("first login")
+        .figure("QEMU", median(qemu), "s", None)
+        .figure("engine", median(engine), "s", None)
+        .figure("vagrant up", median(vagrant), "s", None)
+        .figure("engine / QEMU", overhead, "x", Some(OVERHEAD))
+        .figure("vagrant / engine", speedup, "x", None);
+    Ok(vec![row])
+}

@@ -1,0 +1,26 @@
+//! The disk image for tests that boot virtual machines.
+
+use super::cache;
+use crate::Failure;
+use crate::program::repository;
+use sha2::{Digest, Sha256};
+use std::fs::File;
+use std::path::PathBuf;
+use std::process::Command;
+
+/// Returns a cloud image made from Debian's packages, and builds it unless it is cached.
+///
+/// # Errors
+/// If the image cannot be built, which needs root.
+pub fn cloud_image() -> Result<PathBuf, Failure> {
+    let script = repository().join("tests/tests/clusters/machines/image.sh");
+    let digest = format!("{:x}", Sha256::digest(std::fs::read(&script)?));
+    let image = cache().join(format!("cloud-{}.qcow2", &digest[..8]));
+    std::fs::create_dir_all(cache())?;
+    let lock = File::create(cache().join("cloud.lock"))?;
+    lock.lock()?;
+    if !image.exists() && !Command::new(script).arg(&image).status()?.success() {
+        return Err("cannot build the cloud image".into());
+    }
+    Ok(image)
+}

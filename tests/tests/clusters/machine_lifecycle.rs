@@ -1,0 +1,154 @@
+//! Creates, replaces and removes real QEMU machines whose guest is only a boot sector. The guest has
+//! no SSH server, so tests that need a login use a mock `ssh`, and run their tasks locally.
+
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+use sha2::{Digest, Sha256};
+use std::os::unix::fs::PermissionsExt;
+use std::path::PathBuf;
+use tests::Program;
+use tests::checkout::Checkout;
+use tests::sandbox::Sandbox;
+
+const GREETING: &str = "There is no operating system.\n";
+
+/// Returns a disk that prints `GREETING` on the first serial port and halts.
+fn boot_disk() -> Vec<u8> {
+    // mov dx, 0x3f8
+    let mut disk = vec![0xba, 0xf8, 0x03];
+    // mov al, BYTE; out dx, al
+    disk.extend(GREETING.bytes().flat_map(|byte| [0xb0, byte, 0xee]));
+    // cli; hlt
+    disk.extend([0xfa, 0xf4]);
+    disk.resize(510, 0);
+    disk.extend([0x55, 0xaa]);
+    disk.resize(1 << 20, 0);
+    disk
+}
+
+struct Project {
+    sandbox: Sandbox,
+    checkout: Checkout,
+}
+
+impl Project {
+    /// Declares the machines `vm-0` and `vm-1`. Returns `None` if tests on real hosts are skipped.
+    fn new(boot_timeout: u32) -> Option<Project> {
+        if std::env::var_os("ENGINE_TESTS").is_some_and(|value| value == "local") {
+            eprintln!("not run: ENGINE_TESTS=local skips tests that need QEMU");
+            return None;
+        }
+        let project = Project { sandbox: Sandbox::new(), checkout: Checkout::new() };
+        let digest = Sha256::digest(boot_disk());
+        let inventory = format!(
+            "plugin: machines\nmachines:\n  - {{name: vm, count: 2, arch: x86_64, memory: 128M, boot_timeout: {boot_timeout},\n     \
+             image: {{path: disk.img, checksum: 'sha256:{digest:x}'}}, vars: {{ansible_connection: local}}}}\n"
+        );
+        project.write("disk.img", boot_disk());
+        project.write("vms.yaml", inventory);
+        Some(project)
+    }
+
+    /// Writes an executable file. Programs in the project's directory are found first.
+    fn write(&self, name: &str, content: impl AsRef<[u8]>) {
+        let path = self.checkout.path(name);
+        std::fs::write(&path, content).unwrap();
+        std::fs::set_permissions(path, PermissionsExt::from_mode(0o755)).unwrap();
+    }
+
+    fn accept_logins(&self) {
+        self.write("ssh", "#!/bin/sh\n");
+    }
+
+    fn engine(&self, command: &str) -> Program {
+        let (home, root) = (self.checkout.home(), self.checkout.root());
+        let program = Program::engine(command.split(' ').chain(["-i", "vms.yaml"]), &home, &root)
+            .with("XDG_STATE_HOME", home.join("state"))
+            .with("PATH", format!("{}:{}", root.display(), std::env::var("PATH").unwrap()));
+        self.sandbox.unprivileged(program)
+    }
+
+    /// Runs a command with emulation, and returns its output.
+    #[track_caller]
+    fn run(&self, code: i32, command: &str) -> String {
+        let run = self.engine(command).with("ENGINE_ACCELERATOR", "tcg").run().expect(code);
+        run.out + &run.err
+    }
+
+    fn stores(&self) -> Vec<PathBuf> {
+        let entries = std::fs::read_dir(self.checkout.home().join("state/engine/machines"));
+        entries.unwrap().map(|entry| entry.unwrap().path()).collect()
+    }
+
+    fn host_key(&self, machine: &str) -> String {
+        std::fs::read_to_string(self.stores()[0].join(machine).join("host_key.pub")).unwrap()
+    }
+
+    /// Counts the QEMU processes of machines and of the network's hub.
+    fn qemu_count(&self) -> usize {
+        self.sandbox.sh("ss -Hlx").matches("qmp.sock").count()
+    }
+}
+
+#[test]
+fn a_boot_timeout_shows_the_console_and_stops_the_machine() {
+    let Some(project) = Project::new(15) else { return };
+    let error = project.run(4, "machines up --limit vm-0");
+    assert!(error.contains("did not accept a login within 15 seconds"), "{error}");
+    assert!(error.contains(GREETING), "{error}");
+    assert_eq!(project.qemu_count(), 0);
+    // The machine is kept, so that its logs can be read.
+    assert!(project.run(0, "machines list").contains("stopped"));
+}
+
+#[test]
+fn reset_replaces_only_the_selected_machine() {
+    let Some(project) = Project::new(60) else { return };
+    project.accept_logins();
+    project.run(0, "machines up");
+    let keys = ["vm-0", "vm-1"].map(|machine| project.host_key(machine));
+    assert!(project.run(1, "machines reset").contains("needs confirmation"));
+    project.run(0, "machines reset --yes --limit vm-1");
+    assert_eq!(project.host_key("vm-0"), keys[0]);
+    assert_ne!(project.host_key("vm-1"), keys[1]);
+    assert!(project.run(0, "machines up").contains("no changes"));
+    assert_eq!(project.qemu_count(), 3);
+
+    project.run(1, "destroy");
+    project.run(0, "destroy --yes --limit vm-0");
+    assert_eq!(project.qemu_count(), 2);
+    project.run(0, "destroy --yes");
+    assert_eq!((project.qemu_count(), project.stores().len()), (0, 0));
+}
+
+#[test]
+fn a_test_removes_only_the_machines_that_it_created() {
+    let Some(project) = Project::new(60) else { return };
+    project.accept_logins();
+    project.run(0, "machines up --limit vm-0");
+    let key = project.host_key("vm-0");
+    for (code, task) in [(0, "ping:"), (3, "fail:")] {
+        project.write(
+            "site.yaml",
+            format!("- {{hosts: all, gather_facts: false, tasks: [{task} {{}}]}}"),
+        );
+        let output = project.run(code, "test --yes");
+        assert!(output.contains("vm-1: ready") && output.contains("vm-1: removed"), "{output}");
+        assert_eq!(project.host_key("vm-0"), key);
+        assert_eq!(project.qemu_count(), 2);
+    }
+}
+
+#[test]
+fn a_hypervisor_that_does_not_work_falls_back_to_emulation() {
+    let Some(project) = Project::new(60) else { return };
+    project.accept_logins();
+    // The device can be opened, but QEMU cannot use it.
+    let mock_kvm = r#"[ ! -e /dev/kvm ] || mount --bind /dev/null /dev/kvm && exec "$@""#;
+    let up = || project.engine("machines up").under(["unshare", "-m", "sh", "-c", mock_kvm, "sh"]);
+    let forced = up().with("ENGINE_ACCELERATOR", "kvm").run().expect(1);
+    assert!(forced.err.contains("QEMU failed to start"), "{}", forced.err);
+    let warned = up().run().expect(0);
+    assert_eq!(warned.err.matches("machines are emulated").count(), 1, "{}", warned.err);
+    assert_eq!(project.qemu_count(), 3);
+}
