@@ -49,6 +49,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 use work::{Log, failed, handle_request};
 
+#[doc(hidden)]
+pub use crate::compat::agent::*;
+
 /// How long a module may overrun its timeout before the agent gives up on it and exits.
 const OVERRUN_GRACE: Duration = Duration::from_secs(10);
 
@@ -77,7 +80,7 @@ pub fn main_of_core(claim: Option<&str>) -> ExitCode {
 
 /// Runs the full agent in a process that was the core agent, resuming from the state that it left
 /// in the file descriptor `descriptor`.
-pub fn take_over(descriptor: &str) -> ExitCode {
+pub fn resume_as_full_agent(descriptor: &str) -> ExitCode {
     scope::allow();
     let handover = Handover::read(descriptor);
     ending::listen();
@@ -96,7 +99,7 @@ pub fn take_over(descriptor: &str) -> ExitCode {
 /// Runs the async job passed on stdin, in the detached process started for it.
 pub fn job() -> ExitCode {
     scope::allow();
-    exit_code(work_off(io::stdin()))
+    exit_code(run_async_job(io::stdin()))
 }
 
 /// Converts the agent's result to an exit code, printing an error to stderr.
@@ -244,7 +247,7 @@ fn try_lock_host(claim: &RunIdentity) -> LockAnswer {
         tracing::debug!("another run holds the lock");
         return claimed;
     }
-    rollback::access::come_in();
+    rollback::access::settle_earlier_rollbacks();
     rollback::access::report_rollbacks(true);
     leftovers::clear();
     LockAnswer { owed: pending_handlers::known(true), notices: store::take_notices(), ..claimed }
@@ -302,7 +305,7 @@ fn receive(
     loop {
         let message = messages::read_frame(&mut input)?
             .ok_or_else(|| io::Error::from(io::ErrorKind::UnexpectedEof))?;
-        rollback::access::hear();
+        rollback::access::record_heartbeat();
         // Both receivers live as long as the runner, which only ends after `Stop` or with the
         // process.
         let _ = match message {
@@ -335,7 +338,7 @@ fn receive(
                 let answers = answers.clone();
                 thread::spawn(move || {
                     answers
-                        .send(Event::send(FromAgent::Guard(rollback::access::put_back(&id))))
+                        .send(Event::send(FromAgent::Guard(rollback::access::roll_back(&id))))
                         .is_ok()
                 });
                 continue;
@@ -345,7 +348,7 @@ fn receive(
                 continue;
             }
             ToAgent::Beat => {
-                run_lock::hear();
+                run_lock::record_heartbeat();
                 continue;
             }
             ToAgent::Stop => {
@@ -362,7 +365,7 @@ fn receive(
 ///
 /// # Errors
 /// The job cannot be read, or its result cannot be written.
-pub fn work_off(input: impl Read) -> io::Result<()> {
+pub fn run_async_job(input: impl Read) -> io::Result<()> {
     let mut job = Job::receive(input)?;
     let mut host = Host::new(Box::new(BundledContents(std::mem::take(&mut job.contents))));
     let (children, watched, limit) =
@@ -377,7 +380,7 @@ pub fn work_off(input: impl Read) -> io::Result<()> {
         }
         children.end();
         // There is nobody to report a write error to.
-        let _ = watched.give_up();
+        let _ = watched.mark_timed_out();
         std::process::exit(1);
     });
     let _held = job.hold()?;
@@ -443,7 +446,7 @@ fn forward_events(
             Ok(Event::Stopped) => return output.flush(),
             Ok(Event::Lost(error)) => {
                 if !ending::was_signalled() {
-                    rollback::access::left();
+                    rollback::access::handle_lost_session();
                 }
                 return if error.kind() == io::ErrorKind::UnexpectedEof {
                     Ok(())

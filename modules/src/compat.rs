@@ -46,3 +46,8 @@ pub use system::web::{apache2_module, get_url, haproxy, uri};
 pub(crate) mod agent_undo {
     pub use protocol::messages::{RetainedResource as Kept, RetainedResource};
 }
+
+pub(crate) mod agent {
+    pub use crate::agent::resume_as_full_agent as take_over;
+    pub use crate::agent::run_async_job as work_off;
+}

@@ -12,6 +12,7 @@
 pub mod api;
 pub mod archive;
 pub mod cache;
+mod compat;
 pub mod fetch;
 pub mod lock;
 pub mod manifest;
@@ -27,11 +28,11 @@ use cache::Cache;
 use language::diagnostic::{Diagnostic, Result};
 use lock::{Lock, Locked};
 use manifest::SignaturePolicy;
-use package::{Package, again, direct};
+use package::{Package, direct, locked_requirement};
 use place::{Outcome, Places, installed};
 use requirements::{Kind, Origin, Requirement};
 use servers::Server;
-use solve::{Choice, Solver, Want};
+use solve::{Choice, Constraint, Solver};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -170,7 +171,7 @@ impl Installer<'_> {
         let mut wants = Vec::new();
         for wanted in &on_galaxy {
             let Origin::Galaxy(_, name) = &wanted.origin else { continue };
-            wants.push(Want {
+            wants.push(Constraint {
                 name: name.clone(),
                 range: wanted.range()?,
                 by: wanted.asked_by.clone(),
@@ -178,7 +179,7 @@ impl Installer<'_> {
         }
         let mut fixed = BTreeMap::new();
         for package in &packages {
-            if let Some(why) = version::unsuited(package.requires_ansible().as_deref())
+            if let Some(why) = version::incompatibility(package.requires_ansible().as_deref())
                 .filter(|_| !self.any_ansible)
             {
                 return Err(Box::new(solve::incompatible_core_error(&package.locked.name, &why)));
@@ -198,7 +199,11 @@ impl Installer<'_> {
                         package.locked.name
                     )))
                 })?;
-                wants.push(Want { name: name.clone(), range, by: package.locked.name.clone() });
+                wants.push(Constraint {
+                    name: name.clone(),
+                    range,
+                    by: package.locked.name.clone(),
+                });
             }
             fixed.insert(
                 package.locked.name.clone(),
@@ -462,7 +467,7 @@ impl Installer<'_> {
                 _ => self.cache.forget(digest),
             }
         }
-        let again = again(package.kind, locked, wanted);
+        let again = locked_requirement(package.kind, locked, wanted);
         self.report_fetching(&again.origin, &locked.name);
         if locked.how != "galaxy" {
             let found = direct(&again, locked.commit.as_deref(), &*self.first()?)?;

@@ -98,7 +98,9 @@ impl Locked {
                 self.src.as_ref().unwrap_or(&self.name) == name
                     && (wanted.version.is_none() || wanted.version == self.version)
             }
-            Origin::Galaxy(..) => wanted.range().is_ok_and(|range| self.lies_in(&range, previews)),
+            Origin::Galaxy(..) => {
+                wanted.range().is_ok_and(|range| self.is_in_range(&range, previews))
+            }
             _ => {
                 let version =
                     if wanted.kind == Kind::Role { &self.version } else { &self.reference };
@@ -110,7 +112,7 @@ impl Locked {
 
     /// Returns true if a collection's locked version is in a range. A locked pre-release is allowed
     /// even without `previews`, because it was requested when it was locked.
-    pub fn lies_in(&self, range: &Range, previews: bool) -> bool {
+    pub fn is_in_range(&self, range: &Range, previews: bool) -> bool {
         let version = self.version.as_deref().and_then(version::parse);
         version.is_some_and(|version| range.allows(&version, previews || !version.pre.is_empty()))
     }
@@ -241,7 +243,7 @@ impl Lock {
                 let range = if kind == Kind::Collection { Range::parse(range).ok() } else { None };
                 let fits = |other: &&Locked| {
                     other.name == *name
-                        && range.as_ref().is_none_or(|range| other.lies_in(range, previews))
+                        && range.as_ref().is_none_or(|range| other.is_in_range(range, previews))
                 };
                 let Some(other) = self.entries(kind).iter().find(fits) else {
                     return Err(format!("{} `{name}`, which `{}` needs", kind.word(), entry.name));

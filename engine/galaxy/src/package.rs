@@ -12,6 +12,9 @@ use host::files::content::large_content::LargeContent;
 use language::diagnostic::{Diagnostic, Result};
 use std::sync::Arc;
 
+#[doc(hidden)]
+pub use crate::compat::package::*;
+
 /// An archive that has been fully read and indexed.
 #[derive(Debug)]
 pub struct Content {
@@ -208,7 +211,7 @@ pub fn direct(wanted: &Requirement, at: Option<&str>, api: &Api) -> Result<Vec<P
 
 /// Rebuilds the requirement for fetching a locked entry. Prefers the origin of a matching
 /// requirement in `wanted`, whose URL may contain a password.
-pub fn again(kind: Kind, locked: &Locked, wanted: &[Requirement]) -> Requirement {
+pub fn locked_requirement(kind: Kind, locked: &Locked, wanted: &[Requirement]) -> Requirement {
     let same = |requirement: &&Requirement| {
         let (how, source) = lock::origin(requirement);
         requirement.kind == kind && how == locked.how && without_password(&source) == locked.source

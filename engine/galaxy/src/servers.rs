@@ -1,7 +1,7 @@
 //! Galaxy server configuration, from `ansible.cfg`, the environment and options, and HTTP requests
 //! to those servers.
 
-use host::clients::http::{self, Request, Response, Trouble, same_place, without_password};
+use host::clients::http::{self, HttpError, Request, Response, same_place, without_password};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use serde_json::Value as Json;
 use std::fmt;
@@ -300,7 +300,7 @@ impl Server {
                     Some(pause) => std::thread::sleep(pause),
                     None => return Ok(answer),
                 },
-                Err(Trouble::Request(why) | Trouble::Broken { why, .. }) if is_last => {
+                Err(HttpError::Request(why) | HttpError::Broken { why, .. }) if is_last => {
                     return Err(why);
                 }
                 Err(_) => std::thread::sleep(Duration::from_millis(200) * 2_u32.pow(tries)),

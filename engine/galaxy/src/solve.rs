@@ -10,12 +10,15 @@ use semver::Version;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex};
 
+#[doc(hidden)]
+pub use crate::compat::solve::*;
+
 /// The maximum number of versions to try before giving up.
 const MAX_STEPS: usize = 20_000;
 
 /// A version constraint on a collection.
 #[derive(Debug, Clone)]
-pub struct Want {
+pub struct Constraint {
     /// The collection's name.
     pub name: String,
     /// The allowed versions.
@@ -88,7 +91,7 @@ impl<'a> Solver<'a> {
     /// Fails if constraints conflict, naming their origins, or if no server has a collection.
     pub fn solve(
         &self,
-        wants: Vec<Want>,
+        wants: Vec<Constraint>,
         fixed: BTreeMap<String, Choice>,
     ) -> Result<BTreeMap<String, Choice>> {
         self.prefetch(&wants, &fixed);
@@ -117,9 +120,9 @@ impl<'a> Solver<'a> {
 
     /// Prefetches, in parallel, the metadata of the best versions and of their dependencies, so
     /// that the search itself rarely waits.
-    fn prefetch(&self, wants: &[Want], fixed: &BTreeMap<String, Choice>) {
+    fn prefetch(&self, wants: &[Constraint], fixed: &BTreeMap<String, Choice>) {
         let mut seen: BTreeSet<String> = fixed.keys().cloned().collect();
-        let mut current_level: Vec<Want> = wants.to_vec();
+        let mut current_level: Vec<Constraint> = wants.to_vec();
         while !current_level.is_empty() {
             current_level.retain(|want| seen.insert(want.name.clone()));
             let found = parallel_map(&current_level, |want| {
@@ -133,7 +136,7 @@ impl<'a> Solver<'a> {
             let needs = found.into_iter().flatten().flatten().filter(|_| !self.alone);
             current_level = needs
                 .filter_map(|(name, range)| {
-                    Some(Want { range: Range::parse(&range).ok()?, name, by: String::new() })
+                    Some(Constraint { range: Range::parse(&range).ok()?, name, by: String::new() })
                 })
                 .collect();
         }
@@ -143,7 +146,7 @@ impl<'a> Solver<'a> {
     /// combination works.
     fn solve_remaining(
         &self,
-        wants: &mut Vec<Want>,
+        wants: &mut Vec<Constraint>,
         chosen: &mut BTreeMap<String, Choice>,
     ) -> Result<bool> {
         let Some(name) =
@@ -179,7 +182,7 @@ impl<'a> Solver<'a> {
         &self,
         name: &str,
         version: &Version,
-        wants: &mut Vec<Want>,
+        wants: &mut Vec<Constraint>,
         chosen: &mut BTreeMap<String, Choice>,
     ) -> Result<bool> {
         *lock(&self.steps) += 1;
@@ -190,7 +193,7 @@ impl<'a> Solver<'a> {
         let by = format!("{name} {version}");
         let required =
             choice.release.as_ref().and_then(|(release, _)| release.requires_ansible.as_deref());
-        if let Some(why) = version::unsuited(required).filter(|_| !self.any_ansible) {
+        if let Some(why) = version::incompatibility(required).filter(|_| !self.any_ansible) {
             lock(&self.conflict)
                 .get_or_insert_with(|| Box::new(incompatible_core_error(&by, &why)));
             return Ok(false);
@@ -202,7 +205,7 @@ impl<'a> Solver<'a> {
                     "{by} has an invalid version range for `{needed}`: {why}"
                 )))
             })?;
-            wants.push(Want { name: needed.clone(), range, by: by.clone() });
+            wants.push(Constraint { name: needed.clone(), range, by: by.clone() });
         }
         let broken = wants[length..].iter().find_map(|need| {
             let other = chosen.get(&need.name)?;
@@ -225,7 +228,12 @@ impl<'a> Solver<'a> {
 
     /// Returns the error for a collection with no suitable version, listing each constraint, its
     /// origin and the `known` versions.
-    fn conflict_error(&self, name: &str, wants: &[Want], known: &[Version]) -> Box<Diagnostic> {
+    fn conflict_error(
+        &self,
+        name: &str,
+        wants: &[Constraint],
+        known: &[Version],
+    ) -> Box<Diagnostic> {
         let by: Vec<String> = wants
             .iter()
             .filter(|want| want.name == name)

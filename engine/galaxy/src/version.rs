@@ -3,6 +3,9 @@
 use semver::{BuildMetadata, Prerelease, Version};
 use std::fmt;
 
+#[doc(hidden)]
+pub use crate::compat::version::*;
+
 /// A version range in Ansible's syntax: comma-separated comparisons that must all hold.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Range {
@@ -109,7 +112,7 @@ pub fn parse(text: &str) -> Option<Version> {
 
 /// Returns the reason if a collection's `requires_ansible` excludes the ansible-core version that
 /// `engine` emulates. Returns `None` if it does not, or if it is not a valid range.
-pub fn unsuited(requires_ansible: Option<&str>) -> Option<String> {
+pub fn incompatibility(requires_ansible: Option<&str>) -> Option<String> {
     let wanted = requires_ansible?;
     let (range, own) = (Range::parse(wanted).ok()?, parse(language::ANSIBLE_CORE_VERSION)?);
     (!range.allows(&own, true)).then(|| {

@@ -6,6 +6,7 @@
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 mod builder;
+mod compat;
 mod export;
 mod files;
 mod formats;

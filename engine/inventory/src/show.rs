@@ -57,7 +57,7 @@ impl Inventory {
     /// Returns this inventory with a playbook's `group_vars/` and `host_vars/` attached, so that
     /// its output includes them.
     #[must_use]
-    pub fn beside(self, playbook_vars: PlaybookVars) -> Inventory {
+    pub fn with_playbook_vars(self, playbook_vars: PlaybookVars) -> Inventory {
         Inventory { beside: Arc::new(playbook_vars), ..self }
     }
 

@@ -69,7 +69,7 @@ impl Inventory {
         let (vars, unreadable) = PlaybookVars::read_deferring(playbook_dir, &self.reading.vault)?;
         self.unreadable.groups.extend(unreadable.groups);
         self.unreadable.hosts.extend(unreadable.hosts);
-        Ok(self.beside(vars))
+        Ok(self.with_playbook_vars(vars))
     }
 
     /// Returns the deferred errors in variable files.

@@ -100,18 +100,18 @@ impl Diagnostic {
     }
     /// Sets Ansible's wording of the error, which a task result shows as `msg`.
     #[must_use]
-    pub fn said(mut self, words: impl Into<String>) -> Diagnostic {
+    pub fn with_ansible_message(mut self, words: impl Into<String>) -> Diagnostic {
         self.said = Some(words.into());
         self
     }
     /// Prefixes Ansible's wording of the error with `activity`, the step that failed.
     #[must_use]
-    pub fn said_while(mut self, activity: &str) -> Diagnostic {
-        self.said = Some(format!("{activity}: {}", self.words()));
+    pub fn with_ansible_context(mut self, activity: &str) -> Diagnostic {
+        self.said = Some(format!("{activity}: {}", self.ansible_message()));
         self
     }
     /// Returns Ansible's wording of the error, falling back to the summary.
-    pub fn words(&self) -> &str {
+    pub fn ansible_message(&self) -> &str {
         self.said.as_ref().unwrap_or(&self.summary)
     }
     /// Sets the label shown under the highlighted source text.

@@ -6,6 +6,7 @@
 
 pub mod collections;
 pub mod commands;
+mod compat;
 pub mod confinement;
 pub mod diagnostic;
 pub mod files;

@@ -184,7 +184,7 @@ impl PluginError {
             PluginError::Raised(words, line) => {
                 let line = line.map_or_else(String::new, |line| format!(":{line}"));
                 let error = Diagnostic::new(ErrorKind::Template, format!("{what} failed: {words}"));
-                error.said(words).note(format!("it is in {}{line}", path.display()))
+                error.with_ansible_message(words).note(format!("it is in {}{line}", path.display()))
             }
             PluginError::NoPython(words) => python_missing_error(&what, &words, path),
         }

@@ -11,6 +11,9 @@ use protocol::value::Value;
 use std::borrow::Cow;
 use std::fmt::Write;
 
+#[doc(hidden)]
+pub use crate::compat::printable::*;
+
 /// Represents a line break in single-line output.
 const NEWLINE_MARKER: char = '↵';
 /// The prefix of every other escape.
@@ -125,7 +128,7 @@ fn needs_no_escaping(text: &str, breaks: bool) -> bool {
 /// Appends a character, escaped as `\u{…}` if it is a control or invisible character. `before` is
 /// the preceding character.
 pub fn push(out: &mut String, before: Option<char>, c: char) {
-    if is_hidden(before, c) { write_sign(out, c) } else { out.push(c) }
+    if is_hidden(before, c) { write_unicode_escape(out, c) } else { out.push(c) }
 }
 
 /// Appends a UTF-16 code unit as a JSON `\uXXXX` escape.
@@ -134,7 +137,7 @@ fn push_utf16_escape(out: &mut String, unit: u16) {
 }
 
 /// Appends a character as a `\u{…}` escape.
-pub fn write_sign(out: &mut String, c: char) {
+pub fn write_unicode_escape(out: &mut String, c: char) {
     // Writing into a String cannot fail.
     let _ = write!(out, "{ESCAPE_PREFIX}{:x}}}", u32::from(c));
 }
@@ -152,7 +155,7 @@ fn write_line(out: &mut String, line: &str) {
             || at == start && is_github_command(rest)
             || starts_with_ci_command(rest);
         if sign {
-            write_sign(out, c)
+            write_unicode_escape(out, c)
         } else {
             out.push(c)
         }

@@ -125,7 +125,7 @@ impl Vault {
         if let Some(known) = lock(&self.opened).get(text) {
             return Ok(known.clone());
         }
-        let (plain, _) = self.opened_by(text, place)?;
+        let (plain, _) = self.decrypt_and_identify(text, place)?;
         lock(&self.opened).insert(text.to_owned(), plain.clone());
         Ok(plain)
     }
@@ -134,7 +134,7 @@ impl Vault {
     ///
     /// # Errors
     /// The same as [`Vault::open`].
-    pub fn opened_by(&self, text: &str, place: &Place) -> Result<(Arc<[u8]>, &Secret)> {
+    pub fn decrypt_and_identify(&self, text: &str, place: &Place) -> Result<(Arc<[u8]>, &Secret)> {
         if self.secrets.is_empty() {
             return Err(Box::new(self.password_error(Vault::id_of(text).as_deref()).at(place)));
         }
@@ -292,7 +292,7 @@ impl Vault {
     /// Adds Ansible's wording to a file's decryption error if no vault password was given.
     fn file_decryption_error(&self, error: Box<Diagnostic>, path: &Path) -> Box<Diagnostic> {
         match self.secrets.is_empty() {
-            true => Box::new(error.said(format!(
+            true => Box::new(error.with_ansible_message(format!(
                 "A vault password or secret must be specified to decrypt {}",
                 path.display()
             ))),
@@ -314,7 +314,7 @@ impl Vault {
         if self.secrets.is_empty() {
             let error =
                 Diagnostic::input("this is encrypted, and no vault password was given").hint(hint);
-            return error.said("Attempting to decrypt but no vault secrets found.");
+            return error.with_ansible_message("Attempting to decrypt but no vault secrets found.");
         }
         let error = Diagnostic::input("none of the vault passwords can decrypt this");
         let ids: Vec<String> = self.secrets.iter().map(|s| format!("`{}`", s.id)).collect();

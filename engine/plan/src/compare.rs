@@ -56,8 +56,10 @@ fn rows<'p>(plan: &'p Plan, host: &str, by_path: bool) -> IndexMap<Key<'p>, Vec<
     let mut rows: IndexMap<Key<'p>, Vec<SavedRow<'p>>> = IndexMap::new();
     for play in &plan.plays {
         for task in &play.tasks {
-            if let Some(row) =
-                task.hosts.get(host).filter(|row| row.says_anything() || row.is_forgiven())
+            if let Some(row) = task
+                .hosts
+                .get(host)
+                .filter(|row| row.is_worth_showing() || row.is_tolerated_failure())
             {
                 let key = if by_path {
                     Key::Path(&task.path)
@@ -189,7 +191,7 @@ fn compare_host(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Devia
         } else if rules.shown
             && expected.is_some_and(|row| row.failed)
             && !found.failed
-            && found.says_anything()
+            && found.is_worth_showing()
         {
             // For a failure, the plan shows only the reason.
             all.push(deviation(
@@ -270,7 +272,7 @@ fn is_unknown_include(task: &PlannedTask, row: &Row) -> bool {
 /// Returns true if a task unexpectedly failed and was rescued or ignored, so tasks that are not in
 /// the plan may follow.
 fn is_unexpected_handled_failure(expected: Option<&Row>, found: &Row) -> bool {
-    found.is_forgiven() && !expected.is_some_and(Row::is_forgiven)
+    found.is_tolerated_failure() && !expected.is_some_and(Row::is_tolerated_failure)
 }
 
 /// Returns (what, planned, current) if a task's module or name differs from the plan. Names are

@@ -3,6 +3,8 @@
 //!
 //! Each submodule is re-exported by the module that it is named after.
 
+mod methods;
+
 pub use crate::fingerprint as seal;
 
 pub(crate) mod fingerprint {

@@ -81,7 +81,7 @@ impl Fingerprinter {
         // A string that contains this clone's directory would differ in another clone.
         let anywhere = |value: &Value| {
             let (root, text) = (self.root.as_deref()?, value.revealed());
-            let moved = checkout::moved(text.as_str()?, root, checkout::HERE);
+            let moved = checkout::moved(text.as_str()?, root, checkout::CHECKOUT_PLACEHOLDER);
             (Some(&*moved) != text.as_str()).then(|| {
                 self.seal(
                     &if value.has_secret() {

@@ -185,7 +185,7 @@ impl PlannedChange {
 
     /// Returns the note "may already be so" if the plan cannot tell whether a file already has the
     /// lines that the task ensures.
-    pub fn doubt(&self) -> Option<&'static str> {
+    pub fn uncertainty_note(&self) -> Option<&'static str> {
         let is_word_diff = |field: &PlannedField| {
             field.partial == Some(Partial::Lines)
                 && field.diff.is_none()
@@ -199,7 +199,7 @@ impl PlannedChange {
 
     /// Returns the attributes worth showing. Omits an obvious `state`, such as that a new file is a
     /// file.
-    pub fn telling(&self) -> impl Iterator<Item = &PlannedField> {
+    pub fn notable_fields(&self) -> impl Iterator<Item = &PlannedField> {
         let describe = |field: &PlannedField| match self.action {
             Action::Create => field.after.as_str() == Some(&self.kind),
             Action::Delete => {
@@ -323,13 +323,13 @@ impl Row {
 
     /// Returns true for a failure after which the host continues, because of `rescue` or
     /// `ignore_errors`.
-    pub fn is_forgiven(&self) -> bool {
+    pub fn is_tolerated_failure(&self) -> bool {
         self.status == Status::Failed && !self.failed
     }
 
     /// Returns true if a plan shows this result: it failed, is known only after apply, or has
     /// changes.
-    pub fn says_anything(&self) -> bool {
+    pub fn is_worth_showing(&self) -> bool {
         self.failed || self.is_unknown() || !self.changes.is_empty()
     }
 }

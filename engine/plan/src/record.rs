@@ -136,7 +136,7 @@ impl Recorder {
     }
 
     /// Warnings about tasks that undo each other.
-    pub fn contests(&self) -> Vec<Diagnostic> {
+    pub fn conflict_warnings(&self) -> Vec<Diagnostic> {
         lock(&self.0).contests.warnings()
     }
 }
@@ -226,7 +226,7 @@ impl Row {
         }
         row.reason = Some(reason.to_owned())
             .filter(|reason| !reason.is_empty() && (row.failed || row.is_unknown()));
-        if row.is_forgiven() && !reason.is_empty() {
+        if row.is_tolerated_failure() && !reason.is_empty() {
             row.reason =
                 Some(format!("{}: {reason}", if result.rescued { "rescued" } else { "ignored" }));
         }

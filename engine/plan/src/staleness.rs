@@ -109,7 +109,8 @@ pub(super) fn text(planned: &PlannedField, now: &PlannedField, common: Common) -
 pub fn reason(saved: &Plan, new: &Plan, host: &str, is_listed: bool) -> Option<String> {
     let includes_host =
         |plan: &Plan| plan.plays.iter().any(|play| play.hosts.iter().any(|own| own == host));
-    let has_reportable_rows = |plan: &Plan| plan.of_host(host).any(|(_, row)| row.says_anything());
+    let has_reportable_rows =
+        |plan: &Plan| plan.of_host(host).any(|(_, row)| row.is_worth_showing());
     let lost = |plan: &Plan| {
         plan.of_host(host)
             .map(|(_, row)| row)

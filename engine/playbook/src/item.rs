@@ -197,7 +197,7 @@ impl Reader<'_> {
             let error = Diagnostic::input(what)
                 .at(second.place())
                 .hint("split it into two tasks, each starting with `- `");
-            self.error(error.said(format!(
+            self.error(error.with_ansible_message(format!(
                 "conflicting action statements: {}, {}",
                 first.as_str()?,
                 second.as_str()?
@@ -232,7 +232,9 @@ impl Reader<'_> {
                 .hint(format!("if it is an argument of `{module}`, indent it below `{module}:`"));
         }
         let kind = if owner == Owner::Handler { "Handler" } else { "Task" };
-        self.error(error.said(format!("'{name}' is not a valid attribute for a {kind}")));
+        self.error(
+            error.with_ansible_message(format!("'{name}' is not a valid attribute for a {kind}")),
+        );
     }
 
     /// Records the errors for a task without a known module, reporting its unknown keys `others` as
@@ -248,7 +250,7 @@ impl Reader<'_> {
         if others.is_empty() {
             let error = Diagnostic::input("the task calls no module")
                 .at(node.place())
-                .said("no module/action detected in task.");
+                .with_ansible_message("no module/action detected in task.");
             return self.error(
                 error.hint(
                     "a task needs a module's name with its arguments, e.g. `debug: msg=hello`",
@@ -313,7 +315,7 @@ impl Reader<'_> {
             let error = error.hint(format!(
                 "write `{include}`: it is read while the playbook runs, once for each item"
             ));
-            self.error(error.said(format!(
+            self.error(error.with_ansible_message(format!(
                 "You cannot use loops on '{import}' statements. You should use '{include}' instead."
             )));
         }
@@ -323,7 +325,7 @@ impl Reader<'_> {
             let error = error.hint(format!(
                 "put the keywords at the same level as `{import}`: they apply to every imported task"
             ));
-            self.error(error.said(format!("Invalid options for {import}: apply")));
+            self.error(error.with_ansible_message(format!("Invalid options for {import}: apply")));
         }
         self.check_role_file_arguments(action);
     }
@@ -339,7 +341,7 @@ impl Reader<'_> {
                 ))
                 .at(value.place());
                 let found = value.raw().python_type();
-                self.error(error.said(format!(
+                self.error(error.with_ansible_message(format!(
                     "Expected a string for {name} but got <class '{found}'> instead"
                 )));
             }
@@ -457,7 +459,7 @@ impl Reader<'_> {
             "`{keyword}` must name a variable, and `{shown}` is not a valid name"
         ))
         .at(name.place());
-        let error = error.said(format!("Invalid variable name '{shown}'."));
+        let error = error.with_ansible_message(format!("Invalid variable name '{shown}'."));
         self.error(
             error.hint(
                 "a name has letters, digits and underscores, and does not start with a digit",

@@ -314,10 +314,10 @@ impl Reader<'_> {
         let error =
             Diagnostic::input(format!("`{name}` must be {wanted}, not {found}")).at(value.place());
         self.error(match (owner, name) {
-            (Owner::Play, "roles") => error.said("A malformed role declaration was encountered."),
+            (Owner::Play, "roles") => error.with_ansible_message("A malformed role declaration was encountered."),
             (Owner::Play, "tasks" | "pre_tasks" | "post_tasks" | "handlers") => {
                 let ansible_message = format!("A malformed block was encountered while loading {name}: {} should be a list or None", value.raw());
-                error.said(format!("{ansible_message} but is {}", found.trim_start_matches("a ").trim_start_matches("an ")))
+                error.with_ansible_message(format!("{ansible_message} but is {}", found.trim_start_matches("a ").trim_start_matches("an ")))
             }
             _ => error,
         });
@@ -364,7 +364,9 @@ impl Reader<'_> {
             Owner::Import => "PlaybookInclude",
             Owner::Handler => "Handler",
         };
-        self.error(error.said(format!("'{name}' is not a valid attribute for a {kind}")));
+        self.error(
+            error.with_ansible_message(format!("'{name}' is not a valid attribute for a {kind}")),
+        );
     }
 
     /// Reads the keywords that tasks inherit.
@@ -392,11 +394,9 @@ impl Reader<'_> {
                 ))
                 .at(tag.place());
                 let advice = "we do not recommend doing this as it might give unexpected results";
-                self.files.warn(
-                    warning
-                        .hint("choose another name")
-                        .said(format!("Found reserved tagnames in tags: ['{word}'], {advice}")),
-                );
+                self.files.warn(warning.hint("choose another name").with_ansible_message(format!(
+                    "Found reserved tagnames in tags: ['{word}'], {advice}"
+                )));
             }
         }
         Keywords { when: as_items(non_null_value(map, "when")), tags, vars, others }

@@ -16,6 +16,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
+#[doc(hidden)]
+pub use crate::compat::library::*;
+
 /// The number of ancestor directories of a task file that are searched for `library`. A role's
 /// tasks are four levels below the playbook.
 const MAX_ANCESTOR_DIRS: usize = 6;
@@ -107,12 +110,12 @@ static MODULE_FILE_NAMES: Mutex<BTreeMap<usize, Arc<BTreeSet<String>>>> =
 /// Returns the task with its module name resolved: to a user's module or action plugin that
 /// overrides a built-in one (never for `ansible.builtin.NAME`), or to where a collection redirects
 /// it.
-pub fn meant(task: &Arc<Task>) -> Arc<Task> {
-    meant_among(task, &global_collections())
+pub fn resolve_task(task: &Arc<Task>) -> Arc<Task> {
+    resolve_task_among(task, &global_collections())
 }
 
 /// Resolves a task's module name as `resolved_task` does, searching these collections for short names.
-pub fn meant_among(task: &Arc<Task>, collections: &[String]) -> Arc<Task> {
+pub fn resolve_task_among(task: &Arc<Task>, collections: &[String]) -> Arc<Task> {
     let module = &task.action.module;
     let elsewhere = || {
         let full = find_redirected_name(module, &task.path, collections)

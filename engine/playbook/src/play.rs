@@ -30,7 +30,7 @@ impl Reader<'_> {
         };
         if list.is_empty() {
             let error = Diagnostic::input("the playbook has no plays").at(document.place());
-            self.error(error.said("A playbook must contain at least one play"));
+            self.error(error.with_ansible_message("A playbook must contain at least one play"));
         }
         list.iter().filter_map(|node| self.parse_playbook_entry(node)).collect()
     }
@@ -78,7 +78,9 @@ impl Reader<'_> {
                 Diagnostic::input("a play has `user` or `remote_user`, not both").at(user.place());
             let ansible_message = "both 'user' and 'remote_user' are set for this play. The use of 'user' is deprecated, and should be removed";
             self.error(
-                error.hint("`user` is the older name: keep `remote_user`").said(ansible_message),
+                error
+                    .hint("`user` is the older name: keep `remote_user`")
+                    .with_ansible_message(ansible_message),
             );
         }
         let hosts = self.parse_hosts(node);
@@ -152,7 +154,7 @@ impl Reader<'_> {
                 || hosts.as_list().is_some_and(<[Node]>::is_empty)
                 || hosts.as_str() == Some("");
             let ansible_message = "Hosts list cannot be empty. Please check your playbook";
-            self.error(if empty { error.said(ansible_message) } else { error });
+            self.error(if empty { error.with_ansible_message(ansible_message) } else { error });
         }
         Some(hosts.clone())
     }
@@ -180,7 +182,9 @@ impl Reader<'_> {
             if prompt.get("name").is_none_or(Node::is_null) {
                 let error = Diagnostic::input("an entry of `vars_prompt` needs the key `name`")
                     .at(prompt.place());
-                self.error(error.said("Invalid vars_prompt data structure, missing 'name' key"));
+                self.error(error.with_ansible_message(
+                    "Invalid vars_prompt data structure, missing 'name' key",
+                ));
             }
             for (key, _) in prompt.as_map().unwrap_or_default() {
                 let name = key.as_str().unwrap_or_default();
@@ -211,7 +215,7 @@ impl Reader<'_> {
             self.error(
                 error
                     .hint("write `role: NAME`")
-                    .said(format!("Invalid old style role requirement: {old}")),
+                    .with_ansible_message(format!("Invalid old style role requirement: {old}")),
             );
             return None;
         }

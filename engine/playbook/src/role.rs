@@ -101,9 +101,10 @@ impl Role {
                 let folder = self.path.join(kind);
                 let why =
                     format!("as it is not inside the expected role path: '{}'", folder.display());
-                Err(Box::new(
-                    error.said(format!("Failed to find '{from}' for role '{}' {why}", self.name)),
-                ))
+                Err(Box::new(error.with_ansible_message(format!(
+                    "Failed to find '{from}' for role '{}' {why}",
+                    self.name
+                ))))
             }
             found => Ok(found),
         }
@@ -384,7 +385,10 @@ fn role_not_found_error(name: &str, folders: &[PathBuf]) -> Diagnostic {
         |folder: &PathBuf| here.join(folder).display().to_string().trim_end_matches('/').to_owned();
     let searched: Vec<String> = folders.iter().map(whole).collect();
     let error = Diagnostic::input(format!("role `{name}` was not found"));
-    let error = error.said(format!("The role '{name}' was not found in: {}", searched.join(":")));
+    let error = error.with_ansible_message(format!(
+        "The role '{name}' was not found in: {}",
+        searched.join(":")
+    ));
     error
         .note(format!("searched in: {}", language::files::listed(folders)))
         .nearest(name, known.iter().map(String::as_str))

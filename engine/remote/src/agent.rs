@@ -410,7 +410,7 @@ impl Agent {
         let frames = self.frames.downgrade();
         tokio::spawn(async move {
             loop {
-                tokio::time::sleep(messages::BEAT).await;
+                tokio::time::sleep(messages::LOCK_HEARTBEAT_INTERVAL).await;
                 let (Some(frames), Ok(beat)) = (frames.upgrade(), messages::encode(&ToAgent::Beat))
                 else {
                     return;

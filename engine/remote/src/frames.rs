@@ -3,7 +3,9 @@
 use super::compression::{Compression, Link};
 use super::contents::Contents;
 use super::startup::executable::{Executable, Form};
-use protocol::messages::{self, FRAME_LIMIT, FULL_AGENT, FromAgent, PIECE, ToAgent};
+use protocol::messages::{
+    self, FRAME_LIMIT, FULL_AGENT, FromAgent, MAX_CONTENT_CHUNK_BYTES, ToAgent,
+};
 use std::io::{self, BufRead, BufReader, Read};
 use std::sync::Arc;
 use std::time::Instant;
@@ -120,7 +122,8 @@ pub(super) async fn send_full_agent(agent: &Executable, frames: &mpsc::Sender<Ve
             return send(ToAgent::NoBlob { hash: FULL_AGENT.to_owned(), why: error.summary }).await;
         }
     };
-    let (name, mut pieces) = (format!("{FULL_AGENT}{}", identity.hash), packed.chunks(PIECE));
+    let (name, mut pieces) =
+        (format!("{FULL_AGENT}{}", identity.hash), packed.chunks(MAX_CONTENT_CHUNK_BYTES));
     while let Some(piece) = pieces.next() {
         send(ToAgent::Blob { hash: name.clone(), data: piece.to_vec(), last: pieces.len() == 0 })
             .await;

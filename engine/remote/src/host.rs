@@ -563,7 +563,7 @@ impl Host {
                 host = self.name(),
                 "no session is left on the connection; opening another"
             );
-            let transport = shared.open(&self.connection.further(number + 1)).await?;
+            let transport = shared.open(&self.connection.with_numbered_master(number + 1)).await?;
             match self.start_via(&transport, shared, user).await {
                 Err(StartError::NoChannel(error)) => refused = error,
                 other => return Ok(other?),

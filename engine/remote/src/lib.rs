@@ -167,7 +167,7 @@ impl Remotes {
             Some(Arc::new(resumed));
     }
     /// Sets the callback that receives warnings about hosts.
-    pub fn hear(&self, listener: impl Fn(Diagnostic) + Send + Sync + 'static) {
+    pub fn on_warning(&self, listener: impl Fn(Diagnostic) + Send + Sync + 'static) {
         *self.shared.listener.lock().unwrap_or_else(PoisonError::into_inner) =
             Some(Arc::new(listener));
     }
@@ -247,7 +247,12 @@ impl Remotes {
     }
     /// Takes the handlers that earlier runs notified but did not run for a play on a host, as the
     /// agents started so far report; each is returned once. Those of the run `but` stay pending.
-    pub fn take_owed(&self, host: &str, play: &str, but: Option<&str>) -> Vec<PendingHandler> {
+    pub fn take_pending_handlers(
+        &self,
+        host: &str,
+        play: &str,
+        but: Option<&str>,
+    ) -> Vec<PendingHandler> {
         self.shared.pending_handlers.take(host, play, but)
     }
     /// Clears on a host the pending handlers of a play that this run notified or took over, and
@@ -272,7 +277,7 @@ impl Remotes {
     /// Records the end of a run on every agent; `succeeded` means that it succeeded on all hosts.
     /// Returns an error message for each agent that could not record it. If everything succeeded,
     /// the resume data is deleted.
-    pub async fn write_down(&self, run: &ledger::Run, succeeded: bool) -> Vec<String> {
+    pub async fn record_run_end(&self, run: &ledger::Run, succeeded: bool) -> Vec<String> {
         let hosts = self.hosts().all();
         let mut own: HashMap<&str, Vec<HostRun>> = HashMap::default();
         run.hosts.iter().for_each(|host| own.entry(&host.host).or_default().push(host.clone()));
@@ -338,7 +343,7 @@ impl Remotes {
     ///
     /// # Errors
     /// As for [`Remotes::run`].
-    pub async fn leave_open(
+    pub async fn mark_content_unknown(
         &self,
         connection: &Connection,
         user: Option<&Become>,
@@ -370,7 +375,7 @@ impl Remotes {
     ///
     /// # Errors
     /// As for [`Remotes::run`].
-    pub async fn look_at_guard(
+    pub async fn rollback_timer_state(
         &self,
         connection: &Connection,
         user: Option<&Become>,
@@ -384,7 +389,7 @@ impl Remotes {
     ///
     /// # Errors
     /// As for [`Remotes::run`].
-    pub async fn let_in(
+    pub async fn open_ssh_port(
         &self,
         connection: &Connection,
         user: Option<&Become>,
@@ -397,7 +402,7 @@ impl Remotes {
     ///
     /// # Errors
     /// As for [`Remotes::run`].
-    pub async fn would_shut(
+    pub async fn predicted_lockout(
         &self,
         connection: &Connection,
         user: Option<&Become>,
@@ -408,7 +413,7 @@ impl Remotes {
     ///
     /// # Errors
     /// As for [`Remotes::run`].
-    pub async fn put_back(
+    pub async fn roll_back_access(
         &self,
         connection: &Connection,
         user: Option<&Become>,
@@ -418,7 +423,7 @@ impl Remotes {
     }
     /// Records on a host that the result of a failed step is final, so that a resumed run does not
     /// repeat it.
-    pub async fn stand(
+    pub async fn mark_failure_final(
         &self,
         connection: &Connection,
         user: Option<&Become>,
@@ -428,7 +433,7 @@ impl Remotes {
     }
     /// Returns each pair of connection and `become` user that has a live agent on a host; `None`
     /// stands for the login user.
-    pub fn ways(&self, host: &str) -> Vec<(Connection, Option<Become>)> {
+    pub fn agent_targets(&self, host: &str) -> Vec<(Connection, Option<Become>)> {
         let hosts = self.hosts().named(host).to_vec();
         hosts
             .iter()

@@ -116,7 +116,7 @@ exit 1
         assert_eq!((out.code, out.text().as_str(), out.errors().as_str()), (4, "done\n", "odd\n"));
         let refused = raw(Some("guess")).await.unwrap_err();
         assert_eq!(
-            (refused.summary.as_str(), refused.words()),
+            (refused.summary.as_str(), refused.ansible_message()),
             ("wrong sudo password for `someone` on web", "Incorrect sudo password")
         );
         assert_eq!(

@@ -21,7 +21,7 @@ use language::diagnostic::Diagnostic;
 use language::locks::lock;
 use language::source::Place;
 use notices::format_notice;
-pub use places::complaint;
+pub use places::error_block;
 use places::{source_excerpt, task_path_line};
 use plan::event::{
     Changed, Counts, Event, FAILED_WHEN, Notice, Observer, Status, TaskName, TaskResult,
@@ -151,7 +151,7 @@ impl AnsibleOutput {
 
     /// Passes the host patterns of plays, keyed by play name, to the job events. Calls `patterns`
     /// only if events are emitted.
-    pub fn know_patterns(&self, patterns: impl FnOnce() -> HashMap<String, String>) {
+    pub fn set_host_patterns(&self, patterns: impl FnOnce() -> HashMap<String, String>) {
         if let Some(events) = &self.events {
             events.set_play_patterns(patterns());
         }
@@ -380,7 +380,7 @@ impl AnsibleOutput {
         {
             return self.print_status(
                 true,
-                &self.paint.red(&complaint(&Diagnostic {
+                &self.paint.red(&error_block(&Diagnostic {
                     notes: Vec::new(),
                     hints: Vec::new(),
                     ..(**problem).clone()
@@ -433,7 +433,7 @@ impl AnsibleOutput {
             let _ = write!(
                 text,
                 "\n<<< caused by >>>\n\n{}\n{}",
-                lines(problem.words()),
+                lines(problem.ansible_message()),
                 source_excerpt(place, true)
             );
         }
@@ -445,7 +445,7 @@ impl AnsibleOutput {
 }
 
 /// Formats JSON as Ansible does: sorted keys, indented by four spaces.
-pub fn familiar_json(value: &serde_json::Value) -> String {
+pub fn ansible_json(value: &serde_json::Value) -> String {
     format!("{}\n", legible::json(&to_indented_json(&details::sort_keys(value))))
 }
 

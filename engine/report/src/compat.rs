@@ -3,10 +3,13 @@
 //!
 //! Each submodule is re-exported by the module that it is named after.
 
+mod methods;
+
 pub use crate::plan::{html, junit, markdown, text as plan_text};
 pub use crate::{ansible as familiar, resume_hint as undone};
 pub use terminal::{legible, paint};
 
 pub(crate) mod ansible {
     pub use crate::ansible::AnsibleOutput as Familiar;
+    pub use crate::ansible::error_block as complaint;
 }

@@ -213,7 +213,7 @@ impl Live {
             );
         }
         // A task that failed partway may have left changes behind.
-        let is_partly_applied = failed && result.changes.iter().any(Change::lasts);
+        let is_partly_applied = failed && result.changes.iter().any(Change::is_persistent);
         let lists_changes = {
             let state = lock(&self.state);
             state.is_pruning || state.lists_changes

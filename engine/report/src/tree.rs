@@ -1,7 +1,7 @@
 //! `ansible --tree` and the `tree` callback: write each host's result to a file named after the
 //! host.
 
-use super::ansible::{JobEvent, Listener, familiar_json};
+use super::ansible::{JobEvent, Listener, ansible_json};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use plan::event::{Event, Observer};
 use playbook::short_name;
@@ -41,7 +41,7 @@ impl Tree {
             return;
         }
         let path = self.folder.join(host);
-        if let Err(error) = std::fs::write(&path, familiar_json(result).trim_end()) {
+        if let Err(error) = std::fs::write(&path, ansible_json(result).trim_end()) {
             eprint(&format!("[WARNING]: Unable to write to {}'s file: {error}\n", path.display()));
         }
     }

@@ -107,7 +107,7 @@ impl Run {
         let message = format!(
             "No matching task \"{name}\" found. Note: --start-at-task can only follow static includes."
         );
-        Some(error.said(message))
+        Some(error.with_ansible_message(message))
     }
 
     /// Returns the name and graph of each play, without running anything.
@@ -183,13 +183,12 @@ impl Run {
                         path.parent().unwrap_or(Path::new("")),
                     ));
                     if !file.is_file() {
-                        let missing = Diagnostic::input(format!(
-                            "playbook `{name}` does not exist"
-                        ))
-                        .said(format!(
-                            "Could not find or access '{}' on the Ansible Controller.",
-                            file.display()
-                        ));
+                        let missing =
+                            Diagnostic::input(format!("playbook `{name}` does not exist"))
+                                .with_ansible_message(format!(
+                                    "Could not find or access '{}' on the Ansible Controller.",
+                                    file.display()
+                                ));
                         return Err(vec![
                             missing
                                 .at(import.file.place())

@@ -22,6 +22,7 @@ pub(crate) mod graph_dependencies {
 
 pub(crate) mod graph_scheduler {
     pub use crate::graph::scheduler::Continuation as Way;
+    pub use crate::graph::scheduler::GraphEdit as Growth;
 }
 
 pub(crate) mod vars {
@@ -30,4 +31,8 @@ pub(crate) mod vars {
         PendingView as Sight, UncertainNames as Names, UncertainVariables as Open,
         VisibleHosts as Shown,
     };
+}
+
+pub(crate) mod graph_compile {
+    pub use crate::graph::compile::Expansion as Unfolded;
 }

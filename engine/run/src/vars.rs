@@ -377,7 +377,7 @@ impl Fleet {
 
     /// Stores facts for a host, named with or without `ansible_`, and updates the fact cache except
     /// in a plan.
-    pub fn learn(&self, host: &str, facts: &Map) {
+    pub fn add_facts(&self, host: &str, facts: &Map) {
         let memory = self.memory(host);
         memory.learn(facts);
         self.note_change();
@@ -386,9 +386,9 @@ impl Fleet {
 
     /// Stores the facts that a host has reported, and warns about those that cannot become
     /// variables.
-    pub fn hear(&self, host: &str, facts: &Map) {
+    pub fn store_reported_facts(&self, host: &str, facts: &Map) {
         self.warn_of_restricted(facts, host);
-        self.learn(host, facts);
+        self.add_facts(host, facts);
     }
 
     /// Warns about each fact whose name is restricted and so does not become a variable.

@@ -5,6 +5,7 @@
 //! contact the services that it configures.
 
 mod clouds;
+mod compat;
 mod environment;
 mod failure;
 mod rest;

@@ -48,7 +48,7 @@ impl<'a> Api<'a> {
 
     /// Adds an `Authorization: Bearer` header with this token.
     #[must_use]
-    pub fn bearing(mut self, token: &str) -> Api<'a> {
+    pub fn with_bearer_token(mut self, token: &str) -> Api<'a> {
         self.headers.push(("Authorization".into(), format!("Bearer {token}")));
         self
     }

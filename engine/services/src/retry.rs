@@ -61,7 +61,7 @@ pub(crate) fn send_with_retries(
             }
             // A truncated response is worth retrying. An unreachable service is unlikely to recover
             // soon.
-            Err(http::Trouble::Broken { .. }) if attempts < 3 => backoff(attempts),
+            Err(http::HttpError::Broken { .. }) if attempts < 3 => backoff(attempts),
             Err(error) => {
                 let failure =
                     Failure::new(format!("no answer from {display_url}")).note(error.to_string());

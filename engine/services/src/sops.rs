@@ -16,6 +16,9 @@ use data_key::data_key;
 use protocol::value::{Map, Value};
 use ring::digest::{Context, SHA256, SHA512, digest};
 
+#[doc(hidden)]
+pub use crate::compat::sops::*;
+
 /// Returns a file's `sops` metadata section; `None` if it is not encrypted by SOPS.
 pub fn metadata(file: &Value) -> Option<&Value> {
     file.get("sops").filter(|data| data.get("mac").is_some() || data.get("lastmodified").is_some())
@@ -26,7 +29,7 @@ pub fn metadata(file: &Value) -> Option<&Value> {
 ///
 /// # Errors
 /// No available key decrypts the file, or the file was modified without its key.
-pub fn opened(file: &Value, around: &Environment) -> Result<Value> {
+pub fn decrypt_document(file: &Value, around: &Environment) -> Result<Value> {
     let about =
         metadata(file).ok_or_else(|| Box::new(Failure::new("it is not encrypted by SOPS")))?;
     let key = data_key(about, around)?;

@@ -1,6 +1,6 @@
 //! Reads XML responses.
 
-use host::formats::xml::tree::{Id, Name, Reading, Tree};
+use host::formats::xml::tree::{Id, Name, ParseOptions, Tree};
 
 /// The namespace of `xsi:type` attributes.
 const XSI_NAMESPACE: &str = "http://www.w3.org/2001/XMLSchema-instance";
@@ -14,7 +14,8 @@ impl Answer {
     /// Parses an XML response body.
     pub(crate) fn read(bytes: &[u8]) -> Result<Answer, String> {
         let text = std::str::from_utf8(bytes).map_err(|e| e.to_string())?;
-        Tree::parse(text, Reading { no_blanks: true, no_cdata: true }).map(|tree| Answer { tree })
+        Tree::parse(text, ParseOptions { no_blanks: true, no_cdata: true })
+            .map(|tree| Answer { tree })
     }
 
     /// Returns the root element.

@@ -12,7 +12,7 @@ use language::source::{Place, Source};
 use language::yaml::Node;
 use playbook::{Item, Task, known_module, library, short_name, unknown_module};
 use protocol::arguments::FromValue;
-use run::graph::check::{has_template, may_have_defaults, mistakes, refused_unless_omitted};
+use run::graph::check::{has_template, may_have_defaults, refused_unless_omitted, static_errors};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -77,7 +77,7 @@ impl Walk<'_> {
     ) {
         let search_path = &search_path.within(&task.keywords);
         let collections = library::searched_collections(search_path.collections.as_ref());
-        let task = &library::meant_among(task, &collections);
+        let task = &library::resolve_task_among(task, &collections);
         self.tasks.insert((task.path.clone(), task.place.line));
         let module = &task.action.module;
         self.adds_hosts |= matches!(short_name(module), "add_host" | "group_by");
@@ -88,7 +88,7 @@ impl Walk<'_> {
                 task,
                 self.module_defaults.iter().chain(task.keywords.other("module_defaults")),
             );
-            mistakes(task, self.templates, defaults)
+            static_errors(task, self.templates, defaults)
                 .into_iter()
                 .for_each(|mistake| self.error(mistake));
             refused_unless_omitted(task)

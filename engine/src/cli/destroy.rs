@@ -217,7 +217,7 @@ fn show_plan(session: &Session, scope: &Scope) -> Result<HostPlan, Vec<Diagnosti
     let run = session.plan(Arc::new(Observers(vec![recorder.clone(), live.clone()])))?;
     runtime()?.block_on(async {
         let outcome = run.destroy(&session.playbooks).await;
-        run.foresee_access().await;
+        run.warn_about_lockouts().await;
         run.remotes.close().await;
         outcome
     })?;

@@ -135,7 +135,7 @@ impl TestRun<'_> {
     fn check_apply(&mut self) -> Result<StepResult, Vec<Diagnostic>> {
         let (plan, run, failures) = apply_quietly(&self.session)?;
         // Each become user has a separate ledger, so later steps need `become` too.
-        self.connection.becomes |= run.became_somebody();
+        self.connection.becomes |= run.used_become();
         Ok(match run_exit_code(&run) {
             EXIT_DONE => Ok(format!(
                 " ({})",

@@ -3,7 +3,7 @@
 pub use language::printable::markup::html;
 pub use language::printable::markup::markdown;
 pub use language::printable::markup::xml;
-use language::printable::{is_hidden, write_sign};
+use language::printable::{is_hidden, write_unicode_escape};
 pub use language::printable::{json, line, lines, original, value};
 use std::borrow::Cow;
 
@@ -21,7 +21,7 @@ pub(super) fn escape_controls(text: &str, colours: bool) -> Cow<'_, str> {
             if colours && c == '\u{1b}' { super::paint::own_colour_code_len(rest) } else { 0 };
         let sign = code_len == 0 && is_hidden(before, c);
         match code_len {
-            0 if sign => write_sign(&mut out, c),
+            0 if sign => write_unicode_escape(&mut out, c),
             0 => out.push(c),
             code_len => out.push_str(&rest[..code_len]),
         }

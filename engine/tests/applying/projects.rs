@@ -197,7 +197,7 @@ fn message_after_ledger_queries(listener: &UnixListener, home: &Path) -> Option<
     let mut held = Vec::new();
     while let Ok(Some(message)) = messages::read_frame::<ToAgent>(&mut controller) {
         if matches!(&message, ToAgent::Run(request) if host::ledger::is_query(request)) {
-            controller.set_read_timeout(Some(messages::BEAT)).unwrap();
+            controller.set_read_timeout(Some(messages::LOCK_HEARTBEAT_INTERVAL)).unwrap();
             held.push(message);
             continue;
         }

@@ -143,7 +143,7 @@ impl Tail {
 
     /// Waits until `needle` has appeared `times` times in the stream. Never returns if the stream
     /// ends or outgrows `TAIL` first: prompts come early.
-    pub async fn said(&self, needle: &str, times: usize) {
+    pub async fn wait_for_text(&self, needle: &str, times: usize) {
         let mut grown = self.grown.clone();
         loop {
             let text = self.text();

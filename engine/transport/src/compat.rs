@@ -3,6 +3,10 @@
 //!
 //! Each submodule is re-exported by the module that it is named after.
 
+mod methods;
+
+pub use crate::AgentSocket as Listening;
+pub use crate::BusHost as Outward;
 pub use crate::container as inside;
 pub use crate::container::ContainerConnection as Inside;
 

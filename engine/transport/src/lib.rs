@@ -53,13 +53,13 @@ impl Connection {
     /// Returns a copy that gets its own ssh master instead of the shared one. Other kinds of
     /// connection are unchanged.
     #[must_use]
-    pub fn anew(&self) -> Connection {
-        self.further(1)
+    pub fn with_own_master(&self) -> Connection {
+        self.with_numbered_master(1)
     }
 
     /// Returns a copy that uses a separate ssh master, identified by `number`. Other kinds of
     /// connection are unchanged.
-    pub fn further(&self, number: usize) -> Connection {
+    pub fn with_numbered_master(&self, number: usize) -> Connection {
         let mut further = self.clone();
         if let Some(ssh) = further.kind.ssh_mut() {
             // Masters are identified by their arguments, and this option has almost no other
@@ -82,9 +82,9 @@ pub enum ConnectionKind {
     /// A container, pod or chroot.
     Inside(ContainerConnection),
     /// An agent that listens on a Unix socket.
-    Socket(Listening),
+    Socket(AgentSocket),
     /// A host that connects to the bus itself.
-    Bus(Outward),
+    Bus(BusHost),
 }
 
 impl ConnectionKind {
@@ -112,7 +112,7 @@ impl ConnectionKind {
 
 /// A host on which `engine agent --bus` runs.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Outward {
+pub struct BusHost {
     /// The host's name on the bus: `ansible_host`, else the inventory name.
     pub name: String,
     /// The user that the agent runs as: `ansible_user`, by default `root`.
@@ -121,7 +121,7 @@ pub struct Outward {
 
 /// A Unix socket on which systemd starts `engine agent` for each connection (`Accept=yes`).
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Listening {
+pub struct AgentSocket {
     /// `ansible_host`.
     pub path: PathBuf,
     /// The user that the agent runs as: `ansible_user`, by default `root`.

@@ -104,7 +104,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Ok(Desired { mode: desired.mode.clone().or(is_new.then_some(Mode::Bits(mode))), ..desired })
     };
     let (of_private, of_public) = (desired(&path, 0o600)?, desired(&public_path, 0o644)?);
-    if host.is_to_be_made(&path) && args.state == State::Present {
+    if host.is_generated_during_apply(&path) && args.state == State::Present {
         host.files().converge(&path, &of_private)?;
         return Ok(with_unknown_key(outcome, args));
     }
@@ -114,7 +114,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .read(&public_path)?
         .map(|bytes| SshPublicKey::parse(&String::from_utf8_lossy(&bytes)));
     if args.state == State::Absent {
-        let outcome = if host.is_to_be_made(&path) {
+        let outcome = if host.is_generated_during_apply(&path) {
             with_unknown_key(outcome, args)
         } else {
             with_public_key(outcome, &public.unwrap_or_default(), host)?
@@ -276,13 +276,13 @@ fn write_new_pair(
 ) -> Result<Option<SshPublicKey>, ModuleError> {
     let [of_private, of_public] = desired;
     let mut public = None;
-    host.edit_made(path, of_private, false, "ssh-keygen", |host| {
+    host.write_generated(path, of_private, false, "ssh-keygen", |host| {
         let (private, line) = generate(args, size, host)?;
         public = Some(SshPublicKey::parse(&line));
         Ok(private)
     })?;
     let line = public.as_ref().map(SshPublicKey::line).unwrap_or_default();
-    host.edit_made(public_path, of_public, false, "ssh-keygen", |_| Ok(line.into_bytes()))?;
+    host.write_generated(public_path, of_public, false, "ssh-keygen", |_| Ok(line.into_bytes()))?;
     Ok(public)
 }
 
@@ -354,7 +354,7 @@ mod tests {
         let key = |more: serde_json::Value| {
             merged(json!({"path": "/scratch/id", "type": "ed25519"}), &more)
         };
-        let (outcome, changes) = bench.law(&MODULE, key(json!({})));
+        let (outcome, changes) = bench.assert_converges(&MODULE, key(json!({})));
         assert_eq!((changes.len(), returned(&outcome, "size").as_str()), (2, "256"));
         assert!(!format!("{changes:?}").contains("PRIVATE KEY"), "a key is shown nowhere");
         assert!(
@@ -366,13 +366,20 @@ mod tests {
             bench.tree()
         );
         let first = bench.read("id");
-        let (outcome, changes) = bench.law(&MODULE, key(json!({"comment": "of me"})));
+        let (outcome, changes) = bench.assert_converges(&MODULE, key(json!({"comment": "of me"})));
         assert_eq!((changes.len(), returned(&outcome, "comment").as_str()), (1, "of me"));
         assert!(bench.read("id.pub").unwrap().ends_with(" of me\n"));
         std::fs::remove_file(bench.path("id.pub")).unwrap();
-        assert_eq!(bench.law(&MODULE, key(json!({}))).1.len(), 1, "the public key comes back");
         assert_eq!(
-            bench.law(&MODULE, key(json!({"type": "ecdsa", "regenerate": "never"}))).1.len(),
+            bench.assert_converges(&MODULE, key(json!({}))).1.len(),
+            1,
+            "the public key comes back"
+        );
+        assert_eq!(
+            bench
+                .assert_converges(&MODULE, key(json!({"type": "ecdsa", "regenerate": "never"})))
+                .1
+                .len(),
             0
         );
         assert!(
@@ -381,8 +388,8 @@ mod tests {
                 .contains("ed25519 with 256 bits")
         );
         assert_eq!(bench.read("id"), first);
-        bench.law(&MODULE, key(json!({"type": "ecdsa", "size": 384})));
-        bench.law(
+        bench.assert_converges(&MODULE, key(json!({"type": "ecdsa", "size": 384})));
+        bench.assert_converges(
             &MODULE,
             key(json!({"type": "ecdsa", "size": 384, "private_key_format": "pkcs8"})),
         );
@@ -391,14 +398,14 @@ mod tests {
         assert!(
             bench.failure(&MODULE, key(json!({"type": "ecdsa", "size": 100}))).contains("100 bits")
         );
-        assert_eq!(bench.law(&MODULE, key(json!({"state": "absent"}))).1.len(), 2);
+        assert_eq!(bench.assert_converges(&MODULE, key(json!({"state": "absent"}))).1.len(), 2);
     }
 
     #[test]
     fn passphrases_open_what_they_closed() {
         let mut bench = Bench::new();
         let key = |passphrase: &str| json!({"path": "/scratch/id", "type": "ed25519", "passphrase": passphrase});
-        bench.law(&MODULE, key("it's secret"));
+        bench.assert_converges(&MODULE, key("it's secret"));
         assert!(bench.failure(&MODULE, key("")).contains("passphrase"));
         assert!(bench.failure(&MODULE, key("another")).contains("passphrase"));
         bench.apply(&MODULE, json!({"path": "/scratch/open", "type": "ed25519"}));

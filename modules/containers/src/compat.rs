@@ -3,6 +3,8 @@
 //!
 //! Each submodule is re-exported by the module that it is named after.
 
+mod methods;
+
 pub(crate) mod docker {
     pub use crate::docker::image::{build, pull, remove, tag};
 }

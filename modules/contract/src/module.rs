@@ -158,7 +158,7 @@ pub fn converge_with_one_of<A: Arguments>(
         let returns = e.familiar.iter().map(|text| (Value::str("msg"), Value::str(text))).collect();
         Failure { hint: e.hint.map(Into::into), returns, ..Failure::new(e.message) }
     })?;
-    converge(&args, host).map_err(|halt| lines::blamed(halt, module, given))
+    converge(&args, host).map_err(|halt| lines::with_argument_name(halt, module, given))
 }
 
 /// Declares `MODULE` and `MODULE_TRAITS` for the module's file, from its `Args` and its function
@@ -179,7 +179,7 @@ macro_rules! module {
     (@tells $tells:literal) => { $tells };
     (@given $given:ident) => { $given };
     // The module's values become lines, or parts of a line.
-    (@given $given:ident Lines) => { &$crate::host::files::edit::lines::unended($given) };
+    (@given $given:ident Lines) => { &$crate::host::files::edit::lines::without_final_newlines($given) };
     (name: $name:literal, collection: $collection:literal, aliases: [$($alias:literal),* $(,)?], effects: $effects:ident, $(foresight: $foresight:ident,)? $(tells_facts: $tells:literal,)? $(values: $values:ident,)? $(one_of: [$($one:literal),* $(,)?],)? $(traits: [$($traits:tt)*],)? doc: $doc:expr, examples: [$($example:expr),* $(,)?] $(,)?) => {
         /// What the core needs to know about the module.
         pub const MODULE_TRAITS: $crate::host::traits::ModuleTraits = $crate::host::module_traits![$($($traits)*)?];

@@ -3,7 +3,7 @@
 use crate::module::Module;
 use host::Host;
 use host::test_support::TestHost;
-pub use host::test_support::{Chance, Server};
+pub use host::test_support::{SeededRandom, Server};
 use protocol::change::Change;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
@@ -28,7 +28,7 @@ impl DerefMut for Bench {
 
 /// The result and changes of one module run.
 #[derive(Debug)]
-pub struct Ran {
+pub struct ModuleRunResult {
     /// What the module returned.
     pub result: Result<Outcome, ModuleError>,
     /// The changes that it planned or made.
@@ -48,7 +48,7 @@ impl Bench {
     }
 
     /// Runs a module once.
-    pub fn run(&mut self, live: bool, module: &Module, args: serde_json::Value) -> Ran {
+    pub fn run(&mut self, live: bool, module: &Module, args: serde_json::Value) -> ModuleRunResult {
         let args = self.arguments(&args);
         let TestHost { host, environment, .. } = &mut self.0;
         host.begin(live, environment.clone());
@@ -60,19 +60,19 @@ impl Bench {
             "{} declares that it tells facts",
             module.name
         );
-        Ran { result, changes: self.host.finish() }
+        ModuleRunResult { result, changes: self.host.finish() }
     }
 
     /// Plans a module as the agent does: if the current state is unknown, the plan shows the target
     /// state.
-    pub fn plan(&mut self, module: &Module, args: serde_json::Value) -> Ran {
+    pub fn plan(&mut self, module: &Module, args: serde_json::Value) -> ModuleRunResult {
         let args = self.arguments(&args);
         let TestHost { host, environment, .. } = &mut self.0;
         host.begin(false, environment.clone());
         let result = module.run_with_guesses(host, |host| {
             host.path_names().during(|| (module.converge)(&args, host))
         });
-        Ran { result, changes: self.host.finish() }
+        ModuleRunResult { result, changes: self.host.finish() }
     }
 
     /// Converts JSON to module arguments, and expands `/scratch`.
@@ -100,12 +100,16 @@ impl Bench {
     /// Plans, applies and applies again, asserting the module contract: the plan touches nothing
     /// and predicts the changes, and the second apply changes nothing. Returns the outcome and
     /// changes of the first apply.
-    pub fn law(&mut self, module: &Module, args: serde_json::Value) -> (Outcome, Vec<Change>) {
+    pub fn assert_converges(
+        &mut self,
+        module: &Module,
+        args: serde_json::Value,
+    ) -> (Outcome, Vec<Change>) {
         self.assert_contract(module, args, true)
     }
 
-    /// Asserts the module contract like `law`, for a module whose result a plan cannot predict.
-    pub fn law_ignoring_result(
+    /// Asserts the module contract like `assert_converges`, for a module whose result a plan cannot predict.
+    pub fn assert_converges_ignoring_result(
         &mut self,
         module: &Module,
         args: serde_json::Value,

@@ -9,6 +9,7 @@
     )
 )]
 
+mod compat;
 pub mod keyvalue;
 pub mod mongodb_user;
 pub mod mysql;

@@ -128,7 +128,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 "present",
                 Value::Null,
             );
-            host.make_so(change, Value::Null, |host| {
+            host.perform_change(change, Value::Null, |host| {
                 run_script(args, &format!("target.dropUser({user});"), host)
             })?;
         }
@@ -184,7 +184,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             }
         };
     let becomes = roles.or_else(|| existing.map(|current| current.roles)).unwrap_or_default();
-    host.make_so(change, roles_value(Some(&becomes)), |host| run_script(args, &script, host))?;
+    host.perform_change(change, roles_value(Some(&becomes)), |host| {
+        run_script(args, &script, host)
+    })?;
     if let Some(file) = exception {
         use host::files::{Content, Desired, Entry};
         host.files().converge(
@@ -315,7 +317,7 @@ fn read_user(args: &Args, host: &mut Host) -> Result<Option<User>, ModuleError> 
         if closed {
             return Ok(None);
         }
-        return Err(host.premature(
+        return Err(host.defer_failure(
             Failure::new(format!("cannot read the MongoDB users: {}", error_line(&text)))
                 .with("rc", output.code),
         ));

@@ -22,9 +22,12 @@ use std::sync::{Mutex, PoisonError, TryLockError};
 use std::time::{Duration, Instant};
 use streams::Streams;
 
+#[doc(hidden)]
+pub use crate::compat::command::*;
+
 /// The maximum number of bytes kept from each of stdout and stderr. Further output is read and
 /// discarded.
-pub const KEPT: usize = protocol::messages::OUTPUT_LIMIT;
+pub const MAX_OUTPUT_BYTES: usize = protocol::messages::OUTPUT_LIMIT;
 /// Directories that are searched for programs in addition to `PATH`, which often lacks the `sbin`
 /// directories for unprivileged users.
 const STANDARD_PROGRAM_DIRECTORIES: [&str; 6] =
@@ -79,7 +82,7 @@ pub struct Output {
     pub stdout: Vec<u8>,
     /// The captured stderr.
     pub stderr: Vec<u8>,
-    /// True if stdout or stderr exceeded [`KEPT`] bytes and was truncated.
+    /// True if stdout or stderr exceeded [`MAX_OUTPUT_BYTES`] bytes and was truncated.
     pub cut: bool,
 }
 
@@ -279,7 +282,7 @@ pub(crate) fn spawn(
     around: &CommandContext<'_>,
     terminal: Option<&OwnedFd>,
 ) -> Result<Child, ModuleError> {
-    start(command, around, terminal, None).map_err(ModuleError::before_anything)
+    start(command, around, terminal, None).map_err(ModuleError::mark_not_started)
 }
 
 /// The stdin, stdout and stderr of a program that may outlive this process.

@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 /// The maximum number of bytes held in memory.
-pub const HELD: usize = 8 << 20;
+pub const MAX_IN_MEMORY_BYTES: usize = 8 << 20;
 
 #[doc(hidden)]
 pub use crate::compat::large_content::*;
@@ -29,7 +29,7 @@ enum Storage {
 }
 
 impl LargeContent {
-    /// Reads a reader to its end. Content larger than `HELD` spills to an anonymous temporary file.
+    /// Reads a reader to its end. Content larger than `MAX_IN_MEMORY_BYTES` spills to an anonymous temporary file.
     ///
     /// # Errors
     /// Fails on a read error, or if the disk is full.
@@ -163,7 +163,7 @@ impl Gathering {
 
 impl Write for Gathering {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        if self.file.is_none() && self.memory.len() + bytes.len() > HELD {
+        if self.file.is_none() && self.memory.len() + bytes.len() > MAX_IN_MEMORY_BYTES {
             // If no temporary file can be created, keep using memory.
             self.file = anonymous_temp_file();
             if let Some(file) = &mut self.file {
@@ -197,10 +197,11 @@ mod tests {
 
     #[test]
     fn much_is_as_little_is() {
-        for length in [0, 1, HELD, HELD + 1, 3 * HELD] {
+        for length in [0, 1, MAX_IN_MEMORY_BYTES, MAX_IN_MEMORY_BYTES + 1, 3 * MAX_IN_MEMORY_BYTES]
+        {
             let bytes: Vec<u8> = (0..length).map(|at| at as u8).collect();
             let bulk = LargeContent::read(bytes.as_slice()).unwrap();
-            assert_eq!(matches!(*bulk.held, Storage::File(_)), length > HELD);
+            assert_eq!(matches!(*bulk.held, Storage::File(_)), length > MAX_IN_MEMORY_BYTES);
             assert!(*bulk == *bytes && bulk.clone().into_vec() == bytes);
             let half = bulk.part(length / 3..length / 2);
             assert!(*half == bytes[length / 3..length / 2] && half.part(0..half.len()) == half);

@@ -65,7 +65,7 @@ use std::time::Duration;
 
 /// The reason why the ledger alone cannot check a task for drift: it stores only the hash of the
 /// content.
-pub const ONLY_ITS_PLAYBOOK: &str = "content that only its playbook has";
+pub const CONTENT_NOT_RECORDED: &str = "content that only its playbook has";
 
 /// A source of file content that is referenced by hash.
 pub trait Blobs: Send {
@@ -216,7 +216,7 @@ impl Host {
             programs: ProgramContext::in_current_dir(),
             blobs,
             http: |_| {
-                Err(clients::http::Trouble::Request("this agent has no HTTP client".to_owned()))
+                Err(clients::http::HttpError::Request("this agent has no HTTP client".to_owned()))
             },
         }
     }
@@ -247,7 +247,7 @@ impl Host {
 
     /// Begins a dry run with the current environment and the timeout `time`, to check what the same
     /// module would still change.
-    pub fn look_again(&mut self, time: Duration) {
+    pub fn begin_recheck(&mut self, time: Duration) {
         let environment = std::mem::take(&mut self.programs.environment);
         self.begin(false, environment);
         self.limit(time);
@@ -259,20 +259,20 @@ impl Host {
     }
 
     /// Removes and returns the overlay, so that a task can run for real in the middle of a plan;
-    /// `go_on_with_plan` restores it.
+    /// `restore_plan` restores it.
     pub fn set_plan_aside(&mut self) -> Overlay {
         self.forget_searches();
         std::mem::take(&mut self.overlay)
     }
 
     /// Restores the overlay that `set_plan_aside` returned.
-    pub fn go_on_with_plan(&mut self, plan: Overlay) {
+    pub fn restore_plan(&mut self, plan: Overlay) {
         self.overlay = plan;
     }
 
     /// Marks the current module run as a check-mode task within an apply. This clears the overlay,
     /// so the task sees the real host without the simulated changes of earlier check-mode tasks.
-    pub fn only_look(&mut self) {
+    pub fn enter_check_mode(&mut self) {
         self.forget();
         self.task.is_check_only = true;
     }
@@ -349,14 +349,14 @@ impl Host {
     /// Returns the content with this digest, fetching it from the controller if necessary.
     pub fn content(&mut self, hash: &str) -> Result<LargeContent, ModuleError> {
         if self.task.is_replayed {
-            return Err(ModuleError::Unknown(ONLY_ITS_PLAYBOOK.into()));
+            return Err(ModuleError::Unknown(CONTENT_NOT_RECORDED.into()));
         }
         self.blobs.fetch(hash)
     }
 
     /// Announces that the module iterates over `listing`, of which `left` remains, so that later
     /// entries' content is prefetched with each fetch.
-    pub fn read_along(&mut self, listing: &Listing, left: usize) {
+    pub fn announce_listing(&mut self, listing: &Listing, left: usize) {
         self.blobs.read_along(Some((listing, left)));
     }
 

@@ -152,11 +152,11 @@ impl Overlay {
 
     /// Records a planned action whose effects are not fully known, such as a command or a package
     /// install. `what` names it in messages.
-    pub fn add_maker(&mut self, what: impl Into<String>, makes: PossibleEffects) {
+    pub fn add_possible_creator(&mut self, what: impl Into<String>, makes: PossibleEffects) {
         self.makers.push(PossibleCreator { what: what.into(), makes, command: None });
     }
 
-    /// Records a planned command as `add_maker` does. `command` is its line, followed by its
+    /// Records a planned command as `add_possible_creator` does. `command` is its line, followed by its
     /// working directory if it has one.
     pub(crate) fn add_command(&mut self, what: String, command: String, makes: PossibleEffects) {
         self.makers.push(PossibleCreator { what, makes, command: Some(command) });
@@ -178,20 +178,20 @@ impl Overlay {
                 }
                 PACKAGE_LISTS => self.set_state(PACKAGE_LISTS, &change.name, Value::Bool(true)),
                 "user" | "group" => {
-                    self.add_maker(what, PossibleEffects::Account(change.name.clone()))
+                    self.add_possible_creator(what, PossibleEffects::Account(change.name.clone()))
                 }
                 "unit" => self.may_change_unit(change, what),
                 "command" => self.may_stop_units(&change.name, what),
                 // Its maker was already added above.
                 "package" => {}
-                _ => self.add_maker(what, PossibleEffects::Other),
+                _ => self.add_possible_creator(what, PossibleEffects::Other),
             }
         }
     }
 
     /// Returns the description of an earlier planned action that may create `thing`, which the host
     /// lacks. `None` means it will still be missing.
-    pub fn maker_of(&self, thing: HostObject<'_>) -> Option<&str> {
+    pub fn possible_creator_of(&self, thing: HostObject<'_>) -> Option<&str> {
         let before = match thing {
             HostObject::Path(path) => self.creators_before(path),
             _ => 0,
@@ -255,12 +255,14 @@ impl Overlay {
     }
 
     /// Returns the description of an earlier planned action that may create an object that a task
-    /// needs. Unlike `maker_of`, it accepts any package for a user, unit or program, because
+    /// needs. Unlike `possible_creator_of`, it accepts any package for a user, unit or program, because
     /// packages can give those any name.
     pub(crate) fn provider_of(&self, thing: HostObject<'_>) -> Option<&str> {
         match thing {
-            HostObject::Path(_) => self.maker_of(thing),
-            _ => self.maker_of(thing).or_else(|| self.maker_of(HostObject::Other)),
+            HostObject::Path(_) => self.possible_creator_of(thing),
+            _ => self
+                .possible_creator_of(thing)
+                .or_else(|| self.possible_creator_of(HostObject::Other)),
         }
     }
 
@@ -442,7 +444,7 @@ mod tests {
     }
 
     fn maker_of(overlay: &Overlay, path: &str) -> Option<String> {
-        overlay.maker_of(HostObject::Path(Path::new(path))).map(str::to_owned)
+        overlay.possible_creator_of(HostObject::Path(Path::new(path))).map(str::to_owned)
     }
 
     #[test]
@@ -450,13 +452,13 @@ mod tests {
         let mut overlay = Overlay::default();
         overlay.remove(Path::new("/a"));
         assert_eq!(maker_of(&overlay, "/a"), None);
-        overlay.add_maker("make a", PossibleEffects::Anything);
+        overlay.add_possible_creator("make a", PossibleEffects::Anything);
         assert_eq!(maker_of(&overlay, "/a").as_deref(), Some("make a"));
         overlay.remove(Path::new("/a"));
         assert_eq!(maker_of(&overlay, "/a"), None);
         overlay.put("/a".into(), node(NodeKind::Directory));
         assert_eq!(maker_of(&overlay, "/a/b"), None);
-        overlay.add_maker("fill a", PossibleEffects::Anything);
+        overlay.add_possible_creator("fill a", PossibleEffects::Anything);
         assert_eq!(
             maker_of(&overlay, "/a/b").as_deref(),
             Some("fill a"),
@@ -467,8 +469,9 @@ mod tests {
     #[test]
     fn the_one_that_is_known_to_make_a_thing_is_told() {
         let mut overlay = Overlay::default();
-        overlay.add_maker("fetch all", PossibleEffects::Anything);
-        overlay.add_maker("make b", PossibleEffects::Paths(BTreeSet::from(["/b".into()])));
+        overlay.add_possible_creator("fetch all", PossibleEffects::Anything);
+        overlay
+            .add_possible_creator("make b", PossibleEffects::Paths(BTreeSet::from(["/b".into()])));
         assert_eq!(maker_of(&overlay, "/b/c").as_deref(), Some("make b"));
         assert_eq!(maker_of(&overlay, "/a").as_deref(), Some("fetch all"));
     }
@@ -479,7 +482,7 @@ mod tests {
         overlay.put("/a".into(), node(NodeKind::Directory));
         overlay.put("/f".into(), node(NodeKind::File("x".into())));
         overlay.open.insert("/f".into(), "the task `Edit`".to_owned());
-        overlay.add_maker("fill a", PossibleEffects::Anything);
+        overlay.add_possible_creator("fill a", PossibleEffects::Anything);
         overlay.set_attributes("/a".into(), node(NodeKind::Directory));
         overlay.set_attributes("/f".into(), node(NodeKind::File("x".into())));
         assert_eq!(maker_of(&overlay, "/a/b").as_deref(), Some("fill a"));
@@ -496,7 +499,7 @@ mod tests {
         assert!(overlay.may_have_user("app") && !overlay.may_have_user("db"));
         overlay.set_state("user", "app", Value::Null);
         assert!(!overlay.may_have_user("app"));
-        overlay.add_maker("the package db", PossibleEffects::Anything);
+        overlay.add_possible_creator("the package db", PossibleEffects::Anything);
         assert!(overlay.may_have_user("db"));
     }
 

@@ -125,7 +125,7 @@ impl Host {
 
     /// Sets the callback that receives batches of changes before a module run ends. Its arguments
     /// are the request ID, the number of earlier changes that are still valid, and the batch.
-    pub fn tell_changes_early(
+    pub fn on_streamed_changes(
         &mut self,
         outlet: impl FnMut(u64, usize, Vec<Change>) + Send + 'static,
     ) {
@@ -134,13 +134,13 @@ impl Host {
 
     /// Allows the changes of the current module run to be streamed before its response, under this
     /// request id.
-    pub fn may_tell_early(&mut self, request: u64) {
+    pub fn allow_streaming(&mut self, request: u64) {
         self.changes.request = Some(request);
     }
 
     /// Streams the recorded changes and frees them if there are at least `STREAM_THRESHOLD` and
     /// streaming is allowed. For modules that do not read their changes again.
-    pub fn tell_many(&mut self) {
+    pub fn stream_changes(&mut self) {
         self.changes.stream_if_many();
     }
 
@@ -262,7 +262,7 @@ impl Host {
             self.note(resource);
         }
         if !self.live && change.starts() {
-            self.overlay.add_maker(
+            self.overlay.add_possible_creator(
                 format!("the {} {}", change.kind, change.name),
                 PossibleEffects::Started,
             );
@@ -271,7 +271,7 @@ impl Host {
     }
 
     /// Discards the last recorded change, which did not happen after all.
-    pub fn take_back(&mut self) {
+    pub fn discard_last_change(&mut self) {
         // A refused change was never recorded.
         if self.require_not_refused().is_ok() {
             self.changes.pending.pop();
@@ -280,7 +280,7 @@ impl Host {
 
     /// In a plan, marks a time attribute that the recorded changes set to the current time as
     /// unknown. Its old value is unknown too, because ordinary use of a file changes it.
-    pub fn leave_time_open(&mut self, name: &str) {
+    pub fn mark_time_unknown(&mut self, name: &str) {
         let fields = self.changes.pending.iter_mut().flat_map(|change| &mut change.fields);
         for field in fields.filter(|field| !self.live && field.name == name) {
             field.after = protocol::value::Value::unknown("the current time");
@@ -292,7 +292,7 @@ impl Host {
 
     /// Redacts the `content` field of all changes from the index `from` on, showing `what` instead.
     /// For content that is secret or differs each time it is generated.
-    pub fn veil(&mut self, from: usize, what: &str) {
+    pub fn redact_content_from(&mut self, from: usize, what: &str) {
         self.changes
             .pending
             .iter_mut()

@@ -32,6 +32,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+#[doc(hidden)]
+pub use crate::compat::rollback::*;
+
 /// Extra seconds on the timer for making the change itself. The timer restarts once the change is
 /// made.
 const CHANGE_GRACE_SECS: u64 = 30;
@@ -108,7 +111,7 @@ impl Host {
 /// Restarts the rollback timer once the change is made, so that the controller has the full time to
 /// reconnect: firewall tools that run once per rule may have used it up. Does nothing if the timer
 /// has fired or is disarmed.
-pub fn count_anew(guard: &RollbackTimer) {
+pub fn restart_timer(guard: &RollbackTimer) {
     let Some(folder) = timer_directory(&guard.id) else { return };
     let former = armed_tokens(&folder);
     let token = folder.join(format!("armed-made-{}", former.len()));
@@ -184,7 +187,7 @@ fn run_detached(line: &str) -> io::Result<()> {
 
 /// Returns the state of the rollback timer `id`. `disarm` cancels the timer and keeps the changes,
 /// unless it has fired. Waits up to `ROLLBACK_WAIT_TIMEOUT` for a rollback in progress.
-pub fn look(id: &str, disarm: bool) -> RollbackState {
+pub fn check_timer(id: &str, disarm: bool) -> RollbackState {
     tracing::debug!(id, disarm, "checking the rollback timer");
     // Partial rollbacks come first, because they restore from the full one's copies, which
     // cancelling removes.

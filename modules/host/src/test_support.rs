@@ -9,11 +9,14 @@ use std::fs;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 
+#[doc(hidden)]
+pub use crate::compat::test_support::*;
+
 /// Content by its digest, as the controller would send it.
 #[derive(Clone, Default)]
-pub struct Stock(Arc<Mutex<HashMap<String, Vec<u8>>>>);
+pub struct TestContent(Arc<Mutex<HashMap<String, Vec<u8>>>>);
 
-impl Blobs for Stock {
+impl Blobs for TestContent {
     fn fetch(&mut self, hash: &str) -> Result<LargeContent, ModuleError> {
         self.0
             .lock()
@@ -34,14 +37,14 @@ pub struct TestHost {
     /// Its temporary directory.
     pub dir: tempfile::TempDir,
     /// The content available from the simulated controller.
-    pub stock: Stock,
+    pub stock: TestContent,
 }
 
 impl TestHost {
     /// Creates a separate host for one test.
     #[expect(clippy::new_without_default, reason = "it makes a directory")]
     pub fn new() -> TestHost {
-        let stock = Stock::default();
+        let stock = TestContent::default();
         let dir = tempfile::tempdir().expect("a temporary directory");
         TestHost { host: Host::new(Box::new(stock.clone())), environment: Vec::new(), dir, stock }
     }
@@ -119,9 +122,9 @@ pub const ARMORED: &str = include_str!("formats/openpgp/key.asc");
 pub const FINGERPRINT: &str = include_str!("formats/openpgp/key.fingerprint");
 
 /// A deterministic pseudo-random number generator.
-pub struct Chance(pub u64);
+pub struct SeededRandom(pub u64);
 
-impl Chance {
+impl SeededRandom {
     /// Returns a number below `most`.
     pub fn below(&mut self, most: usize) -> usize {
         self.0 =

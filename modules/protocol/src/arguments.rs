@@ -11,7 +11,10 @@ use crate::value::{Map, Value};
 pub use conversion::{Nullable, home_of};
 pub use path_names::PathNames;
 use std::fmt;
-pub use suggestion::{is_slip, nearest};
+pub use suggestion::{is_single_typo, nearest};
+
+#[doc(hidden)]
+pub use crate::compat::arguments::*;
 
 /// The declaration of one argument, as shown in the reference page and the schema.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -240,12 +243,12 @@ pub fn refuse_none_of(
 ///
 /// # Errors
 /// Reports the first value that is not allowed.
-pub fn refuse_other_words(
+pub fn check_choices(
     module: &str,
     given: &Map,
     declared: &[Argument],
 ) -> Result<(), ArgumentError> {
-    let mut reading = Reading { module, given, declared: [].iter(), mistake: None };
+    let mut reading = ArgumentParser { module, given, declared: [].iter(), mistake: None };
     for argument in
         declared.iter().filter(|argument| !argument.choices.is_empty() && argument.kind.lists == 0)
     {
@@ -284,8 +287,12 @@ pub fn read<T: FromValue>(
     given: &Map,
     argument: &Argument,
 ) -> Result<Option<T>, ArgumentError> {
-    let mut reading =
-        Reading { module, given, declared: std::slice::from_ref(argument).iter(), mistake: None };
+    let mut reading = ArgumentParser {
+        module,
+        given,
+        declared: std::slice::from_ref(argument).iter(),
+        mistake: None,
+    };
     let value = reading.next::<Option<T>>(None);
     reading.end(value)
 }
@@ -297,21 +304,21 @@ pub fn read<T: FromValue>(
 /// functions. Both keep the agent small, which matters because it parses hundreds of structs and is
 /// uploaded to hosts.
 #[derive(Debug)]
-pub struct Reading<'a> {
+pub struct ArgumentParser<'a> {
     module: &'a str,
     given: &'a Map,
     declared: std::slice::Iter<'a, Argument>,
     mistake: Option<ArgumentError>,
 }
 
-impl<'a> Reading<'a> {
+impl<'a> ArgumentParser<'a> {
     /// Starts parsing a task's arguments, recording an unknown or missing argument as the first
     /// error.
-    pub fn of(module: &'a str, given: &'a Map, declared: &'a [Argument]) -> Reading<'a> {
+    pub fn of(module: &'a str, given: &'a Map, declared: &'a [Argument]) -> ArgumentParser<'a> {
         let mistake = refuse_unknown(module, given, declared)
             .and_then(|()| refuse_missing(module, given, declared))
             .err();
-        Reading { module, given, declared: declared.iter(), mistake }
+        ArgumentParser { module, given, declared: declared.iter(), mistake }
     }
 
     /// Returns the next argument, or its default.
@@ -490,7 +497,7 @@ mod tests {
             Some("did you mean `present`?")
         );
         let of_words = |state: &str| {
-            refuse_other_words(
+            check_choices(
                 "x",
                 &map(&[("state", state.into()), ("count", "many".into())]),
                 Args::declared(),

@@ -133,14 +133,14 @@ impl Change {
     }
     /// Returns true if a planned change is certain to happen; false if an earlier task may have
     /// made it already, or only parts of the content are known.
-    pub fn is_sure(&self) -> bool {
+    pub fn is_certain(&self) -> bool {
         let is_whole = |field: &Field| {
             field.name == "content"
                 && field.partial.is_none()
                 && matches!(&field.after, Value::Str(text) if !text.is_empty())
         };
         match &self.brought_by {
-            Some(_) => !self.lasts() || self.fields.iter().any(is_whole),
+            Some(_) => !self.is_persistent() || self.fields.iter().any(is_whole),
             None => {
                 !self.fields.iter().all(|field| field.partial.is_some()) || self.fields.is_empty()
             }
@@ -157,7 +157,7 @@ impl Change {
     }
     /// Returns true if the change alters lasting state; false for mere events: a restart, reload,
     /// remount, command or package list update.
-    pub fn lasts(&self) -> bool {
+    pub fn is_persistent(&self) -> bool {
         let happens =
             |value: &Value| matches!(value.as_str(), Some("restarted" | "reloaded" | "remounted"));
         !self.may_be_none()
@@ -234,14 +234,17 @@ mod tests {
         let enable = Change::new(Action::Update, "unit", "x.service").field("enabled", false, true);
         assert!(restart.starts() && start.starts() && !stop.starts() && !enable.starts());
         assert!(
-            !restart.lasts()
-                && start.lasts()
-                && !Change::new(Action::Run, "command", "true").lasts()
+            !restart.is_persistent()
+                && start.is_persistent()
+                && !Change::new(Action::Run, "command", "true").is_persistent()
         );
         let [fetch, write] =
             [PACKAGE_LISTS, "file"].map(|kind| Change::new(Action::Update, kind, "/x"));
         assert!(
-            fetch.may_be_none() && !fetch.lasts() && !write.may_be_none() && !restart.may_be_none()
+            fetch.may_be_none()
+                && !fetch.is_persistent()
+                && !write.may_be_none()
+                && !restart.may_be_none()
         );
     }
 }

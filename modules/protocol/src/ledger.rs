@@ -244,7 +244,7 @@ impl Resource {
 
     /// Marks a resource that this project adds a part to as `made`. `whole` then records whether
     /// the project also created the resource.
-    pub fn gets_a_part(&mut self) {
+    pub fn mark_as_edited(&mut self) {
         (self.whole, self.made) = (self.made, true);
     }
 

@@ -13,7 +13,8 @@ use crate::value::Map;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 pub use frames::{
-    FRAME_LIMIT, PIECE, compressed, decode, encode, encode_with_room, read_frame, write_frame,
+    FRAME_LIMIT, MAX_CONTENT_CHUNK_BYTES, compressed, decode, encode, encode_with_room, read_frame,
+    write_frame,
 };
 pub use request::{QueuePosition, Request, ReviewedPackages, RollbackTimer, Step, Undo};
 use serde::{Deserialize, Serialize};
@@ -24,7 +25,7 @@ pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// The maximum number of bytes kept from each of a program's two output streams.
 pub const OUTPUT_LIMIT: usize = 64 << 20;
 /// The heartbeat interval of a run that has locked a host.
-pub const BEAT: Duration = Duration::from_secs(15);
+pub const LOCK_HEARTBEAT_INTERVAL: Duration = Duration::from_secs(15);
 /// The name that a core agent requests in place of a digest to get the full agent. The response is
 /// compressed with zstd. Its digest is this prefix followed by the agent's SHA-256, which is also
 /// the agent's file name on the host.
@@ -154,7 +155,7 @@ pub enum ToAgent {
 }
 
 /// The maximum size in bytes of a blob that is sent in a batch.
-pub const SMALL: u64 = 64 << 10;
+pub const MAX_BATCHED_BLOB_BYTES: u64 = 64 << 10;
 
 /// A complete small blob.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -209,7 +210,7 @@ pub enum FromAgent {
         /// The size limit in bytes. For larger content, only its size is returned.
         most: u64,
     },
-    /// The module needs several blobs, each no larger than [`SMALL`]. Lists their digests in hex.
+    /// The module needs several blobs, each no larger than [`MAX_BATCHED_BLOB_BYTES`]. Lists their digests in hex.
     NeedSmallBlobs(Vec<String>),
     /// A plan installs these packages, and their file lists are not available on this host. Another
     /// host may have them.

@@ -119,18 +119,18 @@ impl ModuleError {
     /// `Unknown` unchanged.
     #[must_use]
     pub fn returning(self, msg: impl Into<String>) -> ModuleError {
-        self.telling("msg", msg.into())
+        self.with_return_value("msg", msg.into())
     }
     /// Adds a return value to a failure. Leaves `Unknown` unchanged.
     #[must_use]
-    pub fn telling(mut self, name: &str, value: impl Into<Value>) -> ModuleError {
+    pub fn with_return_value(mut self, name: &str, value: impl Into<Value>) -> ModuleError {
         if let ModuleError::Failed(failure) = &mut self {
             failure.returns.insert(Value::str(name), value.into());
         }
         self
     }
     /// Marks a failure as having happened before its program started, so that nothing has changed.
-    pub fn before_anything(mut self) -> ModuleError {
+    pub fn mark_not_started(mut self) -> ModuleError {
         if let ModuleError::Failed(failure) = &mut self {
             failure.before_anything = true;
         }

@@ -13,6 +13,9 @@ pub use python::{lines as python_lines, python_float, python_quoted};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
+#[doc(hidden)]
+pub use crate::compat::value::*;
+
 /// A dictionary in insertion order; `map.get("name")` looks a string key up without allocating.
 pub type Map = IndexMap<Value, Value>;
 
@@ -57,7 +60,7 @@ pub struct Hidden {
 }
 
 /// The placeholder for a secret.
-pub const COVER: &str = "(sensitive)";
+pub const SECRET_PLACEHOLDER: &str = "(sensitive)";
 
 impl Hidden {
     /// Returns the encrypted text that the secret was decrypted from, if any.
@@ -208,7 +211,7 @@ impl Value {
     /// Returns a deep copy with every secret replaced by `(sensitive)`.
     fn redacted_copy(&self) -> Value {
         match self {
-            Value::Secret(_) => Value::str(COVER),
+            Value::Secret(_) => Value::str(SECRET_PLACEHOLDER),
             Value::List(l) => Value::list(l.iter().map(Value::redacted_copy)),
             Value::Map(m) => Value::Map(Arc::new(
                 m.iter().map(|(k, v)| (k.redacted_copy(), v.redacted_copy())).collect(),
@@ -303,7 +306,7 @@ impl Value {
                 J::Object(m.iter().map(|(k, v)| (k.to_string(), v.to_json())).collect())
             }
             Value::Unknown(_) => J::String(GAP.into()),
-            Value::Secret(_) => J::String(COVER.into()),
+            Value::Secret(_) => J::String(SECRET_PLACEHOLDER.into()),
         }
     }
 }

@@ -3,11 +3,14 @@
 use super::Event;
 use host::Blobs;
 use host::files::content::large_content::{Gathering, LargeContent};
-use host::formats::digest::{self, Naming};
+use host::formats::digest::{self, ContentHasher};
 use host::processes::background;
 use protocol::change::Change;
 use protocol::listing::{Listed, ListedKind, Listing};
-use protocol::messages::{FromAgent, LATER_PACKAGES, PIECE, PackageFiles, SMALL, SmallBlob};
+use protocol::messages::{
+    FromAgent, LATER_PACKAGES, MAX_BATCHED_BLOB_BYTES, MAX_CONTENT_CHUNK_BYTES, PackageFiles,
+    SmallBlob,
+};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::review::{APPROVAL, APPROVED};
 use std::collections::{HashMap, HashSet, VecDeque};
@@ -134,7 +137,9 @@ impl Contents {
     fn receive_small(&mut self, hash: &str) -> Result<(), ModuleError> {
         let Some((listing, left)) = &self.current_listing else { return Ok(()) };
         let small = |listed: Result<Listed<'_>, _>| match listed {
-            Ok(Listed { kind: ListedKind::File { hash, size }, .. }) if size <= SMALL => {
+            Ok(Listed { kind: ListedKind::File { hash, size }, .. })
+                if size <= MAX_BATCHED_BLOB_BYTES =>
+            {
                 Some((hash.to_string(), size as usize))
             }
             _ => None,
@@ -146,7 +151,7 @@ impl Contents {
         let (max_blobs, mut size, mut wanted) = (self.prefetch.next(), 0, vec![hash.to_string()]);
         for (next, bytes) in entries.filter_map(small).take(MAX_PREFETCH) {
             size += bytes;
-            if wanted.len() > max_blobs || size > PIECE {
+            if wanted.len() > max_blobs || size > MAX_CONTENT_CHUNK_BYTES {
                 break;
             }
             if !self.kept.contents.contains_key(&next)
@@ -186,7 +191,7 @@ impl Contents {
         self.asks
             .send(Event::send(FromAgent::NeedBlob { hash: hash.to_string(), most: max_bytes }))
             .map_err(|_| connection_lost())?;
-        let (mut naming, mut written) = (Naming::default(), Ok(()));
+        let (mut naming, mut written) = (ContentHasher::default(), Ok(()));
         loop {
             let piece = self.pieces.recv().map_err(|_| connection_lost())?;
             match piece.data {

@@ -7,7 +7,7 @@ pub fn full() -> ExitCode {
     run("agent", |args| match args {
         ["agent"] => Some(super::main(None)),
         ["agent", "--claim", claim] => Some(super::main(Some(claim))),
-        ["agent", "--take-over", descriptor] => Some(super::take_over(descriptor)),
+        ["agent", "--take-over", descriptor] => Some(super::resume_as_full_agent(descriptor)),
         ["agent", "--job"] => Some(super::job()),
         _ => None,
     })

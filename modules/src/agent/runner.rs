@@ -61,7 +61,7 @@ pub(super) fn run_all(
     let Progress { mut log, mut failed, mut waiting } = progress;
     let children = host.children();
     let event_sender = events.clone();
-    host.tell_changes_early(move |id, after, changes| {
+    host.on_streamed_changes(move |id, after, changes| {
         let (written, wait) = sync_channel(1);
         let sent = event_sender
             .send(Event::SendAndWait(Box::new(FromAgent::Changes { id, after, changes }), written));
@@ -196,23 +196,23 @@ pub(super) fn run_all(
                 ))
             }
             ToAgent::Stand(step) => {
-                log.steps.stand(&step);
+                log.steps.mark_failure_final(&step);
                 continue;
             }
             ToAgent::LookAtGuard { id, disarm } => {
-                Event::send(FromAgent::Guard(rollback::look(&id, disarm)))
+                Event::send(FromAgent::Guard(rollback::check_timer(&id, disarm)))
             }
             ToAgent::LetIn(id) => {
-                Event::send(FromAgent::LetIn(rollback::access::let_in(&mut host, &id)))
+                Event::send(FromAgent::LetIn(rollback::access::open_ssh_port(&mut host, &id)))
             }
             ToAgent::WouldShut => {
-                Event::send(FromAgent::WouldShut(rollback::access::would_shut(&mut host)))
+                Event::send(FromAgent::WouldShut(rollback::access::predicted_lockout(&mut host)))
             }
             ToAgent::FindBroken(project) => {
                 Event::send(FromAgent::Broken(journal::broken(&project)))
             }
             ToAgent::UsePlan { plan, run, when, by } => {
-                Event::send(FromAgent::PlanUsed(applied_plans::use_up(&plan, &run, &when, &by)))
+                Event::send(FromAgent::PlanUsed(applied_plans::claim_plan(&plan, &run, &when, &by)))
             }
             ToAgent::FindPlan(plan) => {
                 Event::send(FromAgent::PlanFound(applied_plans::find(&plan)))
@@ -257,7 +257,7 @@ pub(super) fn run_all(
                 )),
             },
             ToAgent::LeaveOpen { path, why } => {
-                host.leave_open(path.as_deref(), &why);
+                host.mark_content_unknown(path.as_deref(), &why);
                 continue;
             }
             ToAgent::MayRun { request, what } => {

@@ -71,10 +71,10 @@ fn find(name: &str) -> Option<&'static Module> {
                     "file",
                     format!("/{number}"),
                 ));
-                host.tell_many();
+                host.stream_changes();
             }
             // Simulates a plan that discovers late that it has to guess.
-            match args.get("doubts").is_some() && !host.supposes() {
+            match args.get("doubts").is_some() && !host.is_guessing() {
                 true => Err(ModuleError::Unknown("what is there".into())),
                 false => Ok(Outcome::new().with("changed", host.changed())),
             }

@@ -190,7 +190,7 @@ fn is_still_valid(
     finished: &Finished,
 ) -> bool {
     if request.module == background::STARTER {
-        return host.job_goes_on(&finished.response.returns);
+        return host.is_job_intact(&finished.response.returns);
     }
     if finished.touched || finished.open.is_empty() {
         return !finished.touched;
@@ -199,11 +199,11 @@ fn is_still_valid(
     host.begin(false, request.environment.clone());
     let done = run(find, host, &request.module, &request.args);
     let changes = host.finish();
-    host.go_on_with_plan(plan);
+    host.restore_plan(plan);
     let is_open = |change: &Change| {
         finished.open.iter().any(|left| (&left.kind, &left.name) == (&change.kind, &change.name))
     };
-    done.is_err() || !changes.iter().any(|change| change.lasts() && is_open(change))
+    done.is_err() || !changes.iter().any(|change| change.is_persistent() && is_open(change))
 }
 
 /// Runs a request, and returns its response with its journal and ledger records. With
@@ -240,7 +240,7 @@ fn execute_and_record(
         ..request.clone()
     };
     let (response, left) = execute_request(find, host, planned, limit, log);
-    plan.into_iter().for_each(|plan| host.go_on_with_plan(plan));
+    plan.into_iter().for_each(|plan| host.restore_plan(plan));
     let changes = response.changes.clone();
     if let Err(halt) = host.may_guard(&guard, &module, &changes) {
         return refused(changes, halt);
@@ -254,7 +254,7 @@ fn execute_and_record(
     }
     let (response, left) = execute_request(find, host, request, limit, log);
     if guarded {
-        host::rollback::count_anew(&guard);
+        host::rollback::restart_timer(&guard);
     }
     (Response { guarded, ..response }, left)
 }
@@ -304,9 +304,9 @@ fn execute_request(
     host.begin(live, environment);
     tracked.into_iter().for_each(|task| host.track(task));
     host.owes = owes;
-    access.into_iter().for_each(|run| host.keep_who_gets_in(run));
+    access.into_iter().for_each(|run| host.enable_lockout_protection(run));
     host.secret = secret;
-    covered.into_iter().for_each(|text| host.show_covered(text));
+    covered.into_iter().for_each(|text| host.set_redacted_content(text));
     host.unseen = unseen;
     host.is_awaited = !first;
     host.declarer = declarer;
@@ -323,14 +323,14 @@ fn execute_request(
         && only.is_none()
         && guard.is_none()
     {
-        host.may_tell_early(id);
+        host.allow_streaming(id);
         host.is_uncounted = true;
     }
     if remembered {
         host.remember();
     }
     if fresh {
-        host.only_look();
+        host.enter_check_mode();
     }
     if let Some(limit) = limit {
         host.limit(limit);
@@ -370,7 +370,7 @@ fn execute_request(
         result
     };
     if let Some(what) = gaps.as_ref().filter(|_| !live) {
-        host.leave_gaps(&mut response.changes, what);
+        host.mark_partial_fields(&mut response.changes, what);
     }
     if remembered && !live {
         ledger_file::retain_touched(&mut response.changes);
@@ -402,12 +402,12 @@ fn execute_request(
         }
         // A task that fails now may succeed once the planned changes are applied.
         Err(ModuleError::Failed(failure)) => {
-            if live && response.changes.iter().any(Change::lasts) {
+            if live && response.changes.iter().any(Change::is_persistent) {
                 retain_applied_changes(find, host, (&module, &args), &mut response.changes);
             }
             let before = planned
                 .as_ref()
-                .and_then(|plan| plan.maker_of(HostObject::Other).map(str::to_owned));
+                .and_then(|plan| plan.possible_creator_of(HostObject::Other).map(str::to_owned));
             response.status = match before {
                 Some(what) => {
                     Status::Unknown(format!("{what} comes first; now: {}", failure.message))
@@ -424,7 +424,7 @@ fn execute_request(
             let known = find(&module);
             let writes = known.is_none_or(|module| module.foresight != Foresight::Reads);
             if let Some(place) = registry::destination_path(known, &args).filter(|_| writes) {
-                host.leave_open(Some(&place), &format!("the module `{module}`"));
+                host.mark_content_unknown(Some(&place), &format!("the module `{module}`"));
             }
             response.status = Status::Unknown(why);
         }
@@ -440,7 +440,7 @@ fn execute_request(
         host.overlay().is_begun = true;
     }
     if let Some(plan) = planned {
-        host.go_on_with_plan(plan);
+        host.restore_plan(plan);
     }
     (response, left)
 }
@@ -462,7 +462,7 @@ fn retain_applied_changes(
     (module, args): (&str, &Map),
     changes: &mut Vec<Change>,
 ) {
-    host.look_again(RECHECK_TIMEOUT);
+    host.begin_recheck(RECHECK_TIMEOUT);
     // It may well fail again. The changes that it records until then still count.
     let _ = run(find, host, module, args);
     let needed = host.finish();
@@ -471,7 +471,7 @@ fn retain_applied_changes(
         needed.iter().any(|other| (&other.kind, &other.name) == (&change.kind, &change.name))
     };
     let mut kept = std::mem::take(changes);
-    kept.retain(|change| !change.lasts() || !is_needed(change));
+    kept.retain(|change| !change.is_persistent() || !is_needed(change));
     *changes = kept;
 }
 
@@ -480,7 +480,7 @@ fn begin_job(find: ModuleLookup, host: &mut Host, request: Request) -> Response 
     let id = request.id;
     let mut response = Response { id, ..Response::default() };
     host.begin(request.live, request.environment.clone());
-    let started = Job::asked(host, request).and_then(|job| {
+    let started = Job::from_request(host, request).and_then(|job| {
         // The job's process cannot reach the controller, so its changes are checked before it
         // starts.
         if host.is_restricted() {
@@ -539,7 +539,7 @@ pub(super) fn plan_conditional_task(
         request.args.get("name").and_then(Value::as_str).filter(|name| name.contains(GAP));
     if let Some(pattern) = pattern.filter(|_| registry::stops_unit(&request.module, &request.args))
     {
-        return host.overlay().leave_units_open(pattern, what);
+        return host.overlay().mark_units_unknown(pattern, what);
     }
     let before = host.overlay().clone();
     host.begin(false, request.environment);
@@ -549,7 +549,7 @@ pub(super) fn plan_conditional_task(
     let after = std::mem::replace(host.overlay(), before);
     match done {
         Ok(_) => host.overlay().may_become(after, &changes, what),
-        Err(_) => host.overlay().add_maker(what, PossibleEffects::Anything),
+        Err(_) => host.overlay().add_possible_creator(what, PossibleEffects::Anything),
     }
 }
 

@@ -11,7 +11,10 @@ use serde_json::json;
 fn bench() -> Bench {
     let mut bench = Bench::new();
     let made = bench.path("etc");
-    bench.host.overlay().add_maker("the package shop", PossibleEffects::Paths([made].into()));
+    bench
+        .host
+        .overlay()
+        .add_possible_creator("the package shop", PossibleEffects::Paths([made].into()));
     bench
 }
 

@@ -2,7 +2,7 @@
 
 use crate::registry::{MODULES, find};
 use contract::module::{Effects, Module};
-use contract::test_support::{Bench, Ran};
+use contract::test_support::{Bench, ModuleRunResult};
 use protocol::arguments;
 use protocol::arguments::Argument;
 use protocol::change::Change;
@@ -93,7 +93,7 @@ fn null_names_one_of_the_arguments_that_a_task_needs() {
         let module = find(name).unwrap();
         let refused = (module.check)(&Map::default()).expect_err("none is named");
         assert_eq!(refused.familiar, Some(format!("one of the following is required: {needs}")));
-        let Ran { result, changes, .. } =
+        let ModuleRunResult { result, changes, .. } =
             bench.run(true, module, serde_json::json!({"name": null}));
         assert!(
             result.is_ok() && changes.is_empty(),
@@ -153,7 +153,7 @@ fn aliases_of_arguments_mean_one_argument() {
 }
 
 /// Returns a run's changes or its failure message.
-fn changes_or_error(ran: Ran) -> Result<Vec<Change>, String> {
+fn changes_or_error(ran: ModuleRunResult) -> Result<Vec<Change>, String> {
     match ran.result {
         Ok(_) => Ok(ran.changes),
         Err(ModuleError::Failed(failure)) => Err(failure.message),
@@ -239,7 +239,7 @@ fn a_plan_does_not_fail_for_what_it_cannot_know() {
         bench
             .host
             .overlay()
-            .add_maker("something", host::overlay::makers::PossibleEffects::Anything);
+            .add_possible_creator("something", host::overlay::makers::PossibleEffects::Anything);
         let afterwards = bench.run(false, module, given).result;
         let fails = matches!(&afterwards, Err(ModuleError::Failed(_)));
         assert!(

@@ -38,7 +38,7 @@ mod tests {
     #[test]
     fn the_text_ends_with_its_line() {
         let mut bench = Bench::new();
-        bench.law(&MODULE, json!({"text": "Welcome", "path": "/scratch/motd"}));
+        bench.assert_converges(&MODULE, json!({"text": "Welcome", "path": "/scratch/motd"}));
         assert_eq!(bench.read("motd").as_deref(), Some("Welcome\n"));
     }
 }

@@ -39,7 +39,7 @@ fn a_plan_fails_for_an_immutable_file_as_its_apply_does() {
         assert_eq!(bench.read("other/kept").as_deref(), Some("x"));
     }
     bench.apply(&system::files::file::MODULE, within("-i"));
-    bench.law(&system::files::file::MODULE, gone);
+    bench.assert_converges(&system::files::file::MODULE, gone);
     // An earlier task in the plan can clear the flag.
     bench.host.forget();
     assert!(bench.run(false, &system::files::file::MODULE, flags("-i")).result.is_ok());

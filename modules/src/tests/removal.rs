@@ -13,7 +13,10 @@ fn a_tree_goes_whatever_its_names_are() {
     std::fs::write(bench.path("d/a").join(std::ffi::OsStr::from_bytes(b"caf\xe9")), "x")
         .expect("written");
     std::os::unix::fs::symlink("../other", bench.path("d/link")).expect("made");
-    bench.law(&system::files::file::MODULE, json!({"path": "/scratch/d", "state": "absent"}));
+    bench.assert_converges(
+        &system::files::file::MODULE,
+        json!({"path": "/scratch/d", "state": "absent"}),
+    );
     assert_eq!(bench.tree(), ["other/ 755", "other/kept 644 x"]);
 }
 
@@ -61,7 +64,7 @@ fn what_is_mounted_below_stays_with_all_it_holds() {
         (std::io::ErrorKind::ResourceBusy, Some("precious"))
     );
     unmount(bench.path("app/uploads"), UnmountFlags::empty()).expect("unmounted");
-    bench.law(&system::files::file::MODULE, given);
+    bench.assert_converges(&system::files::file::MODULE, given);
     assert_eq!(bench.read("share/photo").as_deref(), Some("precious"));
 }
 

@@ -28,12 +28,12 @@ fn where_anybody_may_place_links_only_ones_own_are_followed() {
     let message = shared.failure(&system::files::edit::lineinfile::MODULE, line.clone());
     assert!(message.starts_with("cannot follow") && message.contains("another user"), "{message}");
     lchown(shared.path("d/l"), Some(0), None).expect("given");
-    shared.law(&system::files::edit::lineinfile::MODULE, line.clone());
+    shared.assert_converges(&system::files::edit::lineinfile::MODULE, line.clone());
     assert_eq!(shared.read("secret").as_deref(), Some("one\ntwo\n"));
     // As in the kernel, a symlink is followed if it belongs to the directory's owner, or if the
     // directory is not both sticky and world-writable.
     for (mode, owner) in [(0o1777, ANN), (0o777, 0), (0o1775, 0)] {
-        bench(mode, owner).law(&system::files::edit::lineinfile::MODULE, line.clone());
+        bench(mode, owner).assert_converges(&system::files::edit::lineinfile::MODULE, line.clone());
     }
 }
 
@@ -55,7 +55,7 @@ fn who_leads_to_what_is_not_theirs_is_told_or_refused() {
             .starts_with("will not follow")
     );
     // A recursive change affects everything in the directory, but not the targets of symlinks.
-    home.law(
+    home.assert_converges(
         &system::files::file::MODULE,
         json!({"path": "/scratch/d", "state": "directory", "recurse": true, "mode": "0700"}),
     );
@@ -109,5 +109,8 @@ fn nobody_is_given_what_their_links_lead_to() {
     assert_eq!(home.tree(), before);
     // The symlink is followed if its owner also owns the target.
     lchown(home.path("root"), Some(ANN), None).expect("given");
-    home.law(&system::files::copy::MODULE, of(json!({"dest": "/scratch/d/f/new", "content": "x"})));
+    home.assert_converges(
+        &system::files::copy::MODULE,
+        of(json!({"dest": "/scratch/d/f/new", "content": "x"})),
+    );
 }

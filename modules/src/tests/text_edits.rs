@@ -3,7 +3,7 @@
 //! this kind to [`rows`].
 
 use contract::module::Module;
-use contract::test_support::{Bench, Chance, merged};
+use contract::test_support::{Bench, SeededRandom, merged};
 use protocol::outcome::ModuleError;
 use serde_json::{Value, json};
 
@@ -184,7 +184,7 @@ trait Random {
     fn file(&mut self, others: &[&str], head: &str) -> Vec<u8>;
 }
 
-impl Random for Chance {
+impl Random for SeededRandom {
     fn word(&mut self) -> Vec<u8> {
         const LETTERS: [&[u8]; 8] = [
             b"a",
@@ -249,7 +249,7 @@ fn file_of(module: &Module) -> &'static str {
 
 #[test]
 fn the_rest_of_a_file_stays_byte_by_byte() {
-    let mut chance = Chance(7);
+    let mut chance = SeededRandom(7);
     for row in rows() {
         let (name, file) = (row.module.name, file_of(row.module));
         for _ in 0..12 {
@@ -257,7 +257,7 @@ fn the_rest_of_a_file_stays_byte_by_byte() {
             let before = chance.file(row.others, head(row.module));
             bench.write(file, &before);
             for step in &row.steps {
-                bench.law(row.module, merged(row.common.clone(), step));
+                bench.assert_converges(row.module, merged(row.common.clone(), step));
                 let after = std::fs::read(bench.path(file)).unwrap_or_default();
                 let shown = || {
                     format!("{name} {step}:\n{}\n{}", before.escape_ascii(), after.escape_ascii())
@@ -280,13 +280,13 @@ fn the_rest_of_a_file_stays_byte_by_byte() {
 
 #[test]
 fn only_what_matches_is_replaced() {
-    let mut chance = Chance(3);
+    let mut chance = SeededRandom(3);
     for _ in 0..20 {
         let mut bench = Bench::new();
         let (above, below) = (chance.file(&["%=%"], "# first\n"), chance.file(&["%=%"], "\n"));
         let with = |own: &str| [above.as_slice(), own.as_bytes(), below.as_slice()].concat();
         bench.write("f", with("x=1"));
-        bench.law(
+        bench.assert_converges(
             &system::files::edit::replace::MODULE,
             json!({"path": "/scratch/f", "regexp": "x=1", "replace": "x=\u{e9}"}),
         );

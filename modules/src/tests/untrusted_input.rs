@@ -5,7 +5,7 @@
 //! with new inputs for that long.
 
 use certificates::x509::{certificate, crl, csr, public_key};
-use contract::test_support::{Bench, Chance};
+use contract::test_support::{Bench, SeededRandom};
 use host::accounts::{parse_group, parse_passwd};
 use host::clients::zookeeper;
 use host::overlay::Overlay;
@@ -244,7 +244,7 @@ fn targets() -> Vec<Target> {
 
 /// Randomly changes, deletes and duplicates bytes, and inserts bytes that look like lengths or
 /// delimiters.
-fn mutate(chance: &mut Chance, sample: &[u8]) -> Vec<u8> {
+fn mutate(chance: &mut SeededRandom, sample: &[u8]) -> Vec<u8> {
     const PIECES: [&[u8]; 16] = [
         b"\0",
         b"\xff",
@@ -297,7 +297,7 @@ fn readers_survive_what_others_send() {
     let mut seed = 0;
     while seed < 400 || seconds.is_some_and(|s| started.elapsed() < s) {
         for target in &targets {
-            let mut chance = Chance(seed);
+            let mut chance = SeededRandom(seed);
             let sample = &target.samples[chance.below(target.samples.len())];
             let bytes = mutate(&mut chance, sample);
             let began = thread_cpu_time();

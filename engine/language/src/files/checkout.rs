@@ -5,8 +5,11 @@ use std::borrow::Cow;
 use std::path::{Component, Path, PathBuf};
 use std::sync::OnceLock;
 
+#[doc(hidden)]
+pub use crate::compat::files_checkout::*;
+
 /// Placeholder for the checkout directory in values that are only compared.
-pub const HERE: &str = "<project>";
+pub const CHECKOUT_PLACEHOLDER: &str = "<project>";
 
 /// The initial working directory, set only if the program has since changed directory.
 static INITIAL_DIR: OnceLock<PathBuf> = OnceLock::new();

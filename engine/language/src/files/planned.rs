@@ -9,6 +9,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
+#[doc(hidden)]
+pub use crate::compat::files_planned::*;
+
 /// The planned changes to controller files.
 #[derive(Default)]
 struct Planned {
@@ -102,7 +105,7 @@ pub fn folder(path: &Path) {
 }
 
 /// Records that a task removes a path recursively.
-pub fn gone(path: &Path) {
+pub fn mark_removed(path: &Path) {
     let (path, mut planned) = (absolute_path(path), write_planned());
     planned.paths.retain(|other, _| !other.starts_with(&path));
     let creators = planned.creators.len();
@@ -111,7 +114,7 @@ pub fn gone(path: &Path) {
 
 /// Records that the content of a path is unknown until apply because it depends on `what`, a noun
 /// phrase.
-pub fn leave_open(path: &Path, what: &str) {
+pub fn mark_content_unknown(path: &Path, what: &str) {
     write_planned().paths.insert(absolute_path(path), State::Open(what.to_owned()));
 }
 
@@ -309,7 +312,7 @@ mod tests {
         assert_eq!(first([at("new"), at("old")], true), Found::There(at("new")));
         assert_eq!(content(&at("new")).unwrap(), Some((b"new".to_vec(), false)));
         assert_eq!(content(&at("old")).unwrap(), None);
-        gone(&at("old"));
+        mark_removed(&at("old"));
         assert!(content(&at("old")).is_err());
         assert_eq!(super::at(&at("old"), true), Found::Missing);
         may_make("the task `Generate`", "generate --to other");
@@ -318,9 +321,9 @@ mod tests {
                 && super::at(&at("old"), true) == Found::Missing
         );
         assert!(is_open(first([at("old")], true), "Generate"), "a program may make any file");
-        gone(&at("other"));
+        mark_removed(&at("other"));
         assert_eq!(first([at("other")], true), Found::Missing, "it was removed after that");
-        leave_open(&at("key"), "the task `Fetch`");
+        mark_content_unknown(&at("key"), "the task `Fetch`");
         assert!(is_open(super::at(&at("key"), true), "Fetch"));
         forget();
         assert_eq!(super::at(&at("old"), true), Found::There(at("old")));

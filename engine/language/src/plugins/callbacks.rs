@@ -6,9 +6,12 @@ use crate::diagnostic::{Diagnostic, Kind, Result};
 use serde_json::{Map, Value as Json, json};
 use std::path::{Path, PathBuf};
 
+#[doc(hidden)]
+pub use crate::compat::plugins_callbacks::*;
+
 /// Output from a callback plugin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Said<'a> {
+pub enum CallbackOutput<'a> {
     /// Text for standard output.
     Text(&'a str),
     /// Text for standard error.
@@ -32,7 +35,7 @@ impl Callbacks {
     pub fn start(
         near: &Path,
         given: &Json,
-        on_output: &mut dyn FnMut(Said<'_>),
+        on_output: &mut dyn FnMut(CallbackOutput<'_>),
     ) -> Result<Callbacks> {
         let helper = Helper::start(near)
             .map_err(|plugin_error| Box::new(callback_error(plugin_error, near)))?;
@@ -46,11 +49,11 @@ impl Callbacks {
     ///
     /// # Errors
     /// Python has exited.
-    pub fn tell(
+    pub fn send_event(
         &mut self,
         event: &str,
         data: &Map<String, Json>,
-        on_output: &mut dyn FnMut(Said<'_>),
+        on_output: &mut dyn FnMut(CallbackOutput<'_>),
     ) -> Result<()> {
         // Sent as a JSON string, because messages use a different encoding for dictionaries.
         let data = serde_json::to_string(data).unwrap_or_default();
@@ -59,7 +62,11 @@ impl Callbacks {
 
     /// Sends a message to the Python process and passes the plugins' output to `on_output` until it
     /// replies.
-    fn send(&mut self, message: &Json, on_output: &mut dyn FnMut(Said<'_>)) -> Result<()> {
+    fn send(
+        &mut self,
+        message: &Json,
+        on_output: &mut dyn FnMut(CallbackOutput<'_>),
+    ) -> Result<()> {
         self.helper
             .send(message)
             .map_err(|plugin_error| Box::new(callback_error(plugin_error, &self.near)))?;
@@ -71,9 +78,9 @@ impl Callbacks {
             let reply: Json = serde_json::from_str(&line).unwrap_or_default();
             let text = reply[1].as_str().unwrap_or_default();
             match reply[0].as_str() {
-                Some("say") => on_output(Said::Text(text)),
-                Some("complain") => on_output(Said::Complaint(text)),
-                Some("usual") => on_output(Said::Usual),
+                Some("say") => on_output(CallbackOutput::Text(text)),
+                Some("complain") => on_output(CallbackOutput::Complaint(text)),
+                Some("usual") => on_output(CallbackOutput::Usual),
                 Some("value") => return Ok(()),
                 _ => {
                     return Err(Box::new(callback_error(

@@ -156,7 +156,7 @@ fn find(name: &str) -> std::result::Result<Implementation, Error> {
     }
     let wrong = || {
         Diagnostic::new(Kind::Template, format!("there is no lookup `{name}`"))
-            .said(format!("The lookup plugin '{name}' was not found."))
+            .with_ansible_message(format!("The lookup plugin '{name}' was not found."))
             .nearest(short, lookup_names())
     };
     own.map(Implementation::Own).ok_or_else(|| from_diagnostic(wrong()))

@@ -3,7 +3,7 @@
 use crate::diagnostic::{Diagnostic, Result};
 use crate::source::{Place, Source};
 use protocol::value::Value;
-use services::sops::{metadata, opened};
+use services::sops::{decrypt_document, metadata};
 use services::{Environment, Failure};
 use std::path::Path;
 
@@ -56,7 +56,7 @@ pub(super) fn decrypt_variables(source: &Source) -> Result<Option<Source>> {
     else {
         return Ok(None);
     };
-    let plain = opened(&file, &Environment::of_process()).map_err(|failure| {
+    let plain = decrypt_document(&file, &Environment::of_process()).map_err(|failure| {
         let place = Place { source: source.clone(), line: 1, column: 1, length: 0 };
         let error =
             Diagnostic::input(format!("SOPS has encrypted this file, and {}", failure.summary))
@@ -100,7 +100,7 @@ pub(crate) fn decrypt_file(
                 .map_err(|e| wrong(format!("it is not valid JSON: {e}")))?,
         ),
     };
-    let plain = opened(&file.unwrap_or_default(), around).map_err(named)?.revealed();
+    let plain = decrypt_document(&file.unwrap_or_default(), around).map_err(named)?.revealed();
     let found = match extract {
         Some(key_path) => value_at(&plain, key_path)
             .ok_or_else(|| wrong(format!("there is nothing at {key_path}")))?,

@@ -195,7 +195,7 @@ pub(super) fn duplicate_key_warning(key: &Node, first: &Node) -> Diagnostic {
         .label("this value is used")
         .note(format!("first use: {}", first.place()))
         .hint("remove one of them")
-        .said(format!("Found duplicate mapping key '{name}'."))
+        .with_ansible_message(format!("Found duplicate mapping key '{name}'."))
 }
 
 pub(super) fn unknown_tag_error(tag: &str, place: &Place) -> Diagnostic {

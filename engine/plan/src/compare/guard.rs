@@ -288,7 +288,7 @@ impl Guard {
         if result.status == Status::Failed && !result.is_failure() {
             let planned = rows
                 .iter()
-                .filter(|(_, row)| !row.is_unknown() && !row.is_forgiven())
+                .filter(|(_, row)| !row.is_unknown() && !row.is_tolerated_failure())
                 .flat_map(|(_, row)| &row.changes);
             state.not_made.extend(
                 planned.filter(|change| change.action != protocol::change::Action::Run).cloned(),
@@ -299,7 +299,7 @@ impl Guard {
         if task.handler && !result.changes.is_empty() {
             let unused: Vec<_> = rows
                 .iter()
-                .filter(|(position, row)| !state.used.contains(position) && row.says_anything())
+                .filter(|(position, row)| !state.used.contains(position) && row.is_worth_showing())
                 .collect();
             let this_run = find_matching_row(unused.iter().map(|(_, row)| *row), &Row::of(result));
             state.used.extend(this_run.map(|(at, _)| unused[at].0));

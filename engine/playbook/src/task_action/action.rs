@@ -33,7 +33,8 @@ pub fn unknown_module(name: &str, place: &Place) -> Diagnostic {
         .at(place)
         .nearest(short_name(name), known_names());
     let why = "This often indicates a misspelling, missing collection, or incorrect module path.";
-    let error = error.said(format!("couldn't resolve module/action '{name}'. {why}"));
+    let error =
+        error.with_ansible_message(format!("couldn't resolve module/action '{name}'. {why}"));
     if is_definite_typo(name) {
         return error;
     }

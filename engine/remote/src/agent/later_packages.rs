@@ -12,7 +12,7 @@ type PackageNamesFn = Arc<dyn Fn() -> Vec<String> + Send + Sync>;
 pub struct LaterPackages(Mutex<HashMap<u64, PackageNamesFn>>);
 
 /// A guard that unregisters its callback when dropped.
-pub struct Offered(Arc<LaterPackages>, u64);
+pub struct CallbackGuard(Arc<LaterPackages>, u64);
 
 impl LaterPackages {
     /// Registers a callback for the agent that runs request `id`.
@@ -20,9 +20,9 @@ impl LaterPackages {
         self: &Arc<Self>,
         id: u64,
         guess: impl Fn() -> Vec<String> + Send + Sync + 'static,
-    ) -> Offered {
+    ) -> CallbackGuard {
         self.all().insert(id, Arc::new(guess));
-        Offered(self.clone(), id)
+        CallbackGuard(self.clone(), id)
     }
 
     /// Returns the packages for the agent that runs request `id`; empty if no callback is
@@ -37,7 +37,7 @@ impl LaterPackages {
     }
 }
 
-impl Drop for Offered {
+impl Drop for CallbackGuard {
     fn drop(&mut self) {
         self.0.all().remove(&self.1);
     }

@@ -1,7 +1,7 @@
 //! Tests for `agent.rs`.
 
 use super::*;
-use protocol::messages::{PIECE, Status};
+use protocol::messages::{MAX_CONTENT_CHUNK_BYTES, Status};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 use transport::Tail;
 
@@ -126,7 +126,7 @@ async fn changes_that_are_told_early_come_first() {
 async fn small_contents_come_together() {
     let contents = Contents::default();
     let known = ["a", "b"].map(|text| contents.keep(text.into()));
-    let large = contents.keep(vec![0; messages::SMALL as usize + 1]);
+    let large = contents.keep(vec![0; messages::MAX_BATCHED_BLOB_BYTES as usize + 1]);
     let (_agent, mut far) = pair(contents, 0).await;
     far.say(&FromAgent::NeedSmallBlobs(vec![
         known[0].clone(),
@@ -143,7 +143,8 @@ async fn small_contents_come_together() {
 #[tokio::test]
 async fn content_goes_in_pieces() {
     let contents = Contents::default();
-    let sizes = [0, 1, PIECE, PIECE + 1, 2 * PIECE];
+    let sizes =
+        [0, 1, MAX_CONTENT_CHUNK_BYTES, MAX_CONTENT_CHUNK_BYTES + 1, 2 * MAX_CONTENT_CHUNK_BYTES];
     let hashes: Vec<String> = sizes.iter().map(|size| contents.keep(vec![b'x'; *size])).collect();
     let (_agent, mut far) = pair(contents, 0).await;
     for (size, wanted) in sizes.iter().zip(&hashes) {

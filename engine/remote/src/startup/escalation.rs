@@ -224,7 +224,7 @@ impl Escalation {
             Kind::Failed,
             format!("wrong {} password for `{}` on {}", self.method.name(), self.user, self.host),
         )
-        .said(format!("Incorrect {} password", self.method.name()))
+        .with_ansible_message(format!("Incorrect {} password", self.method.name()))
         .hint("enter it with `-K`, or set `ansible_become_password`")
     }
 
@@ -233,7 +233,7 @@ impl Escalation {
             Kind::Failed,
             format!("{} needs a password for `{}` on {}", self.method.name(), self.user, self.host),
         )
-        .said(format!("Missing {} password", self.method.name()));
+        .with_ansible_message(format!("Missing {} password", self.method.name()));
         match self.method {
             Method::Doas => {
                 error.hint("doas takes passwords only at a terminal: add `permit nopass` to doas.conf, or use `become_method: sudo`")
@@ -304,7 +304,7 @@ pub(crate) async fn wait_for_prompt(
     said: &Tail,
 ) -> Result<PasswordReply> {
     let Some(escalation) = escalation else { return std::future::pending().await };
-    said.said(escalation.prompt(), escalation.given + 1).await;
+    said.wait_for_text(escalation.prompt(), escalation.given + 1).await;
     match &escalation.password {
         None => Err(Box::new(escalation.needs_password())),
         Some(_) if escalation.given > 0 => Err(Box::new(escalation.wrong_password())),

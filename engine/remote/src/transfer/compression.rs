@@ -1,6 +1,6 @@
 //! Compresses content for remote hosts if that speeds up the transfer.
 
-use protocol::messages::{self, PIECE};
+use protocol::messages::{self, MAX_CONTENT_CHUNK_BYTES};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 const CHUNKS_TO_SKIP: usize = 60;
 
 /// The smallest write that measures link speed. Smaller writes are absorbed by buffers.
-const MIN_MEASURED_BYTES: usize = PIECE / 4;
+const MIN_MEASURED_BYTES: usize = MAX_CONTENT_CHUNK_BYTES / 4;
 
 /// Speed estimates for the link to a host.
 #[derive(Debug)]
@@ -28,7 +28,8 @@ struct MovingAverage(AtomicU64);
 impl MovingAverage {
     /// Adds a measurement to the moving average.
     fn note(&self, bytes: usize, took: Duration) {
-        let piece = (took.as_nanos() as u64).saturating_mul(PIECE as u64) / bytes as u64;
+        let piece =
+            (took.as_nanos() as u64).saturating_mul(MAX_CONTENT_CHUNK_BYTES as u64) / bytes as u64;
         let before = self.0.load(Ordering::Relaxed);
         // Smooth out slow outliers caused by concurrent work.
         let smoothed = if before == 0 { piece } else { before - before / 4 + piece / 4 };
@@ -77,7 +78,11 @@ impl Compression {
     /// Returns the size of the next chunk. Each host has a few in memory, so they are only large if
     /// they will be compressed.
     pub(crate) fn chunk_size(&self) -> usize {
-        if self.chunks_to_skip == 0 && self.link.is_slow() { PIECE } else { MIN_MEASURED_BYTES }
+        if self.chunks_to_skip == 0 && self.link.is_slow() {
+            MAX_CONTENT_CHUNK_BYTES
+        } else {
+            MIN_MEASURED_BYTES
+        }
     }
 
     /// Returns the frame to send: compressed if the link is slow and recent frames shrank, else
@@ -106,7 +111,7 @@ mod tests {
     use super::*;
 
     fn frame() -> Vec<u8> {
-        messages::encode(&"a line\n".repeat(PIECE / 6)).unwrap()
+        messages::encode(&"a line\n".repeat(MAX_CONTENT_CHUNK_BYTES / 6)).unwrap()
     }
 
     #[test]
@@ -114,11 +119,11 @@ mod tests {
         let (link, size) = (Arc::new(Link::new(false)), frame().len());
         let sent = || Compression::new(link.clone()).frame(frame()).len();
         assert!(sent() < size / 10, "nobody knows yet");
-        link.sent(PIECE, Duration::from_nanos(1));
+        link.sent(MAX_CONTENT_CHUNK_BYTES, Duration::from_nanos(1));
         assert_eq!(sent(), size, "it takes longer to compress than to send");
         link.sent(100, Duration::from_secs(60));
         assert_eq!(sent(), size, "what little takes says nothing");
-        link.sent(PIECE, Duration::from_secs(60));
+        link.sent(MAX_CONTENT_CHUNK_BYTES, Duration::from_secs(60));
         assert!(sent() < size / 10);
         assert_eq!(
             Compression::new(Arc::new(Link::new(true))).frame(frame()).len(),
@@ -130,7 +135,7 @@ mod tests {
     #[test]
     fn what_does_not_shrink_is_left_alone_for_a_while() {
         let mut compression = Compression::new(Arc::new(Link::new(false)));
-        let noise = (0..PIECE as u64 / 8)
+        let noise = (0..MAX_CONTENT_CHUNK_BYTES as u64 / 8)
             .flat_map(|n| n.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_pow(3).to_le_bytes());
         compression.frame(noise.collect());
         let size = frame().len();

@@ -1,10 +1,10 @@
 //! A store of file content that agents can request by hash.
 
-use host::formats::digest::{self, Naming};
+use host::formats::digest::{self, ContentHasher};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::files::file_cache::FileCache;
 use protocol::byte_text;
-use protocol::messages::{SMALL, SmallBlob};
+use protocol::messages::{MAX_BATCHED_BLOB_BYTES, SmallBlob};
 use std::collections::{HashMap, VecDeque};
 use std::fs::File;
 use std::io::{self, Read};
@@ -58,7 +58,7 @@ impl Contents {
     /// Kind `Input` if the file cannot be read.
     pub fn keep_file(&self, path: &Path) -> Result<String> {
         let hash = self.files.of(path, || {
-            let mut naming = Naming::default();
+            let mut naming = ContentHasher::default();
             // Most files are small, and allocating a large buffer would take longer than reading
             // them.
             let room = |file: &File| {
@@ -121,13 +121,13 @@ impl Contents {
         }
     }
     /// Reads the contents under these hashes for one batch. Omits those that are unreadable or
-    /// exceed `SMALL`; the agent then requests them individually.
+    /// exceed `MAX_BATCHED_BLOB_BYTES`; the agent then requests them individually.
     pub(crate) fn read_small_contents(&self, hashes: Vec<String>) -> Vec<SmallBlob> {
         let read = |hash: String| {
             let (_, reader) = self.reader(&hash).ok()?;
             let mut data = Vec::new();
-            let length = reader.take(SMALL + 1).read_to_end(&mut data).ok()?;
-            (length as u64 <= SMALL).then_some(SmallBlob { hash, data })
+            let length = reader.take(MAX_BATCHED_BLOB_BYTES + 1).read_to_end(&mut data).ok()?;
+            (length as u64 <= MAX_BATCHED_BLOB_BYTES).then_some(SmallBlob { hash, data })
         };
         hashes.into_iter().filter_map(read).collect()
     }

@@ -59,7 +59,7 @@ impl JobEvents {
     /// Starts job events for this playbook if ansible-runner started the program, else returns
     /// `None`.
     pub fn wanted(playbook: &str) -> Option<JobEvents> {
-        JobEvents::heard_by(playbook, JobEvents::runner().into_iter().collect())
+        JobEvents::start_with_listeners(playbook, JobEvents::runner().into_iter().collect())
     }
 
     /// Returns the listener that writes events for ansible-runner, if that started this program.
@@ -69,7 +69,10 @@ impl JobEvents {
 
     /// Starts job events for this playbook and emits `playbook_on_start`. Returns `None` without
     /// listeners, or if `/dev/urandom` is unreadable.
-    pub fn heard_by(playbook: &str, listeners: Vec<Box<dyn Listener>>) -> Option<JobEvents> {
+    pub fn start_with_listeners(
+        playbook: &str,
+        listeners: Vec<Box<dyn Listener>>,
+    ) -> Option<JobEvents> {
         if listeners.is_empty() {
             return None;
         }

@@ -21,11 +21,11 @@ pub(super) fn task_path_line(task: &TaskName) -> String {
 }
 
 /// Formats an error as Ansible's `[ERROR]` block, with source excerpt, notes and hints.
-pub fn complaint(error: &Diagnostic) -> String {
+pub fn error_block(error: &Diagnostic) -> String {
     let place = error.place.as_ref().map(|place| source_excerpt(place, true)).unwrap_or_default();
     let more: String =
         error.notes.iter().chain(&error.hints).map(|more| format!("{}\n", lines(more))).collect();
-    format!("[ERROR]: {}\n{place}{more}", lines(error.words()))
+    format!("[ERROR]: {}\n{place}{more}", lines(error.ansible_message()))
 }
 
 /// Formats `Origin: <file>:<line>:<column>`, followed by that source line and the two before it if

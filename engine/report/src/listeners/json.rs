@@ -1,7 +1,7 @@
 //! The `json` output: the whole run as one machine-readable document.
 
 use super::{JobEvent, Listener, qualified_task_name, string_field};
-use crate::ansible::familiar_json;
+use crate::ansible::ansible_json;
 use language::locks::lock;
 use serde_json::{Map, Value as Json, json};
 use std::sync::Mutex;
@@ -89,7 +89,7 @@ impl Listener for JsonOutput {
             "runner_on_unreachable" => self.record_result(data, &["unreachable"]),
             "playbook_on_stats" => {
                 let plays = std::mem::take(&mut *lock(&self.plays));
-                print(&familiar_json(&build_document(plays, data)));
+                print(&ansible_json(&build_document(plays, data)));
             }
             _ => {}
         }

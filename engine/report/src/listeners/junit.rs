@@ -2,7 +2,7 @@
 //! and names follow Ansible's documentation for this callback.
 
 use super::{JobEvent, Listener, qualified_task_name, string_field, warn_failure};
-use crate::ansible::familiar_json;
+use crate::ansible::ansible_json;
 use language::locks::lock;
 use serde_json::{Map, Value as Json};
 use std::fmt::Write;
@@ -129,7 +129,7 @@ impl Junit {
             seconds: data.get("duration").and_then(Json::as_f64).unwrap_or_default(),
             outcome,
             message: result[why].as_str().unwrap_or_default().to_owned(),
-            output: familiar_json(&result).trim_end().to_owned(),
+            output: ansible_json(&result).trim_end().to_owned(),
         });
     }
 

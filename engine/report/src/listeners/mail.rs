@@ -12,7 +12,7 @@ use std::process::{Command, Stdio};
 
 /// How email is delivered.
 #[derive(Debug, Clone)]
-pub enum Way {
+pub enum MailDelivery {
     /// Through an SMTP server: its host name, port and optional login.
     Server(String, u16, Option<Login>),
     /// Through the local `sendmail` program.
@@ -21,9 +21,9 @@ pub enum Way {
 
 /// An email's sender, recipients and delivery method.
 #[derive(Debug, Clone)]
-pub struct Letter {
+pub struct MailEnvelope {
     /// The delivery method.
-    pub way: Way,
+    pub way: MailDelivery,
     /// The sender, as `address` or `Name <address>`.
     pub from: String,
     /// The recipients in the `To` header.
@@ -92,7 +92,7 @@ fn format_addresses(all: &[String]) -> String {
     all.iter().map(one).collect::<Vec<_>>().join(", ")
 }
 
-impl Letter {
+impl MailEnvelope {
     /// Builds the whole message (RFC 5322). The body is base64-encoded, so that no line of it has a
     /// special meaning.
     fn build_message(&self, subject: &str, body: &str) -> String {
@@ -141,10 +141,10 @@ impl Letter {
         }
         let text = self.build_message(subject, body);
         match &self.way {
-            Way::Server(server, port, login) => {
+            MailDelivery::Server(server, port, login) => {
                 smtp::send(server, *port, login.as_ref(), extract_address(&self.from), &all, &text)
             }
-            Way::Sendmail => sendmail(extract_address(&self.from), &all, &text),
+            MailDelivery::Sendmail => sendmail(extract_address(&self.from), &all, &text),
         }
     }
 }
@@ -178,7 +178,7 @@ fn sendmail(from: &str, to: &[&str], text: &str) -> Result<(), String> {
 }
 
 /// Sends an email for each failed task.
-pub struct Mail(pub Letter);
+pub struct Mail(pub MailEnvelope);
 
 impl Listener for Mail {
     fn hear(&self, event: &JobEvent, print_output: &mut dyn FnMut()) {
@@ -214,8 +214,8 @@ mod tests {
 
     #[test]
     fn text_stays_text() {
-        let letter = Letter {
-            way: Way::Sendmail,
+        let letter = MailEnvelope {
+            way: MailDelivery::Sendmail,
             from: "Jürgen <a@example.org>".into(),
             to: vec!["b@example.org".into()],
             cc: Vec::new(),
@@ -234,7 +234,7 @@ mod tests {
             "{text}"
         );
         assert!(text.ends_with("\r\n\r\nLg0KUVVJVA0K\r\n"), "{text}");
-        let invalid = Letter { to: vec!["b@example.org\r\nRCPT TO: c".into()], ..letter };
+        let invalid = MailEnvelope { to: vec!["b@example.org\r\nRCPT TO: c".into()], ..letter };
         assert!(
             invalid.send("s", "b").is_err_and(|why| why.contains("is not a valid email address"))
         );

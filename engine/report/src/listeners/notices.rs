@@ -1,6 +1,6 @@
 //! End-of-run notifications by webhook, Slack or email.
 
-use super::mail::Letter;
+use super::mail::MailEnvelope;
 use super::slack::{escape_for_slack, format_stats_table, has_failed};
 use super::{JobEvent, Listener, post_json, qualified_task_name, string_field, warn_failure};
 use language::locks::lock;
@@ -32,7 +32,7 @@ pub struct Notices {
     /// The URL of a Slack webhook.
     pub slack: Option<String>,
     /// The sender, recipients and delivery method for email.
-    pub mail: Option<Letter>,
+    pub mail: Option<MailEnvelope>,
     /// The run's start time, in RFC 3339.
     pub started: String,
     /// The failures recorded during the run.

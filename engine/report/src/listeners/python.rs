@@ -2,7 +2,7 @@
 
 use super::{JobEvent, Listener, warn_failure};
 use language::locks::lock;
-use language::plugins::callbacks::{Callbacks, Said};
+use language::plugins::callbacks::{CallbackOutput, Callbacks};
 use serde_json::{Value as Json, json};
 use std::path::PathBuf;
 use std::sync::Mutex;
@@ -58,11 +58,11 @@ impl PythonCallbacks {
 }
 
 /// Prints a plugin's output to stdout or stderr.
-fn print_plugin_output(output: Said<'_>) {
+fn print_plugin_output(output: CallbackOutput<'_>) {
     match output {
-        Said::Text(text) => print_painted(text, true),
-        Said::Complaint(text) => eprint_painted(text, true),
-        Said::Usual => {}
+        CallbackOutput::Text(text) => print_painted(text, true),
+        CallbackOutput::Complaint(text) => eprint_painted(text, true),
+        CallbackOutput::Usual => {}
     }
 }
 
@@ -73,11 +73,11 @@ impl Listener for PythonCallbacks {
         }
         let mut process = lock(&self.process);
         let Some(callbacks) = process.as_mut() else { return };
-        let mut on_output = |output: Said<'_>| match output {
-            Said::Usual if self.has_stdout_callback => print_output(),
+        let mut on_output = |output: CallbackOutput<'_>| match output {
+            CallbackOutput::Usual if self.has_stdout_callback => print_output(),
             other => print_plugin_output(other),
         };
-        if let Err(error) = callbacks.tell(&event.name, &event.data, &mut on_output) {
+        if let Err(error) = callbacks.send_event(&event.name, &event.data, &mut on_output) {
             warn_failure("callback plugins will receive no more events", &error.notes.join(": "));
             *process = None;
         }

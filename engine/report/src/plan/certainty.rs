@@ -111,7 +111,7 @@ fn count_tentative(row: &Row) -> usize {
         a.action != Action::Run && (a.action, &a.kind, &a.name) == (b.action, &b.kind, &b.name)
     };
     let is_tentative =
-        |change: &PlannedChange| change.brought_by.is_some() || change.doubt().is_some();
+        |change: &PlannedChange| change.brought_by.is_some() || change.uncertainty_note().is_some();
     row.changes.chunk_by(is_same_entry).filter(|entry| entry.iter().any(is_tentative)).count()
 }
 

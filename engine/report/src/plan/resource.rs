@@ -34,7 +34,7 @@ impl Attributes {
     /// the context lines of diffs.
     fn of(change: &PlannedChange, all: bool) -> Attributes {
         let mut attributes = Attributes::default();
-        for field in change.telling() {
+        for field in change.notable_fields() {
             let name = legible::line(&field.name);
             if let Some(text) = outline::changed_lines(field) {
                 match if all { None } else { shorten_content_diff(field, change.action, &text) } {

@@ -23,7 +23,9 @@ pub fn told(planned: &Plan, done: &Plan) -> Option<String> {
         *unchanged_by_path.entry(&task.path).or_insert(true) &= is_unchanged;
     }
     let is_tentative = |row: &Row| {
-        row.changes.iter().any(|change| change.mark().is_some() || change.doubt().is_some())
+        row.changes
+            .iter()
+            .any(|change| change.mark().is_some() || change.uncertainty_note().is_some())
     };
     let unnecessary = tasks(planned).filter(|task| {
         unchanged_by_path.get(&*task.path) == Some(&true) && task.hosts.values().any(is_tentative)

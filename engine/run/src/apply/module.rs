@@ -304,7 +304,7 @@ pub(crate) async fn leave_open(ctx: &TaskContext<'_>, scope: &HostScope, args: &
                 let request = Request { module: known.name.to_owned(), args, ..Request::default() };
                 ctx.run.remotes.may_run(connection, user, Box::new(request), what).await
             }
-            None => ctx.run.remotes.leave_open(connection, user, path, what).await,
+            None => ctx.run.remotes.mark_content_unknown(connection, user, path, what).await,
         };
     }
 }

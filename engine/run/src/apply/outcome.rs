@@ -145,10 +145,10 @@ impl TaskOutcome {
     pub(crate) fn include_failed(error: &Diagnostic) -> TaskOutcome {
         let mut outcome = TaskOutcome::task_error(error);
         if outcome.status == Status::Failed {
-            outcome.set_value("reason", error.words().into());
+            outcome.set_value("reason", error.ansible_message().into());
             // Only template errors are worded as a task failure.
             if !matches!(error.kind, Kind::Undefined | Kind::Template) {
-                outcome.set_value("msg", error.words().into());
+                outcome.set_value("msg", error.ansible_message().into());
             }
         }
         outcome
@@ -167,13 +167,13 @@ impl TaskOutcome {
         let kind = if failed_before { "Module" } else { "Action" };
         let message = format!(
             "Task failed: {kind} failed: A '{keyword}' expression failed: {}",
-            error.words()
+            error.ansible_message()
         );
         // `break_when` is evaluated after the item has finished.
         if keyword != "break_when" {
             self.set_default_message(&message);
         }
-        self.set_value(&format!("{keyword}_result"), error.words().into());
+        self.set_value(&format!("{keyword}_result"), error.ansible_message().into());
         self.set_value("failed", Value::Bool(true));
         self.set_value("exception", "(traceback unavailable)".into());
         (self.message, self.hint, self.problem) = (Some(message), broken.hint, broken.problem);
@@ -213,7 +213,7 @@ impl TaskOutcome {
         let broken = ActionResult::task_error(error);
         self.status = Status::Failed;
         self.broken = true;
-        let message = error.words();
+        let message = error.ansible_message();
         self.set_value("msg", format!("Failed to template loop_control.label: {message}").into());
         self.set_value("failed", Value::Bool(true));
         (self.message, self.hint, self.problem) = (broken.message, broken.hint, broken.problem);

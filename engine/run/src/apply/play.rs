@@ -131,7 +131,7 @@ pub(crate) async fn run(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<()
         .iter()
         .filter(|_| run.settings.project.is_some())
         .for_each(|host| run.records.ledger_use.note_play(host, &name));
-    let is_active = |host: &String| run.progress.gone(host).is_none();
+    let is_active = |host: &String| run.progress.exit_reason(host).is_none();
     hosts
         .iter()
         .filter(|host| is_active(host))
@@ -145,7 +145,9 @@ pub(crate) async fn run(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<()
         let (hosts_of_batch, failed_earlier): (Vec<String>, Vec<String>) =
             hosts_of_batch.into_iter().partition(is_active);
         if run.stopped() {
-            hosts_of_batch.iter().for_each(|host| run.progress.leave_undone(host, || name.clone()));
+            hosts_of_batch
+                .iter()
+                .for_each(|host| run.progress.mark_task_unreached(host, || name.clone()));
             continue;
         }
         let instance =
@@ -222,7 +224,7 @@ async fn walk_batch(run: &Arc<Run>, batch: Arc<Batch>, steps: Vec<Arc<Step>>) ->
 fn count_failed(run: &Run, hosts: &[String]) -> usize {
     hosts
         .iter()
-        .filter(|host| run.progress.gone(host).is_some_and(|exit| exit != HostExit::Ended))
+        .filter(|host| run.progress.exit_reason(host).is_some_and(|exit| exit != HostExit::Ended))
         .count()
 }
 
@@ -330,7 +332,7 @@ fn compile(
         }
     };
     let mut outlook = Dependencies::over(run.inventory.dependencies(&run.fleet), &instance);
-    outlook.take_in(&unfolded.steps);
+    outlook.index_variables(&unfolded.steps);
     let flag = |value: Option<Value>| value.is_some_and(|v| bool::from_value(&v).unwrap_or(false));
     let forces_handlers = match keyword(run, play.force_handlers.as_ref(), scope)? {
         None => run.settings.force_handlers,

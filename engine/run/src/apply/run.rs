@@ -153,7 +153,7 @@ impl Run {
         language::files::planned::forget();
         transport::make_room(language::locks::read(&setup.fleet.inventory).hosts.len());
         let observer = setup.observer.clone();
-        setup.remotes.hear(move |warning| emit_warning(&*observer, warning));
+        setup.remotes.on_warning(move |warning| emit_warning(&*observer, warning));
         let playbook = more.playbook.as_deref().filter(|_| setup.settings.project.is_some());
         let commit = playbook.map(CommitProbe::start).unwrap_or_default();
         Arc::new_cyclic(|this| Run {
@@ -197,15 +197,15 @@ impl Run {
     /// Shuts down the agents on all hosts.
     pub async fn close(&self) {
         let hosts = self.progress.counts();
-        let became = hosts
-            .iter()
-            .any(|(host, ..)| self.remotes.ways(host).iter().any(|(_, user)| user.is_some()));
+        let became = hosts.iter().any(|(host, ..)| {
+            self.remotes.agent_targets(host).iter().any(|(_, user)| user.is_some())
+        });
         self.became.store(became, Ordering::Relaxed);
         self.remotes.close().await;
     }
 
     /// Returns true if any task ran as another user. Valid after [`close`](Self::close).
-    pub fn became_somebody(&self) -> bool {
+    pub fn used_become(&self) -> bool {
         self.became.load(Ordering::Relaxed)
     }
 

@@ -102,8 +102,8 @@ async fn perform_tracked(
     };
     let task = called.as_ref().unwrap_or(task);
     let handler = if let StepKind::Handler(_, number) = step.kind { Some(number) } else { None };
-    let may_not_be_notified =
-        handler.is_some_and(|number| !run.live && run.progress.is_unsure(host, number));
+    let may_not_be_notified = handler
+        .is_some_and(|number| !run.live && run.progress.take_uncertain_notification(host, number));
     let may_speculate = pipelining::may_speculate(run, step);
     let ctx = TaskContext {
         handler,
@@ -137,7 +137,7 @@ async fn perform_tracked(
     }
     let status = outcome.status;
     if !run.live && unknown::may_fail(&outcome) {
-        run.progress.doubt(host, &step.context.sections);
+        run.progress.mark_failure_uncertain(host, &step.context.sections);
     } else if run.fleet.prediction.is_some() && !outcome.changes.is_empty() {
         run.progress.note_change_in_blocks(host, &step.context.sections);
     }
@@ -214,7 +214,8 @@ fn apply_outcome(
         .chain(&ctx.batch.failed_earlier)
         .map(String::as_str)
         .filter(|host| *host != ctx.host);
-    let others = others.filter(|host| run.progress.gone(host) != Some(HostExit::Unreachable));
+    let others =
+        others.filter(|host| run.progress.exit_reason(host) != Some(HostExit::Unreachable));
     for host in std::iter::once(ctx.host).chain(runs_once.then_some(others).into_iter().flatten()) {
         for (name, value) in &registered {
             run.fleet.remember(host, name, value.clone());
@@ -246,7 +247,7 @@ fn apply_outcome(
         };
         // The change may already have happened by apply time, but it is planned like any other.
         let is_planned =
-            outcome.changes.iter().any(|change| !change.is_sure() && !change.may_find_nothing());
+            outcome.changes.iter().any(|change| !change.is_certain() && !change.may_find_nothing());
         let is_certain = outcome.changed == Changed::Yes
             || is_planned
             || unknown::definitely_runs(ctx, &outcome);
@@ -298,10 +299,10 @@ fn apply_outcome(
 fn store_facts(run: &Run, host: &str, outcome: &TaskOutcome) {
     let Some(facts) = &outcome.facts else { return };
     match &outcome.fact_owner {
-        FactOwner::Own => run.fleet.hear(host, facts),
+        FactOwner::Own => run.fleet.store_reported_facts(host, facts),
         // `set_fact`: values set by the user, which also become variables.
-        FactOwner::Delegate(other) if !outcome.set.is_empty() => run.fleet.learn(other, facts),
-        FactOwner::Delegate(other) => run.fleet.hear(other, facts),
+        FactOwner::Delegate(other) if !outcome.set.is_empty() => run.fleet.add_facts(other, facts),
+        FactOwner::Delegate(other) => run.fleet.store_reported_facts(other, facts),
         FactOwner::Nobody => {}
     }
 }
@@ -310,7 +311,7 @@ impl TaskContext<'_> {
     /// Runs the task for one loop item, or once if there is no loop: evaluates the condition,
     /// retries, and determines the outcome.
     async fn run_single(&self, scope: &HostScope) -> TaskOutcome {
-        let scope = &scope.hiding(self.evaluate_no_log(scope));
+        let scope = &scope.with_no_log(self.evaluate_no_log(scope));
         let outcome = self.run_and_redact(scope).await;
         TaskOutcome { hidden: outcome.hidden || scope.hidden, ..outcome }
     }
@@ -423,7 +424,9 @@ impl TaskContext<'_> {
                     .await;
             }
             Err(error) => {
-                return TaskOutcome::task_error(&error.said_while("A 'when' expression failed"));
+                return TaskOutcome::task_error(
+                    &error.with_ansible_context("A 'when' expression failed"),
+                );
             }
         }
         self.run_with_retries(scope).await.unwrap_or_else(|error| TaskOutcome::task_error(&error))

@@ -7,7 +7,7 @@ use language::template::Templates;
 use language::yaml::{Data, Node};
 use playbook::controller_actions::{Action, FREE, META};
 use playbook::{Loop, Task, Vars, controller_actions, is_task_keyword, known_module, short_name};
-use protocol::arguments::{Argument, ArgumentError, refuse_other_words, refuse_unknown};
+use protocol::arguments::{Argument, ArgumentError, check_choices, refuse_unknown};
 use protocol::value::{Map, Value};
 
 /// Arguments that a task may set although their names start with `_`.
@@ -15,7 +15,7 @@ const ALLOWED_UNDERSCORE_ARGUMENTS: [&str; 2] = [FREE, "_diff_peek"];
 
 /// Returns the errors in a task that can be found without a host. `defaults` is true if
 /// `module_defaults` may supply missing arguments.
-pub fn mistakes(task: &Task, templates: &Templates, defaults: bool) -> Vec<Diagnostic> {
+pub fn static_errors(task: &Task, templates: &Templates, defaults: bool) -> Vec<Diagnostic> {
     let mut found: Vec<Diagnostic> = syntax_error(task, templates).into_iter().collect();
     found.extend(invalid_boolean_keyword(task));
     found.extend(arguments(task, defaults).map(|error| located_error(task, error)));
@@ -40,7 +40,7 @@ pub(crate) fn stray_text(task: &Task) -> Diagnostic {
     } else {
         format!("ansible.builtin.{}", action.module)
     };
-    error.said(format!("Action '{module}' does not support raw params."))
+    error.with_ansible_message(format!("Action '{module}' does not support raw params."))
 }
 
 /// Returns an error for the task's first boolean keyword whose string value is not a valid boolean.
@@ -49,7 +49,11 @@ pub(crate) fn invalid_boolean_keyword(task: &Task) -> Option<Diagnostic> {
         let text = node.as_str().filter(|text| playbook::is_no_flag(name, text))?;
         let error =
             Diagnostic::input(format!("`{name}` must be a boolean, not `{text}`")).at(node.place());
-        Some(error.said(format!("The value '{text}' could not be converted to 'bool'.")))
+        Some(
+            error.with_ansible_message(format!(
+                "The value '{text}' could not be converted to 'bool'."
+            )),
+        )
     })
 }
 
@@ -247,7 +251,7 @@ fn module_argument_error(
         }
         _ if open || is_completed_later => {
             let plain = task.action.args.iter().filter(|(_, node)| !has_template(node));
-            refuse_other_words(
+            check_choices(
                 module.name,
                 &plain.map(|(name, node)| (Value::str(name), node.raw())).collect(),
                 declared,

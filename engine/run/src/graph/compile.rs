@@ -26,6 +26,9 @@ use unknown_tags::TagSurvey;
 pub use files::{missing_file, task_file};
 pub use roles::RoleCall;
 
+#[doc(hidden)]
+pub use crate::compat::graph_compile::*;
+
 /// The nesting depth of imports, includes and roles beyond which recursion is assumed.
 const MAX_NESTING_DEPTH: usize = 50;
 
@@ -59,7 +62,7 @@ pub struct Handler {
 
 /// The result of an expansion.
 #[derive(Default)]
-pub struct Unfolded {
+pub struct Expansion {
     /// Steps in order.
     pub steps: Vec<Arc<Step>>,
     /// Role handlers, which are not numbered yet.
@@ -73,7 +76,7 @@ struct PlayExpander<'a> {
     compiler: &'a Compiler,
     fleet: &'a Arc<Fleet>,
     play: &'a Arc<PlayInstance>,
-    out: Unfolded,
+    out: Expansion,
     depth: usize,
     /// True within a block of handlers.
     in_handler_block: bool,
@@ -109,7 +112,7 @@ impl Compiler {
         fleet: &Arc<Fleet>,
         play: &Arc<PlayInstance>,
         base: &Context,
-    ) -> Result<Unfolded> {
+    ) -> Result<Expansion> {
         let mut unfold = PlayExpander::new(self, fleet, play, 0);
         let written = play.play.clone();
         // Play variables have their own precedence, below that of block and task variables.
@@ -172,7 +175,7 @@ impl Compiler {
         play: &Arc<PlayInstance>,
         file: &Path,
         context: &Context,
-    ) -> Result<Unfolded> {
+    ) -> Result<Expansion> {
         let mut unfold = PlayExpander::new(self, fleet, play, context.dirs.len());
         let items = self.loader.tasks(file)?;
         let context = in_dir(context, file);
@@ -188,7 +191,7 @@ impl Compiler {
         play: &Arc<PlayInstance>,
         role: &RoleCall,
         context: &Context,
-    ) -> Result<Unfolded> {
+    ) -> Result<Expansion> {
         let mut unfold = PlayExpander::new(self, fleet, play, context.dirs.len());
         unfold.call_role(role, context)?;
         Ok(unfold.out)
@@ -245,7 +248,7 @@ impl<'a> PlayExpander<'a> {
             compiler,
             fleet,
             play,
-            out: Unfolded::default(),
+            out: Expansion::default(),
             depth,
             in_handler_block: false,
             lines: HashMap::new(),
@@ -382,7 +385,9 @@ impl<'a> PlayExpander<'a> {
         if outer.handler && std::mem::replace(&mut self.in_handler_block, true) {
             let error =
                 Diagnostic::input("a handler cannot be a block within a block").at(&block.place);
-            return Err(Box::new(error.said("Using a block as a handler is not supported.")));
+            return Err(Box::new(
+                error.with_ansible_message("Using a block as a handler is not supported."),
+            ));
         }
         let done = self.expand_sections(block, outer, select);
         self.in_handler_block = false;
@@ -434,7 +439,7 @@ impl<'a> PlayExpander<'a> {
             survey.add(task, &context, self.play);
         }
         let collections = context.collections();
-        let task = &library::meant_among(task, &collections);
+        let task = &library::resolve_task_among(task, &collections);
         let notifying = || {
             let mut context = context.clone();
             context.notify.extend(task.notify.iter().cloned());
@@ -447,13 +452,15 @@ impl<'a> PlayExpander<'a> {
             role @ ("include_role" | "import_role") if outer.handler => {
                 let error =
                     Diagnostic::input(format!("a handler cannot be `{role}`")).at(&task.place);
-                return Err(Box::new(
-                    error.said(format!("Using '{role}' as a handler is not supported.")),
-                ));
+                return Err(Box::new(error.with_ansible_message(format!(
+                    "Using '{role}' as a handler is not supported."
+                ))));
             }
             _ if outer.handler && meta("flush_handlers") => {
                 let error = Diagnostic::input("a handler cannot flush handlers").at(&task.place);
-                return Err(Box::new(error.said("flush_handlers cannot be used as a handler")));
+                return Err(Box::new(
+                    error.with_ansible_message("flush_handlers cannot be used as a handler"),
+                ));
             }
             _ if meta("end_role") && (outer.handler || context.role.is_none()) => {
                 let location = if outer.handler { "a handler" } else { "outside of a role" };
@@ -461,7 +468,8 @@ impl<'a> PlayExpander<'a> {
                     Diagnostic::input("`meta: end_role` is used outside a role").at(&task.place);
                 let error = error.hint("use `end_play` or `end_host` outside of roles");
                 return Err(Box::new(
-                    error.said(format!("Cannot execute 'end_role' from {location}")),
+                    error
+                        .with_ansible_message(format!("Cannot execute 'end_role' from {location}")),
                 ));
             }
             "import_tasks" => return self.import_tasks(task, &notifying()),
@@ -497,7 +505,7 @@ impl<'a> PlayExpander<'a> {
                 task,
                 context.others.get("module_defaults").into_iter().flatten(),
             );
-            self.out.problems.extend(super::check::mistakes(
+            self.out.problems.extend(super::check::static_errors(
                 task,
                 &self.compiler.templates,
                 defaults,

@@ -123,7 +123,7 @@ impl Dependencies {
     }
 
     /// Indexes the task, block and role variables that are in scope for these steps.
-    pub fn take_in(&mut self, steps: &[Arc<Step>]) {
+    pub fn index_variables(&mut self, steps: &[Arc<Step>]) {
         let mut seen = HashSet::new();
         for context in steps.iter().map(|step| &step.context) {
             self.here |= context.others.contains_key("connection");

@@ -17,7 +17,7 @@ pub use crate::compat::graph_scheduler::*;
 /// The result of a node: an optional modification of the graph after it. Added nodes must wait for
 /// this node, directly or indirectly. Its existing successors may be made to wait for the new
 /// nodes.
-pub type Growth<N, E> = Option<Box<dyn FnOnce(&mut StableDiGraph<N, E>, NodeIndex) + Send>>;
+pub type GraphEdit<N, E> = Option<Box<dyn FnOnce(&mut StableDiGraph<N, E>, NodeIndex) + Send>>;
 
 /// Lets a node's successors start while it is still running.
 #[derive(Clone)]
@@ -48,7 +48,7 @@ pub async fn walk<N, E, F>(dag: &mut StableDiGraph<N, E>, use_worker_threads: bo
 where
     N: Clone + 'static,
     E: 'static,
-    F: FnMut(N, Continuation) -> BoxFuture<'static, Growth<N, E>>,
+    F: FnMut(N, Continuation) -> BoxFuture<'static, GraphEdit<N, E>>,
 {
     let (free, mut freed) = unbounded_channel();
     let mut running = if use_worker_threads {
@@ -121,7 +121,7 @@ impl Waiting {
         &mut self,
         dag: &mut StableDiGraph<N, E>,
         node: NodeIndex,
-        growth: Growth<N, E>,
+        growth: GraphEdit<N, E>,
     ) -> Vec<NodeIndex> {
         if self.has_released(node) {
             return Vec::new();

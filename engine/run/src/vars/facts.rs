@@ -126,7 +126,7 @@ pub(super) fn restricted_fact_warning(name: &str, host: &str) -> Diagnostic {
     let warning = Diagnostic::input(format!(
         "the fact `{name}` of host `{host}` is not available as a variable: {why}"
     ));
-    warning.said(format!("Removed restricted key from module data: {name}"))
+    warning.with_ansible_message(format!("Removed restricted key from module data: {name}"))
 }
 
 #[cfg(test)]

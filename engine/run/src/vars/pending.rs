@@ -72,7 +72,7 @@ impl PendingView {
     /// Creates a fresh view with the pending steps of `view`, if any, plus one more step with these
     /// effects.
     #[must_use]
-    pub fn behind_one_more(
+    pub fn with_one_more_step(
         view: Option<&PendingView>,
         effects: Arc<ExpectedEffects>,
     ) -> PendingView {

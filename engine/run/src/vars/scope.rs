@@ -96,7 +96,7 @@ impl HostScope {
     /// Returns this scope for another host, without the task's context (its role, `vars` and
     /// keywords).
     #[must_use]
-    pub fn elsewhere(&self, host: &str) -> HostScope {
+    pub fn for_other_host(&self, host: &str) -> HostScope {
         let host = Some(self.fleet.memory(host));
         self.clone().with(|levels| (levels.host, levels.context) = (host, None))
     }
@@ -126,7 +126,7 @@ impl HostScope {
     /// Returns the scope for values that control where and as which user tasks run. In it, facts do
     /// not override the user's variables.
     #[must_use]
-    pub fn as_told(&self) -> HostScope {
+    pub fn for_connection(&self) -> HostScope {
         if self.0.as_told {
             self.clone()
         } else {
@@ -136,7 +136,7 @@ impl HostScope {
 
     /// Sets whether `no_log` applies.
     #[must_use]
-    pub fn hiding(&self, hidden: bool) -> HostScope {
+    pub fn with_no_log(&self, hidden: bool) -> HostScope {
         if self.0.hidden == hidden {
             self.clone()
         } else {
@@ -152,9 +152,9 @@ impl HostScope {
 
     /// Adds one more unfinished step.
     #[must_use]
-    pub fn behind_step(self, effects: Arc<ExpectedEffects>) -> HostScope {
+    pub fn with_pending_step(self, effects: Arc<ExpectedEffects>) -> HostScope {
         let pending =
-            Some(Arc::new(PendingView::behind_one_more(self.pending.as_deref(), effects)));
+            Some(Arc::new(PendingView::with_one_more_step(self.pending.as_deref(), effects)));
         self.with_pending(pending)
     }
 
@@ -305,7 +305,7 @@ impl Levels {
     }
 
     /// Passes to `take` the values of `name` in precedence levels 11 to 2: facts, inventory, role
-    /// defaults. With `as_told`, facts come last.
+    /// defaults. With `for_connection`, facts come last.
     fn visit_host_and_defaults(&self, name: &str, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
         if !self.as_told {
             self.visit_facts(name, take)?;

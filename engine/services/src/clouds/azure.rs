@@ -307,7 +307,7 @@ impl<'a> Account<'a> {
         let validate_certs = self.field("cert_validation_mode") != Some("ignore");
         Ok(Api {
             validate_certs,
-            ..Api::new("Azure", self.cloud.manager.as_str(), self.around).bearing(&token)
+            ..Api::new("Azure", self.cloud.manager.as_str(), self.around).with_bearer_token(&token)
         })
     }
 
@@ -317,7 +317,7 @@ impl<'a> Account<'a> {
     /// The credentials are rejected.
     pub fn vault(&self, url: &str) -> Result<Api<'a>> {
         Ok(Api::new("the key vault", url.trim_end_matches('/'), self.around)
-            .bearing(&self.token(&format!("https://{}", self.cloud.vaults))?))
+            .with_bearer_token(&self.token(&format!("https://{}", self.cloud.vaults))?))
     }
 
     /// Returns the configured subscription id, else the first that this account can list.

@@ -46,7 +46,7 @@ pub fn api<'a>(
 ) -> Result<Api<'a>> {
     let other = around.get(&format!("CLOUDSDK_API_ENDPOINT_OVERRIDES_{}", name.to_uppercase()));
     Ok(Api::new(title, other.unwrap_or(usual).trim_end_matches('/'), around)
-        .bearing(&token(chosen, around)?))
+        .with_bearer_token(&token(chosen, around)?))
 }
 
 /// Obtains an access token as selected by `auth_kind`, by default from the application default

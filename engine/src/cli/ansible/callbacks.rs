@@ -6,8 +6,8 @@ use crate::cli::setup::config::Config;
 use playbook::library;
 use report::ansible::JobEvents;
 use report::listeners::{
-    Callback, JsonOutput, Junit, JunitOptions, Letter, Listener, LogPlays, Login, Mail, Notices,
-    ProfileTasks, PythonCallbacks, Slack, Timer, Way, When,
+    Callback, JsonOutput, Junit, JunitOptions, Listener, LogPlays, Login, Mail, MailDelivery,
+    MailEnvelope, Notices, ProfileTasks, PythonCallbacks, Slack, Timer, When,
 };
 use report::tree::Tree;
 use serde_json::{Map, Value as Json, json};
@@ -94,7 +94,7 @@ pub(crate) fn start_callbacks(config: &Config, about: &RunInfo) -> Option<JobEve
             .map(|callbacks| Box::new(callbacks) as Box<dyn Listener>),
     );
     all.extend(json.map(|json| Box::new(json) as Box<dyn Listener>));
-    JobEvents::heard_by(&about.playbook.display().to_string(), all)
+    JobEvents::start_with_listeners(&about.playbook.display().to_string(), all)
 }
 
 /// Returns a callback's name without its collection.
@@ -315,8 +315,8 @@ fn builtin_callback(config: &Config, name: &str) -> Option<Option<Box<dyn Listen
                 .and_then(|text| text.parse().ok())
                 .unwrap_or(DEFAULT_SMTP_PORT);
             let to = if list("to").is_empty() { vec!["root".into()] } else { list("to") };
-            Some(Box::new(Mail(Letter {
-                way: Way::Server(server, port, None),
+            Some(Box::new(Mail(MailEnvelope {
+                way: MailDelivery::Server(server, port, None),
                 from,
                 to,
                 cc: list("cc"),
@@ -368,7 +368,7 @@ fn configured_notifications(config: &Config) -> Option<Notices> {
             When::Always
         }
     };
-    let way = setting("smtp").map_or(Way::Sendmail, |server| {
+    let way = setting("smtp").map_or(MailDelivery::Sendmail, |server| {
         let (name, port) = server
             .rsplit_once(':')
             .and_then(|(name, port)| Some((name, port.parse().ok()?)))
@@ -380,12 +380,13 @@ fn configured_notifications(config: &Config) -> Option<Notices> {
             user,
             password: password.trim_end_matches(['\r', '\n']).to_owned(),
         });
-        Way::Server(name.to_owned(), port, login)
+        MailDelivery::Server(name.to_owned(), port, login)
     });
     let from = setting("mail_from").unwrap_or_else(|| {
         format!("engine@{}", rustix::system::uname().nodename().to_string_lossy())
     });
-    let mail = (!to.is_empty()).then(|| Letter { way, from, to, cc: Vec::new(), bcc: Vec::new() });
+    let mail =
+        (!to.is_empty()).then(|| MailEnvelope { way, from, to, cc: Vec::new(), bcc: Vec::new() });
     Some(Notices {
         when,
         webhook,

@@ -15,7 +15,7 @@ use catalog::{Catalog, Entry, PLUGIN_TYPES};
 use clap::Parser;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
 pub(super) use python::string_constant as python_text;
-use report::ansible::familiar_json;
+use report::ansible::ansible_json;
 use serde_json::{Map, Value as Json, json};
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -108,7 +108,7 @@ impl DocProgram {
             }
         }
         if self.json {
-            print(&familiar_json(&Json::Object(found)));
+            print(&ansible_json(&Json::Object(found)));
         } else if self.snippet {
             found.iter().for_each(|(name, documented)| {
                 print(&snippet::render(&self.kind, name, documented))
@@ -149,7 +149,7 @@ impl DocProgram {
         if self.json {
             let all: Map<String, Json> =
                 summaries.into_iter().map(|(name, text)| (name, text.into())).collect();
-            return print(&familiar_json(&Json::Object(all)));
+            return print(&ansible_json(&Json::Object(all)));
         }
         let width =
             summaries.iter().map(|(name, _)| name.chars().count()).max().unwrap_or_default();
@@ -164,7 +164,7 @@ impl DocProgram {
     fn print_roles(&self, roles: &roles::Roles) -> u8 {
         if self.list || self.files {
             let all = roles.summaries(&self.names);
-            print(&if self.json { familiar_json(&all) } else { roles::format_list(&all) });
+            print(&if self.json { ansible_json(&all) } else { roles::format_list(&all) });
             return EXIT_DONE;
         }
         if self.names.is_empty() {
@@ -182,7 +182,7 @@ impl DocProgram {
             }
         }
         if self.json {
-            print(&familiar_json(&Json::Object(found)));
+            print(&ansible_json(&Json::Object(found)));
         } else {
             found.iter().for_each(|(name, documented)| print(&page::render_role(name, documented)));
         }
@@ -203,7 +203,7 @@ impl DocProgram {
                 wanted.map(|(name, entry)| (name, catalog.documentation(kind, &entry))).collect();
             all.insert((*kind).to_owned(), Json::Object(of_kind));
         }
-        print(&familiar_json(&json!({ "all": all })));
+        print(&ansible_json(&json!({ "all": all })));
         EXIT_DONE
     }
 }

@@ -8,7 +8,7 @@ use crate::cli::setup::session::{Session, runtime};
 use clap::Parser;
 use language::diagnostic::Diagnostic;
 use plan::event::Observers;
-use report::ansible::{AnsibleOutput, Console, ResultLayout, Style, complaint};
+use report::ansible::{AnsibleOutput, Console, ResultLayout, Style, error_block};
 use report::minimal::Minimal;
 use run::apply::{HostExit, PlayUse, Run};
 use std::process::ExitCode;
@@ -86,7 +86,7 @@ impl Options {
                 None => code,
             },
             Err(errors) => {
-                errors.iter().for_each(|error| eprint(&Paint::stderr().red(&complaint(error))));
+                errors.iter().for_each(|error| eprint(&Paint::stderr().red(&error_block(error))));
                 let missing = errors.iter().any(is_missing_file_error);
                 if missing { EXIT_ERROR } else { EXIT_PARSE_ERROR }
             }
@@ -152,7 +152,7 @@ impl Options {
                 ));
             }
         }
-        ansible_output.know_patterns(|| {
+        ansible_output.set_host_patterns(|| {
             let used = session.playbooks.iter().filter_map(|path| {
                 Some(run.flatten(path, &[], 0).ok()?.into_iter().zip(run.listings(path).ok()?))
             });
@@ -165,7 +165,7 @@ impl Options {
             let outcome = run.playbooks(&session.playbooks).await;
             if keeps_ledger {
                 run.recognise().await;
-                run.write_down(outcome.is_ok() && run.ended_well()).await;
+                run.record_run_end(outcome.is_ok() && run.completed_all_work()).await;
             }
             run.remotes.close().await;
             outcome
@@ -183,7 +183,7 @@ impl Options {
         // As in Ansible, an unmatched `--start-at-task` does not fail the run.
         run.unmatched_start()
             .iter()
-            .for_each(|error| eprint(&Paint::stderr().red(&complaint(error))));
+            .for_each(|error| eprint(&Paint::stderr().red(&error_block(error))));
         self.write_retry_file(&config, &run);
         Ok(ansible_exit_code(&run))
     }

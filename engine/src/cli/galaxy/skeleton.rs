@@ -70,7 +70,7 @@ impl Skeleton {
                 "the skeleton directory `{}` does not exist",
                 folder.display()
             ));
-            return Err(Box::new(error.said(format!(
+            return Err(Box::new(error.with_ansible_message(format!(
                 "- the skeleton path '{}' does not exist, cannot init {kind}",
                 folder.display()
             ))));

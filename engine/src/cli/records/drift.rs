@@ -179,7 +179,7 @@ fn without_partly_checked(plan: &Plan, gaps: &DriftGaps) -> Plan {
         .map(|one| one.host.as_str());
     let mut hosts: HashSet<&str> =
         unread.chain(gaps.unchecked.iter().map(|one| one.host.as_str())).collect();
-    hosts.retain(|host| plan.of_host(host).all(|(_, row)| !row.says_anything()));
+    hosts.retain(|host| plan.of_host(host).all(|(_, row)| !row.is_worth_showing()));
     plan.plays.iter_mut().for_each(|play| play.hosts.retain(|host| !hosts.contains(host.as_str())));
     plan
 }

@@ -7,7 +7,7 @@ use language::files::project::{Project, commit};
 use std::path::PathBuf;
 use terminal::legible::line;
 use terminal::output::eprint;
-use transport::bus::{Bus, LeftRun};
+use transport::bus::{AbandonedRun, Bus};
 
 impl Server {
     /// Resumes this repository's runs whose controllers have died, one at a time. Returns the
@@ -15,7 +15,7 @@ impl Server {
     pub(super) async fn take_over(&self, job: &str) -> Option<u8> {
         // Open a new connection for each poll, in case the previous one has broken.
         let bus = Bus::new(self.bus.clone()?);
-        let left = match bus.left().await {
+        let left = match bus.abandoned_runs().await {
             Ok(left) => left,
             Err(error) => {
                 eprint(&format!("{job}: {}\n", line(&error.to_string())));
@@ -35,7 +35,7 @@ impl Server {
     /// Claims one abandoned run, resumes it in a child process and returns the exit code, or
     /// `EXIT_STALE` if this clone is at a different commit. Returns `None` if the run belongs to
     /// another project or cannot be claimed.
-    async fn resume_run(&self, job: &str, left: &mut LeftRun) -> Option<u8> {
+    async fn resume_run(&self, job: &str, left: &mut AbandonedRun) -> Option<u8> {
         let run = left.record.clone();
         let base_directory = self.folder.canonicalize().unwrap_or_else(|_| self.folder.clone());
         let folder = repository(&base_directory).unwrap_or(&base_directory).join(&run.folder);

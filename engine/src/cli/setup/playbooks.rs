@@ -31,14 +31,14 @@ pub(super) fn missing_playbook_error(path: &Path) -> Diagnostic {
         let inside =
             ["site.yaml", "site.yml"].map(|name| path.join(name)).into_iter().find(|p| p.is_file());
         let error = Diagnostic::input(format!("playbook `{shown}` is a directory"))
-            .said(format!("the playbook: {shown} does not appear to be a file"));
+            .with_ansible_message(format!("the playbook: {shown} does not appear to be a file"));
         return match inside {
             Some(inside) => error.hint(format!("did you mean `{}`?", inside.display())),
             None => error.hint("pass the path of a YAML file that contains plays"),
         };
     }
     let error = Diagnostic::input(format!("playbook `{shown}` does not exist"))
-        .said(format!("the playbook: {shown} could not be found"));
+        .with_ansible_message(format!("the playbook: {shown} could not be found"));
     match language::files::near(path) {
         Some(near) => {
             error.hint(format!("did you mean `{}`?", path.with_file_name(near).display()))

@@ -30,8 +30,8 @@ pub use keys::{BusFolder, KeyLine};
 pub use worker::{Reach, WorkerOptions, serve};
 
 pub(crate) use link::Route;
+pub use runs::AbandonedRun;
 pub use runs::KeptRun;
-pub use runs::LeftRun;
 pub use runs::RunRecord;
 
 use super::{Connection, ConnectionKind, Transport};

@@ -86,7 +86,7 @@ struct Entry {
 }
 
 /// An abandoned run, whose controller has stopped sending heartbeats.
-pub struct LeftRun {
+pub struct AbandonedRun {
     /// The record that its controller last wrote.
     pub record: RunRecord,
     bucket: kv::Store,
@@ -146,7 +146,7 @@ impl Bus {
     ///
     /// # Errors
     /// The bus cannot be queried.
-    pub async fn left(&self) -> Result<Vec<LeftRun>> {
+    pub async fn abandoned_runs(&self) -> Result<Vec<AbandonedRun>> {
         let joined = self.joined().await?;
         let peers = self.address.folder.peers()?;
         let bucket = bucket(&joined.client).await?;
@@ -161,7 +161,7 @@ impl Bus {
         });
         let opened = same.filter_map(|entry| {
             let record = decrypt_record(&entry.value, &entry.key, &joined.key, &peers)?;
-            Some(LeftRun {
+            Some(AbandonedRun {
                 record,
                 bucket: bucket.clone(),
                 value: entry.value,
@@ -249,7 +249,7 @@ impl Drop for KeptRun {
     }
 }
 
-impl LeftRun {
+impl AbandonedRun {
     /// Claims the abandoned run for this controller by compare-and-swap. Returns false if that
     /// fails, for example because another controller was faster.
     pub async fn claim(&mut self) -> bool {

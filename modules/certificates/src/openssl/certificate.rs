@@ -115,7 +115,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let self_signed = check(args)?;
     let display_name = path.display().to_string();
     let outcome = sources(args).with("filename", display_name);
-    let planned = host.is_to_be_made(&path);
+    let planned = host.is_generated_during_apply(&path);
     let generated = if planned { None } else { sign_candidate(args, self_signed, host)? };
     let existing = host.files().read(&path)?;
     let same = match (&existing, &generated) {
@@ -238,7 +238,7 @@ pub(super) fn sign_candidate(
             .into_iter()
             .flatten()
     {
-        if host.is_to_be_made(path) {
+        if host.is_generated_during_apply(path) {
             return Ok(None);
         }
     }

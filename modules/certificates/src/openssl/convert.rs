@@ -66,7 +66,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let generated = match source.read(host) {
         // The plan has yet to create the source key, so the converted key is unknown too.
         Err(ModuleError::Unknown(_))
-            if args.src_path.as_ref().is_some_and(|path| host.is_to_be_made(path)) =>
+            if args.src_path.as_ref().is_some_and(|path| host.is_generated_during_apply(path)) =>
         {
             None
         }
@@ -75,7 +75,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let existing = host.files().read(&path)?;
     let same = match (&existing, &generated) {
         (Some(existing), Some((form, key, _))) => contains_key(existing, form, key, host)?,
-        _ => host.is_to_be_made(&path),
+        _ => host.is_generated_during_apply(&path),
     };
     let make = |_: &mut Host| Ok(generated.map(|(.., written)| written).unwrap_or_default());
     converge_generated_file(&path, desired, same, args.backup, Outcome::new(), host, make)
@@ -146,19 +146,19 @@ mod tests {
             (json!({"format": "pkcs1"}), "-----BEGIN RSA"),
             (json!({"dest_passphrase": ""}), "-----BEGIN PRIVATE"),
         ] {
-            assert_eq!(bench.law(&MODULE, rsa(more.clone())).1.len(), 1, "{more}");
+            assert_eq!(bench.assert_converges(&MODULE, rsa(more.clone())).1.len(), 1, "{more}");
             assert!(bench.read("new").unwrap().starts_with(head), "{more}");
         }
         assert!(bench.failure(&MODULE, rsa(json!({"format": "raw"}))).contains("no raw form"));
         assert!(
             bench.failure(&MODULE, rsa(json!({"src_passphrase": "wrong"}))).contains("passphrase")
         );
-        bench.law(
+        bench.assert_converges(
             &MODULE,
             json!({"src_path": "/scratch/ed", "dest_path": "/scratch/raw", "format": "raw"}),
         );
         assert_eq!(std::fs::read(bench.path("raw")).unwrap().len(), 32);
-        bench.law(
+        bench.assert_converges(
             &MODULE,
             json!({"src_path": "/scratch/raw", "dest_path": "/scratch/back", "format": "pkcs8"}),
         );

@@ -169,13 +169,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let public = match key.public(host) {
         // The plan has yet to create the key, so the CRL is unknown too.
         Err(ModuleError::Unknown(_))
-            if args.privatekey_path.as_ref().is_some_and(|path| host.is_to_be_made(path)) =>
+            if args
+                .privatekey_path
+                .as_ref()
+                .is_some_and(|path| host.is_generated_during_apply(path)) =>
         {
             None
         }
         public => Some(public?),
     };
-    let planned = host.is_to_be_made(&path);
+    let planned = host.is_generated_during_apply(&path);
     let existing = if planned { None } else { host.files().read(&path)? };
     let old = existing
         .as_deref()
@@ -237,7 +240,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         host,
         make,
     )?;
-    if host.is_to_be_made(&path) {
+    if host.is_generated_during_apply(&path) {
         return Ok(with_unknown_crl(args, outcome));
     }
     let content = host.files().read(&path)?.unwrap_or_default();
@@ -560,7 +563,11 @@ mod tests {
                 1,
             ),
         ] {
-            assert_eq!(bench.law(&MODULE, list(more.clone())).1.len(), changes, "{more}");
+            assert_eq!(
+                bench.assert_converges(&MODULE, list(more.clone())).1.len(),
+                changes,
+                "{more}"
+            );
         }
         let command = ["crl", "-inform", "DER", "-noout", "-text", "-in"].map(String::from);
         let output = std::process::Command::new("openssl")
@@ -594,7 +601,7 @@ mod tests {
             )
         };
         let mut revoked = |all: Json, mode: &str| {
-            let (outcome, changes) = bench.law(&MODULE, dated(all, mode));
+            let (outcome, changes) = bench.assert_converges(&MODULE, dated(all, mode));
             let numbers = |one: &Value| {
                 format!("{}:{}", one.get("serial_number").unwrap(), one.get("reason").unwrap())
             };
@@ -634,7 +641,7 @@ mod tests {
                 .failure(&MODULE, dated(json!([{"serial_number": 6}]), "update"))
                 .contains("would be lost")
         );
-        bench.law(&MODULE, dated(json!([{"serial_number": 6}]), "generate"));
+        bench.assert_converges(&MODULE, dated(json!([{"serial_number": 6}]), "generate"));
     }
 
     #[test]
@@ -657,12 +664,12 @@ mod tests {
             let error = bench.failure(&MODULE, list(more.clone()));
             assert!(error.contains(why), "{more}: {error}");
         }
-        bench.law(
+        bench.assert_converges(
             &MODULE,
             list(
                 json!({"revoked_certificates": [{"serial_number": "01:02:AF"}], "serial_numbers": "hex-octets", "ignore_timestamps": true}),
             ),
         );
-        bench.law(&MODULE, list(json!({"state": "absent"})));
+        bench.assert_converges(&MODULE, list(json!({"state": "absent"})));
     }
 }

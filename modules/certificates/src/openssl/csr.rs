@@ -133,7 +133,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let outcome = argument_outcome(args)?.with("filename", display_name);
     let generated = generate_csr(args, host)?;
     let existing = host.files().read(&path)?;
-    let planned = host.is_to_be_made(&path);
+    let planned = host.is_generated_during_apply(&path);
     let same = match (&existing, &generated) {
         _ if planned => true,
         (Some(existing), Some(generated)) => is_equivalent(args, existing, generated, host)?,
@@ -223,7 +223,7 @@ pub(super) fn generate_csr(args: &Args, host: &mut Host) -> Result<Option<Vec<u8
     match generated {
         // The plan has yet to create the key, so the CSR is unknown too.
         Err(ModuleError::Unknown(_))
-            if args.privatekey_path.as_ref().is_some_and(|p| host.is_to_be_made(p)) =>
+            if args.privatekey_path.as_ref().is_some_and(|p| host.is_generated_during_apply(p)) =>
         {
             Ok(None)
         }

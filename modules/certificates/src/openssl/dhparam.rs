@@ -52,7 +52,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let outcome =
         Outcome::new().with("filename", path.display().to_string()).with("size", args.size);
-    let fits = host.is_to_be_made(&path) || has_requested_size(args, &path, host)?;
+    let fits = host.is_generated_during_apply(&path) || has_requested_size(args, &path, host)?;
     let size = args.size.to_string();
     let make = |host: &mut Host| {
         Ok(host

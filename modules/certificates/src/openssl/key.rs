@@ -92,7 +92,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     check(args)?;
     let desired = with_mode(args.desired(), 0o600);
     let display_name = path.display().to_string();
-    if host.is_to_be_made(&path) {
+    if host.is_generated_during_apply(&path) {
         host.files().converge(&path, &desired)?;
         return Ok(base_outcome(args).with("filename", display_name).with_unknown("fingerprint"));
     }
@@ -105,7 +105,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             step.key(args, &old, host)
         })?;
     if args.return_content {
-        let planned = host.is_to_be_made(&path);
+        let planned = host.is_generated_during_apply(&path);
         let raw = if planned {
             None
         } else {
@@ -115,7 +115,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             raw.map_or_else(|| returned(&path, host), |key| Ok(STANDARD.encode(key).into()))?;
         outcome = outcome.with("privatekey", key.into_secret());
     }
-    if host.is_to_be_made(&path) {
+    if host.is_generated_during_apply(&path) {
         return Ok(outcome.with_unknown("fingerprint"));
     }
     let content = host.files().read(&path)?.unwrap_or_default();

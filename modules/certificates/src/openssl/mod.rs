@@ -146,13 +146,13 @@ fn sort_extension_values(text: &str) -> String {
 /// Fails unless the input file exists. The error is `Unknown` if the plan will or may create it.
 /// `what` names the file in messages.
 fn require_input_file(path: &Path, what: &str, host: &mut Host) -> Result<(), ModuleError> {
-    if host.is_to_be_made(path) {
+    if host.is_generated_during_apply(path) {
         return Err(ModuleError::Unknown(format!("the {what} {}", path.display())));
     }
     if host.files().stat_followed(path)?.is_some() {
         return Ok(());
     }
-    Err(match host.may_still_come(HostObject::Path(path)) {
+    Err(match host.pending_creator(HostObject::Path(path)) {
         Some(why) => ModuleError::Unknown(format!("the {what} {} ({why})", path.display())),
         None => ModuleError::failed(format!("The {what} {} does not exist", path.display())),
     })
@@ -177,7 +177,7 @@ fn converge_generated_file(
 ) -> Result<Outcome, ModuleError> {
     let backup_path = match keep_content {
         true => host.files().converge(path, &desired).map(|_| None)?,
-        false => host.edit_made(path, desired, backup, "openssl", make)?,
+        false => host.write_generated(path, desired, backup, "openssl", make)?,
     };
     Ok(host.with_copy(outcome, backup_path))
 }
@@ -210,7 +210,7 @@ fn with_mode(mut desired: Desired, mode: u32) -> Desired {
 /// Returns the file's content as a return value, which is unknown if the plan has yet to write the
 /// file.
 fn returned(path: &Path, host: &mut Host) -> Result<Value, ModuleError> {
-    if host.is_to_be_made(path) {
+    if host.is_generated_during_apply(path) {
         return Ok(Value::unknown(path.display().to_string()));
     }
     Ok(host.files().read(path)?.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).into())
@@ -225,7 +225,7 @@ mod tests {
     fn keys_requests_and_certificates() {
         let mut bench = Bench::new();
         let key = json!({"path": "/scratch/key.pem", "type": "ECC", "curve": "secp256r1"});
-        let (outcome, changes) = bench.law(&super::key::MODULE, key);
+        let (outcome, changes) = bench.assert_converges(&super::key::MODULE, key);
         assert_eq!((returned(&outcome, "type").as_str(), changes.len()), ("ECC", 1));
         assert!(!format!("{changes:?}").contains("PRIVATE KEY"), "a key is shown nowhere");
         assert!(
@@ -239,40 +239,46 @@ mod tests {
         let csr = json!({"path": "/scratch/a.csr", "privatekey_path": "/scratch/key.pem", "common_name": "a.example.org", "country_name": "DE",
             "subject_alt_name": ["DNS:a.example.org", "IP:10.0.0.1"], "key_usage": ["digitalSignature", "Key Encipherment"],
             "extended_key_usage": ["serverAuth"], "basic_constraints": ["CA:FALSE"], "basic_constraints_critical": true});
-        bench.law(&super::csr::MODULE, csr.clone());
+        bench.assert_converges(&super::csr::MODULE, csr.clone());
         let mut other = csr.clone();
         other["subject_alt_name"] = json!(["DNS:b.example.org"]);
-        bench.law(&super::csr::MODULE, other);
+        bench.assert_converges(&super::csr::MODULE, other);
         let own = json!({"path": "/scratch/a.crt", "privatekey_path": "/scratch/key.pem", "csr_path": "/scratch/a.csr", "provider": "selfsigned"});
-        bench.law(&super::certificate::MODULE, own.clone());
+        bench.assert_converges(&super::certificate::MODULE, own.clone());
         // A changed CSR regenerates the certificate.
-        bench.law(&super::csr::MODULE, csr);
-        assert_eq!(bench.law(&super::certificate::MODULE, own).1.len(), 1);
+        bench.assert_converges(&super::csr::MODULE, csr);
+        assert_eq!(bench.assert_converges(&super::certificate::MODULE, own).1.len(), 1);
         // A private CA.
-        bench.law(
+        bench.assert_converges(
             &super::key::MODULE,
             json!({"path": "/scratch/ca.key", "type": "Ed25519", "passphrase": "it's secret"}),
         );
-        bench.law(
+        bench.assert_converges(
             &super::csr::MODULE,
             json!({"path": "/scratch/ca.csr", "privatekey_path": "/scratch/ca.key", "privatekey_passphrase": "it's secret",
             "common_name": "CA", "basic_constraints": ["CA:TRUE"], "use_common_name_for_san": false}),
         );
-        bench.law(
+        bench.assert_converges(
             &super::certificate::MODULE,
             json!({"path": "/scratch/ca.crt", "privatekey_path": "/scratch/ca.key",
             "privatekey_passphrase": "it's secret", "csr_path": "/scratch/ca.csr", "provider": "selfsigned"}),
         );
         let signed = json!({"path": "/scratch/b.crt", "csr_path": "/scratch/a.csr", "provider": "ownca", "ownca_path": "/scratch/ca.crt",
             "ownca_privatekey_path": "/scratch/ca.key", "ownca_privatekey_passphrase": "it's secret", "ownca_not_after": "+90d"});
-        bench.law(&super::certificate::MODULE, signed);
-        bench.law(
+        bench.assert_converges(&super::certificate::MODULE, signed);
+        bench.assert_converges(
             &super::publickey::MODULE,
             json!({"path": "/scratch/key.pub", "privatekey_path": "/scratch/key.pem"}),
         );
-        bench.law(&super::dhparam::MODULE, json!({"path": "/scratch/dh.pem", "size": 512}));
+        bench.assert_converges(
+            &super::dhparam::MODULE,
+            json!({"path": "/scratch/dh.pem", "size": 512}),
+        );
         assert!(bench.read("dh.pem").unwrap().contains("BEGIN DH PARAMETERS"));
-        bench.law(&super::dhparam::MODULE, json!({"path": "/scratch/dh.pem", "state": "absent"}));
+        bench.assert_converges(
+            &super::dhparam::MODULE,
+            json!({"path": "/scratch/dh.pem", "state": "absent"}),
+        );
     }
 
     #[test]
@@ -281,7 +287,14 @@ mod tests {
         let mut text = |module, args: serde_json::Value, what: &str| {
             let mut args = args;
             args["return_content"] = json!(true);
-            bench.law(module, args).0.returns.get(what).expect("returned").reveal().to_string()
+            bench
+                .assert_converges(module, args)
+                .0
+                .returns
+                .get(what)
+                .expect("returned")
+                .reveal()
+                .to_string()
         };
         let key = |name: &str| json!({"path": format!("/scratch/{name}.key"), "type": "ECC", "curve": "secp256r1"});
         let (own, authority) = (
@@ -312,9 +325,17 @@ mod tests {
             )
             .contains("BEGIN DH PARAMETERS")
         );
-        assert_eq!(bench.law(&super::pipe::csr::MODULE, piped).1, [], "the request says the same");
-        let info =
-            bench.law(&crate::x509::certificate::MODULE, json!({"path": "/scratch/own.crt"})).0;
+        assert_eq!(
+            bench.assert_converges(&super::pipe::csr::MODULE, piped).1,
+            [],
+            "the request says the same"
+        );
+        let info = bench
+            .assert_converges(
+                &crate::x509::certificate::MODULE,
+                json!({"path": "/scratch/own.crt"}),
+            )
+            .0;
         assert_eq!(returned(&info, "public_key"), public);
     }
 
@@ -346,7 +367,7 @@ mod tests {
             let key = merged(json!({"path": "/scratch/key", "type": kind, "force": true}), &more);
             bench.apply(&super::key::MODULE, key);
             let public = json!({"path": "/scratch/key.pub", "privatekey_path": "/scratch/key", "format": "OpenSSH"});
-            bench.law(&super::publickey::MODULE, public);
+            bench.assert_converges(&super::publickey::MODULE, public);
             let own = bench.read("key.pub").unwrap();
             // OpenSSH cannot read an Ed25519 private key in openssl's format, but it can validate
             // the public key.
@@ -369,9 +390,9 @@ mod tests {
                 .failure(&super::key::MODULE, raw(json!({"passphrase": "x"})))
                 .contains("cannot be encrypted")
         );
-        bench.law(&super::key::MODULE, raw(json!({})));
+        bench.assert_converges(&super::key::MODULE, raw(json!({})));
         assert_eq!(std::fs::read(bench.path("raw")).unwrap().len(), 32);
-        bench.law(
+        bench.assert_converges(
             &super::key::MODULE,
             raw(json!({"format": "pkcs8", "format_mismatch": "convert"})),
         );
@@ -391,13 +412,17 @@ mod tests {
                 "selfsigned_not_before": "20200101000000Z", "selfsigned_not_after": not_after
             })
         };
-        let (outcome, _) = bench.law(&super::certificate::MODULE, certificate("20400101000000Z"));
+        let (outcome, _) =
+            bench.assert_converges(&super::certificate::MODULE, certificate("20400101000000Z"));
         assert_eq!(
             (returned(&outcome, "notBefore").as_str(), returned(&outcome, "notAfter").as_str()),
             ("20200101000000Z", "20400101000000Z")
         );
         assert_eq!(
-            bench.law(&super::certificate::MODULE, certificate("20410101000000Z")).1.len(),
+            bench
+                .assert_converges(&super::certificate::MODULE, certificate("20410101000000Z"))
+                .1
+                .len(),
             1
         );
     }
@@ -408,9 +433,12 @@ mod tests {
         let key = |more: serde_json::Value| {
             merged(json!({"path": "/scratch/k", "type": "ECC", "curve": "secp256r1"}), &more)
         };
-        bench.law(&super::key::MODULE, key(json!({})));
+        bench.assert_converges(&super::key::MODULE, key(json!({})));
         let first = bench.read("k");
-        bench.law(&super::key::MODULE, key(json!({"curve": "secp384r1", "regenerate": "never"})));
+        bench.assert_converges(
+            &super::key::MODULE,
+            key(json!({"curve": "secp384r1", "regenerate": "never"})),
+        );
         assert_eq!(bench.read("k"), first);
         assert!(
             bench
@@ -420,16 +448,26 @@ mod tests {
                 )
                 .contains("curve")
         );
-        bench.law(&super::key::MODULE, key(json!({"curve": "secp384r1", "backup": true})));
+        bench.assert_converges(
+            &super::key::MODULE,
+            key(json!({"curve": "secp384r1", "backup": true})),
+        );
         assert_ne!(bench.read("k"), first);
-        bench.law(
+        bench.assert_converges(
             &super::key::MODULE,
             key(json!({"curve": "secp384r1", "format": "pkcs8", "format_mismatch": "convert"})),
         );
         assert!(bench.read("k").unwrap().starts_with("-----BEGIN PRIVATE KEY"));
         let open = key(json!({"curve": "secp384r1", "passphrase": ""}));
-        assert_eq!(bench.law(&super::key::MODULE, open).1, [], "an empty passphrase is none");
-        bench.law(&super::key::MODULE, key(json!({"curve": "secp384r1", "passphrase": "x"})));
+        assert_eq!(
+            bench.assert_converges(&super::key::MODULE, open).1,
+            [],
+            "an empty passphrase is none"
+        );
+        bench.assert_converges(
+            &super::key::MODULE,
+            key(json!({"curve": "secp384r1", "passphrase": "x"})),
+        );
         assert!(bench.read("k").unwrap().contains("ENCRYPTED"));
         assert!(
             bench

@@ -105,7 +105,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let wanted = match wanted_contents(args, host) {
         // The plan has yet to create an input file, so the output is unknown too.
-        Err(ModuleError::Unknown(_)) if sources(args).any(|path| host.is_to_be_made(path)) => None,
+        Err(ModuleError::Unknown(_))
+            if sources(args).any(|path| host.is_generated_during_apply(path)) =>
+        {
+            None
+        }
         wanted => Some(wanted?),
     };
     let existing = host.files().read(&path)?;
@@ -115,7 +119,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         (Some(existing), Some(wanted)) => unpack(existing, args.passphrase.as_deref(), host)?
             .is_some_and(|archive| archive.is_same(wanted)),
-        _ => host.is_to_be_made(&path),
+        _ => host.is_generated_during_apply(&path),
     };
     let desired = with_mode(args.desired(), 0o400);
     let mut outcome = Outcome::new().with("filename", path.display().to_string());
@@ -143,7 +147,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         outcome = outcome.with("mode", format!("{:04o}", stat.mode));
     }
     Ok(match args.return_content {
-        true if host.is_to_be_made(&path) => outcome.with_unknown("pkcs12"),
+        true if host.is_generated_during_apply(&path) => outcome.with_unknown("pkcs12"),
         true => outcome.with(
             "pkcs12",
             Value::from(STANDARD.encode(host.files().read(&path)?.unwrap_or_default()))
@@ -411,11 +415,11 @@ mod tests {
             json!({"other_certificates": ["/scratch/ca.crt"], "passphrase": null}),
             json!({"encryption_level": "compatibility2022", "iter_size": 1000}),
         ] {
-            assert_eq!(bench.law(&MODULE, file(more.clone())).1.len(), 1, "{more}");
+            assert_eq!(bench.assert_converges(&MODULE, file(more.clone())).1.len(), 1, "{more}");
         }
         assert!(bench.tree().iter().any(|line| line.starts_with("own.p12 400 ")));
         let parse = json!({"path": "/scratch/all.pem", "action": "parse", "src": "/scratch/own.p12", "passphrase": "secret"});
-        let changes = bench.law(&MODULE, parse.clone()).1;
+        let changes = bench.assert_converges(&MODULE, parse.clone()).1;
         assert!(
             changes.len() == 1 && !format!("{changes:?}").contains("PRIVATE KEY"),
             "a key is shown nowhere"
@@ -432,7 +436,7 @@ mod tests {
                 .contains("Invalid password")
         );
         // Without a key, the archive is a certificate bundle.
-        bench.law(
+        bench.assert_converges(
             &MODULE,
             merged(
                 base.clone(),
@@ -446,7 +450,7 @@ mod tests {
                 .failure(&MODULE, json!({"path": "/scratch/x", "friendly_name": "x"}))
                 .contains("nothing to export")
         );
-        let (outcome, _) = bench.law(
+        let (outcome, _) = bench.assert_converges(
             &MODULE,
             json!({"path": "/scratch/own.p12", "state": "absent", "return_content": true}),
         );

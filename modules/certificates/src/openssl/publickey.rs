@@ -62,7 +62,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let public = match public(args, host) {
         // The plan has yet to create the private key, so the public key is unknown too.
         Err(ModuleError::Unknown(_))
-            if args.privatekey_path.as_ref().is_some_and(|path| host.is_to_be_made(path)) =>
+            if args
+                .privatekey_path
+                .as_ref()
+                .is_some_and(|path| host.is_generated_during_apply(path)) =>
         {
             None
         }

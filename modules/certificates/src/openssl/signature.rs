@@ -150,7 +150,7 @@ mod tests {
             for (file, valid) in [("file", "True"), ("other", "False")] {
                 let args = json!({"path": format!("/scratch/{file}"), "certificate_path": "/scratch/crt", "signature": signature});
                 assert_eq!(
-                    returned(&bench.law(&info::MODULE, args).0, "valid"),
+                    returned(&bench.assert_converges(&info::MODULE, args).0, "valid"),
                     valid,
                     "{kind} {file}"
                 );

@@ -90,12 +90,12 @@ mod tests {
         let text = include_str!("samples/ec.crt");
         bench.write("a.crt", text);
         let convert = |source: &str, dest: &str, format: &str| json!({"src_path": format!("/scratch/{source}"), "dest_path": format!("/scratch/{dest}"), "format": format});
-        bench.law(&MODULE, convert("a.crt", "a.der", "der"));
-        bench.law(&MODULE, convert("a.der", "b.crt", "pem"));
+        bench.assert_converges(&MODULE, convert("a.crt", "a.der", "der"));
+        bench.assert_converges(&MODULE, convert("a.der", "b.crt", "pem"));
         assert!(text.contains(bench.read("b.crt").unwrap().trim()));
         assert_eq!(
             bench
-                .law(
+                .assert_converges(
                     &MODULE,
                     merged(
                         convert("a.der", "a.crt", "der"),
@@ -110,7 +110,10 @@ mod tests {
         let two = merged(convert("two.crt", "c.crt", "pem"), &json!({"strict": true}));
         assert!(bench.failure(&MODULE, two).contains("2 PEM objects"));
         let given = |text: &str| json!({"src_content": text, "src_content_base64": true, "dest_path": "/scratch/d", "format": "der"});
-        bench.law(&MODULE, given(&STANDARD.encode(std::fs::read(bench.path("a.der")).unwrap())));
+        bench.assert_converges(
+            &MODULE,
+            given(&STANDARD.encode(std::fs::read(bench.path("a.der")).unwrap())),
+        );
         assert!(bench.failure(&MODULE, given("aGVsbG8=")).contains("not a certificate"));
         assert!(bench.failure(&MODULE, given("?")).contains("not Base64"));
     }

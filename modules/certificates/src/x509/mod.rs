@@ -49,12 +49,12 @@ fn read_input(
         (None, None) => Err(ModuleError::failed("one of the following is required: path, content")),
         (None, Some(content)) => Ok(content.as_bytes().to_vec()),
         (Some(path), None) => {
-            if host.is_to_be_made(path) {
+            if host.is_generated_during_apply(path) {
                 return Err(ModuleError::Unknown(path.display().to_string()));
             }
             match host.files().read(path)? {
                 Some(bytes) => Ok(bytes),
-                None => Err(match host.may_still_come(HostObject::Path(path)) {
+                None => Err(match host.pending_creator(HostObject::Path(path)) {
                     Some(why) => ModuleError::Unknown(format!("{} ({why})", path.display())),
                     None => ModuleError::failed(format!("{} does not exist", path.display())),
                 }),

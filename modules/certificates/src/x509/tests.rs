@@ -62,7 +62,7 @@ fn broken_ones_are_refused_and_harm_nothing() {
 #[test]
 fn validity_and_private_keys() {
     let mut bench = Bench::new();
-    let mut ask = |module, args: Json| bench.law(module, args).0;
+    let mut ask = |module, args: Json| bench.assert_converges(module, args).0;
     let text = include_str!("samples/ec.crt");
     let when = json!({"then": "20270101000000Z", "before": "20200101000000Z", "later": "+5200w1d"});
     let outcome = ask(&certificate::MODULE, json!({"content": text, "valid_at": when}));

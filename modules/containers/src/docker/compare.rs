@@ -29,7 +29,7 @@ pub enum Strictness {
 impl Shape {
     /// Returns the default strictness for options of this shape, used unless the task's
     /// `comparisons` names another.
-    pub fn usual(self) -> Strictness {
+    pub fn default_strictness(self) -> Strictness {
         match self {
             Shape::Value | Shape::List => Strictness::Strict,
             Shape::Set | Shape::Dict => Strictness::AllowMorePresent,

@@ -86,7 +86,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         format!("{line} in the container {}", args.container),
     ));
     let call = Call::post(format!("/containers/{}/exec", escaped(&args.container)), &body);
-    let Some(created) = host.tell_engine(&engine, &call)? else {
+    let Some(created) = host.docker_modify(&engine, &call)? else {
         let outcome = Outcome::new();
         return Ok(if args.detach {
             outcome.with_unknown("exec_id")
@@ -115,13 +115,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         patience: Some(Duration::ZERO),
         ..Call::post(format!("/exec/{id}/start"), &start)
     };
-    let answer =
-        host.tell_engine(&engine, &call)?.unwrap_or_default().require("cannot run the program")?;
+    let answer = host
+        .docker_modify(&engine, &call)?
+        .unwrap_or_default()
+        .require("cannot run the program")?;
     if args.detach {
         return Ok(Outcome::new().with("exec_id", id));
     }
     let (out, err) = if args.tty { (answer.body, Vec::new()) } else { streams(&answer.body) };
-    let ended = host.ask_engine(&engine, &format!("/exec/{id}/json"))?.unwrap_or_default();
+    let ended = host.docker_get(&engine, &format!("/exec/{id}/json"))?.unwrap_or_default();
     let rc = ended["ExitCode"].as_i64().unwrap_or(0);
     let shown = |bytes: Vec<u8>| {
         let text = String::from_utf8_lossy(&bytes).into_owned();

@@ -256,7 +256,7 @@ fn build_or_load(
     let unknown = Value::unknown(format!("the image {name}"));
     let change =
         Change::new(Action::Create, "image", name).field("id", value(&before), unknown.clone());
-    host.make_so(change, unknown, work)?;
+    host.perform_change(change, unknown, work)?;
     Ok(if host.is_settled("image", name) { find(name, engine, host)? } else { None })
 }
 
@@ -280,10 +280,10 @@ fn load(
         ..Call::new("POST", "/images/load?quiet=1")
     };
     let error_context = format!("Error loading image {name}");
-    let answer = host.tell_engine(engine, &call)?.unwrap_or_default().require(&error_context)?;
+    let answer = host.docker_modify(engine, &call)?.unwrap_or_default().require(&error_context)?;
     let lines = parse_progress_stream(&answer.body, &error_context)?;
     let words: String = lines.iter().filter_map(|line| line["stream"].as_str()).collect();
-    if host.ask_engine(engine, &format!("/images/{}/json", escape_image_name(name)))?.is_none() {
+    if host.docker_get(engine, &format!("/images/{}/json", escape_image_name(name)))?.is_none() {
         return Err(Failure::new(format!(
             "The archive did not contain image '{name}'. Instead, found: {}",
             words.trim()
@@ -382,7 +382,7 @@ fn run_build(
         headers,
         ..Call::new("POST", format!("/build?{query}"))
     };
-    let answer = host.tell_engine(engine, &call)?.unwrap_or_default();
+    let answer = host.docker_modify(engine, &call)?.unwrap_or_default();
     let error_context = "Error building the image";
     let answer = answer.require(error_context)?;
     let lines = parse_progress_stream(&answer.body, error_context)?;
@@ -413,15 +413,13 @@ fn archive(
         Value::Null,
         Value::from(name),
     );
-    host.make_so(change, Value::Null, |host| {
+    host.perform_change(change, Value::Null, |host| {
         let call = Call {
             patience: Some(Duration::from_secs(600)),
             ..Call::new("GET", format!("/images/{}/get", escape_image_name(name)))
         };
-        let content = host
-            .question_engine(engine, &call)?
-            .require(&format!("Error getting image {name}"))?
-            .body;
+        let content =
+            host.docker_read(engine, &call)?.require(&format!("Error getting image {name}"))?.body;
         host.files().place(path, &content)
     })
 }
@@ -500,8 +498,8 @@ fn tag_as(
             escaped(tag.unwrap_or("latest"))
         ),
     );
-    host.make_so(change, planned_state, |host| {
-        let answer = host.tell_engine(engine, &call)?;
+    host.perform_change(change, planned_state, |host| {
+        let answer = host.docker_modify(engine, &call)?;
         answer
             .map(|a| a.require(&format!("Error: failed to tag image {other}")))
             .transpose()
@@ -527,7 +525,7 @@ fn push(name: &str, engine: &Engine, host: &mut Host) -> Result<(), ModuleError>
         )
     };
     let change = Change::new(Action::Run, "command", format!("push the image {name}"));
-    let Some(answer) = host.tell_engine(engine, &call)? else {
+    let Some(answer) = host.docker_modify(engine, &call)? else {
         host.unpredicted(change);
         return Ok(());
     };
@@ -540,7 +538,7 @@ fn push(name: &str, engine: &Engine, host: &mut Host) -> Result<(), ModuleError>
 }
 
 /// The result of removing an image.
-pub struct Gone {
+pub struct RemovedImage {
     pub(super) image: Value,
     pub(super) actions: Value,
     pub(super) untagged: Vec<String>,
@@ -555,8 +553,8 @@ pub fn remove(
     prune: bool,
     engine: &Engine,
     host: &mut Host,
-) -> Result<Gone, ModuleError> {
-    let mut gone = Gone {
+) -> Result<RemovedImage, ModuleError> {
+    let mut gone = RemovedImage {
         image: Value::map::<&str>([]),
         actions: Value::list([]),
         untagged: Vec::new(),
@@ -581,10 +579,10 @@ pub fn remove(
         Change::new(Action::Delete, "image", name).field("id", value(&image["Id"]), Value::Null);
     let path = format!("/images/{}?force={force}&noprune={}", escape_image_name(name), !prune);
     let mut answer = None;
-    host.make_so(change, Value::Null, |host| {
+    host.perform_change(change, Value::Null, |host| {
         let call = Call::new("DELETE", path);
         answer = host
-            .tell_engine(engine, &call)?
+            .docker_modify(engine, &call)?
             .map(|a| a.require(&format!("Error removing image {name}")))
             .transpose()?;
         Ok(())
@@ -619,8 +617,8 @@ fn require_unused(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let planned = host.foreseen("container");
-    let listed = host.ask_engine(engine, "/containers/json?all=1")?.unwrap_or_default();
+    let planned = host.planned_resources("container");
+    let listed = host.docker_get(engine, "/containers/json?all=1")?.unwrap_or_default();
     let using = listed
         .as_array()
         .into_iter()
@@ -634,7 +632,7 @@ fn require_unused(
             let failure = Failure::new(format!(
                 "Error removing image {name}: the container {container} has it"
             ));
-            Err(host.premature(failure.hint("remove the container first")))
+            Err(host.defer_failure(failure.hint("remove the container first")))
         }
         None => Ok(()),
     }

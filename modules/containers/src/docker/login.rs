@@ -84,7 +84,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let body =
         json!({"username": user, "password": password, "serveraddress": registry, "email": ""});
-    let answer = host.tell_engine(&engine, &Call::post("/auth", &body))?;
+    let answer = host.docker_modify(&engine, &Call::post("/auth", &body))?;
     let result = answer
         .map(|a| a.require(&format!("Logging into {registry} for user {user} failed")))
         .transpose()?;
@@ -126,7 +126,7 @@ fn store_or_erase_login(
             stdin: Some(stdin.into_bytes()),
             ..Command::new([format!("docker-credential-{helper}"), verb.to_string()])
         };
-        return host.make_so(change, Value::Null, |host| host.carry_out_quietly(&[command]));
+        return host.perform_change(change, Value::Null, |host| host.run_unrecorded(&[command]));
     }
     let mut after = config.clone();
     if !after["auths"].is_object() {

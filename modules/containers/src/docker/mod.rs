@@ -90,7 +90,7 @@ impl Connection {
 pub(crate) fn api_minor(engine: &Engine, host: &mut Host) -> Result<u32, ModuleError> {
     let version = match &engine.version {
         Some(version) => version.clone(),
-        None => host.ask_engine(engine, "/version")?.unwrap_or_default()["ApiVersion"]
+        None => host.docker_get(engine, "/version")?.unwrap_or_default()["ApiVersion"]
             .as_str()
             .unwrap_or_default()
             .to_string(),

@@ -93,7 +93,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.declare("network", args.name.as_str(), args.state == State::Absent);
     let existing = match host.remembered("network", &args.name) {
         Some(known) => known.to_json(),
-        None => host.ask_engine(&engine, &path)?.unwrap_or_default(),
+        None => host.docker_get(&engine, &path)?.unwrap_or_default(),
     };
     let old = running_containers(&existing);
     let is = |(id, name): &(String, String), wanted: &str| {
@@ -105,7 +105,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         for (_, name) in &old {
             leave(host, name)?;
         }
-        let answer = host.tell_engine(&engine, &Call::new("DELETE", path.as_str()))?;
+        let answer = host.docker_modify(&engine, &Call::new("DELETE", path.as_str()))?;
         answer
             .map(|a| a.require(&format!("cannot remove the network {}", args.name)))
             .transpose()
@@ -118,7 +118,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 value(&existing["Driver"]),
                 Value::Null,
             );
-            host.make_so(change, Value::Null, remove)?;
+            host.perform_change(change, Value::Null, remove)?;
         }
         return Ok(Outcome::new().with("network", Value::map::<&str>([])));
     }
@@ -207,7 +207,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     if !change.fields.is_empty() {
         let planned = predict_inspection(&body, &existing, &joining, &leaving, must_recreate);
-        host.make_so(change, Value::from_json(&planned), |host| {
+        host.perform_change(change, Value::from_json(&planned), |host| {
             if must_recreate {
                 let joining: Vec<(&str, Json)> = joining
                     .iter()
@@ -235,7 +235,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if host.remembered("network", &args.name).is_some() {
         return Ok(Outcome::new().with_unknown("network"));
     }
-    let network = host.ask_engine(&engine, &path)?.unwrap_or_default();
+    let network = host.docker_get(&engine, &path)?.unwrap_or_default();
     Ok(Outcome::new().with("network", value(&network)))
 }
 
@@ -250,7 +250,7 @@ fn container_exists(name: &str, engine: &Engine, host: &mut Host) -> Result<bool
     match host.remembered("container", name) {
         Some(known) => Ok(known != Value::Null),
         None => {
-            Ok(host.ask_engine(engine, &format!("/containers/{}/json", escaped(name)))?.is_some())
+            Ok(host.docker_get(engine, &format!("/containers/{}/json", escaped(name)))?.is_some())
         }
     }
 }
@@ -366,7 +366,7 @@ fn differing_options(args: &Args, body: &Json, existing: &Json) -> Vec<(&'static
 }
 
 fn shape_strictness(shape: Shape) -> Strictness {
-    shape.usual()
+    shape.default_strictness()
 }
 
 /// Predicts the network's inspection data after this task, for later tasks of a plan. `must_recreate` is

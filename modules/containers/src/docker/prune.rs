@@ -138,10 +138,10 @@ fn remove(
             Value::Null,
         );
         let mut taken = None;
-        host.make_so(change, Value::Null, |host| {
+        host.perform_change(change, Value::Null, |host| {
             for path in &one.paths {
                 let answer = host
-                    .tell_engine(engine, &Call::new("DELETE", path.as_str()))?
+                    .docker_modify(engine, &Call::new("DELETE", path.as_str()))?
                     .unwrap_or_default();
                 if answer.status == 409 {
                     taken = Some(answer.message());
@@ -156,7 +156,7 @@ fn remove(
         })?;
         if let Some(why) = taken {
             // The object has come into use since it was listed.
-            host.take_back();
+            host.discard_last_change();
             host.warn(format!("the {kind} {} stays: {why}", one.name));
             continue;
         }
@@ -198,7 +198,7 @@ fn builder_cache(
         shown_size,
         Value::Null,
     );
-    let Some(answer) = host.tell_engine(engine, &call)? else {
+    let Some(answer) = host.docker_modify(engine, &call)? else {
         if unused > 0 || args.builder_cache_all {
             host.record(change);
         }

@@ -45,10 +45,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = format!("/volumes/{}", escaped(name));
     let existing = match host.remembered("volume", name) {
         Some(known) => known.to_json(),
-        None => host.ask_engine(&engine, &path)?.unwrap_or_default(),
+        None => host.docker_get(&engine, &path)?.unwrap_or_default(),
     };
     let remove = |host: &mut Host| {
-        let answer = host.tell_engine(&engine, &Call::new("DELETE", path.as_str()))?;
+        let answer = host.docker_modify(&engine, &Call::new("DELETE", path.as_str()))?;
         answer
             .map(|a| a.require(&format!("cannot remove the volume {name}")))
             .transpose()
@@ -61,7 +61,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 value(&existing["Driver"]),
                 Value::Null,
             );
-            host.make_so(change, Value::Null, remove)?;
+            host.perform_change(change, Value::Null, remove)?;
         }
         return Ok(Outcome::new().with("volume", Value::map::<&str>([])));
     }
@@ -91,7 +91,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         } else {
             change = change.field("driver", Value::Null, args.driver.as_str());
         }
-        host.make_so(
+        host.perform_change(
             change,
             Value::from_json(&json!({"Driver": args.driver, "Options": body["DriverOpts"], "Labels": body["Labels"]})),
             |host| {
@@ -107,12 +107,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 if args.driver != "local" {
                     tried["DriverOpts"] = json!({});
                 }
-                let answer = host.tell_engine(&engine, &Call::post("/volumes/create", &tried))?.unwrap_or_default();
+                let answer = host.docker_modify(&engine, &Call::post("/volumes/create", &tried))?.unwrap_or_default();
                 if answer.status < 400 {
-                    let gone = host.tell_engine(&engine, &Call::new("DELETE", format!("/volumes/{}", escaped(&trial))))?;
+                    let gone = host.docker_modify(&engine, &Call::new("DELETE", format!("/volumes/{}", escaped(&trial))))?;
                     gone.map(|a| a.require(&format!("cannot remove the volume {trial}"))).transpose()?;
                 } else if args.driver == "local" || answer.status == 404 {
-                    host.take_back();
+                    host.discard_last_change();
                     return answer.require(&format!("cannot create a volume with these settings, so {name} is unchanged")).map(|_| ());
                 }
                 remove(host)?;
@@ -134,7 +134,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if host.remembered("volume", name).is_some() {
         return Ok(Outcome::new().with_unknown("volume"));
     }
-    let volume = host.ask_engine(&engine, &path)?.unwrap_or_default();
+    let volume = host.docker_get(&engine, &path)?.unwrap_or_default();
     let mut outcome = Outcome::new().with("volume", value(&volume));
     if !differing.is_empty() && !must_recreate {
         let names: Vec<&str> = differing.iter().map(|d| d.0).collect();
@@ -148,7 +148,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Creates a volume from this request body.
 fn create_volume(body: &Json, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
-    let answer = host.tell_engine(engine, &Call::post("/volumes/create", body))?;
+    let answer = host.docker_modify(engine, &Call::post("/volumes/create", body))?;
     answer
         .map(|a| {
             a.require(&format!(

@@ -149,7 +149,7 @@ pub(crate) fn apply_change(
     error_context: &str,
 ) -> Result<Option<Output>, ModuleError> {
     let mut output = None;
-    host.make_so(change, after, |host| {
+    host.perform_change(change, after, |host| {
         output = host.perform(command)?.map(|output| output.require(error_context)).transpose()?;
         Ok(())
     })?;

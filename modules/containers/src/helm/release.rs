@@ -141,7 +141,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Installs, upgrades or uninstalls the release as needed, and builds the return values.
 fn converge_release(args: &Args, host: &mut Host, helm: &Helm) -> Result<Outcome, ModuleError> {
     if args.update_repo_cache {
-        host.carry_out_quietly(&[helm.command(["repo", "update"])])?;
+        host.run_unrecorded(&[helm.command(["repo", "update"])])?;
     }
     let name = format!("{}/{}", args.release_namespace, args.release_name);
     let before = match host.remembered(KIND, &name) {
@@ -436,7 +436,7 @@ esac
         let mut bench = Bench::new();
         bench.program("helm", HELM);
         let args = |replicas: u8| json!({"name": "web", "namespace": "shop", "chart_ref": "stable/nginx", "values": {"replicas": replicas}, "binary_path": "/scratch/helm"});
-        let (outcome, changes) = bench.law(&MODULE, args(1));
+        let (outcome, changes) = bench.assert_converges(&MODULE, args(1));
         assert_eq!(
             (changes.len(), bench.read("release").as_deref()),
             (1, Some(r#"{"replicas":1}"#))
@@ -445,12 +445,12 @@ esac
             outcome.returns.get("status").and_then(|s| s.get("appversion")),
             Some(&Value::str("9"))
         );
-        let (_, changes) = bench.law(&MODULE, args(2));
+        let (_, changes) = bench.assert_converges(&MODULE, args(2));
         assert_eq!(
             changes[0].fields.iter().map(|field| field.name.as_str()).collect::<Vec<_>>(),
             ["values"]
         );
-        bench.law(&MODULE, json!({"name": "web", "namespace": "shop", "state": "absent", "binary_path": "/scratch/helm"}));
+        bench.assert_converges(&MODULE, json!({"name": "web", "namespace": "shop", "state": "absent", "binary_path": "/scratch/helm"}));
         assert_eq!(bench.read("release"), None);
     }
 

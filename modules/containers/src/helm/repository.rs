@@ -148,14 +148,17 @@ esac
         let mut bench = Bench::new();
         bench.program("helm", HELM);
         let args = |url: &str, force: bool| json!({"name": "a", "url": url, "force": force, "binary_path": "/scratch/helm"});
-        bench.law(&MODULE, args("https://a", false));
+        bench.assert_converges(&MODULE, args("https://a", false));
         assert!(
             bench
                 .failure(&MODULE, args("https://b", false))
                 .contains("already have a repository named a")
         );
-        bench.law(&MODULE, args("https://b", true));
-        bench.law(&MODULE, json!({"name": "a", "state": "absent", "binary_path": "/scratch/helm"}));
+        bench.assert_converges(&MODULE, args("https://b", true));
+        bench.assert_converges(
+            &MODULE,
+            json!({"name": "a", "state": "absent", "binary_path": "/scratch/helm"}),
+        );
         assert_eq!(bench.read("url"), None);
     }
 

@@ -270,7 +270,7 @@ impl Api {
             // No earlier task can fix an invalid definition or an unsupported merge type. The
             // server reports schema violations as 500.
             Some(400 | 415 | 422 | 500) => failure.into(),
-            _ => host.premature(failure),
+            _ => host.defer_failure(failure),
         })
     }
 
@@ -283,7 +283,7 @@ impl Api {
         body: &Json,
         host: &mut Host,
     ) -> Result<Option<Json>, ModuleError> {
-        let answer = host.tell(&self.write_request(object, write, body, false))?;
+        let answer = host.http_modify(&self.write_request(object, write, body, false))?;
         answer.iter().for_each(|answer| report_warnings(answer, host));
         answer
             .map(|answer| self.parse_write_response(object, body, answer))
@@ -377,7 +377,7 @@ impl Api {
         let mut request = self.request("DELETE", &path(object));
         request.body = Some(options.to_string().into_bytes());
         request.headers.push(("Content-Type".into(), "application/json".into()));
-        match host.tell(&request)? {
+        match host.http_modify(&request)? {
             Some(answer) if answer.status != Some(404) => {
                 require(answer, &format!("cannot remove {} {}", object.kind.kind, object.title()))
                     .map(|_| ())

@@ -110,7 +110,8 @@ mod tests {
     #[test]
     fn kinds_by_group_and_version() {
         let server = Server::start();
-        let (outcome, changes) = Bench::new().law(&MODULE, json!({"host": server.url}));
+        let (outcome, changes) =
+            Bench::new().assert_converges(&MODULE, json!({"host": server.url}));
         let returned = Value::from(outcome.returns).to_json();
         assert!(changes.is_empty());
         assert_eq!(returned["version"]["server"]["kubernetes"]["gitVersion"], "v1.31.0");

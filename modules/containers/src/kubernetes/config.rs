@@ -9,7 +9,7 @@ mod kubeconfig;
 
 use host::Host;
 use host::clients::docker::escaped;
-use host::clients::http::{Redirects, Request, spares};
+use host::clients::http::{Redirects, Request, matches_no_proxy};
 pub(crate) use kubeconfig::standalone_kubeconfig;
 use kubeconfig::{Context, Kubeconfig};
 use protocol::outcome::{Failure, ModuleError};
@@ -223,7 +223,7 @@ impl ConnectionArgs<'_> {
             paths.iter().map(|path| path.display().to_string()).collect::<Vec<_>>().join(", ");
         if !any_exists {
             let missing = || Failure::new(format!("there is no kubeconfig at {all}"));
-            return if is_explicit { Err(host.premature(missing())) } else { Ok(None) };
+            return if is_explicit { Err(host.defer_failure(missing())) } else { Ok(None) };
         }
         config.context(name).map(Some).map_err(|halt| match halt {
             ModuleError::Failed(mut failure) => {
@@ -277,7 +277,7 @@ impl ConnectionArgs<'_> {
             .and_then(|(name, port)| Some((name, port.parse().ok()?)))
             .unwrap_or((server, 443));
         if argument_or_env(self.no_proxy, "NO_PROXY", host)
-            .is_some_and(|list| spares(&list, server, port))
+            .is_some_and(|list| matches_no_proxy(&list, server, port))
         {
             (base.proxy, base.use_proxy) = (None, false);
         }
@@ -377,7 +377,7 @@ fn in_cluster_config(host: &mut Host) -> Result<Cluster, ModuleError> {
             "k8s: no cluster: there is no ~/.kube/config, and the host is not a pod in a cluster",
         )
         .hint("give `kubeconfig` (a file of the host), or `host` with `api_key` or `client_cert`");
-        return Err(host.premature(failure));
+        return Err(host.defer_failure(failure));
     };
     let name = if name.contains(':') { format!("[{name}]") } else { name };
     let mut base = base_request(&format!("https://{name}:{port}"));

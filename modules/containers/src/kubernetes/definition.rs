@@ -37,7 +37,7 @@ pub(super) fn load_definitions(args: &Args, host: &mut Host) -> Result<Vec<Json>
         },
         (None, Some(path)) => {
             let Some(bytes) = host.files().read(path)? else {
-                return Err(match host.may_still_come(HostObject::Path(path)) {
+                return Err(match host.pending_creator(HostObject::Path(path)) {
                     Some(why) => {
                         ModuleError::Unknown(format!("the file {} ({why})", path.display()))
                     }

@@ -6,7 +6,7 @@ use crate::arguments;
 use crate::kubernetes::planned;
 use contract::module;
 use host::Host;
-use host::processes::wait::Patience;
+use host::processes::wait::Polling;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
@@ -108,7 +108,7 @@ fn wait_until_ready(
         status: text("status").unwrap_or_else(|| "True".into()),
         reason: text("reason"),
     });
-    let polling = Patience {
+    let polling = Polling {
         delay: Duration::ZERO,
         timeout: Duration::from_secs(args.wait_timeout),
         interval: Duration::from_secs(args.wait_sleep),

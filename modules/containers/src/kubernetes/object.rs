@@ -12,7 +12,7 @@ use crate::kubernetes::planned::{NamespaceChange, namespace_change, three_way_me
 use contract::module;
 use host::Host;
 use host::clients::docker::escaped;
-use host::processes::wait::Patience;
+use host::processes::wait::Polling;
 use protocol::change::{Action, Change};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -292,7 +292,7 @@ fn resolve_kind_and_namespace(
         let failure =
             Failure::new(format!("Failed to find exact match for {version}.{kind_name} by [kind, name, singularName, shortNames]"))
                 .hint("does the cluster have this kind, in this version?");
-        return Err(host.premature(failure));
+        return Err(host.defer_failure(failure));
     };
     let given = || text(&definition["metadata"]["namespace"]).or_else(|| args.namespace.clone());
     let namespace = if kind.namespaced {
@@ -441,7 +441,7 @@ fn converge_object(
     let mut latest = if now.is_null() { after.clone() } else { now.clone() };
     if let Some(change) = change(kind, &title, &now, &after) {
         latest = after.clone();
-        host.make_so(change, Value::str("(planned)"), |host| {
+        host.perform_change(change, Value::str("(planned)"), |host| {
             latest = api.write(object, write, &body, host)?.unwrap_or_default();
             Ok(())
         })?;
@@ -499,7 +499,7 @@ fn without_allocated(mut tried: Json, live_object: &Json, body: &Json) -> Json {
 
 /// Waits until the server serves the kinds of a new CustomResourceDefinition, which takes a moment.
 fn await_kinds(definition: &Json, api: &Api, host: &mut Host) -> Result<(), ModuleError> {
-    let polling = Patience {
+    let polling = Polling {
         delay: Duration::ZERO,
         timeout: Duration::from_secs(30),
         interval: Duration::from_millis(200),
@@ -582,7 +582,7 @@ fn wait(
 ) -> Result<bool, ModuleError> {
     let (timeout, interval) =
         (Duration::from_secs(args.wait_timeout), Duration::from_secs(args.wait_sleep));
-    match host.wait_until(Patience { delay: Duration::ZERO, timeout, interval }, what, check) {
+    match host.wait_until(Polling { delay: Duration::ZERO, timeout, interval }, what, check) {
         Ok(found) => Ok(found.is_some()),
         Err(ModuleError::Unknown(_)) => Ok(true),
         Err(halt) => Err(halt),

@@ -45,7 +45,7 @@ pub(super) fn lookup(object: &Object, api: &Api, host: &mut Host) -> Option<Plan
 /// Stores an object's live state `live_object` and planned state `now`, for later tasks of the plan.
 pub(super) fn record(object: &Object, api: &Api, host: &mut Host, live_object: &Json, now: &Json) {
     let known = Value::from_json(&json!({"there": live_object, "now": now})).into_secret();
-    host.foresee(&overlay_key(&object.kind, api), &object.title(), known);
+    host.set_planned_state(&overlay_key(&object.kind, api), &object.title(), known);
 }
 
 /// Returns whether this plan creates the object's namespace, deletes it, or leaves it alone.

@@ -3,7 +3,7 @@
 use super::{ObjectKind, elements, field, is_autostart};
 use crate::arguments;
 use contract::module;
-use host::formats::xml::tree::{Id, Name, Reading, Tree};
+use host::formats::xml::tree::{Id, Name, ParseOptions, Tree};
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
@@ -96,7 +96,7 @@ fn missing_name_error<'a>() -> Result<&'a str, ModuleError> {
 }
 
 fn read(xml: &str) -> Result<Tree, ModuleError> {
-    Tree::parse(xml, Reading { no_blanks: true, ..Reading::default() })
+    Tree::parse(xml, ParseOptions { no_blanks: true, ..ParseOptions::default() })
         .map_err(|why| ModuleError::failed(format!("the XML: {why}")))
 }
 
@@ -156,8 +156,8 @@ fn set_power_state(
     };
     let change = Change::new(Action::Update, KIND, name).field("state", is, new_state);
     host.record(change);
-    host.foresee(KIND, &format!("{name} state"), Value::str(new_state));
-    host.carry_out_quietly(&[family.command(verb, [name])])
+    host.set_planned_state(KIND, &format!("{name} state"), Value::str(new_state));
+    host.run_unrecorded(&[family.command(verb, [name])])
 }
 
 /// Carries out the module's `command` and returns its return values.
@@ -355,8 +355,8 @@ fn undefine(
         "defined",
         Value::Null,
     ));
-    host.foresee(KIND, &format!("{name} definition"), Value::Null);
-    host.carry_out_quietly(&[command])
+    host.set_planned_state(KIND, &format!("{name} definition"), Value::Null);
+    host.run_unrecorded(&[command])
 }
 
 /// Defines the machine from `xml`, or redefines it unless its definition already contains all of
@@ -414,10 +414,10 @@ fn define(family: &ObjectKind<'_>, host: &mut Host, args: &Args) -> Result<Map, 
         Value::str(&before),
         Value::str(xml),
     ));
-    host.foresee(KIND, &format!("{name} definition"), Value::str("defined"));
-    host.carry_out_quietly(&[command(tree.write(false))])?;
+    host.set_planned_state(KIND, &format!("{name} definition"), Value::str("defined"));
+    host.run_unrecorded(&[command(tree.write(false))])?;
     if host.is_settled(KIND, &format!("{name} definition")) && inactive(host)? == before {
-        host.take_back();
+        host.discard_last_change();
         return Ok(Map::default());
     }
     Ok([(Value::str("change_reason"), Value::str("domain definition changed"))]

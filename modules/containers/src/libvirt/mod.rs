@@ -4,7 +4,7 @@ pub mod domain;
 pub mod network;
 pub mod pool;
 
-use host::formats::xml::tree::{Id, Reading, Tree};
+use host::formats::xml::tree::{Id, ParseOptions, Tree};
 use host::overlay::makers::HostObject;
 use host::system::settings::Setting;
 use host::{Command, Host, Output};
@@ -137,7 +137,7 @@ impl ObjectKind<'_> {
         if self.is_defined(host, name)? {
             return Ok(());
         }
-        Err(match host.may_still_come(HostObject::Other) {
+        Err(match host.pending_creator(HostObject::Other) {
             Some(why) => ModuleError::Unknown(format!("the {} {name} ({why})", self.noun)),
             None => Failure::new(format!("{} {name} not found", self.noun))
                 .hint("`state: present` with `xml` defines it")
@@ -175,7 +175,7 @@ impl ObjectKind<'_> {
                 self.noun
             )));
         };
-        let named = Tree::parse(xml, Reading::default())
+        let named = Tree::parse(xml, ParseOptions::default())
             .map_err(|why| ModuleError::failed(format!("the XML of {name}: {why}")))?;
         let inner = elements(&named, "name").first().map(|id| named.string(*id).trim().to_string());
         if inner.as_deref().is_some_and(|inner| inner != name) {
@@ -304,7 +304,7 @@ pub(crate) fn facts_of_all(
     for name in family.names(host)? {
         let info = family.info(host, &name)?;
         let text = family.xml(host, &name)?;
-        let tree = Tree::parse(&text, Reading::default()).map_err(ModuleError::failed)?;
+        let tree = Tree::parse(&text, ParseOptions::default()).map_err(ModuleError::failed)?;
         let mut map: Map =
             [("autostart", "Autostart"), ("persistent", "Persistent"), ("uuid", "UUID")]
                 .map(|(fact, key)| {

@@ -4,7 +4,7 @@ use super::{DesiredState, ObjectKind, attribute, elements, facts_of_all, field};
 use crate::arguments;
 use contract::module;
 use host::Host;
-use host::formats::xml::tree::{Reading, Tree};
+use host::formats::xml::tree::{ParseOptions, Tree};
 use protocol::change::{Action, Change};
 use protocol::choices;
 use protocol::outcome::{ModuleError, Outcome};
@@ -154,7 +154,7 @@ fn modify(
     family.require(host, name)?;
     let text = family.xml(host, name)?;
     let read = |text: &str| {
-        Tree::parse(text, Reading::default())
+        Tree::parse(text, ParseOptions::default())
             .map_err(|why| ModuleError::failed(format!("the XML: {why}")))
     };
     let (now, wanted) = (read(&text)?, read(xml)?);
@@ -187,7 +187,7 @@ fn modify(
     let info = family.info(host, name)?;
     let live = (field(&info, "Active") == Some("yes")).then_some("--live");
     let words = [name, update_command, "ip-dhcp-host", xml, "--config"].into_iter().chain(live);
-    host.carry_out(change, &[family.command("update", words)])
+    host.apply_with_commands(change, &[family.command("update", words)])
 }
 
 /// Returns a network's own facts: bridge, forward mode, MAC address, domain and DHCP leases.

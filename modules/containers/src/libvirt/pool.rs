@@ -137,7 +137,7 @@ fn run_command(
         }
         Verb::Refresh => {
             // A refresh only rescans the volumes, so it is not a change.
-            host.carry_out_quietly(&[family.command("refresh", [name()?])])?;
+            host.run_unrecorded(&[family.command("refresh", [name()?])])?;
             Value::Int(0)
         }
         Verb::Undefine => {

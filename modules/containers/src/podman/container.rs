@@ -247,9 +247,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             change =
                 change.field("state", word(runs), if make { "recreated" } else { "restarted" });
         }
-        host.make_so(change, wanted, |host| match &replacement {
+        host.perform_change(change, wanted, |host| match &replacement {
             Some(replacement) => replacement.execute(host),
-            None => host.carry_out_quietly(&steps),
+            None => host.run_unrecorded(&steps),
         })?;
     }
     let lines = replacement.map_or_else(
@@ -335,8 +335,8 @@ fn absent(args: &Args, host: &mut Host, before: &Value) -> Result<Outcome, Modul
     let image = before.get("image").cloned().unwrap_or_default();
     let change = Change::new(Action::Delete, KIND, name).field("image", image, Value::Null);
     let current_name = before.get("name").map_or_else(|| name.to_string(), ToString::to_string);
-    host.make_so(change, Value::Null, |host| {
-        host.carry_out_quietly(&[remove_command(args, &current_name)])
+    host.perform_change(change, Value::Null, |host| {
+        host.run_unrecorded(&[remove_command(args, &current_name)])
     })?;
     Ok(Outcome::new()
         .with("actions", Value::list([Value::from(format!("deleted {name}"))]))

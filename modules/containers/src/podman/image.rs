@@ -143,7 +143,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .chain([known.clone()]),
         );
         let change = Change::new(Action::Delete, KIND, name).field("state", "present", Value::Null);
-        host.make_so(change, Value::Null, |host| host.carry_out_quietly(&[remove]))?;
+        host.perform_change(change, Value::Null, |host| host.run_unrecorded(&[remove]))?;
         return Ok(Outcome::new()
             .with("actions", Value::list([Value::from(format!("Removed image {known}"))]))
             .with("image", Map::default()));
@@ -178,7 +178,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 format!("{word} anew"),
             ),
         };
-        host.make_so(change, Value::str(word), |host| {
+        host.perform_change(change, Value::str(word), |host| {
             if builds {
                 build(args, &name, containerfile_digest.as_deref(), host)
             } else {
@@ -201,7 +201,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .chain(options)
                 .chain(own)
                 .chain([name.clone(), target.clone()]);
-            host.carry_out_quietly(&[podman(args, argv)])
+            host.run_unrecorded(&[podman(args, argv)])
         })?;
         actions.push(Value::from(format!("Pushed image {name} to {target}")));
     }
@@ -267,7 +267,7 @@ fn pull(args: &Args, name: &str, host: &mut Host) -> Result<(), ModuleError> {
             .chain(arch)
             .chain(extra_args)
             .chain([name.to_string()]);
-        host.carry_out_quietly(&[podman(args, argv)])
+        host.run_unrecorded(&[podman(args, argv)])
     })
 }
 
@@ -359,7 +359,7 @@ fn build(
         (Some(text), ..) => {
             host.with_private_file("Containerfile", text.as_bytes(), |host, file| {
                 let file = (format!("--file={}", file.display()), context(file));
-                host.carry_out_quietly(&[podman(
+                host.run_unrecorded(&[podman(
                     args,
                     options.into_iter().chain(login).chain([file.0, file.1]),
                 )])
@@ -370,7 +370,7 @@ fn build(
         }
         (None, file, Some(path)) => {
             let file = file.map(|file| format!("--file={file}"));
-            host.carry_out_quietly(&[podman(
+            host.run_unrecorded(&[podman(
                 args,
                 options.into_iter().chain(login).chain(file).chain([path.display().to_string()]),
             )])
@@ -451,7 +451,7 @@ esac
                 &more,
             )
         };
-        // `law` cannot be used: it compares file trees, and the command log is in the tree.
+        // `assert_converges` cannot be used: it compares file trees, and the command log is in the tree.
         let mut changes = |args: serde_json::Value| {
             [true, true].map(|live| bench.run(live, &MODULE, args.clone()).changes.len())
         };

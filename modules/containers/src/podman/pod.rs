@@ -217,8 +217,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 before.get("state").cloned().unwrap_or_default(),
                 Value::Null,
             );
-            host.make_so(change, Value::Null, |host| {
-                host.carry_out_quietly(&[pod(args, ["rm", "--force", name])])
+            host.perform_change(change, Value::Null, |host| {
+                host.run_unrecorded(&[pod(args, ["rm", "--force", name])])
             })?;
             actions.push(Value::from(format!("deleted {name}")));
         }
@@ -277,7 +277,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let mut planned_state =
             if must_create { wanted } else { before.as_map().cloned().unwrap_or_default() };
         planned_state.insert(Value::str("state"), Value::str(after));
-        host.make_so(change, planned_state.into(), |host| host.carry_out_quietly(&steps))?;
+        host.perform_change(change, planned_state.into(), |host| host.run_unrecorded(&steps))?;
     }
     let lines: Vec<String> = steps.iter().map(Command::line).collect();
     let outcome = finish(args, !steps.is_empty(), host)?;
@@ -394,7 +394,7 @@ esac
         let mut fields = |mut args: serde_json::Value| {
             args["name"] = json!("shop");
             args["executable"] = json!("/scratch/podman");
-            let (_, changes) = bench.law(&MODULE, args);
+            let (_, changes) = bench.assert_converges(&MODULE, args);
             changes
                 .iter()
                 .flat_map(|change| &change.fields)

@@ -66,15 +66,15 @@ impl Replacement<'_> {
     /// Replaces the container, and rolls back to the old one if that fails.
     pub(super) fn execute(&self, host: &mut Host) -> Result<(), ModuleError> {
         let [set_aside, create_new, remove_old] = self.phases();
-        host.carry_out_quietly(&set_aside)?;
+        host.run_unrecorded(&set_aside)?;
         let done = host
-            .carry_out_quietly(&create_new)
+            .run_unrecorded(&create_new)
             .and_then(|()| self.watch_startup(host))
-            .and_then(|()| host.carry_out_quietly(&remove_old));
+            .and_then(|()| host.run_unrecorded(&remove_old));
         let Err(ModuleError::Failed(mut failure)) = done else { return done };
         match self.roll_back(host) {
             Ok(()) => {
-                host.take_back();
+                host.discard_last_change();
                 failure.message += &format!("; the container {} is as it was before", self.name());
             }
             Err(ModuleError::Failed(other)) => {
@@ -96,7 +96,7 @@ impl Replacement<'_> {
         let _ = host.perform(&podman(self.args, ["rm", "--force", "--volumes", name]))?;
         let mut steps = vec![podman(self.args, ["rename", &backup_name, name])];
         steps.extend(self.was_running.then(|| podman(self.args, ["start", name])));
-        host.carry_out_quietly(&steps)
+        host.run_unrecorded(&steps)
     }
 
     /// Fails if the new container exits with an error or restarts right after starting.

@@ -131,7 +131,7 @@ impl Source<'_> {
         let desired = Desired { secret: self.secret, ..Desired::default() };
         if self.is_changed {
             return host
-                .edit_made(file, desired, false, "podman", |_| Ok(text.into_bytes()))
+                .write_generated(file, desired, false, "podman", |_| Ok(text.into_bytes()))
                 .map(drop);
         }
         let entry = Some(Entry::File(Content::of(text.into_bytes())));

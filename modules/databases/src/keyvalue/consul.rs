@@ -88,7 +88,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 };
                 let change =
                     change.field(if args.recurse { "keys" } else { "value" }, before, Value::Null);
-                host.make_so(change, Value::Null, |host| write(args, "DELETE", None, host))?;
+                host.perform_change(change, Value::Null, |host| write(args, "DELETE", None, host))?;
             }
             Ok(outcome)
         }
@@ -140,7 +140,7 @@ fn converge_key(
         change = change.field("session", holder, wanted_holder);
     }
     if !change.fields.is_empty() {
-        host.make_so(change, Value::str(wanted), |host| {
+        host.perform_change(change, Value::str(wanted), |host| {
             write(args, "PUT", Some((wanted, flags.as_deref())), host)
         })?;
     }
@@ -209,7 +209,7 @@ fn read(args: &Args, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
     match response.status {
         Some(404) => Ok(Vec::new()),
         Some(200) => Ok(serde_json::from_slice(&response.body).unwrap_or_default()),
-        _ => Err(host.premature(response_failure(&response, "read", &args.key))),
+        _ => Err(host.defer_failure(response_failure(&response, "read", &args.key))),
     }
 }
 
@@ -229,7 +229,8 @@ fn write(
         ("release", session.filter(|_| args.state == State::Release)),
     ];
     let body = put.map(|(value, _)| byte_text::restored(value));
-    let Some(response) = host.tell(&Request { body, ..build_request(args, method, &extra) })?
+    let Some(response) =
+        host.http_modify(&Request { body, ..build_request(args, method, &extra) })?
     else {
         return Ok(());
     };
@@ -264,7 +265,7 @@ mod tests {
             ("/v1/kv/web/port?dc=b", "403 Forbidden", "ACL not found"),
         ]);
         let mut bench = Bench::new();
-        let (outcome, changes) = bench.law(
+        let (outcome, changes) = bench.assert_converges(
             &MODULE,
             json!({"key": "web/port", "value": "80", "host": "127.0.0.1", "port": port(&server)}),
         );
@@ -311,7 +312,7 @@ mod tests {
     fn a_key_that_is_not_there_is_not_removed() {
         let server = Server::start(&[]);
         let mut bench = Bench::new();
-        let (_, changes) = bench.law(
+        let (_, changes) = bench.assert_converges(
             &MODULE,
             json!({"key": "gone", "state": "absent", "host": "127.0.0.1", "port": port(&server)}),
         );
@@ -335,8 +336,10 @@ mod tests {
             )
         };
         let mut bench = Bench::new();
-        let (outcome, changes) =
-            bench.law(&MODULE, args(json!({"state": "acquire", "session": "s1", "flags": "7"})));
+        let (outcome, changes) = bench.assert_converges(
+            &MODULE,
+            args(json!({"state": "acquire", "session": "s1", "flags": "7"})),
+        );
         assert_eq!((changes.len(), returned(&outcome, "data").as_str()), (0, "(none)"));
         let release = json!({"state": "release", "session": "s1", "value": null});
         let (_, changes) = bench.apply(&MODULE, args(release));

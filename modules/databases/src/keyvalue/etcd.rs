@@ -77,7 +77,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let change =
         Change::new(action, "etcd key", args.key.as_str()).field("value", existing, wanted.clone());
-    host.make_so(change, wanted.clone().into(), |host| {
+    host.perform_change(change, wanted.clone().into(), |host| {
         let key = STANDARD.encode(&args.key);
         let request = match &wanted {
             Some(value) => build_post_request(
@@ -90,7 +90,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 build_post_request(args, token.as_deref(), "kv/deleterange", &json!({"key": key}))
             }
         };
-        match host.tell(&request)? {
+        match host.http_modify(&request)? {
             Some(response) => parse_response(&response, &format!("etcd cannot write {}", args.key))
                 .map(|_| ())
                 .map_err(ModuleError::from),
@@ -150,7 +150,7 @@ fn login(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
         &json!({"name": user, "password": password}),
     ))?;
     let json = parse_response(&response, &format!("etcd rejected the login of {user}"))
-        .map_err(|failure| host.premature(failure))?;
+        .map_err(|failure| host.defer_failure(failure))?;
     Ok(json["token"].as_str().map(str::to_string))
 }
 
@@ -162,7 +162,7 @@ fn read(args: &Args, token: Option<&str>, host: &mut Host) -> Result<Option<Stri
         &json!({"key": STANDARD.encode(&args.key)}),
     ))?;
     let json = parse_response(&response, &format!("etcd cannot read {}", args.key))
-        .map_err(|failure| host.premature(failure))?;
+        .map_err(|failure| host.defer_failure(failure))?;
     // etcd omits the `value` field if the value is empty.
     let found = json["kvs"]
         .as_array()
@@ -191,7 +191,7 @@ mod tests {
             ("/v3/kv/deleterange", "200 OK", "{}"),
         ]);
         let mut bench = Bench::new();
-        assert_eq!(bench.law(&MODULE, args(&server, "1", "present")).1, []);
+        assert_eq!(bench.assert_converges(&MODULE, args(&server, "1", "present")).1, []);
         for (value, state, action) in
             [("2", "present", Action::Update), ("", "absent", Action::Delete)]
         {

@@ -4,7 +4,7 @@ use crate::arguments;
 use contract::module;
 use host::Host;
 use host::clients::zookeeper::{Node, Session};
-use host::processes::wait::Patience;
+use host::processes::wait::Polling;
 use protocol::byte_text;
 use protocol::change::{Action, Change};
 use protocol::choices;
@@ -88,13 +88,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     )?;
     match (args.op, args.state) {
         (Some(Operation::List), _) => {
-            let children =
-                session.children(path)?.ok_or_else(|| host.premature(missing_node_error(path)))?;
+            let children = session
+                .children(path)?
+                .ok_or_else(|| host.defer_failure(missing_node_error(path)))?;
             Ok(outcome.with("count", children.len()).with("children", children))
         }
         (Some(Operation::Get), _) => {
             let node =
-                session.read(path)?.ok_or_else(|| host.premature(missing_node_error(path)))?;
+                session.read(path)?.ok_or_else(|| host.defer_failure(missing_node_error(path)))?;
             Ok(with_node(outcome, &node))
         }
         (Some(Operation::Wait), _) => {
@@ -146,7 +147,7 @@ fn converge_value(
     };
     let exists = current.is_some();
     let change = Change::new(action, "znode", path).field("value", current, wanted.clone());
-    host.make_so(change, wanted.clone().into(), |_| work(wanted.as_deref(), exists))
+    host.perform_change(change, wanted.clone().into(), |_| work(wanted.as_deref(), exists))
 }
 
 /// Handles the task without querying ZooKeeper, for a node that an earlier task of this plan
@@ -187,7 +188,7 @@ fn wait(
 ) -> Result<Node, ModuleError> {
     let (timeout, interval) = (Duration::from_secs(args.timeout), Duration::from_secs(1));
     let found = host.wait_until(
-        Patience { delay: Duration::ZERO, timeout, interval },
+        Polling { delay: Duration::ZERO, timeout, interval },
         &format!("what ZooKeeper has at {path}"),
         |_| session.read(path),
     )?;

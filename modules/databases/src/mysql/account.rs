@@ -5,6 +5,9 @@ use protocol::value::{Map, Value};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
+#[doc(hidden)]
+pub use crate::compat::mysql_account::*;
+
 /// Maps each object, e.g. `app.*`, to its privileges: `SELECT`, `INSERT`, `GRANT`, …
 pub type Grants = BTreeMap<String, BTreeSet<String>>;
 
@@ -295,7 +298,7 @@ pub fn privileges_of(text: &str, case_sensitive: bool) -> BTreeSet<String> {
 }
 
 /// Parses a task's `priv`, either `app.*:SELECT,INSERT/other.*:ALL` or a dictionary, into grants.
-pub fn asked(priv_: &Value, case_sensitive: bool) -> Result<Grants, ModuleError> {
+pub fn parse_requested_grants(priv_: &Value, case_sensitive: bool) -> Result<Grants, ModuleError> {
     let mut out = Grants::new();
     let mut add = |on: &str, privileges: &str| {
         let wrong = || {
@@ -415,15 +418,15 @@ mod tests {
         ]
         .map(String::from);
         let there = Account::parse("", &lines, false).grants;
-        let asked = asked(
+        let asked = parse_requested_grants(
             &Value::str("*.*:USAGE/t1.*:ALL/t1.t:insert,select(a,b),GRANT/PROCEDURE t1.p:EXECUTE"),
             false,
         )
         .unwrap();
         assert_eq!(there, asked);
         assert!(
-            super::asked(&Value::str("t1:ALL"), false).is_err()
-                && super::asked(&Value::str("t1.*"), false).is_err()
+            super::parse_requested_grants(&Value::str("t1:ALL"), false).is_err()
+                && super::parse_requested_grants(&Value::str("t1.*"), false).is_err()
         );
         assert_eq!(quoted_object("PROCEDURE t1.p"), "PROCEDURE `t1`.`p`");
         assert_eq!(quoted_object("*.*"), "*.*");

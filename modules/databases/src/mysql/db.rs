@@ -125,7 +125,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 );
                 let state = |on: bool| if on { Value::str("present") } else { Value::Null };
                 let change = change.field("state", state(!wanted), state(wanted));
-                host.make_so(change, state(wanted), |host| {
+                host.perform_change(change, state(wanted), |host| {
                     let output = client.execute(&format!("{sql};"), None, host)?;
                     output
                         .map(|o| o.require(&format!("error with the database {name}")))
@@ -185,7 +185,7 @@ fn import(
     executed: &mut Vec<String>,
 ) -> Result<(), ModuleError> {
     if host.files().stat_followed(target)?.is_none() {
-        return Err(match host.may_still_come(HostObject::Path(target)) {
+        return Err(match host.pending_creator(HostObject::Path(target)) {
             Some(why) => ModuleError::Unknown(format!("the file {} ({why})", target.display())),
             None => Failure::new(format!("target {} does not exist on the host", target.display()))
                 .into(),
@@ -205,7 +205,7 @@ fn import(
                 Value::Null,
                 "present",
             );
-            host.make_so(change, Value::str("present"), |host| {
+            host.perform_change(change, Value::str("present"), |host| {
                 client
                     .execute(&format!("{sql};"), None, host)?
                     .map(|o| o.require("cannot create the database"))

@@ -94,13 +94,13 @@ impl Login {
                 false => client.query("SELECT VERSION() AS v", None, host),
             };
             let output = match version_output {
-                Err(ModuleError::Unknown(_)) if host.supposes() => {
+                Err(ModuleError::Unknown(_)) if host.is_guessing() => {
                     Output { code: 1, ..Output::default() }
                 }
                 output => output?,
             };
-            if !output.success() && host.supposes() {
-                host.suppose_blank();
+            if !output.success() && host.is_guessing() {
+                host.assume_nothing_exists();
                 return Ok(Client { is_pending: true, ..client });
             }
             if output.success() {
@@ -114,7 +114,7 @@ impl Login {
         let message = format!(
             "unable to connect to database, check login_user and login_password are correct or the option file has the credentials. Exception message: {last}"
         );
-        Err(host.premature(Failure::new(message)))
+        Err(host.defer_failure(Failure::new(message)))
     }
 
     /// Returns the content of a client option file with this login, which keeps it out of the

@@ -92,7 +92,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         );
         // In a plan, an earlier task may still create what the query reads.
         return Err(if reads {
-            host.premature(Failure::new(message))
+            host.defer_failure(Failure::new(message))
         } else {
             Failure::new(message).into()
         });

@@ -164,7 +164,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 name,
             )
             .field(field, before, after);
-            host.make_so(change, becomes.into(), |host| {
+            host.perform_change(change, becomes.into(), |host| {
                 let mut output =
                     client.execute(&format!("{sql};"), None, host)?.unwrap_or_default();
                 if let Some(password) = &args.primary_password {
@@ -252,8 +252,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             if status.is_empty() {
                 let failure = Failure::new("the server is not a replica")
                     .hint("configure replication first with `mode: changeprimary`");
-                if args.fail_on_error || host.may_still_come(HostObject::Other).is_some() {
-                    return Err(host.premature(failure));
+                if args.fail_on_error || host.pending_creator(HostObject::Other).is_some() {
+                    return Err(host.defer_failure(failure));
                 }
                 let state_name = if start { "started" } else { "stopped" };
                 let message = format!("Replica already {state_name} (Or cannot be {state_name})");

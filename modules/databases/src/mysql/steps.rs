@@ -1,6 +1,8 @@
 //! Computes the SQL statements and the diff that bring a MySQL account to its desired state.
 
-use super::account::{Account, Grants, asked, covers_all_privileges, merge_columns, quoted_object};
+use super::account::{
+    Account, Grants, covers_all_privileges, merge_columns, parse_requested_grants, quoted_object,
+};
 use super::user::{Args, Expire};
 use super::{Client, identifier, literal};
 use host::Host;
@@ -160,7 +162,7 @@ fn add_grants(
     client: &Client,
     steps: &mut Steps,
 ) -> Result<(), ModuleError> {
-    let asked = asked(given, args.column_case_sensitive == Some(true))?;
+    let asked = parse_requested_grants(given, args.column_case_sensitive == Some(true))?;
     let empty = BTreeSet::new();
     let nothing = Grants::new();
     let current = existing.map_or(&nothing, |t| &t.grants);
@@ -384,7 +386,7 @@ mod tests {
     #[test]
     fn privileges() {
         let existing = |text: &str| Account {
-            grants: asked(&Value::str(text), false).unwrap(),
+            grants: parse_requested_grants(&Value::str(text), false).unwrap(),
             ..Account::default()
         };
         let of = |wanted: &str, is: &str, more: serde_json::Value| {

@@ -227,7 +227,7 @@ fn converge_account(
                 Value::Null,
             );
             let sql = format!("DROP USER {account_sql};");
-            host.make_so(change, Value::Null, |host| execute_checked(client, &sql, host))?;
+            host.perform_change(change, Value::Null, |host| execute_checked(client, &sql, host))?;
         }
         return Ok(());
     }
@@ -256,7 +256,7 @@ fn converge_account(
     let becomes = serde_json::to_value(&steps.account)
         .map(|json| Value::from_json(&json))
         .unwrap_or_default();
-    host.make_so(change, becomes, |host| {
+    host.perform_change(change, becomes, |host| {
         // Read the account back in the same session, because the change may affect the task's own
         // login.
         let after = match client.execute(
@@ -314,7 +314,7 @@ fn require_administrator(
         let failure = Failure::new(format!(
             "{name} is the last account that may manage others: this change would leave no administrator"
         ));
-        return Err(host.premature(failure.hint("create another administrator first")));
+        return Err(host.defer_failure(failure.hint("create another administrator first")));
     }
     if current_user == name {
         host.warn(format!("{name}, this task's login account, can no longer manage accounts: later tasks need another login"));

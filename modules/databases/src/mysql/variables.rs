@@ -81,7 +81,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         current.clone(),
         wanted.as_str(),
     );
-    host.make_so(change, Value::str(wanted), |host| {
+    host.perform_change(change, Value::str(wanted), |host| {
         client
             .execute(&format!("{sql};"), None, host)?
             .map(|o| o.require("the server rejected the statement"))

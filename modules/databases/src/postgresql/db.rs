@@ -144,7 +144,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                     "present",
                     Value::Null,
                 );
-                host.make_so(change, Value::Null, |host| {
+                host.perform_change(change, Value::Null, |host| {
                     client.execute_without_transaction(&sql, host)
                 })?;
             }
@@ -154,7 +154,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             match (&existing, other) {
                 (None, Some(_)) => {}
                 (None, None) => {
-                    return Err(host.premature(Failure::new(
+                    return Err(host.defer_failure(Failure::new(
                         "The source and the target databases do not exist.",
                     )));
                 }
@@ -173,10 +173,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                         args.name.as_str(),
                         args.target.as_str(),
                     );
-                    host.make_so(change, Value::Null, |host| {
+                    host.perform_change(change, Value::Null, |host| {
                         client.execute_without_transaction(&sql, host)
                     })?;
-                    host.foresee("database", &args.target, Value::from_json(old));
+                    host.set_planned_state("database", &args.target, Value::from_json(old));
                 }
             }
         }
@@ -189,7 +189,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 )));
             }
             if existing.is_none() {
-                return Err(host.premature(Failure::new(format!(
+                return Err(host.defer_failure(Failure::new(format!(
                     "the database {} does not exist",
                     args.name
                 ))));
@@ -322,7 +322,7 @@ fn converge_present(
     if sql.is_empty() {
         return Ok(());
     }
-    host.make_so(change, Value::from_json(&becomes), |host| {
+    host.perform_change(change, Value::from_json(&becomes), |host| {
         client.execute_without_transaction(sql, host)
     })
 }

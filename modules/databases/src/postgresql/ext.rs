@@ -70,7 +70,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 previous.as_str(),
                 Value::Null,
             );
-            host.make_so(change, Value::Null, |host| client.execute(&sql, host))?;
+            host.perform_change(change, Value::Null, |host| client.execute(&sql, host))?;
         }
         return Ok(outcome.with("prev_version", previous).with("version", "").with("queries", sql));
     }
@@ -81,7 +81,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let Some(available) = client.row(&known, host)? else {
         let failure = Failure::new(format!("Extension {} is not available", args.name))
             .hint("install the package that provides it");
-        return Err(host.premature(failure));
+        return Err(host.defer_failure(failure));
     };
     let newest = available["version"].as_str().unwrap_or_default().to_string();
     let wanted = match args.version.as_deref() {
@@ -129,7 +129,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         becomes["comment"] = json!(comment);
     }
     if !sql.is_empty() {
-        host.make_so(change, Value::from_json(&becomes), |host| client.execute(&sql, host))?;
+        host.perform_change(change, Value::from_json(&becomes), |host| client.execute(&sql, host))?;
     }
     Ok(outcome
         .with("prev_version", previous)

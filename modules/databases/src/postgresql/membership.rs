@@ -57,7 +57,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             if exists {
                 known.push(name.clone());
             } else if args.fail_on_role {
-                return Err(host.premature(Failure::new(format!("Role {name} does not exist"))));
+                return Err(host.defer_failure(Failure::new(format!("Role {name} does not exist"))));
             } else {
                 outcome.warnings.push(format!("Role {name} does not exist, pass"));
             }
@@ -119,7 +119,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             name(group, member),
         );
         let becomes = if *grants { Value::Bool(true) } else { Value::Null };
-        host.make_so(change, becomes, |host| client.execute(&sql, host))?;
+        host.perform_change(change, becomes, |host| client.execute(&sql, host))?;
         queries.extend(sql);
     }
     Ok(build_outcome(args, outcome, &groups, &members, &steps, queries))

@@ -85,20 +85,20 @@ impl Login {
             false => client.query("SHOW server_version_num;", host),
         };
         let output = match login_output {
-            Err(ModuleError::Unknown(_)) if host.supposes() => {
+            Err(ModuleError::Unknown(_)) if host.is_guessing() => {
                 Output { code: 1, ..Output::default() }
             }
             output => output?,
         };
-        if !output.success() && host.supposes() {
-            host.suppose_blank();
+        if !output.success() && host.is_guessing() {
+            host.assume_nothing_exists();
             client.is_pending = true;
             return Ok(client);
         }
         if !output.success() {
             let message = format!("{LOGIN_ERROR_PREFIX}{}", psql_error_text(&output));
             let hint = "with `become_user: postgres`, the PostgreSQL superuser can log in without a password";
-            return Err(host.premature(Failure::new(message).hint(hint)));
+            return Err(host.defer_failure(Failure::new(message).hint(hint)));
         }
         client.version = output.text().trim().parse().unwrap_or(0);
         client.first = self
@@ -217,7 +217,7 @@ impl Client {
         }
         let output = self.query(&as_json(query), host)?;
         if !output.success() {
-            return Err(host.premature(Failure::new(format!(
+            return Err(host.defer_failure(Failure::new(format!(
                 "the server rejected a query: {}",
                 psql_error_text(&output)
             ))));

@@ -104,7 +104,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut outcome = Outcome::new();
     for name in &missing {
         if args.fail_on_role {
-            return Err(host.premature(Failure::new(format!("Role {name} does not exist"))));
+            return Err(host.defer_failure(Failure::new(format!("Role {name} does not exist"))));
         }
         outcome = outcome.warn(format!("Role {name} does not exist, pass it"));
     }
@@ -382,8 +382,10 @@ impl PrivilegeTask<'_> {
             .iter()
             .find(|o| !all_in_schema && !names.iter().any(|n| fold(n) == fold(o)))
         {
-            return Err(host
-                .premature(Failure::new(format!("{} \"{missing}\" does not exist", kind.word()))));
+            return Err(host.defer_failure(Failure::new(format!(
+                "{} \"{missing}\" does not exist",
+                kind.word()
+            ))));
         }
         let privileges = self.privileges(kind);
         let keys = if kind == Kind::Group { &names } else { &quoted_names };
@@ -472,7 +474,7 @@ impl PrivilegeTask<'_> {
         let action = if self.args.state == State::Absent { Action::Delete } else { Action::Create };
         let change =
             Change::new(action, "database privileges", name).field("privileges", before, after);
-        host.make_so(change, Value::Bool(true), |host| {
+        host.perform_change(change, Value::Bool(true), |host| {
             self.client.execute(&statements, host)?;
             match left(self, host)?.first() {
                 Some(one) => Err(Failure::new(format!(

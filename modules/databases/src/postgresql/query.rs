@@ -89,7 +89,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             super::psql_error_text(&output)
         );
         return Err(if reads {
-            host.premature(Failure::new(message))
+            host.defer_failure(Failure::new(message))
         } else {
             Failure::new(message).into()
         });

@@ -76,7 +76,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 "present",
                 Value::Null,
             );
-            host.make_so(change, Value::Null, |host| client.execute(&sql, host))?;
+            host.perform_change(change, Value::Null, |host| client.execute(&sql, host))?;
         }
         return Ok(Outcome::new().with("schema", args.name.as_str()).with("queries", sql));
     }
@@ -104,7 +104,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         becomes["comment"] = json!(comment);
     }
     if !sql.is_empty() {
-        host.make_so(change, Value::from_json(&becomes), |host| client.execute(&sql, host))?;
+        host.perform_change(change, Value::from_json(&becomes), |host| client.execute(&sql, host))?;
     }
     Ok(Outcome::new().with("schema", args.name.as_str()).with("queries", sql))
 }

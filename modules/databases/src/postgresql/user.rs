@@ -109,7 +109,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 Value::Null,
             );
             let mut drop_error = None;
-            host.make_so(change, Value::Null, |host| {
+            host.perform_change(change, Value::Null, |host| {
                 match client.execute(std::slice::from_ref(&sql), host) {
                     Err(ModuleError::Failed(failure)) if !args.fail_on_user => {
                         drop_error = Some(failure.message);
@@ -122,7 +122,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             })?;
             queries.push(sql);
             if let Some(why) = drop_error {
-                host.take_back();
+                host.discard_last_change();
                 let outcome = outcome.with("queries", queries).with("user_removed", false);
                 return Ok(outcome.warn(format!("the role {} was not removed: {why}", args.name)));
             }
@@ -141,7 +141,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             change = change.field(field, before.clone(), after.clone());
         }
         let query = role_query(args, &client, host)?;
-        host.make_so(change, Value::from_json(&steps.becomes), |host| {
+        host.perform_change(change, Value::from_json(&steps.becomes), |host| {
             let after = client.execute_and_query(&steps.sql, &query, host)?;
             let is_hidden = |field: &str| {
                 field == "password"
@@ -203,7 +203,7 @@ fn require_administrator(
     } else {
         return Ok(());
     };
-    Err(host.premature(failure.hint("create another superuser first, and log in as that user")))
+    Err(host.defer_failure(failure.hint("create another superuser first, and log in as that user")))
 }
 
 /// Parses `role_attr_flags` into tuples of keyword, its column in `pg_roles`, and whether it is on.

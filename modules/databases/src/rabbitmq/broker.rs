@@ -132,7 +132,7 @@ impl Broker {
                         if output.stderr.is_empty() { output.text() } else { output.errors() };
                     let message =
                         format!("the broker {node} failed to run `{verb}`: {}", output_text.trim());
-                    return Err(host.premature(Failure::new(message).with("rc", output.code)));
+                    return Err(host.defer_failure(Failure::new(message).with("rc", output.code)));
                 }
                 parse_listing(&output.text()).map_err(|why| {
                     ModuleError::failed(format!("`rabbitmqctl {verb}` did not return JSON: {why}"))
@@ -189,7 +189,7 @@ impl Broker {
         let mut broker = self.clone();
         for operation in operations {
             match &broker {
-                Broker::Program(node) => host.carry_out_quietly(&operation.commands(node))?,
+                Broker::Program(node) => host.run_unrecorded(&operation.commands(node))?,
                 Broker::Interface(request) => operation.send(request, host)?,
             }
             // Later requests need the new password.
@@ -391,7 +391,7 @@ fn api_get(to: &Request, path: &[&str], host: &mut Host) -> Result<Json, ModuleE
     if response.status == Some(200) {
         Ok(json)
     } else {
-        Err(host.premature(api_failure(to, response.status, &json)))
+        Err(host.defer_failure(api_failure(to, response.status, &json)))
     }
 }
 
@@ -404,7 +404,7 @@ fn api_write(
     body: Option<Json>,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    match host.tell(&request(to, method, path, body))? {
+    match host.http_modify(&request(to, method, path, body))? {
         Some(response) if !matches!(response.status, Some(200..=299)) => Err(api_failure(
             to,
             response.status,
@@ -452,7 +452,7 @@ mod tests {
             )
         };
         let mut bench = Bench::new();
-        assert_eq!(bench.law(&super::super::user::MODULE, args(json!({}))).1, []);
+        assert_eq!(bench.assert_converges(&super::super::user::MODULE, args(json!({}))).1, []);
         let planned = bench
             .run(false, &super::super::user::MODULE, args(json!({"password": "other"})))
             .changes;

@@ -131,11 +131,17 @@ done
         let args =
             |more: serde_json::Value| merged(json!({"names": "new", "prefix": "/scratch"}), &more);
         assert_eq!(
-            bench.law(&MODULE, args(json!({"new_only": true, "broker_state": "offline"}))).1.len(),
+            bench
+                .assert_converges(
+                    &MODULE,
+                    args(json!({"new_only": true, "broker_state": "offline"}))
+                )
+                .1
+                .len(),
             1
         );
         assert_eq!(bench.read("sbin/enabled").as_deref(), Some("old\nnew\n"));
-        bench.law(&MODULE, args(json!({})));
+        bench.assert_converges(&MODULE, args(json!({})));
         assert_eq!(bench.read("sbin/enabled").as_deref(), Some("new\n"));
         assert_eq!(
             bench.read("sbin/said").as_deref(),

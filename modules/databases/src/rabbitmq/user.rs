@@ -107,7 +107,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 "present",
                 Value::Null,
             );
-            host.make_so(change, Value::Null, |host| {
+            host.perform_change(change, Value::Null, |host| {
                 broker.execute(&[Operation::DeleteUser(name)], host)
             })?;
         }
@@ -181,7 +181,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if operations.is_empty() {
         return Ok(outcome);
     }
-    host.make_so(change, serialize_to_value(&wanted), |host| {
+    host.perform_change(change, serialize_to_value(&wanted), |host| {
         broker.execute(&operations, host)?;
         let login_changed =
             operations.iter().any(|operation| matches!(operation, Operation::SetPassword(..)))

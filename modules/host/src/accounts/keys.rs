@@ -40,7 +40,7 @@ impl Accounts<'_> {
     pub fn converge_key(&mut self, user: &User, key: &KeyPair) -> Result<KeyFound, ModuleError> {
         let file = Path::new(&user.entry.home).join(&key.file);
         let public = PathBuf::from(format!("{}.pub", file.display()));
-        self.host.files().refuse_lure(&file)?;
+        self.host.files().refuse_unsafe_symlink(&file)?;
         if key.force || self.host.files().stat(&file)?.is_none() {
             if !key.force && self.host.files().stat(&public)?.is_some() {
                 let failure = Failure::new(format!(

@@ -133,7 +133,7 @@ impl<'a> Names<'a> {
         let thing =
             if kind == Kind::User { HostObject::User(name) } else { HostObject::Group(name) };
         match self.host.overlay.provider_of(thing).map(str::to_owned).filter(|_| !self.host.live) {
-            Some(_) if self.host.supposes() => {
+            Some(_) if self.host.is_guessing() => {
                 self.host.overlay.set_state(kind.awaited(), name, Value::Null);
                 Ok(placeholder_id(name))
             }

@@ -269,8 +269,8 @@ impl Accounts<'_> {
     fn group_argument(&mut self, group: &str) -> Result<(String, Option<u32>), ModuleError> {
         match self.group(group)? {
             Some(found) => Ok((found.name, found.gid)),
-            None => match self.host.may_still_come(HostObject::Group(group)) {
-                Some(_) if self.host.supposes() => Ok((group.to_string(), None)),
+            None => match self.host.pending_creator(HostObject::Group(group)) {
+                Some(_) if self.host.is_guessing() => Ok((group.to_string(), None)),
                 Some(why) => Err(ModuleError::Unknown(format!("the group {group} ({why})"))),
                 None => Err(Failure::new(format!("Group {group} does not exist"))
                     .hint("create it first, with the module `group`")

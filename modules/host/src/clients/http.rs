@@ -10,7 +10,7 @@ mod retry;
 mod tls;
 
 pub use connections::Connections;
-pub use environment::spares;
+pub use environment::matches_no_proxy;
 pub use redirects::{joined, same_place};
 pub use retry::pause as pause_before_retry;
 pub use tls::{secured, verify_certificate_chain};
@@ -23,6 +23,9 @@ use std::io::Read;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use ureq::http::{Request as HttpRequest, Uri};
+
+#[doc(hidden)]
+pub use crate::compat::clients_http::*;
 
 /// The default maximum response size in bytes.
 const LIMIT: u64 = 64 << 30;
@@ -195,7 +198,7 @@ impl Host {
         }
         let request = Request { environment: self.programs.environment.clone(), ..request.clone() };
         (self.http)(&request)
-            .map_err(|error| self.premature(Failure::new(error.to_string()).with("status", -1)))
+            .map_err(|error| self.defer_failure(Failure::new(error.to_string()).with("status", -1)))
     }
 
     /// Sends a request that the caller guarantees is read-only, whatever its method, in plans too.
@@ -217,7 +220,7 @@ impl Host {
                     "the request went to {}: is that the right server, and is it running?",
                     server_of(&request.url)
                 );
-                self.premature(Failure::new(error.to_string()).hint(hint).with("status", -1))
+                self.defer_failure(Failure::new(error.to_string()).hint(hint).with("status", -1))
             })?;
             match retry::pause(&request.method, &answer, tries) {
                 Some(pause) if self.time_left().is_none_or(|left| left > pause) => {
@@ -234,7 +237,7 @@ impl Host {
     ///
     /// # Errors
     /// See [`Host::fetch`].
-    pub fn tell(&mut self, request: &Request) -> Result<Option<Response>, ModuleError> {
+    pub fn http_modify(&mut self, request: &Request) -> Result<Option<Response>, ModuleError> {
         if !self.is_live() {
             return Ok(None);
         }
@@ -274,7 +277,7 @@ impl Host {
                     without_password(url),
                     response.reason
                 ));
-                Err(self.premature(failure.with("status_code", i64::from(status))))
+                Err(self.defer_failure(failure.with("status_code", i64::from(status))))
             }
         }
     }
@@ -282,7 +285,7 @@ impl Host {
     /// Converts a failure that earlier tasks might prevent through their effects on other hosts and
     /// services. Returns `ModuleError::Unknown` in a plan that has such tasks, and otherwise the
     /// failure itself.
-    pub fn premature(&self, failure: Failure) -> ModuleError {
+    pub fn defer_failure(&self, failure: Failure) -> ModuleError {
         if self.earlier_tasks_may_fix() {
             ModuleError::Unknown(format!("now: {}", failure.message))
         } else {
@@ -290,10 +293,10 @@ impl Host {
         }
     }
 
-    /// Converts a failure like `premature`, except that it stays a failure for a check-mode task
+    /// Converts a failure like `defer_failure`, except that it stays a failure for a check-mode task
     /// within a real run.
-    pub fn premature_in_plan(&self, failure: Failure) -> ModuleError {
-        if self.task.is_check_only { failure.into() } else { self.premature(failure) }
+    pub fn defer_failure_in_plan(&self, failure: Failure) -> ModuleError {
+        if self.task.is_check_only { failure.into() } else { self.defer_failure(failure) }
     }
 }
 
@@ -323,11 +326,11 @@ fn percent_decode(path: &str) -> String {
 }
 
 /// A function that sends a request, such as [`ask`].
-pub(crate) type Client = fn(&Request) -> Result<Response, Trouble>;
+pub(crate) type Client = fn(&Request) -> Result<Response, HttpError>;
 
 /// The reason why a request produced no response.
 #[derive(Debug, thiserror::Error)]
-pub enum Trouble {
+pub enum HttpError {
     /// The server did not respond, or there was an HTTP or TLS protocol error.
     #[error("Request failed: {0}")]
     Request(String),
@@ -341,20 +344,20 @@ pub enum Trouble {
     },
 }
 
-/// The reason in [`Trouble::Request`] if the host name has no address. The enum is released, so it
+/// The reason in [`HttpError::Request`] if the host name has no address. The enum is released, so it
 /// cannot get a variant for that.
 const HOST_NOT_FOUND: &str = "the host name is not known";
 
-impl Trouble {
+impl HttpError {
     /// Returns true if the server's host name has no address.
     pub fn is_host_not_found(&self) -> bool {
-        matches!(self, Trouble::Request(why) if why == HOST_NOT_FOUND)
+        matches!(self, HttpError::Request(why) if why == HOST_NOT_FOUND)
     }
 }
 
-impl From<String> for Trouble {
-    fn from(why: String) -> Trouble {
-        Trouble::Request(why)
+impl From<String> for HttpError {
+    fn from(why: String) -> HttpError {
+        HttpError::Request(why)
     }
 }
 
@@ -393,7 +396,7 @@ fn certificate_problem(message: &str) -> Option<String> {
 ///
 /// # Errors
 /// Fails if the URL is invalid, the server is unreachable, or the response cannot be read.
-pub fn ask(request: &Request) -> Result<Response, Trouble> {
+pub fn ask(request: &Request) -> Result<Response, HttpError> {
     let login = request.login.clone().or_else(|| login_in(&request.url));
     let Some((user, password)) = login else {
         let Some((user, password)) = environment::netrc(request) else {
@@ -432,7 +435,7 @@ pub fn ask(request: &Request) -> Result<Response, Trouble> {
 
 /// Sends a request with an optional `Authorization` value, and follows redirects within the
 /// request's timeout.
-fn send(request: &Request, authorization: Option<String>) -> Result<Response, Trouble> {
+fn send(request: &Request, authorization: Option<String>) -> Result<Response, HttpError> {
     let mut request = Request { url: without_password(&request.url), ..request.clone() };
     request.headers.splice(0..0, authorization.map(|value| ("Authorization".to_owned(), value)));
     let until = Instant::now() + request.timeout;
@@ -461,7 +464,7 @@ fn send(request: &Request, authorization: Option<String>) -> Result<Response, Tr
 
 /// Sends one request, through a proxy if one applies, and reads the whole response. Does not follow
 /// redirects.
-fn exchange(request: &Request) -> Result<Response, Trouble> {
+fn exchange(request: &Request) -> Result<Response, HttpError> {
     let uri: Uri =
         request.url.parse().map_err(|e| format!("{:?} is not a valid URL: {e}", request.url))?;
     let proxy = environment::proxy(request, &uri)?;
@@ -509,7 +512,7 @@ fn exchange(request: &Request) -> Result<Response, Trouble> {
         headers: headers.collect(),
         body: LargeContent::default(),
     };
-    let broken = |why: String| Trouble::Broken { url: request.url.clone(), why };
+    let broken = |why: String| HttpError::Broken { url: request.url.clone(), why };
     let body = LargeContent::read(answer.body_mut().with_config().limit(request.limit).reader())
         .map_err(|e| broken(error_message(e.into())))?;
     let packed = request.decompress

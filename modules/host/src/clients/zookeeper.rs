@@ -124,7 +124,8 @@ impl Host {
             }
             self.pause(Duration::from_millis(500))?;
         }
-        Err(self.premature(Failure::new(format!("no ZooKeeper server accepted a session: {why}"))))
+        Err(self
+            .defer_failure(Failure::new(format!("no ZooKeeper server accepted a session: {why}"))))
     }
 }
 

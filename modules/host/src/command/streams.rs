@@ -1,7 +1,7 @@
 //! Watches a program's output and exit together, so that everything it wrote before exiting is
 //! captured, however busy the host is.
 
-use super::{Children, KEPT, TERMINATION_GRACE};
+use super::{Children, MAX_OUTPUT_BYTES, TERMINATION_GRACE};
 use crate::calls::open_pidfd;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{OFlags, fcntl_getfl, fcntl_setfl};
@@ -37,13 +37,13 @@ impl Stream {
         Ok(Stream { from, ..Stream::default() })
     }
 
-    /// Reads what is available without blocking, keeping at most `KEPT` bytes in all.
+    /// Reads what is available without blocking, keeping at most `MAX_OUTPUT_BYTES` bytes in all.
     fn read(&mut self, buffer: &mut [u8]) {
         for _ in 0..MAX_CONSECUTIVE_READS {
             let Some(from) = &mut self.from else { return };
             match from.read(buffer) {
                 Ok(length @ 1..) => {
-                    let room = length.min(KEPT - self.kept.len());
+                    let room = length.min(MAX_OUTPUT_BYTES - self.kept.len());
                     self.kept.extend_from_slice(&buffer[..room]);
                     self.cut |= room < length;
                 }

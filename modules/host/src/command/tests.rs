@@ -80,7 +80,7 @@ fn carries_much_both_ways_without_deadlock() {
 #[test]
 fn keeps_the_beginning_of_too_much() {
     let output = run_command(&sh("head -c 67108870 /dev/zero")).expect("runs");
-    assert_eq!((output.stdout.len(), output.cut), (KEPT, true));
+    assert_eq!((output.stdout.len(), output.cut), (MAX_OUTPUT_BYTES, true));
 }
 
 #[test]

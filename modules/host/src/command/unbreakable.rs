@@ -1,7 +1,9 @@
 //! Uninterruptible programs, which run to completion even if this process dies. Their standard
 //! streams are in-memory files instead of pipes, because a broken pipe would kill them.
 
-use super::{Children, Command, CommandContext, KEPT, Output, Running, io_error_message, scope};
+use super::{
+    Children, Command, CommandContext, MAX_OUTPUT_BYTES, Output, Running, io_error_message, scope,
+};
 use crate::calls::{memory_file, open_pidfd, punch_hole, seal_against_growth};
 use crate::state_files::run_lock;
 use protocol::outcome::{Failure, ModuleError};
@@ -54,7 +56,7 @@ impl OutputFile {
         self.file.try_clone().map(Stdio::from)
     }
 
-    /// Collects new output from the file, keeping at most `KEPT` bytes in all, and frees the memory
+    /// Collects new output from the file, keeping at most `MAX_OUTPUT_BYTES` bytes in all, and frees the memory
     /// of what was read.
     fn take(&mut self, buffer: &mut [u8]) {
         // Detect truncation, as caused by `>/dev/stderr`: the punched hole contains data again.
@@ -66,7 +68,7 @@ impl OutputFile {
         }
         let from = self.read;
         while let Ok(length @ 1..) = self.file.read_at(buffer, self.read) {
-            let room = length.min(KEPT - self.kept.len());
+            let room = length.min(MAX_OUTPUT_BYTES - self.kept.len());
             self.kept.extend_from_slice(&buffer[..room]);
             self.cut |= room < length;
             self.read += length as u64;
@@ -110,7 +112,7 @@ pub(super) fn start(
 ) -> Result<StartedProgram, ModuleError> {
     let unready = |e: io::Error| {
         ModuleError::failed(format!("cannot run `{}`: {}", command.line(), io_error_message(&e)))
-            .before_anything()
+            .mark_not_started()
     };
     let pages = [OutputFile::new().map_err(unready)?, OutputFile::new().map_err(unready)?];
     let files = [
@@ -119,7 +121,7 @@ pub(super) fn start(
         pages[1].child_handle().map_err(unready)?,
     ];
     let child =
-        super::start(command, around, None, Some(files)).map_err(ModuleError::before_anything)?;
+        super::start(command, around, None, Some(files)).map_err(ModuleError::mark_not_started)?;
     run_lock::add_worker_process(child.id(), command.argv.first().map_or("", String::as_str));
     Ok(StartedProgram { child, pages, since: Instant::now() })
 }
@@ -258,7 +260,7 @@ mod tests {
         let much =
             run_script("head -c 67108870 /dev/zero; sleep 1.5; echo", None, &Children::default())
                 .expect("runs");
-        assert_eq!((much.stdout.len(), much.cut), (KEPT, true));
+        assert_eq!((much.stdout.len(), much.cut), (MAX_OUTPUT_BYTES, true));
     }
 
     #[test]

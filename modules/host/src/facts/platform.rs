@@ -417,7 +417,7 @@ impl Host {
 
     /// Adds the `systemd` fact: its version and build features.
     pub(super) fn systemd_facts(&mut self, facts: &mut Facts) {
-        let properties = self.units(Scope::System).ask_manager().ok().flatten();
+        let properties = self.units(Scope::System).query_manager().ok().flatten();
         let (version, features) = match &properties {
             Some(manager) => {
                 (manager.property("Version").to_string(), manager.property("Features").to_string())

@@ -8,7 +8,7 @@ mod steps;
 use crate::files::content::wanted::shown_path;
 use crate::files::perform::StepAction;
 use crate::files::{Desired, Entry, Files};
-use crate::large_content::HELD;
+use crate::large_content::MAX_IN_MEMORY_BYTES;
 use protocol::arguments::FromValue;
 use protocol::outcome::{Failure, ModuleError};
 use std::path::Path;
@@ -25,7 +25,7 @@ impl Files<'_> {
         let differs = !steps.is_empty();
         self.host.track_path(path, desired)?;
         let much = steps.iter().any(
-            |step| matches!(&step.act, StepAction::Write(written) if written.size() > HELD as u64),
+            |step| matches!(&step.act, StepAction::Write(written) if written.size() > MAX_IN_MEMORY_BYTES as u64),
         );
         if let Some((kind, absent)) = desired.entry.as_ref().and_then(Entry::declared) {
             self.host.declare(kind, shown_path(path), absent);

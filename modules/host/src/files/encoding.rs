@@ -3,9 +3,12 @@
 use crate::{Command, Host};
 pub use protocol::byte_text::{legible, lossless, readable, restored};
 
+#[doc(hidden)]
+pub use crate::compat::files_encoding::*;
+
 /// An error in encoding or decoding text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Trouble {
+pub enum EncodingError {
     /// The encoding does not exist.
     Unknown,
     /// The text is not valid or not representable in the encoding.
@@ -51,26 +54,26 @@ fn convert_with_iconv(
     from: &str,
     to: &str,
     host: &mut Host,
-) -> Result<Vec<u8>, Trouble> {
+) -> Result<Vec<u8>, EncodingError> {
     let mut iconv = |words: &[&str], text: &[u8]| {
         let argv = std::iter::once("iconv").chain(words.iter().copied());
         let environment = vec![("LC_ALL".to_string(), "C".to_string())];
         host.query(&Command { environment, stdin: Some(text.to_vec()), ..Command::new(argv) })
-            .map_err(|_| Trouble::Helpless)
+            .map_err(|_| EncodingError::Helpless)
     };
     // Process arguments are visible to all users on the host, so pass the value only if it really
     // is an encoding name.
     let known = iconv(&["-l"], b"")?.text().to_ascii_lowercase();
     let other = if from == "utf-8" { to } else { from };
     if !known.split_whitespace().any(|name| name.trim_matches(['/', ',']) == other) {
-        return Err(Trouble::Unknown);
+        return Err(EncodingError::Unknown);
     }
     let output = iconv(&["-f", from, "-t", to], text)?;
     match output.success() {
         // Truncated output is unusable.
-        true if output.cut => Err(Trouble::Long),
+        true if output.cut => Err(EncodingError::Long),
         true => Ok(output.stdout),
-        false => Err(Trouble::Unfit),
+        false => Err(EncodingError::Unfit),
     }
 }
 
@@ -79,20 +82,26 @@ fn convert_with_iconv(
 ///
 /// # Errors
 /// See [`encode`].
-pub fn among(text: &str, name: &str, host: &mut Host) -> Result<String, Trouble> {
+pub fn among(text: &str, name: &str, host: &mut Host) -> Result<String, EncodingError> {
     encode(text, name, host).map(|bytes| lossless(&bytes))
 }
 
 /// Returns the module failure for an encoding error in reading or writing `path`.
-pub fn misread(path: &std::path::Path, name: &str, why: Trouble) -> protocol::outcome::ModuleError {
+pub fn encoding_failure(
+    path: &std::path::Path,
+    name: &str,
+    why: EncodingError,
+) -> protocol::outcome::ModuleError {
     protocol::outcome::ModuleError::failed(match why {
-        Trouble::Unknown => format!("unknown encoding: {name}"),
-        Trouble::Unfit => format!("{}: the text does not fit the encoding {name}", path.display()),
-        Trouble::Helpless => format!(
+        EncodingError::Unknown => format!("unknown encoding: {name}"),
+        EncodingError::Unfit => {
+            format!("{}: the text does not fit the encoding {name}", path.display())
+        }
+        EncodingError::Helpless => format!(
             "{}: the encoding {name} needs the program `iconv`, which does not run",
             path.display()
         ),
-        Trouble::Long => format!(
+        EncodingError::Long => format!(
             "{}: the text is too large to convert to or from the encoding {name}",
             path.display()
         ),
@@ -103,10 +112,10 @@ pub fn misread(path: &std::path::Path, name: &str, why: Trouble) -> protocol::ou
 ///
 /// # Errors
 /// Fails if the encoding is unknown or the bytes are invalid in it.
-pub fn decode(bytes: &[u8], name: &str, host: &mut Host) -> Result<String, Trouble> {
-    let utf8 = |bytes: Vec<u8>| String::from_utf8(bytes).map_err(|_| Trouble::Unfit);
+pub fn decode(bytes: &[u8], name: &str, host: &mut Host) -> Result<String, EncodingError> {
+    let utf8 = |bytes: Vec<u8>| String::from_utf8(bytes).map_err(|_| EncodingError::Unfit);
     match Encoding::of(name) {
-        Encoding::Ascii if !bytes.is_ascii() => Err(Trouble::Unfit),
+        Encoding::Ascii if !bytes.is_ascii() => Err(EncodingError::Unfit),
         Encoding::Utf8 | Encoding::Ascii => utf8(bytes.to_vec()),
         Encoding::Latin1 => Ok(bytes.iter().map(|byte| char::from(*byte)).collect()),
         Encoding::Other(encoding) => utf8(convert_with_iconv(bytes, &encoding, "utf-8", host)?),
@@ -117,13 +126,14 @@ pub fn decode(bytes: &[u8], name: &str, host: &mut Host) -> Result<String, Troub
 ///
 /// # Errors
 /// Fails if the encoding is unknown or cannot represent the text.
-pub fn encode(text: &str, name: &str, host: &mut Host) -> Result<Vec<u8>, Trouble> {
+pub fn encode(text: &str, name: &str, host: &mut Host) -> Result<Vec<u8>, EncodingError> {
     match Encoding::of(name) {
-        Encoding::Ascii if !text.is_ascii() => Err(Trouble::Unfit),
+        Encoding::Ascii if !text.is_ascii() => Err(EncodingError::Unfit),
         Encoding::Utf8 | Encoding::Ascii => Ok(text.as_bytes().to_vec()),
-        Encoding::Latin1 => {
-            text.chars().map(|c| u8::try_from(u32::from(c)).map_err(|_| Trouble::Unfit)).collect()
-        }
+        Encoding::Latin1 => text
+            .chars()
+            .map(|c| u8::try_from(u32::from(c)).map_err(|_| EncodingError::Unfit))
+            .collect(),
         Encoding::Other(encoding) => convert_with_iconv(text.as_bytes(), "utf-8", &encoding, host),
     }
 }
@@ -155,10 +165,10 @@ mod tests {
                 "{name}"
             );
         }
-        assert_eq!(decode(b"\xc4\xe3", "utf-8", host), Err(Trouble::Unfit));
+        assert_eq!(decode(b"\xc4\xe3", "utf-8", host), Err(EncodingError::Unfit));
         for name in ["latin-1", "ascii", "cp1252"] {
-            assert_eq!(encode("\u{4f60}", name, host), Err(Trouble::Unfit), "{name}");
+            assert_eq!(encode("\u{4f60}", name, host), Err(EncodingError::Unfit), "{name}");
         }
-        assert_eq!(decode(b"", "no such", host), Err(Trouble::Unknown));
+        assert_eq!(decode(b"", "no such", host), Err(EncodingError::Unknown));
     }
 }

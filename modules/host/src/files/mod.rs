@@ -10,7 +10,7 @@ pub mod encoding;
 mod foresight;
 mod perform;
 pub mod remove;
-mod symlink_safety;
+pub(crate) mod symlink_safety;
 mod syncing;
 mod system;
 mod view;

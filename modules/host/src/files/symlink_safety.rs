@@ -56,7 +56,11 @@ impl Files<'_> {
     ///
     /// # Errors
     /// Fails on an I/O error.
-    pub fn lure(&self, path: &Path, follow: bool) -> Result<Option<ForeignLink>, ModuleError> {
+    pub fn find_unsafe_symlink(
+        &self,
+        path: &Path,
+        follow: bool,
+    ) -> Result<Option<ForeignLink>, ModuleError> {
         let (me, mut links) = (rustix::process::geteuid().as_raw(), Vec::new());
         self.resolve_recording_links(path, follow, &mut links)?;
         for (link, uid) in links.into_iter().filter(|(_, uid)| ![0, me].contains(uid)) {
@@ -73,20 +77,20 @@ impl Files<'_> {
     }
 
     /// Fails if `path`, for example in a user's home, passes through that user's symlink to
-    /// something that they do not own (see `lure`). The user could otherwise take over the target
+    /// something that they do not own (see `find_unsafe_symlink`). The user could otherwise take over the target
     /// or write to it.
     ///
     /// # Errors
     /// Fails if there is such a symlink, or on an I/O error.
-    pub fn refuse_lure(&mut self, path: &Path) -> Result<(), ModuleError> {
+    pub fn refuse_unsafe_symlink(&mut self, path: &Path) -> Result<(), ModuleError> {
         self.refuse_foreign_link(path, true)
     }
 
-    /// Like `refuse_lure`, but checks a symlink in the last component only if `follow` is true.
+    /// Like `refuse_unsafe_symlink`, but checks a symlink in the last component only if `follow` is true.
     fn refuse_foreign_link(&mut self, path: &Path, follow: bool) -> Result<(), ModuleError> {
         let led = self.host.task.requested_paths.get(path).cloned();
         let Some(ForeignLink { link, target, uid }) =
-            self.lure(led.as_deref().unwrap_or(path), follow || led.is_some())?
+            self.find_unsafe_symlink(led.as_deref().unwrap_or(path), follow || led.is_some())?
         else {
             return Ok(());
         };
@@ -101,7 +105,7 @@ impl Files<'_> {
             .into())
     }
 
-    /// Guards against another user's symlink in `path` (see `lure`). Fails if the steps create
+    /// Guards against another user's symlink in `path` (see `find_unsafe_symlink`). Fails if the steps create
     /// something or change owner, group or mode, and otherwise warns.
     pub(super) fn check_foreign_symlink(
         &mut self,
@@ -123,7 +127,7 @@ impl Files<'_> {
     fn warn_of_foreign_link(&mut self, path: &Path, follow: bool) -> Result<(), ModuleError> {
         let led = self.host.task.requested_paths.get(path).cloned();
         let Some(ForeignLink { link, target, uid }) =
-            self.lure(led.as_deref().unwrap_or(path), follow || led.is_some())?
+            self.find_unsafe_symlink(led.as_deref().unwrap_or(path), follow || led.is_some())?
         else {
             return Ok(());
         };

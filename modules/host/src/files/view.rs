@@ -3,7 +3,7 @@
 use super::system::{self, failed};
 use super::{FileKind, Files, ReadCache, Stat};
 use crate::formats::digest;
-use crate::large_content::{HELD, LargeContent};
+use crate::large_content::{LargeContent, MAX_IN_MEMORY_BYTES};
 use crate::overlay::guesses::Assumption;
 use crate::overlay::makers::HostObject;
 use crate::overlay::{Node, NodeKind, OverlayEntry};
@@ -116,12 +116,12 @@ impl Files<'_> {
                 let (hash, size) = (hash.clone(), *size);
                 return self
                     .host
-                    .content_at_most(&hash, HELD as u64)?
+                    .content_at_most(&hash, MAX_IN_MEMORY_BYTES as u64)?
                     .map_err(|_| too_large_for_plan(path, size));
             }
             _ => {}
         }
-        let content = match stat.size <= HELD as u64 {
+        let content = match stat.size <= MAX_IN_MEMORY_BYTES as u64 {
             true => self.host.memory.agent.of::<ReadCache>().read(at).map(LargeContent::from),
             false => system::open(at).and_then(LargeContent::read),
         };
@@ -229,7 +229,9 @@ impl Files<'_> {
                 ))),
             };
         }
-        let Some(possible) = overlay.maker_of(HostObject::Path(at)) else { return Ok(None) };
+        let Some(possible) = overlay.possible_creator_of(HostObject::Path(at)) else {
+            return Ok(None);
+        };
         let plausible = overlay.plausible_creator_of(at);
         let creates_it =
             self.host.guesses.as_ref().is_some_and(|guesses| guesses.how == Assumption::Missing);
@@ -244,7 +246,7 @@ impl Files<'_> {
     }
 
     /// Returns true in a plan if a path does not exist and no earlier task plausibly creates it.
-    pub fn stays_missing(&mut self, path: &Path) -> Result<bool, ModuleError> {
+    pub fn remains_missing(&mut self, path: &Path) -> Result<bool, ModuleError> {
         let at = self.resolve(path, false)?;
         let overlay = &self.host.overlay;
         Ok(!self.host.live

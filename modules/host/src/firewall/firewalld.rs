@@ -1,7 +1,7 @@
 //! Opens and closes ports in firewalld's runtime and permanent configuration, through
 //! `firewall-cmd`.
 
-use super::{Firewall, Opening, Rule, State};
+use super::{Firewall, OpenPorts, Rule, State};
 use crate::Command;
 use protocol::outcome::ModuleError;
 use std::collections::BTreeSet;
@@ -20,7 +20,7 @@ pub(super) fn is_firewalld_running() -> bool {
 impl Firewall<'_> {
     pub(super) fn observe_firewalld(
         &mut self,
-        openings: &[Opening],
+        openings: &[OpenPorts],
         zone: Option<&str>,
     ) -> Result<Vec<State>, ModuleError> {
         let now = self.configured_openings(openings, zone, false)?;
@@ -36,7 +36,7 @@ impl Firewall<'_> {
     /// one if `permanent` is true.
     fn configured_openings(
         &mut self,
-        openings: &[Opening],
+        openings: &[OpenPorts],
         zone: Option<&str>,
         permanent: bool,
     ) -> Result<Vec<bool>, ModuleError> {
@@ -61,7 +61,7 @@ impl Firewall<'_> {
         } else {
             BTreeSet::new()
         };
-        let is_open = |opening: &Opening| match &opening.source {
+        let is_open = |opening: &OpenPorts| match &opening.source {
             None => opening.is_accepted_by(&ports),
             Some(_) => rules.contains(&sorted_rule_words(&rich_rule(opening))),
         };
@@ -70,7 +70,7 @@ impl Firewall<'_> {
 
     pub(super) fn change_firewalld(
         &mut self,
-        todo: &[(Opening, State)],
+        todo: &[(OpenPorts, State)],
         open: bool,
         permanent: bool,
         zone: Option<&str>,
@@ -104,7 +104,7 @@ fn command(zone: Option<&str>, permanent: bool) -> Vec<String> {
     argv
 }
 
-fn rich_rule(opening: &Opening) -> String {
+fn rich_rule(opening: &OpenPorts) -> String {
     let family = if opening.ipv6() == Some(true) { "ipv6" } else { "ipv4" };
     let source = opening.source.as_deref().unwrap_or_default();
     format!(
@@ -124,7 +124,7 @@ fn sorted_rule_words(rule: &str) -> Vec<String> {
 
 /// Parses a port list such as `22/tcp 46656-46658/tcp`.
 fn parse(text: &str) -> Vec<Rule> {
-    let openings = text.split_whitespace().filter_map(|word| Opening::parse(word, None).ok());
+    let openings = text.split_whitespace().filter_map(|word| OpenPorts::parse(word, None).ok());
     openings
         .map(|o| Rule { first: o.first, last: o.last, protocol: o.protocol, source: None })
         .collect()
@@ -138,9 +138,9 @@ mod tests {
     fn ports_and_rules() {
         let rules = parse("22/tcp 46656-46658/tcp 53/udp\n");
         assert_eq!(rules.len(), 3);
-        assert!(Opening::parse("46657", None).unwrap().is_accepted_by(&rules));
+        assert!(OpenPorts::parse("46657", None).unwrap().is_accepted_by(&rules));
         assert_eq!(
-            rich_rule(&Opening::parse("80-81", Some("fd00::/8")).unwrap()),
+            rich_rule(&OpenPorts::parse("80-81", Some("fd00::/8")).unwrap()),
             r#"rule family="ipv6" source address="fd00::/8" port port="80-81" protocol="tcp" accept"#
         );
     }

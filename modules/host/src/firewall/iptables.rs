@@ -1,6 +1,6 @@
 //! Opens and closes ports with iptables and ip6tables.
 
-use super::{Firewall, Opening, Rule, State, has_program, network};
+use super::{Firewall, OpenPorts, Rule, State, has_program, network};
 use crate::Command;
 use protocol::outcome::ModuleError;
 use std::path::Path;
@@ -30,7 +30,7 @@ impl Firewall<'_> {
 
     pub(super) fn observe_iptables(
         &mut self,
-        openings: &[Opening],
+        openings: &[OpenPorts],
     ) -> Result<Vec<State>, ModuleError> {
         let mut states = vec![State { open: true, permanent: true }; openings.len()];
         for (ipv6, program, files) in FAMILIES {
@@ -56,7 +56,7 @@ impl Firewall<'_> {
 
     pub(super) fn change_iptables(
         &mut self,
-        todo: &[(Opening, State)],
+        todo: &[(OpenPorts, State)],
         open: bool,
         permanent: bool,
     ) -> Result<(), ModuleError> {

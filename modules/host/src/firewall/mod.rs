@@ -16,6 +16,9 @@ use std::fmt;
 use std::net::IpAddr;
 use std::path::Path;
 
+#[doc(hidden)]
+pub use crate::compat::firewall::*;
+
 const KIND: &str = "port";
 
 /// A firewall implementation.
@@ -42,7 +45,7 @@ impl Backend {
 
 /// A port range for one protocol, open to all sources or to one.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Opening {
+pub struct OpenPorts {
     /// The first port of the range.
     pub first: u16,
     /// The last port of the range.
@@ -53,13 +56,13 @@ pub struct Opening {
     pub source: Option<String>,
 }
 
-impl Opening {
+impl OpenPorts {
     /// Parses a port specification such as `22/tcp`, `46656-46658/tcp` or `9999`. The protocol
     /// defaults to TCP.
     ///
     /// # Errors
     /// Returns a message that explains why the text is invalid.
-    pub fn parse(text: &str, source: Option<&str>) -> Result<Opening, String> {
+    pub fn parse(text: &str, source: Option<&str>) -> Result<OpenPorts, String> {
         let (ports, protocol) = text.trim().split_once('/').unwrap_or((text.trim(), "tcp"));
         let protocol = protocol.to_ascii_lowercase();
         if !["tcp", "udp", "sctp", "dccp"].contains(&protocol.as_str()) {
@@ -84,7 +87,7 @@ impl Opening {
             .filter(|s| !s.is_empty() && !matches!(*s, "0.0.0.0/0" | "any"))
             .map(network)
             .transpose()?;
-        Ok(Opening { first, last, protocol, source })
+        Ok(OpenPorts { first, last, protocol, source })
     }
 
     /// Formats the port or range, with `between` as the range separator.
@@ -114,7 +117,7 @@ impl Opening {
     }
 }
 
-impl fmt::Display for Opening {
+impl fmt::Display for OpenPorts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}/{}", self.ports('-'), self.protocol)?;
         self.source.iter().try_for_each(|s| write!(f, " from {s}"))
@@ -201,7 +204,7 @@ impl Firewall<'_> {
     pub fn converge(
         &mut self,
         backend: Backend,
-        openings: &[Opening],
+        openings: &[OpenPorts],
         open: bool,
         permanent: bool,
         zone: Option<&str>,
@@ -249,7 +252,7 @@ impl Firewall<'_> {
             }
             return Ok(());
         }
-        let wanted: Vec<Opening> = todo.into_iter().map(|(o, _)| o).collect();
+        let wanted: Vec<OpenPorts> = todo.into_iter().map(|(o, _)| o).collect();
         let now = self.observe(backend, &wanted, zone)?;
         match wanted
             .iter()
@@ -273,7 +276,7 @@ impl Firewall<'_> {
     fn observe(
         &mut self,
         backend: Backend,
-        openings: &[Opening],
+        openings: &[OpenPorts],
         zone: Option<&str>,
     ) -> Result<Vec<State>, ModuleError> {
         let observed = match backend {
@@ -282,7 +285,7 @@ impl Firewall<'_> {
             Backend::Nftables => self.observe_nftables(openings)?,
             Backend::Iptables => self.observe_iptables(openings)?,
         };
-        let planned = |(opening, state): (&Opening, State)| {
+        let planned = |(opening, state): (&OpenPorts, State)| {
             let Some(value) = self.host.remembered(KIND, &key(backend, opening, zone)) else {
                 return state;
             };
@@ -323,7 +326,7 @@ fn unknown_is_none(halt: ModuleError) -> Result<Option<Vec<u8>>, ModuleError> {
 }
 
 /// Returns the key under which the overlay stores an opening's planned state.
-fn key(backend: Backend, opening: &Opening, zone: Option<&str>) -> String {
+fn key(backend: Backend, opening: &OpenPorts, zone: Option<&str>) -> String {
     format!("{} {} {opening}", backend.name(), zone.unwrap_or_default())
 }
 
@@ -346,20 +349,20 @@ mod tests {
             ("46656-46658/TCP", "46656-46658/tcp"),
             ("1:2/udp", "1-2/udp"),
         ] {
-            assert_eq!(Opening::parse(text, None).unwrap().to_string(), shown);
+            assert_eq!(OpenPorts::parse(text, None).unwrap().to_string(), shown);
         }
         assert_eq!(
-            Opening::parse("22", Some("10.0.0.0/8")).unwrap().to_string(),
+            OpenPorts::parse("22", Some("10.0.0.0/8")).unwrap().to_string(),
             "22/tcp from 10.0.0.0/8"
         );
         assert_eq!(
-            Opening::parse("22", Some("10.0.0.1/32")).unwrap().source.as_deref(),
+            OpenPorts::parse("22", Some("10.0.0.1/32")).unwrap().source.as_deref(),
             Some("10.0.0.1")
         );
         for wrong in ["0", "x", "5-2", "70000", "22/icmp", "-", ""] {
-            assert!(Opening::parse(wrong, None).is_err(), "{wrong}");
+            assert!(OpenPorts::parse(wrong, None).is_err(), "{wrong}");
         }
-        assert!(Opening::parse("22", Some("10.0.0.0/33")).is_err());
+        assert!(OpenPorts::parse("22", Some("10.0.0.0/33")).is_err());
     }
 
     #[test]
@@ -370,10 +373,10 @@ mod tests {
             protocol: "tcp".into(),
             source: source.map(str::to_string),
         };
-        let opening = Opening::parse("10-12", None).unwrap();
+        let opening = OpenPorts::parse("10-12", None).unwrap();
         assert!(opening.is_accepted_by(&[rule(10, 11, None), rule(12, 12, None)]));
         assert!(!opening.is_accepted_by(&[rule(10, 11, None)]));
         assert!(!opening.is_accepted_by(&[rule(1, 99, Some("10.0.0.1"))]));
-        assert!(!Opening::parse("10/udp", None).unwrap().is_accepted_by(&[rule(1, 99, None)]));
+        assert!(!OpenPorts::parse("10/udp", None).unwrap().is_accepted_by(&[rule(1, 99, None)]));
     }
 }

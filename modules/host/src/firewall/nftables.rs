@@ -1,6 +1,6 @@
 //! Opens and closes ports in a user-managed nftables ruleset.
 
-use super::{Firewall, Opening, Rule, State, has_program, network};
+use super::{Firewall, OpenPorts, Rule, State, has_program, network};
 use crate::files::{Content, Desired, Entry};
 use crate::{Command, Output};
 use protocol::outcome::{Failure, ModuleError};
@@ -24,19 +24,19 @@ struct Chain {
 impl Chain {
     /// Returns true if the chain's address family applies to the opening's source, or the opening
     /// has none.
-    fn applies_to(&self, opening: &Opening) -> bool {
+    fn applies_to(&self, opening: &OpenPorts) -> bool {
         match opening.ipv6() {
             None => true,
             Some(v6) => self.family == "inet" || (self.family == "ip6") == v6,
         }
     }
 
-    fn opens(&self, opening: &Opening) -> bool {
+    fn opens(&self, opening: &OpenPorts) -> bool {
         opening.is_accepted_by(&self.rules.iter().map(|(r, _)| r.clone()).collect::<Vec<_>>())
     }
 
     /// Returns the arguments to `insert rule` that add this opening to the chain.
-    fn rule(&self, opening: &Opening) -> Vec<String> {
+    fn rule(&self, opening: &OpenPorts) -> Vec<String> {
         let mut words = vec![self.family.clone(), self.table.clone(), self.name.clone()];
         if let Some(source) = &opening.source {
             words.extend(
@@ -88,11 +88,11 @@ impl Firewall<'_> {
 
     pub(super) fn observe_nftables(
         &mut self,
-        openings: &[Opening],
+        openings: &[OpenPorts],
     ) -> Result<Vec<State>, ModuleError> {
         let chains = self.chains()?;
         let kept = self.read_text(PERSISTENT_RULES_FILE)?;
-        let state = |o: &Opening| {
+        let state = |o: &OpenPorts| {
             let concerned: Vec<&Chain> = chains.iter().filter(|c| c.applies_to(o)).collect();
             let open = concerned.iter().all(|c| c.opens(o));
             let is_kept = |c: &&Chain| kept.lines().any(|l| l == line(&c.rule(o)));
@@ -105,7 +105,7 @@ impl Firewall<'_> {
 
     pub(super) fn change_nftables(
         &mut self,
-        todo: &[(Opening, State)],
+        todo: &[(OpenPorts, State)],
         open: bool,
         permanent: bool,
     ) -> Result<(), ModuleError> {
@@ -134,7 +134,7 @@ impl Firewall<'_> {
 
     /// Deletes the chain's rule that accepts exactly this opening. Fails if there is none, as when
     /// a rule opens it together with other ports.
-    fn close(&mut self, chain: &Chain, opening: &Opening) -> Result<(), ModuleError> {
+    fn close(&mut self, chain: &Chain, opening: &OpenPorts) -> Result<(), ModuleError> {
         let same = |r: &&(Rule, u64)| {
             (r.0.first, r.0.last, r.0.protocol.as_str(), &r.0.source)
                 == (opening.first, opening.last, opening.protocol.as_str(), &opening.source)
@@ -169,7 +169,7 @@ impl Firewall<'_> {
     fn persist(
         &mut self,
         chains: &[Chain],
-        todo: &[(Opening, State)],
+        todo: &[(OpenPorts, State)],
         open: bool,
     ) -> Result<(), ModuleError> {
         let before = self.read_text(PERSISTENT_RULES_FILE)?;
@@ -369,10 +369,10 @@ mod tests {
         ]});
         let chains = parse(&json);
         assert_eq!(chains.len(), 1);
-        let opens = |port: &str, source| chains[0].opens(&Opening::parse(port, source).unwrap());
+        let opens = |port: &str, source| chains[0].opens(&OpenPorts::parse(port, source).unwrap());
         assert!(opens("22", None) && opens("46656-46658", None) && opens("80", Some("10.0.0.0/8")));
         assert!(!opens("80", None) && !opens("23", None) && !opens("22/udp", None));
-        let rule = chains[0].rule(&Opening::parse("80-81", Some("10.1.0.0/16")).unwrap());
+        let rule = chains[0].rule(&OpenPorts::parse("80-81", Some("10.1.0.0/16")).unwrap());
         assert_eq!(
             line(&rule),
             "insert rule inet site in ip saddr 10.1.0.0/16 tcp dport 80-81 accept"

@@ -1,7 +1,7 @@
 //! Predicts from the known rules and policy whether a port stays open in a firewall that a plan
 //! enables.
 
-use super::{Backend, Firewall, Opening};
+use super::{Backend, Firewall, OpenPorts};
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 
@@ -9,7 +9,7 @@ impl Firewall<'_> {
     /// Returns the firewall that would block a port after this plan is applied, or `None` if a rule
     /// accepts or may accept it.
     pub(crate) fn would_block_port(&mut self, port: u16) -> Result<Option<Backend>, ModuleError> {
-        let Ok(opening) = Opening::parse(&port.to_string(), None) else { return Ok(None) };
+        let Ok(opening) = OpenPorts::parse(&port.to_string(), None) else { return Ok(None) };
         let planned_value = |firewall: &Self, kind: &str, name: &str| {
             firewall.host.overlay.state(kind, name).and_then(Value::as_str).map(str::to_owned)
         };

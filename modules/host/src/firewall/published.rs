@@ -1,22 +1,25 @@
 //! Detects ports published by containers. Packets to them are forwarded to the container before the
 //! host's input rules apply.
 
-use super::{Opening, Rule, has_program};
+use super::{OpenPorts, Rule, has_program};
 use crate::{Command, Host};
 use protocol::outcome::ModuleError;
 use std::path::Path;
+
+#[doc(hidden)]
+pub use crate::compat::firewall_published::*;
 
 /// The NAT chains in which Docker, Podman and its older CNI plugins put their forwarding rules.
 const CONTAINER_NAT_CHAINS: [&str; 4] =
     ["DOCKER", "NETAVARK-HOSTPORT-DNAT", "NETAVARK-DN-", "CNI-"];
 
 /// A hint that explains how to restrict access to a published port.
-pub const WHO_DECIDES: &str = "publish the port at 127.0.0.1 only, or block it in the chain that filters container traffic: for Docker that is the chain DOCKER-USER";
+pub const PUBLISHED_PORT_HINT: &str = "publish the port at 127.0.0.1 only, or block it in the chain that filters container traffic: for Docker that is the chain DOCKER-USER";
 
 impl Host {
     /// Returns the first of these openings that a container publishes, bypassing the host's
     /// firewall.
-    pub fn published(&mut self, openings: &[Opening]) -> Result<Option<String>, ModuleError> {
+    pub fn published(&mut self, openings: &[OpenPorts]) -> Result<Option<String>, ModuleError> {
         let engines = has_program("docker")
             || has_program("dockerd")
             || has_program("podman")
@@ -26,7 +29,7 @@ impl Host {
         }
         let output = self.query(&Command::new(["iptables", "-w", "-t", "nat", "-S"]))?;
         let published = if output.success() { parse(&output.text()) } else { Vec::new() };
-        let is_published = |opening: &&Opening| {
+        let is_published = |opening: &&OpenPorts| {
             let meets = |rule: &Rule| {
                 rule.protocol == opening.protocol
                     && rule.first <= opening.last

@@ -1,7 +1,7 @@
 //! Opens and closes ports in ufw. Rules are read from its rule files and changed with the `ufw`
 //! command.
 
-use super::{Firewall, Opening, Rule, State, network};
+use super::{Firewall, OpenPorts, Rule, State, network};
 use protocol::outcome::ModuleError;
 
 impl Firewall<'_> {
@@ -10,7 +10,10 @@ impl Firewall<'_> {
         Ok(text.lines().any(|l| l.trim().eq_ignore_ascii_case("enabled=yes")))
     }
 
-    pub(super) fn observe_ufw(&mut self, openings: &[Opening]) -> Result<Vec<State>, ModuleError> {
+    pub(super) fn observe_ufw(
+        &mut self,
+        openings: &[OpenPorts],
+    ) -> Result<Vec<State>, ModuleError> {
         let mut text = self.read_text("/etc/ufw/user.rules")?;
         text.push_str(&self.read_text("/etc/ufw/user6.rules")?);
         let rules = parse(&text);
@@ -23,7 +26,7 @@ impl Firewall<'_> {
 
     pub(super) fn change_ufw(
         &mut self,
-        todo: &[(Opening, State)],
+        todo: &[(OpenPorts, State)],
         open: bool,
     ) -> Result<(), ModuleError> {
         for (opening, _) in todo {

@@ -17,7 +17,7 @@ impl Host {
     ///
     /// # Errors
     /// Fails if the zone does not exist and no earlier task in the plan creates it.
-    pub fn bring_zone(&mut self, zone: &str) -> Result<(), ModuleError> {
+    pub fn activate_zone(&mut self, zone: &str) -> Result<(), ModuleError> {
         if self
             .remembered("firewalld zone", &format!("{zone} state"))
             .is_some_and(|state| state != Value::Null)
@@ -28,7 +28,7 @@ impl Host {
             self.query(&Command::new(["firewall-cmd", "--permanent", "--get-zones"]))?.text();
         if !kept.split_whitespace().any(|known| known == zone) {
             let failure = Failure::new(format!("firewalld has no zone `{zone}`"));
-            return Err(match self.may_still_come(HostObject::Other) {
+            return Err(match self.pending_creator(HostObject::Other) {
                 Some(why) => ModuleError::Unknown(format!("the zone {zone} ({why})")),
                 None => failure
                     .hint(format!(

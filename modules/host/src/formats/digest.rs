@@ -5,6 +5,9 @@ use std::io::{self, Read};
 use std::sync::Arc;
 use std::sync::mpsc::sync_channel;
 
+#[doc(hidden)]
+pub use crate::compat::formats_digest::*;
+
 /// The read size for inputs that may be large.
 const CHUNK_BYTES: u64 = 1 << 20;
 
@@ -19,16 +22,16 @@ pub fn content(bytes: &[u8]) -> String {
 
 /// Computes the content hash incrementally.
 #[derive(Default)]
-pub struct Naming(blake3::Hasher);
+pub struct ContentHasher(blake3::Hasher);
 
-impl Naming {
+impl ContentHasher {
     /// Returns the BLAKE3 hash, in hex, of everything written so far.
     pub fn name(&self) -> String {
         self.0.finalize().to_hex().to_string()
     }
 }
 
-impl io::Write for Naming {
+impl io::Write for ContentHasher {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.0.update(bytes);
         Ok(bytes.len())
@@ -111,7 +114,7 @@ impl<D: Digest + io::Write + Send> IncrementalHasher for D {
     }
 }
 
-impl IncrementalHasher for Naming {
+impl IncrementalHasher for ContentHasher {
     fn sum(self: Box<Self>) -> String {
         self.name()
     }
@@ -132,7 +135,7 @@ fn hasher(algorithm: &str) -> io::Result<Box<dyn IncrementalHasher>> {
         "sha3_512" => Box::new(sha3::Sha3_512::new()),
         "blake2b" => Box::new(blake2::Blake2b512::new()),
         "blake2s" => Box::new(blake2::Blake2s256::new()),
-        CONTENT => Box::new(Naming::default()),
+        CONTENT => Box::new(ContentHasher::default()),
         _ => {
             let known = "md5, sha1, sha224, sha256, sha384, sha512, sha3_256, blake2b or the like";
             return Err(io::Error::new(

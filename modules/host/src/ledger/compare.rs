@@ -324,8 +324,8 @@ fn shown_content(
     // If a later task has edited the file, the text is only what this task declares.
     let declared =
         task.argument("content").filter(|_| task.module == "copy").map(encoding::restored);
-    let is_small =
-        stat(host, path)?.is_some_and(|stat| stat.size <= crate::files::content::wanted::SHOWN);
+    let is_small = stat(host, path)?
+        .is_some_and(|stat| stat.size <= crate::files::content::wanted::MAX_DISPLAYED_BYTES);
     Ok(match declared.filter(|_| is_small && !host.holds_secret(path)) {
         Some(declared)
             if let Some(now) =

@@ -8,7 +8,7 @@ use super::model::{
 use super::replay::{self, ModuleRegistry};
 use crate::overlay::OverlayEntry;
 use crate::state_files::pending_handlers;
-use crate::{Host, ONLY_ITS_PLAYBOOK};
+use crate::{CONTENT_NOT_RECORDED, Host};
 use protocol::change::{Action, Change};
 use protocol::messages::PendingHandler;
 use protocol::outcome::{Failure, ModuleError};
@@ -129,7 +129,7 @@ impl<'a> Checker<'a> {
                     .differences
                     .extend(changes.into_iter().filter_map(|change| self.uncompared(host, change))),
                 Some(Err(ModuleError::Unknown(why)))
-                    if why == ONLY_ITS_PLAYBOOK || task.claims.is_empty() =>
+                    if why == CONTENT_NOT_RECORDED || task.claims.is_empty() =>
                 {
                     result.unchecked = Some(NEEDS_PLAYBOOK);
                 }

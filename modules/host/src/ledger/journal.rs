@@ -355,7 +355,7 @@ impl Steps {
 
     /// Records that the run continued although this step failed, so that a resumed run reuses its
     /// result.
-    pub fn stand(&mut self, step: &Step) {
+    pub fn mark_failure_final(&mut self, step: &Step) {
         if let Some((_, log)) = self.log(step) {
             // If this write fails, the step just runs again on resume.
             let _ = log.append(&[Line::Stands(step.id.clone())], false);

@@ -48,7 +48,7 @@ pub(super) fn plan(
     }
     let mut changes = host.finish();
     host.begin(false, Vec::new());
-    changes.retain(Change::lasts);
+    changes.retain(Change::is_persistent);
     result.map(|_| changes)
 }
 

@@ -222,7 +222,7 @@ impl RunLog {
         );
         host.owes.clone_from(&request.owes);
         host.reviewed.clone_from(&request.packages);
-        request.access.iter().for_each(|run| host.keep_who_gets_in(run.clone()));
+        request.access.iter().for_each(|run| host.enable_lockout_protection(run.clone()));
         TrackedTask::of(request, (modules.traits)(&request.module), TaskSecrets::default())
             .into_iter()
             .for_each(|task| host.track(task));

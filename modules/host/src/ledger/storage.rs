@@ -64,7 +64,7 @@ struct NoContent;
 
 impl Blobs for NoContent {
     fn fetch(&mut self, _hash: &str) -> Result<LargeContent, ModuleError> {
-        Err(ModuleError::Unknown(crate::ONLY_ITS_PLAYBOOK.into()))
+        Err(ModuleError::Unknown(crate::CONTENT_NOT_RECORDED.into()))
     }
 }
 

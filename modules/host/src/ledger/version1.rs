@@ -192,7 +192,7 @@ fn task_of(deployment: &Deployment, task: &TaskRecord) -> v1::Task {
                 .filter(|entry| entry.kind != EDIT && claim.id.container().is_none())?,
         );
         if with_new_part.contains(&claim.id) {
-            resource.gets_a_part();
+            resource.mark_as_edited();
         }
         Some(resource)
     };

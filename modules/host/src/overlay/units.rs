@@ -23,7 +23,7 @@ fn matches(pattern: &str, name: &str) -> bool {
 impl Overlay {
     /// Marks the state of the system units that match `pattern` as unknown. `what` names the task
     /// that may change them.
-    pub fn leave_units_open(&mut self, pattern: &str, what: &str) {
+    pub fn mark_units_unknown(&mut self, pattern: &str, what: &str) {
         self.states.retain(|(kind, name), _| kind != UNIT || !matches(pattern, name));
         self.set_state(UNCERTAIN_UNITS, pattern, Value::str(what));
     }
@@ -36,7 +36,7 @@ impl Overlay {
             .iter()
             .all(|field| matches!(field.after.as_str(), Some("restarted" | "reloaded")))
         {
-            self.leave_units_open(&change.name, what);
+            self.mark_units_unknown(&change.name, what);
         }
     }
 
@@ -51,7 +51,7 @@ impl Overlay {
             names
                 .into_iter()
                 .filter(|name| !name.starts_with('-'))
-                .for_each(|name| self.leave_units_open(name, what));
+                .for_each(|name| self.mark_units_unknown(name, what));
         }
     }
 

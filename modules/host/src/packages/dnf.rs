@@ -252,7 +252,7 @@ impl Packages<'_> {
             if !output.success() {
                 // Nothing changed: dnf checks signatures and files before it starts.
                 if now == before {
-                    steps.iter().for_each(|_| self.host.take_back());
+                    steps.iter().for_each(|_| self.host.discard_last_change());
                 }
                 return Err(dnf_error(manager, &output, &names));
             }

@@ -226,7 +226,7 @@ impl Packages<'_> {
             }
             let what = format!("the package {}", step.name);
             self.host.overlay().mark_rewritten_files_unknown(name, &what);
-            self.host.overlay().add_maker(what, PossibleEffects::Package(package));
+            self.host.overlay().add_possible_creator(what, PossibleEffects::Package(package));
         }
         let open = !self.host.is_live() && self.has_planned_list_update();
         let others = !self.host.is_live() && self.has_planned_preference_change();
@@ -418,7 +418,7 @@ mod tests {
         host.packages().record_with_requested(&steps("d"), &["d=1.0".into()]);
         assert_eq!(versions(host), [Value::str("1.0")], "the task says it");
         host.forget();
-        host.overlay().add_maker("`sh -c apt-get update`", PossibleEffects::Anything);
+        host.overlay().add_possible_creator("`sh -c apt-get update`", PossibleEffects::Anything);
         host.packages().record(&steps("c"));
         assert_eq!(versions(host), [Value::str("1.0 or newer")]);
     }

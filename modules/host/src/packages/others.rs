@@ -2,7 +2,7 @@
 //! lists.
 
 use super::{Manager, Packages, Step, Wanted, did_not_converge, no_such_package};
-use crate::formats::xml::tree::{Reading, Tree};
+use crate::formats::xml::tree::{ParseOptions, Tree};
 use crate::packages::failure;
 use crate::system::settings::Setting;
 use crate::{Command, Host, Output};
@@ -116,7 +116,7 @@ impl Packages<'_> {
             .chain(program.of_command.iter().cloned());
         let output = self.host.query(&program.command(words.collect()))?;
         if !output.success() {
-            return Err(self.host.premature(program.manager_error(&output, &[])));
+            return Err(self.host.defer_failure(program.manager_error(&output, &[])));
         }
         self.run_steps(program, verb, &parse_zypper_summary(&output.text()))
     }
@@ -380,7 +380,7 @@ fn version_of(manager: Manager, name: &str, text: &str) -> Option<String> {
 /// Parses the XML of a zypper dry run into steps. Patches, products and patterns are skipped, as
 /// they are only names for packages.
 fn parse_zypper_summary(xml: &str) -> Vec<Step> {
-    let Ok(tree) = Tree::parse(xml, Reading::default()) else { return Vec::new() };
+    let Ok(tree) = Tree::parse(xml, ParseOptions::default()) else { return Vec::new() };
     let mut steps = BTreeMap::new();
     for (id, node) in tree.nodes.iter().enumerate() {
         let attribute = |wanted: &str| {

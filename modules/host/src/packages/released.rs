@@ -60,7 +60,7 @@ impl Packages<'_> {
         }
     }
 
-    /// Like `take_waiting`, but empty if `own` was marked as unavailable by `lose_libraries`.
+    /// Like `take_waiting`, but empty if `own` was marked as unavailable by `mark_libraries_unavailable`.
     pub fn take_waiting_with(&mut self, own: &[String]) -> Vec<Waiting> {
         let waiting = self.take_waiting();
         if self.host.memory.agent.of::<Batch>().unavailable.iter().any(|names| names == own) {
@@ -71,7 +71,7 @@ impl Packages<'_> {
     }
 
     /// Marks a task's libraries as unavailable.
-    pub fn lose_libraries(&mut self, names: Vec<String>) {
+    pub fn mark_libraries_unavailable(&mut self, names: Vec<String>) {
         self.host.memory.agent.of::<Batch>().unavailable.push(names);
     }
 

@@ -64,7 +64,7 @@ pub fn is_name(id: &str) -> bool {
 impl Job {
     /// Builds an async job from a request for [`STARTER`], fetching the file content that its
     /// module will need.
-    pub fn asked(host: &mut Host, request: Request) -> Result<Job, ModuleError> {
+    pub fn from_request(host: &mut Host, request: Request) -> Result<Job, ModuleError> {
         let text = |name: &str| {
             request.args.get(name).and_then(Value::as_str).unwrap_or_default().to_string()
         };
@@ -174,7 +174,7 @@ impl Job {
     }
 
     /// Marks the job as failed with `Timeout exceeded` in its results file.
-    pub fn give_up(&self) -> io::Result<()> {
+    pub fn mark_timed_out(&self) -> io::Result<()> {
         let mut state = self.state(true);
         state.extend([
             (Value::from("failed"), Value::from(true)),
@@ -251,7 +251,7 @@ impl Host {
 
     /// Returns true if an async job has finished or is still running, and false if it was killed or
     /// its file is gone. `began` is the status that starting it returned.
-    pub fn job_goes_on(&self, began: &Map) -> bool {
+    pub fn is_job_intact(&self, began: &Map) -> bool {
         let Some(file) = began.get("results_file").and_then(Value::as_str) else { return false };
         let state: serde_json::Value = fs::read(file)
             .ok()

@@ -222,7 +222,7 @@ const CREATES_NOTHING: [&str; 16] = [
 
 /// Predicts what a `command`, `shell` or `raw` task with these arguments may create. Any other
 /// module may create anything.
-pub fn left_by_task(module: &str, args: &Map) -> CommandEffects {
+pub fn predict_for_task(module: &str, args: &Map) -> CommandEffects {
     let text = |name: &str| {
         args.get(name)
             .map(|value| value.reveal().to_string())
@@ -239,14 +239,14 @@ pub fn left_by_task(module: &str, args: &Map) -> CommandEffects {
                 .map(|words| words.iter().map(|word| word.reveal().to_string()).collect());
             words
                 .or_else(|| crate::processes::shell_words::split(&written()).ok())
-                .map_or_else(CommandEffects::anything, |words| left_by(&words, &folder))
+                .map_or_else(CommandEffects::anything, |words| predict_for_command(&words, &folder))
         }
         _ => CommandEffects::anything(),
     }
 }
 
 /// Predicts what the command with the argv `words` may create when it runs in `folder`.
-pub fn left_by(words: &[String], folder: &Path) -> CommandEffects {
+pub fn predict_for_command(words: &[String], folder: &Path) -> CommandEffects {
     if let Some(line) = shell_script_of(words) {
         return line::left_by(line, folder);
     }
@@ -260,7 +260,7 @@ pub fn left_by(words: &[String], folder: &Path) -> CommandEffects {
     match name {
         "sudo" | "nice" | "ionice" | "nohup" | "time" | "env" => {
             let valued = if name == "sudo" { "-u, -g, --user, --group" } else { "-n, -c" };
-            left_by(&wrapped_command(rest, valued), folder)
+            predict_for_command(&wrapped_command(rest, valued), folder)
         }
         "systemctl" | "service" => CommandEffects {
             starts: true,
@@ -400,7 +400,7 @@ mod tests {
     use super::*;
 
     fn left(line: &str) -> CommandEffects {
-        left_by_task(
+        predict_for_task(
             "command",
             &Map::from_iter([("_raw_params".into(), line.into()), ("chdir".into(), "/srv".into())]),
         )
@@ -475,8 +475,8 @@ mod tests {
         let argv = |words: &[&str]| {
             Map::from_iter([("argv".into(), Value::list(words.iter().map(Value::str)))])
         };
-        assert!(left_by_task("command", &argv(&["cat", "/etc/os-release"])).is_nothing());
-        assert!(!left_by_task("command", &argv(&["tee", "/etc/os-release"])).is_nothing());
-        assert!(left_by_task("script", &argv(&["cat", "/etc/os-release"])).anything);
+        assert!(predict_for_task("command", &argv(&["cat", "/etc/os-release"])).is_nothing());
+        assert!(!predict_for_task("command", &argv(&["tee", "/etc/os-release"])).is_nothing());
+        assert!(predict_for_task("script", &argv(&["cat", "/etc/os-release"])).anything);
     }
 }

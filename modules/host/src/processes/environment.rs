@@ -112,7 +112,8 @@ impl Host {
         }
         self.record(Change::new(Action::Run, "command", format!("script {shown}")));
         if !self.is_live() {
-            self.overlay().add_maker(format!("the script `{shown}`"), PossibleEffects::Anything);
+            self.overlay()
+                .add_possible_creator(format!("the script `{shown}`"), PossibleEffects::Anything);
             return Ok(None);
         }
         let content = self.content(blob)?;
@@ -144,7 +145,11 @@ impl Host {
     /// Records a change and runs the commands that implement it, each of which must succeed. A plan
     /// runs none of them. It then treats anything missing at the change's path as unknown or, if
     /// the change names no path, any missing object that is not a file.
-    pub fn carry_out(&mut self, change: Change, steps: &[Command]) -> Result<(), ModuleError> {
+    pub fn apply_with_commands(
+        &mut self,
+        change: Change,
+        steps: &[Command],
+    ) -> Result<(), ModuleError> {
         if !self.is_live() && !steps.is_empty() {
             let path = Path::new(&change.name);
             let makes = match path.is_absolute() {
@@ -153,15 +158,16 @@ impl Host {
                 ),
                 false => PossibleEffects::Other,
             };
-            self.overlay().add_maker(format!("the {} {}", change.kind, change.name), makes);
+            self.overlay()
+                .add_possible_creator(format!("the {} {}", change.kind, change.name), makes);
         }
         self.record(change);
-        self.carry_out_quietly(steps)
+        self.run_unrecorded(steps)
     }
 
     /// Runs uninterruptible commands without recording a change, because it is recorded elsewhere
     /// or there is none. Each must succeed. A plan runs none of them.
-    pub fn carry_out_quietly(&mut self, steps: &[Command]) -> Result<(), ModuleError> {
+    pub fn run_unrecorded(&mut self, steps: &[Command]) -> Result<(), ModuleError> {
         for step in steps {
             if let Some(output) = self.perform(&step.clone().whole())? {
                 output.require(&format!("`{}` failed", step.line()))?;

@@ -99,14 +99,16 @@ impl Host {
     pub fn record_reported(&mut self, module: &str, change: Change) {
         self.record_unchecked(change);
         if !self.is_live() {
-            self.overlay().add_maker(format!("the module `{module}`"), PossibleEffects::Anything);
+            self.overlay()
+                .add_possible_creator(format!("the module `{module}`"), PossibleEffects::Anything);
         }
     }
 
     /// Records in a plan that this module would run, with unknown effects on the host.
     pub fn would_run(&mut self, module: &str) {
         self.record(Change::new(Action::Run, "module", module));
-        self.overlay().add_maker(format!("the module `{module}`"), PossibleEffects::Anything);
+        self.overlay()
+            .add_possible_creator(format!("the module `{module}`"), PossibleEffects::Anything);
     }
 }
 

@@ -61,14 +61,15 @@ impl Host {
     /// # Errors
     /// Fails if the program cannot be started, or a prompt appears more often than it has
     /// responses.
-    pub fn converse(
+    pub fn run_interactive(
         &mut self,
         command: &Command,
         dialogue: &Dialogue,
     ) -> Result<Option<Ended>, ModuleError> {
         self.record(Change::new(Action::Run, "command", command.line()));
         if !self.is_live() {
-            self.overlay().add_maker(format!("`{}`", command.line()), PossibleEffects::Anything);
+            self.overlay()
+                .add_possible_creator(format!("`{}`", command.line()), PossibleEffects::Anything);
             return Ok(None);
         }
         self.require_approval()?;
@@ -165,7 +166,7 @@ fn answer_prompts(
         match output_chunks.recv_timeout(Duration::from_millis(50)) {
             Ok(bytes) => {
                 pending.extend_from_slice(&bytes);
-                let room = super::command::KEPT.saturating_sub(all.len());
+                let room = super::command::MAX_OUTPUT_BYTES.saturating_sub(all.len());
                 all.extend_from_slice(&bytes[..bytes.len().min(room)]);
                 let spare = pending.len().saturating_sub(4 * SEARCH_WINDOW_BYTES);
                 pending.drain(..spare);

@@ -62,7 +62,7 @@ impl Host {
             let program = command.argv.first().map_or("", String::as_str);
             self.warn(format!(
                 "`{program}` printed more than {} MiB: the rest is not returned",
-                crate::command::KEPT >> 20
+                crate::command::MAX_OUTPUT_BYTES >> 20
             ));
         }
         Ok(output)
@@ -92,7 +92,7 @@ impl Host {
     /// In a plan, fails as the apply would if the program or its working directory is missing and
     /// no earlier task may create it.
     pub(crate) fn require_startable(&mut self, command: &Command) -> Result<(), ModuleError> {
-        let Some(program) = command.argv.first().filter(|_| !self.supposes()) else {
+        let Some(program) = command.argv.first().filter(|_| !self.is_guessing()) else {
             return Ok(());
         };
         let is_folder = |stat: Stat| stat.kind == FileKind::Directory;
@@ -123,7 +123,7 @@ impl Host {
         let folders: Vec<PathBuf> =
             self.variable("PATH").unwrap_or_default().split(':').map(PathBuf::from).collect();
         !self.has_program(program)
-            && self.may_still_come(HostObject::Program(program)).is_none()
+            && self.pending_creator(HostObject::Program(program)).is_none()
             && folders
                 .iter()
                 .all(|folder| matches!(self.files().stat_followed(&folder.join(program)), Ok(None)))
@@ -137,7 +137,7 @@ impl Host {
             .clone()
             .or_else(|| std::env::current_dir().ok())
             .unwrap_or_else(|| "/".into());
-        let left = crate::processes::effects::left_by(&command.argv, &folder);
+        let left = crate::processes::effects::predict_for_command(&command.argv, &folder);
         let paths: std::collections::BTreeSet<PathBuf> = left
             .paths
             .into_iter()
@@ -179,7 +179,7 @@ impl Host {
     /// Removes the last recorded change if `done` shows that its command could not be started.
     pub(crate) fn drop_change_if_not_started<T>(&mut self, done: &Result<T, ModuleError>) {
         if matches!(done, Err(ModuleError::Failed(failure)) if failure.before_anything) {
-            self.take_back();
+            self.discard_last_change();
         }
     }
 

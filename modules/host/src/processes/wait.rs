@@ -9,9 +9,12 @@ use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+#[doc(hidden)]
+pub use crate::compat::processes_wait::*;
+
 /// The timing of a polling loop.
 #[derive(Debug, Clone, Copy)]
-pub struct Patience {
+pub struct Polling {
     /// The delay before the first check.
     pub delay: Duration,
     /// The overall timeout, including the delay.
@@ -29,7 +32,7 @@ impl Host {
     /// is not met yet.
     pub fn wait_until<T>(
         &mut self,
-        timeouts: Patience,
+        timeouts: Polling,
         what: &str,
         mut check: impl FnMut(&mut Host) -> Result<Option<T>, ModuleError>,
     ) -> Result<Option<T>, ModuleError> {
@@ -74,7 +77,7 @@ impl Host {
 
     /// Connects over TCP and reads what the server sends unprompted, until `enough` accepts it, the
     /// connection closes or `timeout` expires. Returns `None` if it cannot connect.
-    pub fn hear(
+    pub fn read_tcp_banner(
         &mut self,
         address: &str,
         port: u16,
@@ -100,7 +103,7 @@ impl Host {
 
     /// Sends a line to a Unix socket and returns the reply, read until the peer closes. It also
     /// runs in plans, where callers may send only read-only queries.
-    pub fn ask_socket(
+    pub fn query_socket(
         &mut self,
         socket: &Path,
         line: &str,

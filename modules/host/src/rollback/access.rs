@@ -14,7 +14,7 @@ use super::login_state::{LoginState, LoginTarget};
 use super::{RollbackState, timer_directory};
 use crate::Host;
 use crate::command::quoted;
-use crate::firewall::{Backend, Opening};
+use crate::firewall::{Backend, OpenPorts};
 use crate::state_files::run_lock::{ancestors, now, process_start_time};
 use crate::state_files::store;
 use protocol::change::Change;
@@ -26,6 +26,9 @@ use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
+
+#[doc(hidden)]
+pub use crate::compat::rollback_access::*;
 
 /// Seconds of silence, well over one heartbeat, after which the connection is probed. The rollback
 /// must happen before ssh times out at 60 seconds.
@@ -72,7 +75,7 @@ static LAST_LOGIN_STATE: Mutex<Option<LoginState>> = Mutex::new(None);
 impl Host {
     /// Enables lockout protection for the current module run: whatever affects logins is backed up
     /// under the ID `run` before it changes.
-    pub fn keep_who_gets_in(&mut self, run: String) {
+    pub fn enable_lockout_protection(&mut self, run: String) {
         self.memory.module_run.set(Access::of(run));
     }
 
@@ -325,7 +328,7 @@ fn uptime_ticks() -> Option<u64> {
 /// even if their process is still waiting. An older connection proves nothing: in that case an
 /// abandoned rollback runs immediately, or one in progress is awaited, so that none happens during
 /// this run.
-pub fn come_in() {
+pub fn settle_earlier_rollbacks() {
     let (own, Some(all)) = (login_start_ticks(), store::state_file_path("guards")) else { return };
     for folder in fs::read_dir(&all).into_iter().flatten().flatten().map(|entry| entry.path()) {
         let kept = fs::read_to_string(folder.join(LOCKOUT_BACKUP_MARKER))
@@ -360,7 +363,7 @@ pub fn come_in() {
 }
 
 /// Updates the time of the controller's last sign of life, if `expect` has announced heartbeats.
-pub fn hear() {
+pub fn record_heartbeat() {
     if LAST_HEARTBEAT.load(Ordering::Relaxed) != 0 {
         expect();
     }
@@ -421,7 +424,7 @@ pub(crate) fn guarded_run_id() -> Option<String> {
 /// Handles a session that ended without the controller's stop message. The run's changes stay,
 /// unless there is evidence that they have locked the host. Their rollback is then scheduled, and a
 /// new login can still cancel it.
-pub fn left() {
+pub fn handle_lost_session() {
     let Some(id) = GUARDED_RUN.get() else { return };
     for lockout in Lockout::ALL {
         let id = lockout.rollback_id(id);
@@ -451,10 +454,10 @@ pub fn left() {
 
 /// Rolls back, at most once, the changes of the run `id` that affect logins, and returns what was
 /// restored.
-pub fn put_back(id: &str) -> RollbackState {
+pub fn roll_back(id: &str) -> RollbackState {
     let Some(folder) = pending_rollback(id) else { return RollbackState::PutBack(Vec::new()) };
     run_once(&folder);
-    super::look(id, true)
+    super::check_timer(id, true)
 }
 
 /// Runs a rollback unless another process has started it.
@@ -491,7 +494,7 @@ fn run_rollback_script(folder: &Path) {
 
 /// Opens the SSH port in the firewall that the run `id` enabled. Returns a description of the port
 /// and firewall, or `None` if there is no such firewall or opening fails.
-pub fn let_in(host: &mut Host, id: &str) -> Option<String> {
+pub fn open_ssh_port(host: &mut Host, id: &str) -> Option<String> {
     let turned_on = fs::read_to_string(timer_directory(id)?.join("turned-on")).ok()?;
     // An nftables ruleset is maintained by its author, so it is rolled back rather than amended.
     let backend = [Backend::Ufw, Backend::Firewalld, Backend::Iptables]
@@ -499,7 +502,7 @@ pub fn let_in(host: &mut Host, id: &str) -> Option<String> {
         .find(|backend| backend.name() == turned_on)?;
     let port = login().map_or(22, |login| login.port);
     host.begin(true, Vec::new());
-    let opening = Opening::parse(&port.to_string(), None).ok()?;
+    let opening = OpenPorts::parse(&port.to_string(), None).ok()?;
     let opened = host.firewall().converge(backend, &[opening], true, true, None);
     host.finish();
     opened.ok().map(|()| format!("port {port}/tcp of {}", backend.name()))
@@ -507,7 +510,7 @@ pub fn let_in(host: &mut Host, id: &str) -> Option<String> {
 
 /// Returns a message that names the firewall and the port, if applying the plan would block the SSH
 /// port of this connection.
-pub fn would_shut(host: &mut Host) -> Option<String> {
+pub fn predicted_lockout(host: &mut Host) -> Option<String> {
     let port = login()?.port;
     host.begin(false, Vec::new());
     let backend = host.firewall().would_block_port(port).ok().flatten()?;

@@ -190,7 +190,7 @@ impl Host {
             return Ok(State { running: is("running"), enabled: is("enabled") });
         }
         if self.files().stat_followed(&Path::new("/etc/init.d").join(name))?.is_none() {
-            return Err(match self.may_still_come(HostObject::Unit(name)) {
+            return Err(match self.pending_creator(HostObject::Unit(name)) {
                 Some(why) => ModuleError::Unknown(format!("the service {name} ({why})")),
                 None => Failure::new(format!(
                     "Could not find the requested service {name}: there is no /etc/init.d/{name}"

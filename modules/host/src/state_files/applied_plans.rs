@@ -5,6 +5,9 @@ use crate::state_files::store;
 use protocol::messages::PlanUse;
 use serde::{Deserialize, Serialize};
 
+#[doc(hidden)]
+pub use crate::compat::state_files_applied_plans::*;
+
 /// The maximum number of plans to remember.
 const MAX_PLANS: usize = 200;
 
@@ -30,7 +33,7 @@ struct AppliedPlan {
 ///
 /// # Errors
 /// Returns the path and the reason if the file cannot be written.
-pub fn use_up(plan: &str, run: &str, when: &str, by: &str) -> Result<Option<String>, String> {
+pub fn claim_plan(plan: &str, run: &str, when: &str, by: &str) -> Result<Option<String>, String> {
     let file =
         store::state_file_path("plans.json").ok_or("there is no home directory to write to")?;
     let mut earlier = None;

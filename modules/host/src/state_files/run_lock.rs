@@ -20,8 +20,11 @@ use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
+#[doc(hidden)]
+pub use crate::compat::state_files_run_lock::*;
+
 /// Seconds without a heartbeat after which a run is considered dead. It sends one every
-/// [`protocol::messages::BEAT`].
+/// [`protocol::messages::LOCK_HEARTBEAT_INTERVAL`].
 const HEARTBEAT_TIMEOUT_SECS: u64 = 60;
 
 /// A process that holds the lock.
@@ -118,7 +121,7 @@ fn update_if_exists(with: impl FnOnce(&mut Vec<LockHolder>)) {
 }
 
 /// Refreshes this process's heartbeat in the lock file.
-pub fn hear() {
+pub fn record_heartbeat() {
     update_if_exists(|all| {
         all.iter_mut()
             .filter(|held| held.process == std::process::id())

@@ -254,9 +254,13 @@ impl Host {
     }
 
     /// Records in a plan's overlay the signatures that a device will have.
-    pub fn foresee_signatures(&mut self, device: &str, signatures: &[&str]) {
+    pub fn plan_signatures(&mut self, device: &str, signatures: &[&str]) {
         let known = Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
-        self.foresee(KIND, &known, Value::list(signatures.iter().map(|name| Value::str(*name))));
+        self.set_planned_state(
+            KIND,
+            &known,
+            Value::list(signatures.iter().map(|name| Value::str(*name))),
+        );
     }
 
     /// Checks that a device may be overwritten, and returns the signatures on it that would be
@@ -408,7 +412,7 @@ impl Host {
     /// Returns the failure as an error, or as unknown in a plan where an earlier action with
     /// unknown effects may prevent it.
     pub fn unless_prevented(&mut self, failure: Failure) -> ModuleError {
-        match self.may_still_come(HostObject::Other) {
+        match self.pending_creator(HostObject::Other) {
             Some(why) => ModuleError::Unknown(format!("now: {} ({why})", failure.message)),
             None => failure.into(),
         }
@@ -474,10 +478,14 @@ mod tests {
     fn devices_that_a_plan_makes() {
         let mut bench = TestHost::new();
         bench.host.begin(false, Vec::new());
-        bench.host.foresee("logical volume", "data/my-home size", Value::from(1_i64));
-        bench.host.foresee("partition", "/dev/nvme0n1 2 state", Value::str("present"));
-        bench.host.foresee("partition", "/dev/sdb 1 state", Value::Null);
-        bench.host.foresee("volume group", "fresh devices", Value::list([Value::str("/dev/sdc")]));
+        bench.host.set_planned_state("logical volume", "data/my-home size", Value::from(1_i64));
+        bench.host.set_planned_state("partition", "/dev/nvme0n1 2 state", Value::str("present"));
+        bench.host.set_planned_state("partition", "/dev/sdb 1 state", Value::Null);
+        bench.host.set_planned_state(
+            "volume group",
+            "fresh devices",
+            Value::list([Value::str("/dev/sdc")]),
+        );
         for (path, planned) in [
             ("/dev/data/my-home", true),
             ("/dev/mapper/data-my--home", true),

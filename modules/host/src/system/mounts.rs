@@ -347,7 +347,7 @@ impl Mounts<'_> {
 
     /// Mounts a line without an fstab entry, or remounts it if generic options such as `ro` differ.
     /// Fails if another source is mounted there.
-    pub fn mount_for_now(&mut self, line: &Line) -> Result<(), ModuleError> {
+    pub fn mount_without_fstab(&mut self, line: &Line) -> Result<(), ModuleError> {
         let now = self.mounted(Path::new(&line.path))?;
         if let Some(other) = &now
             && self.has_different_source(other, line, false)
@@ -445,7 +445,7 @@ impl Mounts<'_> {
             .stat_followed(path)?
             .is_some_and(|stat| stat.kind != FileKind::Directory)
         {
-            self.host.leave_open(Some(&line.path), &by);
+            self.host.mark_content_unknown(Some(&line.path), &by);
             return Ok(());
         }
         let is_empty = match line.bind() {
@@ -488,7 +488,7 @@ pub(super) fn matches_fs_type(mounted: &str, wanted: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::test_support::Chance;
+    use crate::test_support::SeededRandom;
 
     fn edit(text: &str, wanted: &Line, keep: bool) -> String {
         let mut lines = Lines::read(text);
@@ -525,7 +525,7 @@ mod tests {
 
     #[test]
     fn what_is_written_reads_the_same() {
-        let mut chance = Chance(1);
+        let mut chance = SeededRandom(1);
         let pieces = [
             " ",
             "\\",

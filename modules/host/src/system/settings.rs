@@ -174,7 +174,7 @@ impl Host {
     /// installed; the error is `Unknown` if an earlier task may install it.
     pub fn require_program(&mut self, command: &Command) -> Result<(), ModuleError> {
         let program = command.argv.first().map_or("", String::as_str);
-        if !self.supposes() || program.contains('/') || self.finds_program(program) {
+        if !self.is_guessing() || program.contains('/') || self.finds_program(program) {
             return Ok(());
         }
         Err(self.missing_program(program, "is its package installed?"))
@@ -183,7 +183,7 @@ impl Host {
     /// Returns the error for a missing program: `Unknown` in a plan where an earlier task may
     /// install it, otherwise a failure with `hint`.
     pub fn missing_program(&mut self, program: &str, hint: &str) -> ModuleError {
-        match self.may_still_come(HostObject::Program(program)) {
+        match self.pending_creator(HostObject::Program(program)) {
             Some(why) => ModuleError::Unknown(format!("the program {program} ({why})")),
             None => Failure::new(format!("Failed to find required executable \"{program}\""))
                 .hint(hint)
@@ -195,7 +195,8 @@ impl Host {
     /// that an earlier task may install also counts.
     pub fn has_program(&self, program: &str) -> bool {
         self.finds_program(program)
-            || self.supposes() && self.overlay.provider_of(HostObject::Program(program)).is_some()
+            || self.is_guessing()
+                && self.overlay.provider_of(HostObject::Program(program)).is_some()
     }
 
     fn finds_program(&self, program: &str) -> bool {

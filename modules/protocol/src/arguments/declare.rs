@@ -75,7 +75,7 @@ macro_rules! arguments {
                 Self::DECLARED
             }
             fn parse(module: &str, given: &$crate::value::Map) -> Result<Self, $crate::arguments::ArgumentError> {
-                let mut reading = $crate::arguments::Reading::of(module, given, <Self as $crate::arguments::Arguments>::declared());
+                let mut reading = $crate::arguments::ArgumentParser::of(module, given, <Self as $crate::arguments::Arguments>::declared());
                 let args = Self { $( $field: reading.next::<$ty>($crate::arguments!(@default $(|| -> $ty { $default })?)) ),* };
                 reading.end(args)
             }

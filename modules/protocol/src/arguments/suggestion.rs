@@ -10,7 +10,7 @@ pub fn nearest<'a>(wrong: &str, known: impl IntoIterator<Item = &'a str>) -> Opt
 
 /// Returns true if `wrong` is a single typo away from `name`: one letter added, removed or
 /// replaced, or two swapped.
-pub fn is_slip(wrong: &str, name: &str) -> bool {
+pub fn is_single_typo(wrong: &str, name: &str) -> bool {
     wrong.len() > 2 && distance_up_to(1, wrong, name) == Some(1)
 }
 

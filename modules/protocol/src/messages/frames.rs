@@ -8,11 +8,14 @@ use super::OUTPUT_LIMIT;
 use serde::{Deserialize, Serialize};
 use std::io::{self, Read, Write};
 
+#[doc(hidden)]
+pub use crate::compat::messages_frames::*;
+
 /// The maximum frame size in bytes, large enough for all of a program's captured output. Larger
 /// content is split into several `Blob` frames.
 pub const FRAME_LIMIT: usize = 2 * OUTPUT_LIMIT + (16 << 20);
 /// The maximum size of a content chunk.
-pub const PIECE: usize = 1 << 20;
+pub const MAX_CONTENT_CHUNK_BYTES: usize = 1 << 20;
 /// The bit in a frame's length that marks a compressed message.
 const COMPRESSED_FLAG: u32 = 1 << 31;
 /// The minimum size of a message to compress. Smaller ones fit in a few packets anyway.
@@ -141,11 +144,14 @@ mod tests {
             state = state.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
             (state >> 24) as u8
         };
-        let plain = [vec![b'x'; MIN_COMPRESSED_BYTES / 2], (0..PIECE).map(|_| noise()).collect()];
+        let plain = [
+            vec![b'x'; MIN_COMPRESSED_BYTES / 2],
+            (0..MAX_CONTENT_CHUNK_BYTES).map(|_| noise()).collect(),
+        ];
         for data in plain {
             assert_eq!(compressed(blob(data.clone())), blob(data));
         }
-        let data = "a line\n".repeat(PIECE / 7).into_bytes();
+        let data = "a line\n".repeat(MAX_CONTENT_CHUNK_BYTES / 7).into_bytes();
         let mut frames = compressed(blob(data.clone()));
         assert!(frames.len() < data.len() / 100, "{}", frames.len());
         frames.extend(encode(&ToAgent::Stop).expect("encoded"));

@@ -81,7 +81,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(path) => host.expand_home(path),
         None => Path::new(&user.entry.home).join(".ssh/authorized_keys"),
     };
-    host.files().refuse_lure(&file)?;
+    host.files().refuse_unsafe_symlink(&file)?;
     let before = host.files().read(&file)?;
     let existing = Lines::of(before.as_deref().unwrap_or_default());
     let has_none = keys.is_empty() && args.state == State::Present;
@@ -244,7 +244,7 @@ mod tests {
 
     #[test]
     fn what_is_written_reads_the_same() {
-        let mut rng = contract::test_support::Chance(3);
+        let mut rng = contract::test_support::SeededRandom(3);
         let pieces = [
             "ssh-rsa", "sk-ssh-x", " ", "\t", "\"", "\\", "from=", ",", "AAAA", "#", "\u{e9}",
             "\u{2003}",
@@ -338,7 +338,7 @@ mod tests {
         }
         // A new file cannot lock anyone out.
         let new = serde_json::json!({"user": "root", "path": "/scratch/new", "key": "", "exclusive": true, "manage_dir": false});
-        bench.law(&MODULE, new);
+        bench.assert_converges(&MODULE, new);
         assert_eq!(bench.read("new").as_deref(), Some(""));
     }
 
@@ -371,7 +371,7 @@ mod tests {
             let given = serde_json::json!({
                 "user": "root", "path": "/scratch/link", "key": "ssh-rsa BBB you", "manage_dir": false, "follow": follow
             });
-            bench.law(&MODULE, given);
+            bench.assert_converges(&MODULE, given);
             assert_eq!(bench.path("link").is_symlink(), follow);
             assert_eq!(bench.read("real").unwrap().contains("BBB"), follow);
         }

@@ -210,7 +210,8 @@ mod tests {
         for (n, scheme) in
             ["apr_md5_crypt", "sha256_crypt", "ldap_sha1", "plaintext"].iter().enumerate()
         {
-            let (_, changes) = bench.law(&MODULE, given(&format!("u{n}"), "it's", scheme));
+            let (_, changes) =
+                bench.assert_converges(&MODULE, given(&format!("u{n}"), "it's", scheme));
             assert_eq!(changes.len(), 1, "{scheme}");
             assert!(!format!("{changes:?}").contains("it's"), "no plan shows what is in the file");
             assert!(
@@ -225,9 +226,12 @@ mod tests {
                 && text.ends_with("u3:it's\n"),
             "{text}"
         );
-        bench.law(&MODULE, given("u0", "other", "apr_md5_crypt"));
+        bench.assert_converges(&MODULE, given("u0", "other", "apr_md5_crypt"));
         assert_eq!(bench.read("p").unwrap().lines().count(), 4);
-        bench.law(&MODULE, json!({"path": "/scratch/p", "name": "u1", "state": "absent"}));
+        bench.assert_converges(
+            &MODULE,
+            json!({"path": "/scratch/p", "name": "u1", "state": "absent"}),
+        );
         assert!(!bench.read("p").unwrap().contains("u1:"));
         assert!(
             bench

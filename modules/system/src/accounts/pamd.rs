@@ -358,7 +358,7 @@ mod tests {
             let (outcome, _) = match args.get("new_control").or(args.get("new_type")) {
                 // The changed rule no longer matches the task, so a second run finds nothing.
                 Some(_) => bench.apply(&MODULE, given),
-                None => bench.law(&MODULE, given),
+                None => bench.assert_converges(&MODULE, given),
             };
             assert_eq!(
                 (bench.read("f").unwrap(), returned(&outcome, "change_count")),
@@ -376,9 +376,9 @@ mod tests {
             json!({"path": "/scratch", "name": "f", "type": "auth", "control": "sufficient", "module_path": "pam_unix.so", "state": state,
                    "new_type": "auth", "new_control": "required", "new_module_path": module, "module_arguments": "x y", "backup": true})
         };
-        let (outcome, _) = bench.law(&MODULE, of("before", "pam_a.so"));
+        let (outcome, _) = bench.assert_converges(&MODULE, of("before", "pam_a.so"));
         assert!(returned(&outcome, "backupdest").contains("/f."));
-        bench.law(&MODULE, of("after", "pam_b.so"));
+        bench.assert_converges(&MODULE, of("after", "pam_b.so"));
         let text = bench.read("f").unwrap();
         assert!(
             text.contains("auth       required pam_a.so x y\nauth\tsufficient pam_unix.so nullok"),

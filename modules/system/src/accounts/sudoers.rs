@@ -187,7 +187,7 @@ mod tests {
             let mut args = args;
             args["name"] = "rule".into();
             args["sudoers_path"] = "/scratch".into();
-            bench.law(&MODULE, args);
+            bench.assert_converges(&MODULE, args);
             assert_eq!(bench.read("rule").as_deref(), Some(rule));
         }
         for (argument, value) in [

@@ -73,7 +73,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut late = false;
     let done = run_and_report(host, shown, true, NON_ZERO_EXIT, |host| {
         let ended =
-            host.converse(&Command { cwd: chdir.clone(), ..Command::new(argv) }, &dialogue)?;
+            host.run_interactive(&Command { cwd: chdir.clone(), ..Command::new(argv) }, &dialogue)?;
         late = ended.as_ref().is_some_and(|ended| ended.late);
         Ok(ended.map(|ended| ended.output))
     });
@@ -172,8 +172,10 @@ mod tests {
             let error_message = bench.failure(&MODULE, args.clone());
             assert!(error_message.contains(message), "{args}: {error_message}");
         }
-        let (outcome, changes) =
-            bench.law(&MODULE, json!({"command": "ls", "responses": {}, "creates": "/etc/passwd"}));
+        let (outcome, changes) = bench.assert_converges(
+            &MODULE,
+            json!({"command": "ls", "responses": {}, "creates": "/etc/passwd"}),
+        );
         assert!(outcome.skipped && changes.is_empty());
         let planned =
             bench.run(false, &MODULE, json!({"command": "touch /scratch/x", "responses": {}}));

@@ -116,8 +116,10 @@ mod tests {
             "make",
             "#!/bin/sh\ncase \"$1\" in --question) test -e made ;; *) touch made ;; esac\n",
         );
-        let (_, changes) = bench
-            .law(&MODULE, json!({"chdir": "/scratch", "make": "/scratch/make", "target": "made"}));
+        let (_, changes) = bench.assert_converges(
+            &MODULE,
+            json!({"chdir": "/scratch", "make": "/scratch/make", "target": "made"}),
+        );
         assert_eq!((changes.len(), bench.read("made").as_deref()), (1, Some("")));
     }
 }

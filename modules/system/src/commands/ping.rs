@@ -35,8 +35,8 @@ mod tests {
     #[test]
     fn answers() {
         let mut bench = Bench::new();
-        assert_eq!(returned(&bench.law(&MODULE, json!({})).0, "ping"), "pong");
-        assert_eq!(returned(&bench.law(&MODULE, json!({"data": 5})).0, "ping"), "5");
+        assert_eq!(returned(&bench.assert_converges(&MODULE, json!({})).0, "ping"), "pong");
+        assert_eq!(returned(&bench.assert_converges(&MODULE, json!({"data": 5})).0, "ping"), "5");
         assert!(bench.failure(&MODULE, json!({"data": "crash"})).ends_with("boom"));
     }
 }

@@ -2,7 +2,7 @@
 
 use host::Host;
 use host::formats::python_regex::{Flags, Pattern};
-use host::processes::wait::Patience;
+use host::processes::wait::Polling;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::cell::RefCell;
@@ -74,7 +74,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .as_deref()
             .map(|source| Pattern::new(source, Flags { multiline: true, ..Flags::default() }));
         let pattern = pattern.transpose().map_err(ModuleError::failed)?;
-        let retry_policy = Patience {
+        let retry_policy = Polling {
             delay: Duration::from_secs(args.delay),
             timeout: Duration::from_secs(args.timeout),
             interval: Duration::from_secs(args.sleep),
@@ -215,7 +215,8 @@ fn port_is_ready(
             let matches = |received: &[u8]| {
                 search_and_capture(pattern, &String::from_utf8_lossy(received), groups)
             };
-            host.hear(&args.host, port, timeout, matches).is_some_and(|received| matches(&received))
+            host.read_tcp_banner(&args.host, port, timeout, matches)
+                .is_some_and(|received| matches(&received))
         }
     })
 }
@@ -318,13 +319,15 @@ mod tests {
     fn waits_for_files() {
         let mut bench = Bench::new();
         bench.write("f", "port = 80\n");
-        let (outcome, _) = bench
-            .law(&MODULE, json!({"path": "/scratch/f", "search_regex": r"^port = (?P<n>\d+)$"}));
+        let (outcome, _) = bench.assert_converges(
+            &MODULE,
+            json!({"path": "/scratch/f", "search_regex": r"^port = (?P<n>\d+)$"}),
+        );
         assert_eq!(
             (returned(&outcome, "match_groups"), returned(&outcome, "match_groupdict")),
             ("['80']".into(), "{'n': '80'}".into())
         );
-        bench.law(&MODULE, json!({"path": "/scratch/no", "state": "absent"}));
+        bench.assert_converges(&MODULE, json!({"path": "/scratch/no", "state": "absent"}));
         assert!(
             bench
                 .failure(&MODULE, json!({"path": "/scratch/no", "timeout": 0}))
@@ -347,7 +350,7 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
         let mut bench = Bench::new();
-        bench.law(&MODULE, json!({"port": port}));
+        bench.assert_converges(&MODULE, json!({"port": port}));
         assert_eq!(
             bench.failure(&MODULE, json!({"port": port, "state": "stopped", "timeout": 0})),
             format!("Timeout when waiting for 127.0.0.1:{port} to stop.")

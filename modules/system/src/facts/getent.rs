@@ -115,7 +115,7 @@ fn apply_planned_changes(
     let is_asked =
         |name: &str| args.key.as_deref().is_none_or(|key| key == name) || found.contains_key(name);
     let planned: Vec<String> = host
-        .foreseen(kind)
+        .planned_resources(kind)
         .into_iter()
         .map(|(name, _)| name)
         .filter(|name| is_asked(name))
@@ -126,15 +126,16 @@ fn apply_planned_changes(
             None => found.shift_remove(name.as_str()),
         };
     }
-    if kind == "group" && !host.foreseen("user").is_empty() {
+    if kind == "group" && !host.planned_resources("user").is_empty() {
         found.values_mut().for_each(|fields| *fields = with_unknown_members(fields));
     }
     Ok(match args.key.as_deref() {
         Some(key) if found.is_empty() && planned.is_empty() => {
             let account =
                 if kind == "user" { HostObject::User(key) } else { HostObject::Group(key) };
-            let may_get_number = key.parse::<u32>().is_ok() && !host.foreseen(kind).is_empty();
-            !may_get_number && host.may_still_come(account).is_none()
+            let may_get_number =
+                key.parse::<u32>().is_ok() && !host.planned_resources(kind).is_empty();
+            !may_get_number && host.pending_creator(account).is_none()
         }
         Some(_) => true,
         None => !host.overlay().installs_packages(),

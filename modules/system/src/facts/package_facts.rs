@@ -74,7 +74,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .hint("the supported package managers are apt, rpm, apk and pacman")
             .into());
     }
-    host.foreseen("package")
+    host.planned_resources("package")
         .into_iter()
         .for_each(|(name, version)| apply_planned_change(&mut found, &name, version));
     Ok(Outcome::new().with("ansible_facts", Value::map([("packages", Value::from(found))])))

@@ -92,14 +92,14 @@ fn apply_planned_changes(host: &mut Host, services: &mut Map) -> Result<(), Modu
     let files: Vec<PathBuf> =
         host.overlay().changed_paths().filter(is_unit_file).map(Path::to_path_buf).collect();
     let mut changed: Vec<String> = host
-        .foreseen("unit")
+        .planned_resources("unit")
         .into_iter()
         .map(|(name, _)| name)
         .filter(|name| !name.contains(' '))
         .collect();
     for file in files {
         let name = file.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        if host.files().stays_missing(&file)? {
+        if host.files().remains_missing(&file)? {
             services.shift_remove(name.as_str());
         } else if !services.contains_key(name.as_str()) {
             changed.push(name);

@@ -77,7 +77,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             };
             let change = Change::new(Action::Update, "acl", args.path.display().to_string())
                 .field("entry", before, after);
-            host.carry_out(change, &[Command::new(setfacl_argv(args, &[option, &entry]))])?;
+            host.apply_with_commands(
+                change,
+                &[Command::new(setfacl_argv(args, &[option, &entry]))],
+            )?;
         }
     }
     let listed = host.query(&Command::new(getfacl_argv(args)))?.text();

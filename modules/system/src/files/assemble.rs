@@ -153,21 +153,23 @@ mod tests {
         bench.write("parts/b", "2\n");
         bench.write("parts/a", "1");
         bench.write("parts/.c", "3\n");
-        let (outcome, _) = bench
-            .law(&MODULE, json!({"src": "/scratch/parts", "dest": "/scratch/out", "mode": "0600"}));
+        let (outcome, _) = bench.assert_converges(
+            &MODULE,
+            json!({"src": "/scratch/parts", "dest": "/scratch/out", "mode": "0600"}),
+        );
         assert_eq!(
             (bench.read("out").as_deref(), returned(&outcome, "mode")),
             (Some("3\n1\n2\n"), "0600".into())
         );
-        bench.law(&MODULE, json!({"src": "/scratch/parts", "dest": "/scratch/out", "ignore_hidden": true, "delimiter": "# --"}));
+        bench.assert_converges(&MODULE, json!({"src": "/scratch/parts", "dest": "/scratch/out", "ignore_hidden": true, "delimiter": "# --"}));
         assert_eq!(bench.read("out").as_deref(), Some("1\n# --\n2\n"));
-        bench.law(
+        bench.assert_converges(
             &MODULE,
             json!({"src": "/scratch/parts", "dest": "/scratch/out", "regexp": "^a$"}),
         );
         assert_eq!(bench.read("out").as_deref(), Some("1"));
         let tree = json!([{"path": "a", "blob": bench.blob(b"x")}, {"path": "b", "blob": bench.blob(b"y")}]);
-        bench.law(
+        bench.assert_converges(
             &MODULE,
             json!({"src": "parts", "dest": "/scratch/out", "remote_src": false, "_tree": tree}),
         );

@@ -79,9 +79,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(Outcome::new().with("path", lossless_path(&args.path)).with("state", "absent"));
     }
     let may_remove = args.state == Some(State::Absent)
-        && !(host.supposes() && host.files().stays_missing(&args.path)?);
+        && !(host.is_guessing() && host.files().remains_missing(&args.path)?);
     if may_remove || args.state == Some(State::File) || args.state.is_none() && !args.recurse {
-        host.suppose_there();
+        host.assume_file_exists();
     }
     let existing = host.files().stat(&args.path)?;
     let state = args.state.unwrap_or(match &existing {
@@ -128,7 +128,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     times
         .into_iter()
         .filter(|(_, given)| is_now(given))
-        .for_each(|(field, _)| host.leave_time_open(field));
+        .for_each(|(field, _)| host.mark_time_unknown(field));
     let diff = build_diff(args, host, removed_tree.flatten());
     Ok(outcome.with("_diff", diff))
 }
@@ -313,7 +313,7 @@ fn ensure_directory(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError
         let all = [args.owner.clone(), args.group.clone(), args.mode.as_ref().map(Mode::shown)];
         let all: Vec<String> = all.into_iter().flatten().collect();
         if !all.is_empty() {
-            host.foresee_below(&path, &all.join(" "))?;
+            host.plan_recursive_change(&path, &all.join(" "))?;
         }
     }
     host.describe(&path, Outcome::new().with("path", lossless_path(&path)))
@@ -340,7 +340,7 @@ fn set_attributes_recursively(
                 continue;
             }
             // Following another user's symlink would let that user gain access to its target.
-            if let Some(untrusted_link) = host.files().lure(&path, true)? {
+            if let Some(untrusted_link) = host.files().find_unsafe_symlink(&path, true)? {
                 let (link, target) =
                     (untrusted_link.link.display(), untrusted_link.target.display());
                 host.warn(format!("{link} is not followed: the link belongs to another user, who does not own its target {target}"));
@@ -557,8 +557,10 @@ mod tests {
     #[test]
     fn makes_directories_with_parents() {
         let mut bench = Bench::new();
-        let (outcome, changes) = bench
-            .law(&MODULE, json!({"path": "/scratch/a/b", "state": "directory", "mode": "0750"}));
+        let (outcome, changes) = bench.assert_converges(
+            &MODULE,
+            json!({"path": "/scratch/a/b", "state": "directory", "mode": "0750"}),
+        );
         assert_eq!(changes.len(), 2);
         assert_eq!(bench.tree(), ["a/ 750", "a/b/ 750"]);
         assert_eq!(
@@ -571,8 +573,10 @@ mod tests {
     fn links_and_refuses() {
         let mut bench = Bench::new();
         bench.write("target", "x");
-        let (outcome, _) =
-            bench.law(&MODULE, json!({"path": "/scratch/l", "src": "target", "state": "link"}));
+        let (outcome, _) = bench.assert_converges(
+            &MODULE,
+            json!({"path": "/scratch/l", "src": "target", "state": "link"}),
+        );
         assert_eq!(
             (returned(&outcome, "src"), returned(&outcome, "state")),
             ("target".into(), "link".into())
@@ -587,11 +591,11 @@ mod tests {
                 .failure(&MODULE, json!({"path": "/scratch/target", "src": "l", "state": "link"}))
                 .starts_with("refusing to convert")
         );
-        bench.law(
+        bench.assert_converges(
             &MODULE,
             json!({"path": "/scratch/m", "src": "no", "state": "link", "force": true}),
         );
-        let (_, changes) = bench.law(
+        let (_, changes) = bench.assert_converges(
             &MODULE,
             json!({"path": "/scratch/l", "src": "m", "state": "link", "force": true}),
         );
@@ -607,14 +611,16 @@ mod tests {
                 .contains("is absent, cannot continue")
         );
         let keep = json!({"path": "/scratch/f", "state": "touch", "modification_time": "preserve", "access_time": "preserve"});
-        bench.law(&MODULE, keep);
+        bench.assert_converges(&MODULE, keep);
         assert!(
             !bench.apply(&MODULE, json!({"path": "/scratch/f", "state": "touch"})).1.is_empty()
         );
-        let (_, changes) = bench
-            .law(&MODULE, json!({"path": "/scratch/f", "modification_time": "202001020304.05"}));
+        let (_, changes) = bench.assert_converges(
+            &MODULE,
+            json!({"path": "/scratch/f", "modification_time": "202001020304.05"}),
+        );
         assert_eq!((changes[0].fields[0].name.as_str(), changes[0].fields.len()), ("modified", 1));
-        bench.law(&MODULE, json!({"path": "/scratch/f", "mode": "0600"}));
+        bench.assert_converges(&MODULE, json!({"path": "/scratch/f", "mode": "0600"}));
         assert_eq!(bench.tree(), ["f 600 "]);
         assert!(
             bench
@@ -627,14 +633,17 @@ mod tests {
     fn sets_attributes_of_lsattr() {
         let mut bench = Bench::new();
         bench.write("f", "x");
-        let (_, changes) =
-            bench.law(&MODULE, json!({"path": "/scratch/f", "attributes": "+Ad", "mode": "0600"}));
+        let (_, changes) = bench.assert_converges(
+            &MODULE,
+            json!({"path": "/scratch/f", "attributes": "+Ad", "mode": "0600"}),
+        );
         let names: Vec<&str> = changes[0].fields.iter().map(|field| field.name.as_str()).collect();
         assert_eq!(names, ["mode", "attributes"]);
-        let (_, changes) = bench.law(&MODULE, json!({"path": "/scratch/f", "attributes": "d"}));
+        let (_, changes) =
+            bench.assert_converges(&MODULE, json!({"path": "/scratch/f", "attributes": "d"}));
         let after = changes[0].fields[0].after.to_string();
         assert!(after.contains('d') && !after.contains('A'), "{after}");
-        bench.law(
+        bench.assert_converges(
             &MODULE,
             json!({"path": "/scratch/new", "state": "directory", "attributes": "+d"}),
         );
@@ -649,19 +658,19 @@ mod tests {
     fn recurses_and_removes() {
         let mut bench = Bench::new();
         bench.write("d/e/f", "x");
-        bench.law(&MODULE, json!({"path": "/scratch/d", "state": "directory", "recurse": true, "mode": "u=rwX,go="}));
+        bench.assert_converges(&MODULE, json!({"path": "/scratch/d", "state": "directory", "recurse": true, "mode": "u=rwX,go="}));
         assert_eq!(bench.tree(), ["d/ 700", "d/e/ 700", "d/e/f 600 x"]);
         bench.write("f", "y");
         std::os::unix::fs::symlink("../f", bench.path("d/l")).unwrap();
-        bench.law(&MODULE, json!({"path": "/scratch/d", "state": "directory", "recurse": true, "mode": "u=rwX,g=r,o="}));
+        bench.assert_converges(&MODULE, json!({"path": "/scratch/d", "state": "directory", "recurse": true, "mode": "u=rwX,g=r,o="}));
         assert_eq!(bench.tree(), ["d/ 740", "d/e/ 740", "d/e/f 640 x", "d/l -> ../f", "f 640 y"]);
         std::os::unix::fs::symlink("own", bench.path("d/own")).unwrap();
-        bench.law(&MODULE, json!({"path": "/scratch/d", "state": "directory", "recurse": true, "follow": false, "mode": "u=rwX,go="}));
+        bench.assert_converges(&MODULE, json!({"path": "/scratch/d", "state": "directory", "recurse": true, "follow": false, "mode": "u=rwX,go="}));
         assert_eq!(
             bench.tree(),
             ["d/ 700", "d/e/ 700", "d/e/f 600 x", "d/l -> ../f", "d/own -> own", "f 640 y"]
         );
-        bench.law(&MODULE, json!({"path": "/scratch/d", "state": "absent"}));
+        bench.assert_converges(&MODULE, json!({"path": "/scratch/d", "state": "absent"}));
         assert_eq!(bench.tree(), ["f 640 y"]);
     }
 }

@@ -67,7 +67,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if existing.is_none()
         && host.files().stat_followed(path.parent().unwrap_or(Path::new("/")))?.is_none()
     {
-        return Err(host.premature(Failure::new(
+        return Err(host.defer_failure(Failure::new(
             "parent directory of the file must exist prior to run this module",
         )));
     }
@@ -94,13 +94,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         host.record(
             Change::new(Action::Update, "file", shown.as_str()).field("size", before, after),
         );
-        host.foresee("sized file", &shown, Value::from(size));
+        host.set_planned_state("sized file", &shown, Value::from(size));
         let error_context = format!(
             "creating file {shown} with size {} from source {}",
             args.size,
             args.source.display()
         );
-        let done = host.carry_out_quietly(&steps);
+        let done = host.run_unrecorded(&steps);
         done.map_err(|halt| {
             halt.returning(format!("dd error while {error_context}: see stderr for details"))
         })?;
@@ -278,7 +278,7 @@ mod tests {
             |bench: &Bench| std::fs::metadata(bench.path("f")).map(|file| file.len()).unwrap_or(0);
         bench.write("f", "begins so");
         for (size, wanted) in [("3K", 3072), ("4B", 4), ("10B", 10)] {
-            bench.law(&MODULE, json!({"path": "/scratch/f", "size": size}));
+            bench.assert_converges(&MODULE, json!({"path": "/scratch/f", "size": size}));
             assert_eq!(length(&bench), wanted);
         }
         assert_eq!(bench.read("f").as_deref(), Some("begi\0\0\0\0\0\0"));
@@ -292,7 +292,7 @@ mod tests {
             let message = bench.failure(&MODULE, given);
             assert!(message.contains(why), "{message}");
         }
-        bench.law(
+        bench.assert_converges(
             &MODULE,
             json!({"path": "/scratch/new", "size": "1M", "sparse": true, "mode": "0600"}),
         );

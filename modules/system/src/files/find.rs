@@ -322,7 +322,7 @@ impl Search<'_> {
             },
             Some(name) => match encoding::decode(&bytes, name, host) {
                 Ok(text) => text,
-                Err(encoding::Trouble::Unknown) => {
+                Err(encoding::EncodingError::Unknown) => {
                     return Ok(Err(format!("unknown encoding: {name}")));
                 }
                 Err(_) => {
@@ -362,7 +362,7 @@ mod tests {
     use serde_json::json;
 
     fn found(bench: &mut Bench, args: serde_json::Value) -> Vec<String> {
-        let (outcome, _) = bench.law(&MODULE, args);
+        let (outcome, _) = bench.assert_converges(&MODULE, args);
         let files = outcome.returns.get("files").and_then(Value::as_list).unwrap().to_vec();
         let base = bench.path("").display().to_string();
         files.iter().map(|file| file.get("path").unwrap().to_string().replace(&base, "")).collect()
@@ -374,14 +374,16 @@ mod tests {
         let mut bench = Bench::new();
         let name = bench.path("").join(std::ffi::OsStr::from_bytes(b"caf\xe9"));
         std::fs::write(&name, "x").unwrap();
-        let (outcome, _) = bench.law(&MODULE, json!({"paths": "/scratch"}));
+        let (outcome, _) = bench.assert_converges(&MODULE, json!({"paths": "/scratch"}));
         let path = outcome.returns.get("files").and_then(Value::as_list).unwrap()[0]
             .get("path")
             .unwrap()
             .to_string();
-        bench.law(&crate::files::file::MODULE, json!({"path": path, "mode": "0600"}));
-        bench
-            .law(&crate::commands::command::MODULE, json!({"argv": ["rm", path], "removes": path}));
+        bench.assert_converges(&crate::files::file::MODULE, json!({"path": path, "mode": "0600"}));
+        bench.assert_converges(
+            &crate::commands::command::MODULE,
+            json!({"argv": ["rm", path], "removes": path}),
+        );
         assert!(!name.exists());
     }
 
@@ -453,7 +455,7 @@ mod tests {
         ] {
             assert_eq!(found(&mut bench, all(args.clone())), expected, "{args}");
         }
-        let (outcome, _) = bench.law(&MODULE, all(json!({"patterns": "b.log"})));
+        let (outcome, _) = bench.assert_converges(&MODULE, all(json!({"patterns": "b.log"})));
         let file = &outcome.returns.get("files").and_then(Value::as_list).unwrap()[0];
         let number = |name: &str| file.get(name).and_then(Value::as_int).unwrap();
         assert_eq!(number("disk_usage_bytes"), number("blocks") * 512);

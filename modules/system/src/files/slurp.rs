@@ -54,7 +54,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     // The first chunk of a transfer also returns the cause, on which `fetch` decides.
     let not_a_file = |message: String, cause: &str| {
         let error = ModuleError::failed(message);
-        if args.most.is_some() && args.from == 0 { error.telling(cause, true) } else { error }
+        if args.most.is_some() && args.from == 0 {
+            error.with_return_value(cause, true)
+        } else {
+            error
+        }
     };
     match host.files().stat_followed(&args.src)? {
         None => return Err(not_a_file(format!("File not found: {shown}"), "missing")),
@@ -116,7 +120,7 @@ mod tests {
         let mut bench = Bench::new();
         bench.write("f", [0, 255]);
         assert_eq!(
-            returned(&bench.law(&MODULE, json!({"src": "/scratch/f"})).0, "content"),
+            returned(&bench.assert_converges(&MODULE, json!({"src": "/scratch/f"})).0, "content"),
             "AP8="
         );
         assert!(
@@ -127,7 +131,7 @@ mod tests {
         bench.write("text", "a\n");
         assert_eq!(
             returned(
-                &bench.law(&MODULE, json!({"src": "/scratch/text", "armor": false})).0,
+                &bench.assert_converges(&MODULE, json!({"src": "/scratch/text", "armor": false})).0,
                 "content"
             ),
             "a\n"

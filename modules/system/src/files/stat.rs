@@ -97,7 +97,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         found.insert(Value::str("md5"), digest);
     }
     if args.get_mime {
-        let nature = match host.files().nature(&args.path, &stat) {
+        let nature = match host.files().mime_type_and_charset(&args.path, &stat) {
             Err(ModuleError::Unknown(_)) => None,
             nature => nature?,
         };
@@ -114,7 +114,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         found.insert(Value::str("selinux_context"), Value::list(parts));
     }
     if args.get_attributes {
-        let letters = host.files().letters(&args.path, &stat).unwrap_or_default();
+        let letters = host.files().attribute_letters(&args.path, &stat).unwrap_or_default();
         found.insert(
             Value::str("attributes"),
             Value::list(attribute_names(&letters).into_iter().map(Value::str)),
@@ -124,7 +124,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             found.insert(Value::str("version"), generation.to_string().into());
         }
     }
-    host.veil_uncertain(&path, &mut found);
+    host.mark_uncertain_values(&path, &mut found);
     Ok(Outcome::new().with("stat", found))
 }
 
@@ -232,7 +232,8 @@ mod tests {
         )
         .unwrap();
         std::os::unix::fs::symlink("f", bench.path("l")).unwrap();
-        let mut stat = |args| bench.law(&MODULE, args).0.returns.get("stat").cloned().unwrap();
+        let mut stat =
+            |args| bench.assert_converges(&MODULE, args).0.returns.get("stat").cloned().unwrap();
         let file = stat(json!({"path": "/scratch/f", "checksum_algorithm": "md5"}));
         assert_eq!(file.get("checksum"), Some(&Value::str("9dd4e461268c8034f5c8564e155c67a6")));
         assert_eq!(file.get("md5"), None);
@@ -262,7 +263,8 @@ mod tests {
             Some(&Value::Bool(true))
         );
         std::os::unix::fs::symlink("own", bench.path("own")).unwrap();
-        let mut stat = |args| bench.law(&MODULE, args).0.returns.get("stat").cloned().unwrap();
+        let mut stat =
+            |args| bench.assert_converges(&MODULE, args).0.returns.get("stat").cloned().unwrap();
         assert!(
             stat(json!({"path": "/scratch/own"}))
                 .get("lnk_source")

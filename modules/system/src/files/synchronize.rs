@@ -137,7 +137,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .with("rc", would.code)
             .with("cmd", look.line());
         // An earlier task may still provide the directory, rsync or the connection.
-        return Err(host.premature(failure.hint("rsync has to be on both sides")));
+        return Err(host.defer_failure(failure.hint("rsync has to be on both sides")));
     }
     let query_output = would.text();
     let lines: Vec<&str> = query_output
@@ -404,14 +404,14 @@ mod tests {
         bench.write("to/old", "3");
         let given = json!({"src": "/scratch/from/", "dest": "/scratch/to", "delete": true});
         // rsync produces some of its output only in a real run.
-        let (_, changes) = bench.law_ignoring_result(&MODULE, given);
+        let (_, changes) = bench.assert_converges_ignoring_result(&MODULE, given);
         assert!(
             changes.iter().any(|c| c.action == Action::Delete && c.name.ends_with("/to/old")),
             "{changes:?}"
         );
         assert_eq!((bench.read("to/sub/b").as_deref(), bench.read("to/old")), (Some("2"), None));
         let linked = json!({"src": "/scratch/from/", "dest": "/scratch/today", "link_dest": [bench.path("to")]});
-        bench.law_ignoring_result(&MODULE, linked);
+        bench.assert_converges_ignoring_result(&MODULE, linked);
         let inode = |name: &str| {
             std::os::unix::fs::MetadataExt::ino(&std::fs::metadata(bench.path(name)).unwrap())
         };

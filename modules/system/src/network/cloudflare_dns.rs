@@ -132,7 +132,7 @@ impl Zone<'_> {
         body: Option<&Json>,
         host: &mut Host,
     ) -> Result<Json, ModuleError> {
-        host.tell(&self.request(method, path, body))?.map_or(Ok(Json::Null), parse_response)
+        host.http_modify(&self.request(method, path, body))?.map_or(Ok(Json::Null), parse_response)
     }
 }
 
@@ -205,7 +205,7 @@ fn converge_record(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, 
             Value::Null,
         );
         let path = format!("{records}/{}", record["id"].as_str().unwrap_or_default());
-        host.make_so(change, Value::Null, |host| {
+        host.perform_change(change, Value::Null, |host| {
             zone.send_change("DELETE", &path, None, host).map(drop)
         })
     };
@@ -269,7 +269,7 @@ fn converge_record(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, 
             None => ("POST", records.clone()),
         };
         record = wanted.clone();
-        host.make_so(change, Value::Bool(true), |host| {
+        host.perform_change(change, Value::Bool(true), |host| {
             record = zone.send_change(method, &path, Some(&wanted), host)?;
             Ok(())
         })?;

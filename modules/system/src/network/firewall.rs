@@ -2,8 +2,8 @@
 
 use contract::{arguments, module};
 use host::Host;
-use host::firewall::published::WHO_DECIDES;
-use host::firewall::{Backend, Opening};
+use host::firewall::published::PUBLISHED_PORT_HINT;
+use host::firewall::{Backend, OpenPorts};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 
@@ -58,7 +58,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Use::Nftables => Some(Backend::Nftables),
         Use::Iptables => Some(Backend::Iptables),
     };
-    let ports: Vec<String> = openings.iter().map(Opening::to_string).collect();
+    let ports: Vec<String> = openings.iter().map(OpenPorts::to_string).collect();
     let outcome = Outcome::new()
         .with("ports", ports)
         .with("state", args.state.word())
@@ -74,10 +74,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 "{port} cannot be closed in {}: a container publishes it, which bypasses the firewall",
                 backend.name()
             ));
-            return Err(failure.hint(WHO_DECIDES).into());
+            return Err(failure.hint(PUBLISHED_PORT_HINT).into());
         }
         Some(port) => outcome.warn(format!(
-            "{} does not decide about {port}: a container publishes it; {WHO_DECIDES}",
+            "{} does not decide about {port}: a container publishes it; {PUBLISHED_PORT_HINT}",
             backend.name()
         )),
         None => outcome,
@@ -93,15 +93,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Parses `ports` and returns each distinct combination of a port and a source.
-fn parse_openings(args: &Args) -> Result<Vec<Opening>, ModuleError> {
+fn parse_openings(args: &Args) -> Result<Vec<OpenPorts>, ModuleError> {
     let sources: Vec<Option<&str>> = match args.sources.as_deref() {
         None | Some([]) => vec![None],
         Some(sources) => sources.iter().map(|s| Some(s.as_str())).collect(),
     };
-    let mut openings: Vec<Opening> = Vec::new();
+    let mut openings: Vec<OpenPorts> = Vec::new();
     for port in &args.ports {
         for source in &sources {
-            let opening = Opening::parse(port, *source).map_err(|why| {
+            let opening = OpenPorts::parse(port, *source).map_err(|why| {
                 Failure::new(format!("argument `ports` of `firewall`: {why}"))
                     .hint("write `22/tcp` or `46656-46658/tcp`")
             })?;

@@ -1,8 +1,8 @@
 //! The `firewalld` module: manages the services, ports and rules of firewalld zones.
 
 use contract::{arguments, module};
-use host::firewall::Opening;
-use host::firewall::published::WHO_DECIDES;
+use host::firewall::OpenPorts;
+use host::firewall::published::PUBLISHED_PORT_HINT;
 use host::firewall::zones::INVALID_ZONE;
 use host::overlay::makers::HostObject;
 use host::system::settings::Setting;
@@ -95,18 +95,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let running = host.has_program("firewall-cmd")
         && host.query(&Command::new(["firewall-cmd", "--state"]))?.success();
     if !running && !args.offline {
-        return Err(match host.may_still_come(HostObject::Program("firewall-cmd")) {
+        return Err(match host.pending_creator(HostObject::Program("firewall-cmd")) {
             Some(why) => ModuleError::Unknown(format!("firewalld ({why})")),
             None => Failure::new("firewalld does not run on this host")
                 .hint("start firewalld first, or set `offline: true`")
                 .into(),
         });
     }
-    let ports: Vec<Opening> =
-        args.port.iter().filter_map(|port| Opening::parse(port, None).ok()).collect();
+    let ports: Vec<OpenPorts> =
+        args.port.iter().filter_map(|port| OpenPorts::parse(port, None).ok()).collect();
     let outcome = match host.published(&ports)? {
         Some(port) => Outcome::new().warn(format!(
-            "firewalld does not decide about {port}: a container publishes it; {WHO_DECIDES}"
+            "firewalld does not decide about {port}: a container publishes it; {PUBLISHED_PORT_HINT}"
         )),
         None => Outcome::new(),
     };
@@ -172,7 +172,7 @@ fn converge_item(
         if let Some(zone) =
             own.zone.filter(|_| output.code == INVALID_ZONE && own.program == "firewall-cmd")
         {
-            host.bring_zone(zone)?;
+            host.activate_zone(zone)?;
             output = host.query(&look)?;
         }
         Ok(if output.success() { present_value.clone() } else { Value::Null })

@@ -254,12 +254,12 @@ fn line_to_add(args: &Args, name: &str, line: &str, entry: &HostKeyEntry<'_>) ->
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, Chance};
+    use contract::test_support::{Bench, SeededRandom};
     use serde_json::json;
 
     #[test]
     fn only_the_name_leaves_any_line() {
-        let mut rng = Chance(4);
+        let mut rng = SeededRandom(4);
         for _ in 0..5000 {
             let text = rng.text(
                 &[
@@ -306,7 +306,7 @@ mod tests {
         ] {
             let mut bench = Bench::new();
             bench.write("kh", shared);
-            bench.law(
+            bench.assert_converges(
                 &MODULE,
                 contract::test_support::merged(json!({"path": "/scratch/kh", "name": "a"}), &args),
             );
@@ -318,7 +318,7 @@ mod tests {
     fn all_that_ssh_keyscan_prints_is_taken() {
         let mut bench = Bench::new();
         let key = "# a:22 SSH-2.0\na ssh-rsa AAAA\na ssh-ed25519 BBBB\n";
-        bench.law(&MODULE, json!({"path": "/scratch/kh", "name": "a", "key": key}));
+        bench.assert_converges(&MODULE, json!({"path": "/scratch/kh", "name": "a", "key": key}));
         assert_eq!(bench.read("kh").as_deref(), Some("a ssh-rsa AAAA\na ssh-ed25519 BBBB\n"));
         let other =
             json!({"path": "/scratch/kh", "name": "a", "key": "a ssh-rsa AAAA\nb ssh-rsa CCCC"});
@@ -330,13 +330,13 @@ mod tests {
         let mut bench = Bench::new();
         bench.write("kh", "other ssh-rsa AAAA\n# host ssh-rsa XXXX");
         let args = |key: &str, hash: bool, state: &str| json!({"path": "/scratch/kh", "name": "Host", "key": key, "hash_host": hash, "state": state});
-        bench.law(&MODULE, args("host ssh-rsa BBBB me\n", false, "present"));
+        bench.assert_converges(&MODULE, args("host ssh-rsa BBBB me\n", false, "present"));
         assert_eq!(
             bench.read("kh").as_deref(),
             Some("other ssh-rsa AAAA\n# host ssh-rsa XXXX\nhost ssh-rsa BBBB me\n")
         );
-        bench.law(&MODULE, args("host ssh-ed25519 CCCC", false, "absent"));
-        bench.law(&MODULE, args("host ssh-rsa BBBB", true, "present"));
+        bench.assert_converges(&MODULE, args("host ssh-ed25519 CCCC", false, "absent"));
+        bench.assert_converges(&MODULE, args("host ssh-rsa BBBB", true, "present"));
         let text = bench.read("kh").unwrap_or_default();
         assert!(
             text.lines()
@@ -344,12 +344,15 @@ mod tests {
                 .is_some_and(|line| line.starts_with("|1|") && line.ends_with(" ssh-rsa BBBB")),
             "{text}"
         );
-        bench.law(&MODULE, args("host ssh-rsa DDDD", false, "present"));
+        bench.assert_converges(&MODULE, args("host ssh-rsa DDDD", false, "present"));
         assert_eq!(
             bench.read("kh").as_deref(),
             Some("other ssh-rsa AAAA\n# host ssh-rsa XXXX\nhost ssh-rsa DDDD\n")
         );
-        bench.law(&MODULE, json!({"path": "/scratch/kh", "name": "host", "state": "absent"}));
+        bench.assert_converges(
+            &MODULE,
+            json!({"path": "/scratch/kh", "name": "host", "state": "absent"}),
+        );
         assert_eq!(bench.read("kh").as_deref(), Some("other ssh-rsa AAAA\n# host ssh-rsa XXXX\n"));
         assert!(
             bench

@@ -158,13 +158,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         (State::Absent, Some(_)) => {
             let change =
                 Change::new(Action::Delete, KIND, name).field("state", "present", Value::Null);
-            host.make_so(change, Value::Null, |host| {
-                host.carry_out_quietly(&[nmcli(["con", "delete", "id", name])])
+            host.perform_change(change, Value::Null, |host| {
+                host.run_unrecorded(&[nmcli(["con", "delete", "id", name])])
             })?;
         }
         (State::Present, existing) => ensure_present(args, existing, host)?,
         (State::Up | State::Down, None) => {
-            return Err(host.premature(Failure::new(format!("there is no connection {name}"))));
+            return Err(host.defer_failure(Failure::new(format!("there is no connection {name}"))));
         }
         (State::Up | State::Down, Some(existing)) => set_up_or_down(own, existing, host)?,
     }
@@ -192,7 +192,7 @@ fn read_properties(name: &str, host: &mut Host) -> Result<Option<Properties>, Mo
                 .collect(),
         )),
         10 => Ok(None),
-        _ => Err(host.premature(Failure::new(format!(
+        _ => Err(host.defer_failure(Failure::new(format!(
             "NetworkManager does not answer: {}",
             output.errors().trim()
         )))),
@@ -210,8 +210,8 @@ fn set_up_or_down(own: &Own, mut existing: Properties, host: &mut Host) -> Resul
     let word = |up: bool| if up { "up" } else { "down" };
     existing.insert("GENERAL.STATE".into(), if up { "activated".into() } else { String::new() });
     let change = Change::new(Action::Update, KIND, name).field("state", word(is_up), word(up));
-    host.make_so(change, to_planned_state(&existing), |host| {
-        host.carry_out_quietly(&[nmcli(["con", word(up), "id", name])])
+    host.perform_change(change, to_planned_state(&existing), |host| {
+        host.run_unrecorded(&[nmcli(["con", word(up), "id", name])])
     })
 }
 
@@ -291,8 +291,8 @@ fn ensure_present(
     }
     steps.extend(own.conn_reload.then(|| nmcli(["con", "reload"])));
     let planned: Properties = existing.into_iter().flatten().chain(wanted.clone()).collect();
-    host.make_so(change, to_planned_state(&planned), |host| {
-        host.carry_out_quietly(&steps)?;
+    host.perform_change(change, to_planned_state(&planned), |host| {
+        host.run_unrecorded(&steps)?;
         let existing = read_properties(name, host)?.unwrap_or_default();
         match differing_properties(Some(&existing)).into_iter().next() {
             None => Ok(()),

@@ -1,8 +1,8 @@
 //! The `ufw` module: manages the Uncomplicated Firewall.
 
 use contract::{arguments, module};
-use host::firewall::Opening;
-use host::firewall::published::WHO_DECIDES;
+use host::firewall::OpenPorts;
+use host::firewall::published::PUBLISHED_PORT_HINT;
 use host::system::settings::Setting;
 use host::{Command, Host};
 use protocol::change::{Action, Change};
@@ -123,10 +123,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let ports =
         args.to_port.as_deref().filter(|_| args.rule.is_some() && !args.route).unwrap_or_default();
-    let named: Vec<Opening> = parse_ports(ports, args.proto.as_deref());
+    let named: Vec<OpenPorts> = parse_ports(ports, args.proto.as_deref());
     let outcome = match host.published(&named)? {
         Some(port) => Outcome::new().warn(format!(
-            "ufw does not decide about {port}: a container publishes it; {WHO_DECIDES}"
+            "ufw does not decide about {port}: a container publishes it; {PUBLISHED_PORT_HINT}"
         )),
         None => Outcome::new(),
     };
@@ -153,7 +153,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Parses the numeric ports of a rule, such as `80`, `80,443` or `8000:8010`.
-fn parse_ports(ports: &str, protocol: Option<&str>) -> Vec<Opening> {
+fn parse_ports(ports: &str, protocol: Option<&str>) -> Vec<OpenPorts> {
     let protocols: &[&str] = match protocol {
         None | Some("any") => &["tcp", "udp"],
         Some(ref one) => std::slice::from_ref(one),
@@ -162,7 +162,7 @@ fn parse_ports(ports: &str, protocol: Option<&str>) -> Vec<Opening> {
     each.flat_map(|port| {
         protocols
             .iter()
-            .filter_map(move |protocol| Opening::parse(&format!("{port}/{protocol}"), None).ok())
+            .filter_map(move |protocol| OpenPorts::parse(&format!("{port}/{protocol}"), None).ok())
     })
     .collect()
 }
@@ -174,7 +174,7 @@ fn act(state: Option<State>, argv: &[&str], host: &mut Host) -> Result<(), Modul
         Value::Null,
         state.map_or("", State::word),
     );
-    host.carry_out(change, &[Command::new(argv.iter().copied())]).map(|_| ())
+    host.apply_with_commands(change, &[Command::new(argv.iter().copied())]).map(|_| ())
 }
 
 fn status(host: &mut Host) -> Result<String, ModuleError> {

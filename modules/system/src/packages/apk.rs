@@ -202,7 +202,7 @@ esac
             changes.into_iter().map(line).collect::<Vec<_>>().join(", ")
         };
         let args = json!({"name": ["dep", "new"], "world": "/scratch/world", "repository": ["/a", "/b"], "no_cache": true});
-        let (_, changes) = bench.law(&MODULE, args);
+        let (_, changes) = bench.assert_converges(&MODULE, args);
         assert!(summarize(changes).starts_with("dep reason explicit, new version "));
         let call_log = bench.read("said").unwrap();
         assert!(

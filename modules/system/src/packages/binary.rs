@@ -90,7 +90,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let bytes = read_source(args, host)?;
     if let Some(checksum) = &checksum {
-        checksum.require(&bytes, source_label(args)).map_err(|failure| host.premature(failure))?;
+        checksum
+            .require(&bytes, source_label(args))
+            .map_err(|failure| host.defer_failure(failure))?;
     }
     let program = extract_program(args, host, bytes, &path)?;
     crate::files::edit::lineinfile::create_parents(host, &path)?;
@@ -199,8 +201,9 @@ fn read_source(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError
                         without_password(url),
                         answer.reason
                     );
-                    Err(host
-                        .premature(Failure::new(message).with("status_code", i64::from(status))))
+                    Err(host.defer_failure(
+                        Failure::new(message).with("status_code", i64::from(status)),
+                    ))
                 }
             }
         }
@@ -293,19 +296,24 @@ mod tests {
             ("x-1.0/doc/y", "text", 0o644),
         ]);
         let blob = bench.blob(&tar);
-        let (outcome, _) =
-            bench.law(&MODULE, json!({"path": "/scratch/bin/x", "_blob": blob, "src": "x.tar"}));
+        let (outcome, _) = bench.assert_converges(
+            &MODULE,
+            json!({"path": "/scratch/bin/x", "_blob": blob, "src": "x.tar"}),
+        );
         assert_eq!(
             (bench.read("bin/x").as_deref(), returned(&outcome, "mode")),
             (Some("program"), "0755".into())
         );
-        bench.law(
+        bench.assert_converges(
             &MODULE,
             json!({"path": "/scratch/bin/z", "_blob": blob, "member": "*/doc/*", "mode": "0700"}),
         );
         assert_eq!(bench.read("bin/z").as_deref(), Some("text"));
         std::os::unix::fs::symlink("bin/z", bench.path("tool")).expect("made");
-        bench.law(&MODULE, json!({"path": "/scratch/tool", "_blob": blob, "member": "*/x"}));
+        bench.assert_converges(
+            &MODULE,
+            json!({"path": "/scratch/tool", "_blob": blob, "member": "*/x"}),
+        );
         assert_eq!(
             (bench.read("bin/z").as_deref(), bench.path("tool").is_symlink()),
             (Some("program"), true)
@@ -336,7 +344,7 @@ mod tests {
         let server = Server::start(&[("/tool", "200 OK", &new)]);
         let mut bench = Bench::new();
         let args = json!({"path": "/scratch/tool", "url": format!("{}/tool", server.url), "version": "1.10.0"});
-        bench.law(&MODULE, args.clone());
+        bench.assert_converges(&MODULE, args.clone());
         // The plan and the first apply download, the second apply does not.
         assert_eq!(server.seen().len(), 2);
         bench.write("tool", script("1.1"));
@@ -369,7 +377,7 @@ mod tests {
             "path": "/scratch/tool", "url": format!("{}/tool", server.url), "version": "7", "version_command": ["about"],
             "version_regex": r"release (\d+)", "backup": true, "timeout": 30,
         });
-        let (outcome, _) = bench.law(&MODULE, args);
+        let (outcome, _) = bench.assert_converges(&MODULE, args);
         assert_eq!(returned(&outcome, "previous_version"), "6");
         let kept = returned(&outcome, "backup_file");
         assert_eq!(bench.read(kept.rsplit('/').next().unwrap_or_default()), Some(script("6")));

@@ -79,7 +79,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 change = change.field(field, is, shall);
             }
         }
-        host.make_so(change, after, |host| host.carry_out_quietly(&[step]))?;
+        host.perform_change(change, after, |host| host.run_unrecorded(&[step]))?;
         options.extend(set_options(args, name, host)?);
     }
     let mut outcome = Outcome::new();
@@ -216,7 +216,7 @@ fn set_options(args: &Args, name: &str, host: &mut Host) -> Result<Vec<String>, 
         Command::new(["snap".to_string(), "set".into(), name.into()].into_iter().chain(set));
     let mut becomes = Value::from_json(&known).as_map().cloned().unwrap_or_else(Map::default);
     becomes.extend(missing.iter().map(|(key, value)| (Value::str(key), Value::str(value))));
-    host.make_so(change, becomes.into(), |host| host.carry_out_quietly(&[command]))?;
+    host.perform_change(change, becomes.into(), |host| host.run_unrecorded(&[command]))?;
     Ok(missing.iter().map(|(key, value)| format!("{name}:{key}={value}")).collect())
 }
 

@@ -219,7 +219,7 @@ esac
         );
         let line = "--quiet --non-interactive --no-gpg-checks install --auto-agree-with-licenses --no-recommends z\n";
         assert!(bench.read("said").unwrap().ends_with(line));
-        let (_, changes) = bench.law(
+        let (_, changes) = bench.assert_converges(
             &MODULE,
             json!({"name": "*", "state": "dist-upgrade", "allow_vendor_change": true}),
         );

@@ -139,13 +139,13 @@ mod tests {
         bench.write("real", "SELINUX=permissive\nSELINUXTYPE=targeted\n");
         std::os::unix::fs::symlink("real", bench.path("config")).expect("made");
         let args = |state: &str, policy: &str| json!({"state": state, "policy": policy, "configfile": "/scratch/config", "update_kernel_param": true});
-        let (outcome, changes) = bench.law(&MODULE, args("enforcing", "mls"));
+        let (outcome, changes) = bench.assert_converges(&MODULE, args("enforcing", "mls"));
         assert_eq!(
             (returned(&outcome, "reboot_required"), changes.len()),
             ("False".to_string(), 2)
         );
         assert_eq!(bench.read("real").as_deref(), Some("SELINUX=enforcing\nSELINUXTYPE=mls\n"));
-        let (outcome, changes) = bench.law(&MODULE, args("disabled", "mls"));
+        let (outcome, changes) = bench.assert_converges(&MODULE, args("disabled", "mls"));
         assert_eq!((returned(&outcome, "reboot_required"), changes.len()), ("True".to_string(), 1));
         assert_eq!(bench.read("mode").as_deref(), Some("Enforcing\n"), "only a boot ends it");
     }

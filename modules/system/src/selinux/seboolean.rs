@@ -152,13 +152,13 @@ esac
         );
         let later =
             json!({"name": "web", "state": true, "persistent": true, "ignore_selinux_state": true});
-        assert_eq!(bench.law(&MODULE, later).1[0].fields[0].before, Value::str("off"));
+        assert_eq!(bench.assert_converges(&MODULE, later).1[0].fields[0].before, Value::str("off"));
         assert_eq!((bench.read("now"), bench.read("then").as_deref()), (None, Some("on")));
         bench.write("now", "on");
         bench.write("then", "off");
-        assert_eq!(bench.law(&MODULE, json!({"name": "web", "state": true})).1, []);
-        let (_, changes) =
-            bench.law(&MODULE, json!({"name": "web", "state": true, "persistent": true}));
+        assert_eq!(bench.assert_converges(&MODULE, json!({"name": "web", "state": true})).1, []);
+        let (_, changes) = bench
+            .assert_converges(&MODULE, json!({"name": "web", "state": true, "persistent": true}));
         assert_eq!(changes[0].fields[0].before, Value::str("on until the next boot"));
         assert_eq!(bench.read("then").as_deref(), Some("on"));
         assert_eq!(

@@ -251,7 +251,7 @@ esac
             "SELinux is disabled on this host."
         );
         let mut rule = |more: serde_json::Value| {
-            assert_eq!(bench.law(&MODULE, args(more)).1.len(), 1);
+            assert_eq!(bench.assert_converges(&MODULE, args(more)).1.len(), 1);
             bench.read("rules").unwrap()
         };
         assert_eq!(rule(json!({})), "/srv(/.*)?   directory   system_u:object_r:var_t:s0\n");

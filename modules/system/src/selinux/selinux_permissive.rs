@@ -88,12 +88,12 @@ esac
         bench.program("semanage", SEMANAGE);
         bench.write("domains", "ftpd_t\n");
         let args = |on: bool, quiet: bool| json!({"name": "httpd_t", "permissive": on, "store": "mine", "no_reload": quiet});
-        assert_eq!(bench.law(&MODULE, args(true, true)).1.len(), 1);
+        assert_eq!(bench.assert_converges(&MODULE, args(true, true)).1.len(), 1);
         assert_eq!(
             (bench.read("domains").as_deref(), bench.read("loaded")),
             (Some("ftpd_t\nhttpd_t\n"), None)
         );
-        assert_eq!(bench.law(&MODULE, args(false, false)).1.len(), 1);
+        assert_eq!(bench.assert_converges(&MODULE, args(false, false)).1.len(), 1);
         assert_eq!(
             (bench.read("domains").as_deref(), bench.read("loaded").is_some()),
             (Some("ftpd_t\n"), true)

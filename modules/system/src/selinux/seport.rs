@@ -192,8 +192,8 @@ esac
             bench.failure(&MODULE, args("80", false, false)),
             "SELinux is disabled on this host."
         );
-        assert_eq!(bench.law(&MODULE, args("80", false, true)).1, []);
-        assert_eq!(bench.law(&MODULE, args("80", true, true)).1.len(), 1);
+        assert_eq!(bench.assert_converges(&MODULE, args("80", false, true)).1, []);
+        assert_eq!(bench.assert_converges(&MODULE, args("80", true, true)).1.len(), 1);
         assert_eq!(bench.read("own").as_deref(), Some("http_port_t  tcp  80\n"));
     }
 }

@@ -275,7 +275,7 @@ mod tests {
     fn jobs_come_last_and_change_in_place() {
         let mut bench = Bench::new();
         let file = "/scratch/x";
-        let (outcome, _) = bench.law(
+        let (outcome, _) = bench.assert_converges(
             &MODULE,
             json!({"name": "a", "job": "run a", "minute": 5, "user": "root", "cron_file": file}),
         );
@@ -283,19 +283,19 @@ mod tests {
             (returned(&outcome, "jobs"), returned(&outcome, "envs")),
             ("['a']".into(), "[]".into())
         );
-        bench.law(&MODULE, json!({"name": "b", "job": "run b", "special_time": "daily", "user": "me", "cron_file": file}));
-        bench.law(&MODULE, json!({"name": "a", "job": "run a", "disabled": true, "user": "root", "cron_file": file}));
+        bench.assert_converges(&MODULE, json!({"name": "b", "job": "run b", "special_time": "daily", "user": "me", "cron_file": file}));
+        bench.assert_converges(&MODULE, json!({"name": "a", "job": "run a", "disabled": true, "user": "root", "cron_file": file}));
         assert_eq!(
             bench.read("x").unwrap(),
             "#Ansible: a\n#* * * * * root run a\n#Ansible: b\n@daily me run b\n"
         );
-        bench.law(&MODULE, json!({"name": "a", "state": "absent", "cron_file": file}));
+        bench.assert_converges(&MODULE, json!({"name": "a", "state": "absent", "cron_file": file}));
         assert_eq!(bench.read("x").unwrap(), "#Ansible: b\n@daily me run b\n");
         bench.write("x", "#Ansible: b\n@daily me run b\n\n  \n\t\n");
-        bench.law(&MODULE, json!({"name": "b", "state": "absent", "cron_file": file}));
+        bench.assert_converges(&MODULE, json!({"name": "b", "state": "absent", "cron_file": file}));
         assert_eq!(bench.read("x"), None, "a file without entries goes");
-        let (_, changes) =
-            bench.law(&MODULE, json!({"name": "b", "state": "absent", "cron_file": file}));
+        let (_, changes) = bench
+            .assert_converges(&MODULE, json!({"name": "b", "state": "absent", "cron_file": file}));
         assert!(changes.is_empty());
     }
 
@@ -318,7 +318,7 @@ mod tests {
             variable("C", "insertbefore", "A"),
             variable("A", "", ""),
         ] {
-            bench.law(&MODULE, args);
+            bench.assert_converges(&MODULE, args);
         }
         assert_eq!(
             bench.read("x").unwrap(),
@@ -328,8 +328,10 @@ mod tests {
             bench.failure(&MODULE, variable("D", "insertafter", "NO")),
             "Variable named 'NO' not found."
         );
-        let (outcome, _) = bench
-            .law(&MODULE, json!({"name": "A", "env": true, "state": "absent", "cron_file": file}));
+        let (outcome, _) = bench.assert_converges(
+            &MODULE,
+            json!({"name": "A", "env": true, "state": "absent", "cron_file": file}),
+        );
         assert_eq!(
             (returned(&outcome, "envs"), returned(&outcome, "jobs")),
             ("['C', 'B']".into(), "['j']".into())

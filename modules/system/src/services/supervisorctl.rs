@@ -128,7 +128,7 @@ fn require_program(
     if !status(host)?.is_empty() {
         return Ok(());
     }
-    Err(match host.may_still_come(HostObject::Other) {
+    Err(match host.pending_creator(HostObject::Other) {
         Some(why) => ModuleError::Unknown(format!("the program {} ({why})", args.name)),
         None => Failure::new(format!("ERROR (no such process): {}", args.name))
             .hint("`state: present` makes supervisord read it")

@@ -41,7 +41,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let path = args.path.display().to_string();
     if host.files().stat_followed(&args.path)?.is_none() {
-        return Err(match host.may_still_come(HostObject::Path(&args.path)) {
+        return Err(match host.pending_creator(HostObject::Path(&args.path)) {
             Some(why) => ModuleError::Unknown(format!("the file {path} ({why})")),
             None => Failure::new(format!("there is no file {path}")).into(),
         });
@@ -138,9 +138,9 @@ mod tests {
         bench.write("web", "");
         bench.write("all", "cap_chown,cap_net_raw=ep");
         let args = |name: &str, state: &str| json!({"path": "/scratch/web", "capability": name, "state": state});
-        bench.law(&MODULE, args("cap_net_raw+ep", "absent"));
+        bench.assert_converges(&MODULE, args("cap_net_raw+ep", "absent"));
         assert_eq!(bench.read("all").as_deref(), Some("cap_chown=ep\n"));
-        bench.law(&MODULE, args("cap_chown", "absent"));
+        bench.assert_converges(&MODULE, args("cap_chown", "absent"));
         assert_eq!(bench.read("all").as_deref(), Some("\n"));
     }
 }

@@ -35,7 +35,7 @@ const LOCALE_GEN_FILE: &str = "/etc/locale.gen";
 const SUPPORTED_LOCALES_FILE: &str = "/usr/share/i18n/SUPPORTED";
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    host.suppose_there();
+    host.assume_file_exists();
     if !host.has_program("locale-gen")
         || host.files().stat_followed(Path::new(LOCALE_GEN_FILE))?.is_none()
     {
@@ -55,7 +55,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         })
         .map(String::as_str)
         .collect();
-    if !lost.is_empty() && !host.supposes() {
+    if !lost.is_empty() && !host.is_guessing() {
         return Err(Failure::new(format!(
             "The following locales are not available on your system: {}",
             lost.join(", ")

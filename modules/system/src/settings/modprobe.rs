@@ -77,7 +77,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 output.errors().trim()
             ));
             // An earlier task may install a package that provides it.
-            if let failed @ ModuleError::Failed(_) = host.premature(failure) {
+            if let failed @ ModuleError::Failed(_) = host.defer_failure(failure) {
                 return Err(failed);
             }
         }

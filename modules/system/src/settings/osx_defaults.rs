@@ -269,11 +269,11 @@ esac
             json!({"key": "apps", "type": "array", "value": ["Mail", "a \"b\""]}),
             json!({"key": "name", "state": "absent"}),
         ] {
-            bench.law(&MODULE, with(args));
+            bench.assert_converges(&MODULE, with(args));
         }
         let more =
             json!({"key": "apps", "type": "array", "array_add": true, "value": ["Mail", "Notes"]});
-        bench.law(&MODULE, with(more));
+        bench.assert_converges(&MODULE, with(more));
         assert!(
             bench.read("dock.apps").unwrap().matches("Mail").count() == 1
                 && bench.read("dock.apps").unwrap().contains("Notes")
@@ -289,7 +289,10 @@ esac
                 .failure(&MODULE, with(json!({"key": "size", "type": "int", "value": "x"})))
                 .contains("not of type integer")
         );
-        bench.law(&MODULE, with(json!({"key": "size", "value": "wide", "check_type": false})));
+        bench.assert_converges(
+            &MODULE,
+            with(json!({"key": "size", "value": "wide", "check_type": false})),
+        );
         assert_eq!(bench.read("dock.size").as_deref(), Some("string\nwide\n"));
     }
 }

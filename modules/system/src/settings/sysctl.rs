@@ -103,7 +103,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let set = converge_parameter(host, &args.name, value, args.sysctl_set, args.ignoreerrors);
         // Restore the file; otherwise the next run would see no change and skip the kernel.
         if set.is_err() && written {
-            host.put_back(&file, before.map(Into::into))?;
+            host.roll_back_file(&file, before.map(Into::into))?;
         }
         set?;
     }
@@ -217,7 +217,7 @@ fn converge_parameter(
             now.code,
             now.errors().trim()
         ));
-        if let failed @ ModuleError::Failed(_) = host.premature(failure) {
+        if let failed @ ModuleError::Failed(_) = host.defer_failure(failure) {
             return Err(failed);
         }
     }

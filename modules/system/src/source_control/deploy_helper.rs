@@ -98,7 +98,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             let release = releases.join(release);
             if host.files().stat_followed(&release)?.is_none() {
                 let message = format!("there is no release {}", release.display());
-                return Err(match host.may_still_come(HostObject::Path(&release)) {
+                return Err(match host.pending_creator(HostObject::Path(&release)) {
                     Some(why) => {
                         ModuleError::Unknown(format!("the release {} ({why})", release.display()))
                     }
@@ -218,7 +218,8 @@ mod tests {
     #[test]
     fn a_release_becomes_the_current_one_and_old_ones_go() {
         let mut bench = Bench::new();
-        let (outcome, _) = bench.law(&MODULE, json!({"path": "/scratch/shop", "release": "4"}));
+        let (outcome, _) =
+            bench.assert_converges(&MODULE, json!({"path": "/scratch/shop", "release": "4"}));
         assert!(returned(&outcome, "ansible_facts").contains("shop/releases/4'"));
         for (release, file) in
             [("1", "f"), ("2", "DEPLOY_UNFINISHED"), ("3", "f"), ("4", "DEPLOY_UNFINISHED")]
@@ -226,7 +227,7 @@ mod tests {
             bench.write(&format!("shop/releases/{release}/{file}"), "");
             std::thread::sleep(std::time::Duration::from_millis(20));
         }
-        bench.law(&MODULE, json!({"path": "/scratch/shop", "release": "4", "state": "finalize", "keep_releases": 1}));
+        bench.assert_converges(&MODULE, json!({"path": "/scratch/shop", "release": "4", "state": "finalize", "keep_releases": 1}));
         let left: Vec<String> = bench
             .tree()
             .iter()
@@ -240,6 +241,6 @@ mod tests {
         assert!(std::fs::read_link(bench.path("shop/current")).unwrap().ends_with("releases/4"));
         let missing = json!({"path": "/scratch/shop", "release": "5", "state": "finalize"});
         assert!(bench.failure(&MODULE, missing).starts_with("there is no release"));
-        bench.law(&MODULE, json!({"path": "/scratch/shop", "state": "absent"}));
+        bench.assert_converges(&MODULE, json!({"path": "/scratch/shop", "state": "absent"}));
     }
 }

@@ -215,7 +215,7 @@ impl Git<'_> {
             after.as_str(),
         );
         if !args.clone || args.dest.is_none() {
-            host.carry_out(change, &[])?;
+            host.apply_with_commands(change, &[])?;
             return Ok(self.outcome(None, Some(after)));
         }
         let dest = self.display_path();
@@ -253,9 +253,9 @@ impl Git<'_> {
         if !args.bare && !is_branch && !named {
             steps.push(self.git_command(true, ["checkout", "--force", args.version.as_str()]));
         }
-        host.carry_out(change, &steps)?;
+        host.apply_with_commands(change, &steps)?;
         if let Some(path) = args.separate_git_dir.as_ref().filter(|_| !host.is_live()) {
-            host.leave_open(
+            host.mark_content_unknown(
                 Some(&format!("{}/", path.display())),
                 &format!("the checkout {}", self.display_path()),
             );
@@ -263,7 +263,7 @@ impl Git<'_> {
         self.verify_signature(host, true)?;
         self.update_submodules(host)?;
         if self.address.has_login() {
-            host.carry_out_quietly(&self.set_remote_commands("set-url"))?;
+            host.run_unrecorded(&self.set_remote_commands("set-url"))?;
         }
         self.write_archive(host, &after, true)?;
         let after = self.checked_out_commit(host, after)?;
@@ -281,7 +281,7 @@ impl Git<'_> {
             Value::Null,
             after.clone(),
         );
-        host.carry_out(change, &[self.git_command(false, ["clone"])])?;
+        host.apply_with_commands(change, &[self.git_command(false, ["clone"])])?;
         Ok(Outcome::new().with("before", Value::Null).with("after", after))
     }
 
@@ -345,7 +345,7 @@ impl Git<'_> {
             steps.extend(self.set_remote_commands(how));
         }
         steps.extend(self.checkout_commands(&names, is_branch, &after));
-        host.carry_out(change, &steps)?;
+        host.apply_with_commands(change, &steps)?;
         self.verify_signature(host, true)?;
         self.update_submodules(host)?;
         self.write_archive(host, &after, true)?;
@@ -517,16 +517,16 @@ impl Git<'_> {
             .chain([self.git_command(true, words)])
             .collect();
         if args.track_submodules {
-            host.carry_out_quietly(&steps)?;
+            host.run_unrecorded(&steps)?;
             let now = self.query(host, &["submodule", "status", "--recursive"])?.text();
             if now != status {
                 let change = Change::new(Action::Update, "submodules", self.display_path())
                     .field("versions", status, now);
-                host.carry_out(change, &[])?;
+                host.apply_with_commands(change, &[])?;
             }
             return Ok(());
         }
-        host.carry_out(
+        host.apply_with_commands(
             Change::new(Action::Update, "submodules", self.display_path()).field(
                 "state",
                 "behind",
@@ -558,7 +558,7 @@ impl Git<'_> {
             Value::Null,
             after,
         );
-        host.carry_out(change, &[self.git_command(true, words)])
+        host.apply_with_commands(change, &[self.git_command(true, words)])
     }
 
     /// Returns the checkout's path as text.

@@ -77,9 +77,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if let Some(repo) = repo
         && host.files().stat_followed(repo)?.is_none()
     {
-        return Err(
-            host.premature(Failure::new(format!("the repository {} is not there", repo.display())))
-        );
+        return Err(host.defer_failure(Failure::new(format!(
+            "the repository {} is not there",
+            repo.display()
+        ))));
     }
     let base = || {
         let mut argv = vec!["git".to_string(), "config".to_string(), "--includes".to_string()];
@@ -175,14 +176,14 @@ mod tests {
         let of = |more: serde_json::Value| {
             merged(json!({"name": "user.name", "scope": "file", "file": "/scratch/config"}), &more)
         };
-        let (outcome, _) = bench.law(&MODULE, of(json!({"value": "a b"})));
+        let (outcome, _) = bench.assert_converges(&MODULE, of(json!({"value": "a b"})));
         assert_eq!(returned(&outcome, "msg"), "setting changed");
         assert_eq!(bench.read("config").unwrap(), "[user]\n\tname = a b\n");
-        bench.law(&MODULE, of(json!({"value": "c", "add_mode": "add"})));
+        bench.assert_converges(&MODULE, of(json!({"value": "c", "add_mode": "add"})));
         assert_eq!(bench.read("config").unwrap(), "[user]\n\tname = a b\n\tname = c\n");
-        bench.law(&MODULE, of(json!({"value": "-d"})));
+        bench.assert_converges(&MODULE, of(json!({"value": "-d"})));
         assert_eq!(bench.read("config").unwrap(), "[user]\n\tname = -d\n");
-        bench.law(&MODULE, of(json!({"state": "absent", "value": "x"})));
+        bench.assert_converges(&MODULE, of(json!({"state": "absent", "value": "x"})));
         let (outcome, changes) = bench.apply(&MODULE, of(json!({"state": "absent"})));
         assert_eq!((returned(&outcome, "msg").as_str(), changes.len()), ("no setting to unset", 0));
         assert!(bench.failure(&MODULE, of(json!({}))).contains("missing: value"));

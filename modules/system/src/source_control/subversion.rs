@@ -137,7 +137,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Value::Null,
         after.revision.as_str(),
     );
-    host.carry_out(change, &steps)?;
+    host.apply_with_commands(change, &steps)?;
     Ok(Outcome::new().with("before", Value::Null).with("after", after.summary_lines()))
 }
 
@@ -169,7 +169,7 @@ fn export(
         Value::Null,
         after.revision.as_str(),
     );
-    host.carry_out(change, &[command])?;
+    host.apply_with_commands(change, &[command])?;
     Ok(Outcome::new())
 }
 
@@ -207,9 +207,9 @@ fn update(args: &Args, host: &mut Host, dest: &str, before: &Info) -> Result<Out
     }
     match change.fields.is_empty() {
         // Only other parts of the repository changed, so just update the revision number.
-        true if before.revision != after.revision => host.carry_out_quietly(&steps)?,
+        true if before.revision != after.revision => host.run_unrecorded(&steps)?,
         true => {}
-        false => host.carry_out(change, &steps)?,
+        false => host.apply_with_commands(change, &steps)?,
     }
     Ok(Outcome::new().with("before", before.summary_lines()).with("after", after.summary_lines()))
 }
@@ -280,12 +280,12 @@ esac
         let mut bench = Bench::new();
         bench.program("svn", SVN);
         let args = |revision: u8, force: bool| json!({"repo": "file:///r", "dest": "/scratch/here", "revision": revision, "executable": "/scratch/svn", "force": force});
-        let (outcome, _) = bench.law(&MODULE, args(1, false));
+        let (outcome, _) = bench.assert_converges(&MODULE, args(1, false));
         assert_eq!(
             (returned(&outcome, "before").as_str(), bench.read("here/at").as_deref()),
             ("None", Some("1\n"))
         );
-        let (outcome, _) = bench.law(&MODULE, args(2, false));
+        let (outcome, _) = bench.assert_converges(&MODULE, args(2, false));
         assert_eq!(returned(&outcome, "before"), "['Revision: 1', 'URL: file:///r']");
         assert_eq!(returned(&outcome, "after"), "['Revision: 2', 'URL: file:///r']");
         bench.write("here/modified", "M f\n");
@@ -293,7 +293,7 @@ esac
             bench.failure(&MODULE, args(2, false)),
             "ERROR: modified files exist in the repository."
         );
-        bench.law(&MODULE, args(2, true));
+        bench.assert_converges(&MODULE, args(2, true));
         assert_eq!(bench.read("here/modified"), None);
         bench.write("other/f", "");
         let other =

@@ -233,7 +233,7 @@ mod tests {
             );
             let mut args = given.clone();
             args["path"] = json!("/scratch/crypttab");
-            let (outcome, _) = bench.law(&MODULE, args);
+            let (outcome, _) = bench.assert_converges(&MODULE, args);
             assert_eq!(returned(&outcome, "msg"), message, "{given}");
             assert!(
                 bench.read("crypttab").unwrap().contains(line),

@@ -53,7 +53,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         if args.state == State::Absent {
             return Ok(Outcome::new());
         }
-        return Err(match host.may_still_come(HostObject::Path(Path::new(&args.dev))) {
+        return Err(match host.pending_creator(HostObject::Path(Path::new(&args.dev))) {
             Some(why) => ModuleError::Unknown(format!("the device {} ({why})", args.dev)),
             None => Failure::new(format!("Device {} not found.", args.dev)).into(),
         });
@@ -105,12 +105,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         // `force` recreates the file system even if the type already matches.
         let change = Change::new(Action::Update, setting.kind, setting.name);
         host.record(change.field(setting.field, now, format!("{kind} (made anew, and empty)")));
-        host.carry_out_quietly(&steps)?;
+        host.run_unrecorded(&steps)?;
         uuid::record_planned_uuid(&args.dev, effective_uuid(args, kind), host);
         return Ok(Outcome::new());
     }
     host.converge_setting(setting, &Value::str(kind), observe, |_| steps)?;
-    host.foresee_signatures(&args.dev, &[kind]);
+    host.plan_signatures(&args.dev, &[kind]);
     uuid::record_planned_uuid(&args.dev, effective_uuid(args, kind), host);
     Ok(Outcome::new())
 }
@@ -158,7 +158,7 @@ fn ensure_absent(
         vec![Command::new(["wipefs", "--all", "--types", &own.join(","), "--", &args.dev])]
     };
     host.converge_setting(setting, &Value::Null, observe, act)?;
-    host.foresee_signatures(&args.dev, &tables.iter().map(String::as_str).collect::<Vec<_>>());
+    host.plan_signatures(&args.dev, &tables.iter().map(String::as_str).collect::<Vec<_>>());
     Ok(Outcome::new())
 }
 
@@ -310,14 +310,14 @@ mod tests {
         assert!(std::fs::read(bench.path("disk")).unwrap() == disk);
         let (_, changes) = bench.apply(&MODULE, given("swap", true));
         assert_eq!(changes[0].fields[0].before.to_string(), "a table of partitions (dos)");
-        bench.law(&MODULE, given("swap", false));
+        bench.assert_converges(&MODULE, given("swap", false));
         let message = bench.failure(&MODULE, given("ext4", false));
         assert!(
             message.ends_with("is already used as swap, use force=true to overwrite"),
             "{message}"
         );
-        bench.law(&MODULE, json!({"dev": "/scratch/disk", "state": "absent"}));
-        let (_, changes) = bench.law(&MODULE, given("ext4", false));
+        bench.assert_converges(&MODULE, json!({"dev": "/scratch/disk", "state": "absent"}));
+        let (_, changes) = bench.assert_converges(&MODULE, given("ext4", false));
         assert_eq!(changes.len(), 1);
     }
 
@@ -356,8 +356,8 @@ mod tests {
         for fstype in ["ext4", "swap"] {
             bench.write(fstype, vec![0; 8 << 20]);
             let args = |uuid: &str| json!({"dev": format!("/scratch/{fstype}"), "fstype": fstype, "uuid": uuid});
-            bench.law(&MODULE, args(old));
-            let (_, changes) = bench.law(&MODULE, args(new));
+            bench.assert_converges(&MODULE, args(old));
+            let (_, changes) = bench.assert_converges(&MODULE, args(new));
             let field = &changes[0].fields[0];
             assert_eq!(
                 (field.before.to_string(), field.after.to_string()),

@@ -93,12 +93,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 // Restore fstab: an entry that cannot be mounted would prevent the host from
                 // booting.
                 if changed {
-                    host.put_back(&fstab, before.map(Into::into))?;
+                    host.roll_back_file(&fstab, before.map(Into::into))?;
                 }
                 return Err(why);
             }
         }
-        State::Ephemeral => host.mounts().mount_for_now(&line)?,
+        State::Ephemeral => host.mounts().mount_without_fstab(&line)?,
         State::Remounted => host.mounts().remount(&line)?,
         State::Unmounted => host.mounts().unmount(&line)?,
         State::AbsentFromFstab => {

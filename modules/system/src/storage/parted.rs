@@ -168,7 +168,7 @@ fn ensure_present(
         vec![command(args, &words)]
     })?;
     if settled.differed {
-        host.foresee_signatures(
+        host.plan_signatures(
             &args.device,
             &[if args.label == Label::Msdos { "dos" } else { args.label.word() }],
         );

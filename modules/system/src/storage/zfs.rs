@@ -67,8 +67,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             if !below.is_empty() {
                 change = change.field("below", below.join("\n"), Value::Null);
             }
-            host.make_so(change, Value::Null, |host| {
-                host.carry_out_quietly(&[Command::new(["zfs", "destroy", "-r", name])])
+            host.perform_change(change, Value::Null, |host| {
+                host.run_unrecorded(&[Command::new(["zfs", "destroy", "-r", name])])
             })?;
         }
         return Ok(outcome);
@@ -112,8 +112,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let becomes =
         Value::map(before.iter().chain(&wanted).map(|(key, value)| (key, Value::str(value))));
-    host.make_so(change, becomes, |host| {
-        host.carry_out_quietly(&steps)?;
+    host.perform_change(change, becomes, |host| {
+        host.run_unrecorded(&steps)?;
         let now = read_properties(name, host)?.unwrap_or_default();
         match wanted.iter().find(|(key, value)| differs(&now, key, value)) {
             None => Ok(()),

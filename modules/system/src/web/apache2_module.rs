@@ -84,7 +84,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Runs Apache's configuration check.
 fn check_config(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
-    if host.supposes() {
+    if host.is_guessing() {
         // The plan has yet to install Apache.
         return Ok(());
     }
@@ -108,7 +108,7 @@ fn check_config(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
         false => {
             let failure =
                 Failure::new(format!("Error executing {program}: {stderr}")).hint("to continue anyway, set `ignore_configcheck: true`");
-            return Err(host.premature(failure));
+            return Err(host.defer_failure(failure));
         }
     }
     Ok(())

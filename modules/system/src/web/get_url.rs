@@ -150,10 +150,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         );
     }
     if answer.status.is_some_and(|status| !(200..300).contains(&status)) {
-        return Err(host.premature_in_plan(http_status_error(args, &answer)));
+        return Err(host.defer_failure_in_plan(http_status_error(args, &answer)));
     }
     if let Some(wanted) = &wanted {
-        wanted.require(&answer.body, &args.url).map_err(|failure| host.premature(failure))?;
+        wanted.require(&answer.body, &args.url).map_err(|failure| host.defer_failure(failure))?;
     }
     let dest = if into { args.dest.join(file_name(&answer)) } else { args.dest.clone() };
     save_download(args, host, answer, dest, outcome, began)
@@ -169,7 +169,7 @@ fn plan_download(
 ) -> Result<Outcome, ModuleError> {
     let name = file_name(&Response { url: args.url.clone(), ..Response::default() });
     let dest = if into { args.dest.join(name) } else { args.dest.clone() };
-    host.foresee_file(
+    host.plan_unknown_file(
         &dest,
         args.desired(),
         &format!("the answer of {}", without_password(&args.url)),
@@ -348,7 +348,7 @@ impl Checksum {
         };
         let answer = host.fetch(&request(args, list))?;
         if answer.status.is_some_and(|status| status != 200) {
-            return Err(host.premature(http_status_error(args, &answer)));
+            return Err(host.defer_failure(http_status_error(args, &answer)));
         }
         let text = String::from_utf8_lossy(&answer.body).into_owned();
         let name = file_name(&Response { url: args.url.clone(), ..Response::default() });
@@ -444,7 +444,10 @@ mod tests {
         let mut bench = Bench::new();
         bench.write("src", "x");
         let of = |sum: &str| json!({"url": "file:///scratch/src", "dest": "/scratch/f", "sha256sum": sum});
-        bench.law(&MODULE, of("2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881"));
+        bench.assert_converges(
+            &MODULE,
+            of("2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881"),
+        );
         assert_eq!(bench.read("f").as_deref(), Some("x"));
         assert!(
             bench.host.take_warnings().iter().any(|text| text.contains("`sha256sum` was removed"))
@@ -483,13 +486,13 @@ mod tests {
         let mut bench = Bench::new();
         let url = format!("{}/f.txt", server.url);
         let (outcome, changes) =
-            bench.law(&MODULE, json!({"url": url, "dest": "/scratch", "checksum": format!("sha256:{}/sums", server.url)}));
+            bench.assert_converges(&MODULE, json!({"url": url, "dest": "/scratch", "checksum": format!("sha256:{}/sums", server.url)}));
         assert_eq!((bench.read("f.txt").as_deref(), changes.len()), (Some("text"), 1));
         assert_eq!(
             (returned(&outcome, "status_code"), returned(&outcome, "msg")),
             ("200".into(), "OK (4 bytes)".into())
         );
-        bench.law(&MODULE, json!({"url": url, "dest": "/scratch/g", "mode": "0600"}));
+        bench.assert_converges(&MODULE, json!({"url": url, "dest": "/scratch/g", "mode": "0600"}));
         let wrong = json!({"url": url, "dest": "/scratch/h", "checksum": format!("sha1:{}", "0".repeat(40))});
         assert!(bench.failure(&MODULE, wrong).contains("did not match 0000"));
         assert!(bench.read("h").is_none());

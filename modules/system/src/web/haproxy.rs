@@ -2,7 +2,7 @@
 
 use contract::{arguments, module};
 use host::Host;
-use host::processes::wait::Patience;
+use host::processes::wait::Polling;
 use protocol::change::{Action, Change};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -90,7 +90,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if servers.is_empty() {
         let name = format!("{}/{}", args.backend.as_deref().unwrap_or("*"), args.host);
         if args.fail_on_not_found {
-            return Err(host.premature(Failure::new(format!(
+            return Err(host.defer_failure(Failure::new(format!(
                 "The specified backend '{name}' was not found!"
             ))));
         }
@@ -115,10 +115,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Sends one command line to HAProxy's admin socket and returns the reply.
 fn send_command(args: &Args, line: &str, host: &mut Host) -> Result<String, ModuleError> {
-    host.ask_socket(&args.socket, line, TIMEOUT).map_err(|why| {
+    host.query_socket(&args.socket, line, TIMEOUT).map_err(|why| {
         let failure =
             Failure::new(format!("HAProxy does not answer on {}: {why}", args.socket.display()));
-        host.premature(failure.hint(
+        host.defer_failure(failure.hint(
             "is HAProxy running, and does its configuration have `stats socket … level admin`?",
         ))
     })
@@ -211,7 +211,7 @@ fn converge_server(
     ]);
     let line = state_commands(args, name, turns, &checks, weighs.map(String::as_str));
     let mut answer = String::new();
-    host.make_so(change, planned, |host| {
+    host.perform_change(change, planned, |host| {
         if args.drain && args.state == State::Disabled && turns {
             send_command(args, &format!("set server {name} state drain"), host)?;
             wait(args, name, host, "still has sessions", |server| server.sessions == "0")?;
@@ -305,7 +305,7 @@ fn wait(
     good: impl Fn(&Server) -> bool,
 ) -> Result<(), ModuleError> {
     let interval = Duration::from_secs(args.wait_interval);
-    let retry_policy = Patience {
+    let retry_policy = Polling {
         delay: Duration::ZERO,
         timeout: interval * u32::try_from(args.wait_retries).unwrap_or(u32::MAX),
         interval,

@@ -147,7 +147,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             wanted.join(", "),
             answer.reason
         );
-        return Err(host.premature(
+        return Err(host.defer_failure(
             Failure { returns: outcome.returns, ..Failure::new(message) }.hint(url_hint(args)),
         ));
     }
@@ -503,7 +503,8 @@ mod tests {
         )]);
         let mut bench = Bench::new();
         let url = format!("{}/j", server.url);
-        let (outcome, changes) = bench.law(&MODULE, json!({"url": url, "return_content": true}));
+        let (outcome, changes) =
+            bench.assert_converges(&MODULE, json!({"url": url, "return_content": true}));
         assert!(changes.is_empty());
         assert_eq!(returned(&outcome, "json"), "{'a': [1, 2.5]}");
         assert_eq!(
@@ -517,8 +518,8 @@ mod tests {
         let odd = Server::start(&[("/tea", "418 Short AND stout", "")]);
         let failed = bench.failure(&MODULE, json!({"url": format!("{}/tea", odd.url)}));
         assert!(failed.contains("HTTP Error 418: Short AND stout"), "{failed}");
-        let (outcome, _) =
-            bench.law(&MODULE, json!({"url": url, "dest": "/scratch/j", "mode": "0600"}));
+        let (outcome, _) = bench
+            .assert_converges(&MODULE, json!({"url": url, "dest": "/scratch/j", "mode": "0600"}));
         assert!(returned(&outcome, "path").ends_with("/j"));
         assert!(
             bench
@@ -587,9 +588,14 @@ mod tests {
     #[test]
     fn skips_by_files() {
         let mut bench = Bench::new();
-        let (outcome, _) =
-            bench.law(&MODULE, json!({"url": "http://127.0.0.1:1/", "creates": "/scratch"}));
+        let (outcome, _) = bench.assert_converges(
+            &MODULE,
+            json!({"url": "http://127.0.0.1:1/", "creates": "/scratch"}),
+        );
         assert!(outcome.skipped && returned(&outcome, "stdout").ends_with("exists"));
-        bench.law(&MODULE, json!({"url": "http://127.0.0.1:1/", "removes": "/scratch/no"}));
+        bench.assert_converges(
+            &MODULE,
+            json!({"url": "http://127.0.0.1:1/", "removes": "/scratch/no"}),
+        );
     }
 }

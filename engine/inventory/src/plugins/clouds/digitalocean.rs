@@ -32,7 +32,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
     let api = Api {
         validate_certs: options.flag("validate_certs", true)?,
         timeout: Duration::from_secs(options.number("timeout", 30)?),
-        ..Api::new("DigitalOcean", root, &options.environment).bearing(&token)
+        ..Api::new("DigitalOcean", root, &options.environment).with_bearer_token(&token)
     };
     let path = format!("/droplets?per_page={}", options.number("pagination", 200)?);
     let found =

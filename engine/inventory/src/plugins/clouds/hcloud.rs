@@ -28,7 +28,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
     let root = options
         .text_or_env(&["api_endpoint"], &["HCLOUD_ENDPOINT"])?
         .unwrap_or_else(|| "https://api.hetzner.cloud/v1".into());
-    let api = Api::new("Hetzner Cloud", root, &options.environment).bearing(&token);
+    let api = Api::new("Hetzner Cloud", root, &options.environment).with_bearer_token(&token);
     let all = |kind: &str, query: &str| {
         let page = |number: u64| format!("/{kind}?{query}page={number}&per_page=50");
         let next = |answer: &Json| {

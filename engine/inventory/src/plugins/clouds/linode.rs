@@ -33,7 +33,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
         options.environment.get(version).unwrap_or("v4"),
     );
     let api = Api::new("Linode", format!("{scheme}://{host}/{version}"), &options.environment)
-        .bearing(&token);
+        .with_bearer_token(&token);
     let all = |path: &str| {
         let next = |page: &Json| {
             let (at, last) = (page.get("page")?.as_u64()?, page.get("pages")?.as_u64()?);

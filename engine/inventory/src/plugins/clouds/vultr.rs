@@ -37,7 +37,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
     let api = Api {
         validate_certs: options.flag("validate_certs", true)?,
         timeout: Duration::from_secs(number("api_timeout", "VULTR_API_TIMEOUT", 180)?),
-        ..Api::new("Vultr", root, &options.environment).bearing(&token)
+        ..Api::new("Vultr", root, &options.environment).with_bearer_token(&token)
     };
     let (kind, key) = match options.text(&["instance_type"])?.as_deref() {
         None | Some("cloud") => ("instances", "instances"),

@@ -127,7 +127,7 @@ impl Connection {
 fn query_service(options: &Options<'_>) -> Result<Value> {
     let engine = Connection::new(options)?.engine(options);
     let question = |path: &str| {
-        let response = controller_module_host().ask_engine(&engine, path);
+        let response = controller_module_host().docker_get(&engine, path);
         response.map(|json| json.map(|json| Value::from_json(&json))).map_err(|error| {
             Box::new(match error {
                 ModuleError::Failed(failure) => {

@@ -89,7 +89,11 @@ fn kinds_of_regular_expressions_are_named_rightly() {
         "TrueFalse",
     );
     let error = value("{{ 'abc' is regex('b', match_type='somewhere') }}", &none).unwrap_err();
-    assert!(error.words().contains("match, fullmatch, search"), "{}", error.words());
+    assert!(
+        error.ansible_message().contains("match, fullmatch, search"),
+        "{}",
+        error.ansible_message()
+    );
 }
 
 #[test]

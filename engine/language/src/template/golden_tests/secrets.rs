@@ -66,13 +66,13 @@ fn a_vault_is_asked_once_and_its_answers_are_secret() {
     assert!(message(&sealed).contains("is sealed"), "{}", message(&sealed));
     let missing = value("{{ lookup('hashi_vault', 'secret/data/none') }}", &scope).unwrap_err();
     assert!(
-        missing.words().contains("The secret 'secret/data/none' doesn't seem to exist."),
+        missing.ansible_message().contains("The secret 'secret/data/none' doesn't seem to exist."),
         "{}",
         message(&missing)
     );
     let refused = value("{{ lookup('hashi_vault', 'secret/data/closed') }}", &scope).unwrap_err();
     assert!(
-        refused.words().contains("Permission Denied to secret 'secret/data/closed'"),
+        refused.ansible_message().contains("Permission Denied to secret 'secret/data/closed'"),
         "{}",
         message(&refused)
     );
@@ -160,7 +160,7 @@ fn stores_of_aws() {
         value(&format!("{{{{ lookup('amazon.aws.ssm_parameter', 'none', {with}) }}}}"), &scope)
             .unwrap_err();
     assert!(
-        missing.words().contains("Failed to find SSM parameter none (ResourceNotFound)"),
+        missing.ansible_message().contains("Failed to find SSM parameter none (ResourceNotFound)"),
         "{}",
         message(&missing)
     );
@@ -191,7 +191,11 @@ fn files_of_sops() {
     assert!(value(&format!("{{{{ {lookup}) }}}}"), &scope).unwrap().has_secret());
     let changed =
         value("{{ lookup('community.sops.sops', 'changed.sops.yaml') }}", &scope).unwrap_err();
-    assert!(changed.words().contains("it was changed without SOPS"), "{}", message(&changed));
+    assert!(
+        changed.ansible_message().contains("it was changed without SOPS"),
+        "{}",
+        message(&changed)
+    );
 }
 
 #[test]
@@ -222,7 +226,7 @@ fn secrets_of_azure() {
         value(&format!("{{{{ lookup('azure_keyvault_secret', 'none', {azure}) }}}}"), &scope)
             .unwrap_err();
     assert!(
-        missing.words().contains("Failed to fetch secret none from http"),
+        missing.ansible_message().contains("Failed to fetch secret none from http"),
         "{}",
         message(&missing)
     );

@@ -106,7 +106,9 @@ fn not_found_error(request: &Request<'_>, name: &str, kind: &str) -> Error {
         crate::diagnostic::Kind::Template,
         format!("the file `{name}` was not found"),
     )
-    .said(format!("Unable to access the file '{name}': File not found: No such file or directory"));
+    .with_ansible_message(format!(
+        "Unable to access the file '{name}': File not found: No such file or directory"
+    ));
     from_diagnostic(if folders.is_empty() {
         error
     } else {
@@ -345,7 +347,7 @@ fn first_found(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                     crate::diagnostic::Kind::Template,
                     "none of these files was found",
                 )
-                .said("No file was found when using first_found.")
+                .with_ansible_message("No file was found when using first_found.")
                 .note(list.join(", "))
                 .hint("set `skip: true` to allow no match"),
             ))

@@ -95,9 +95,9 @@ fn dict(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 Kind::Template,
                 format!("the dict lookup needs a dictionary, not {}", term.type_name()),
             );
-            from_diagnostic(
-                error.said(format!("the 'dict' lookup plugin expects a dictionary, got '{term}'")),
-            )
+            from_diagnostic(error.with_ansible_message(format!(
+                "the 'dict' lookup plugin expects a dictionary, got '{term}'"
+            )))
         })?;
         out.extend(map.iter().map(|(k, v)| Value::map([("key", k.clone()), ("value", v.clone())])));
     }

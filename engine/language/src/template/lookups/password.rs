@@ -87,7 +87,7 @@ fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
             || request.frame.lookup("ansible_check_mode").is_some_and(|v| v.is_true())
     };
     if is_kept && !is_complete && is_plan() {
-        planned::leave_open(&path, "the lookup `password`");
+        planned::mark_content_unknown(&path, "the lookup `password`");
         return Err(taint::unknown(&format!("the password in {}", path.display())));
     }
     let mut kept = match before {

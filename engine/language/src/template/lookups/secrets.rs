@@ -120,7 +120,9 @@ fn store_error(failure: Failure, ansible_message: Option<String>) -> Error {
     let error = Diagnostic::new(Kind::Template, failure.summary.clone());
     let error = failure.notes.iter().fold(error, Diagnostic::note);
     let error = failure.hint.iter().fold(error, Diagnostic::hint);
-    from_diagnostic(error.said(ansible_message.unwrap_or_else(|| failure.to_string())))
+    from_diagnostic(
+        error.with_ansible_message(ansible_message.unwrap_or_else(|| failure.to_string())),
+    )
 }
 
 /// Delegates to the Python lookup `name` of an installed collection, for a feature (`what`) that

@@ -73,7 +73,7 @@ fn vars(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 let known = names.iter().map(String::as_str).filter(|n| *n != name);
                 Err(from_diagnostic(
                     error
-                        .said(format!("No variable named '{name}' was found."))
+                        .with_ansible_message(format!("No variable named '{name}' was found."))
                         .nearest(name, known),
                 ))
             }

@@ -63,8 +63,8 @@ fn fetch(request: &Request<'_>, address: &str) -> Result<Vec<u8>, Error> {
         ..http::Request::get(address)
     };
     let answer = http::ask(&http_request).map_err(|error| match error {
-        http::Trouble::Request(why) => failed(format!("<urlopen error {why}>")),
-        broken @ http::Trouble::Broken { .. } => failed(broken.to_string()),
+        http::HttpError::Request(why) => failed(format!("<urlopen error {why}>")),
+        broken @ http::HttpError::Broken { .. } => failed(broken.to_string()),
     })?;
     match answer.status {
         Some(status) if status >= 300 => {

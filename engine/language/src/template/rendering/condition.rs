@@ -33,7 +33,7 @@ pub(crate) fn not_a_string_error(node: &Node) -> Diagnostic {
     let error = not_boolean_error(&node_values::unrendered_value(node)).at(node.place());
     match node.data() {
         Data::Map(_) | Data::List(_) => {
-            let error = error.said("Conditional expressions must be strings.");
+            let error = error.with_ansible_message("Conditional expressions must be strings.");
             Diagnostic {
                 hints: vec!["write it as a string, e.g. `when: size > 1`".to_owned()],
                 ..error
@@ -156,7 +156,7 @@ pub fn reads_variables(text: &str, place: &Place) -> bool {
 /// Returns the error for an empty condition.
 fn empty_error(node: &Node) -> Diagnostic {
     let error = Diagnostic::new(Kind::Template, "a condition is empty")
-        .said("Empty conditional expressions are not allowed.");
+        .with_ansible_message("Empty conditional expressions are not allowed.");
     error.at(node.place()).hint("remove it, or write an expression")
 }
 
@@ -165,7 +165,7 @@ fn untrusted_error(text: &str, node: &Node) -> Diagnostic {
     match text.trim().is_empty() {
         true => empty_error(node),
         false => Diagnostic::new(Kind::Template, "a string produced by a template is not evaluated as a condition")
-            .said("Encountered untrusted template or expression.")
+            .with_ansible_message("Encountered untrusted template or expression.")
             .hint("write the condition without `{{ }}`, or add `| bool` to convert the string to a boolean")
             .at(node.place()),
     }
@@ -173,22 +173,26 @@ fn untrusted_error(text: &str, node: &Node) -> Diagnostic {
 
 /// Rewords a template error as Ansible does for a condition that cannot be evaluated.
 fn as_condition_error(error: Diagnostic) -> Diagnostic {
-    if let Some(rest) = error.words().strip_prefix("Syntax error in template: ") {
+    if let Some(rest) = error.ansible_message().strip_prefix("Syntax error in template: ") {
         let words = format!(
             "Syntax error in expression: {}",
             rest.replace("end of print statement", "end of template")
         );
-        return error.said(words);
+        return error.with_ansible_message(words);
     }
-    if let Some(rest) = error.words().strip_prefix("Error rendering template: ") {
+    if let Some(rest) = error.ansible_message().strip_prefix("Error rendering template: ") {
         let words = format!("Error rendering expression: {rest}");
-        return error.said(words);
+        return error.with_ansible_message(words);
     }
     // A plugin's error needs no prefix.
     let is_of_plugin = ["The lookup plugin", "The filter plugin", "The test plugin"]
         .iter()
-        .any(|start| error.words().starts_with(start));
-    if is_of_plugin { error } else { error.said_while("Error while evaluating conditional") }
+        .any(|start| error.ansible_message().starts_with(start));
+    if is_of_plugin {
+        error
+    } else {
+        error.with_ansible_context("Error while evaluating conditional")
+    }
 }
 
 /// Returns the error for a non-boolean condition, with a hint suited to its type.
@@ -203,7 +207,7 @@ fn not_boolean_error(value: &Value) -> Diagnostic {
         Kind::Template,
         format!("a condition must be true or false, this one is of type {kind}"),
     )
-    .said(words);
+    .with_ansible_message(words);
     match value {
         Value::Str(_) => error.hint("add `| bool` to convert the string to a boolean"),
         Value::List(_) | Value::Map(_) => {

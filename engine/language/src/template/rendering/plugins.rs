@@ -147,8 +147,9 @@ pub(crate) fn run(
     let frame = Frame::running();
     frame::require_task_started(frame.as_deref())?;
     let mut answers = |question| match &frame {
-        Some(frame) => handle_plugin_request(question, frame)
-            .map_err(|e| diagnose(&e, &Place::nowhere("a plugin"), None, frame).words().to_owned()),
+        Some(frame) => handle_plugin_request(question, frame).map_err(|e| {
+            diagnose(&e, &Place::nowhere("a plugin"), None, frame).ansible_message().to_owned()
+        }),
         None => Ok(None),
     };
     let done = plugin.call(args, &named, &mut answers);

@@ -158,14 +158,14 @@ pub(crate) fn diagnose(
         ErrorKind::UndefinedError => undefined_diagnostic(deepest, frame),
         ErrorKind::UnknownFilter | ErrorKind::UnknownTest => {
             unknown_plugin_diagnostic(deepest, frame.engine())
-                .said_while("Syntax error in template")
+                .with_ansible_context("Syntax error in template")
         }
         ErrorKind::SyntaxError | ErrorKind::BadEscape => {
             return syntax_diagnostic(deepest, place, file);
         }
         _ if undefined_in_detail(deepest).is_some() => undefined_diagnostic(deepest, frame),
         _ => Diagnostic::new(Kind::Template, error_summary(deepest))
-            .said_while("Error rendering template"),
+            .with_ansible_context("Error rendering template"),
     };
     let at = locate(deepest, place, file, last_quoted_name(&diagnostic));
     diagnostic.at(&at)
@@ -185,7 +185,7 @@ pub(crate) fn syntax_diagnostic(error: &Error, place: &Place, file: Option<usize
         .replace("end of variable block", "end of the expression");
     let words = format!("Syntax error in template: {}", jinja_wording(&detail));
     Diagnostic::new(Kind::Template, format!("cannot read this template: {detail}"))
-        .said(words)
+        .with_ansible_message(words)
         .at(&locate(error, place, file, None))
 }
 
@@ -219,9 +219,9 @@ pub(crate) fn plugin_error(kind: &str, name: &str, error: Error) -> Error {
             }
         }
         (None, e) => Diagnostic::new(Kind::Template, error_summary(e))
-            .said(e.detail().map_or_else(|| error_summary(e), str::to_owned)),
+            .with_ansible_message(e.detail().map_or_else(|| error_summary(e), str::to_owned)),
     };
-    from_diagnostic(diagnostic.said_while(&format!("The {kind} plugin '{name}' failed")))
+    from_diagnostic(diagnostic.with_ansible_context(&format!("The {kind} plugin '{name}' failed")))
 }
 
 /// Formats a MiniJinja error as a summary without a full stop.
@@ -246,7 +246,7 @@ fn unknown_plugin_diagnostic(error: &Error, engine: &dyn Engine) -> Diagnostic {
     };
     let (what, known) = (kind.word(), engine.native_names(kind).iter().copied());
     Diagnostic::new(Kind::Template, format!("there is no {what} `{name}`"))
-        .said(format!("No {what} named '{name}'."))
+        .with_ansible_message(format!("No {what} named '{name}'."))
         .nearest(name, known)
 }
 
@@ -279,12 +279,12 @@ fn undefined_diagnostic(error: &Error, frame: &Frame) -> Diagnostic {
                 let error =
                     Diagnostic::new(Kind::Undefined, format!("`{owner}` has no attribute `{key}`"));
                 match type_of(owner, frame) {
-                    Some(kind) => error.said(no_attribute_diagnostic(&kind, key)),
+                    Some(kind) => error.with_ansible_message(no_attribute_diagnostic(&kind, key)),
                     None => error,
                 }
             }
             None => Diagnostic::new(Kind::Undefined, format!("`{name}` is undefined"))
-                .said(format!("'{name}' is undefined")),
+                .with_ansible_message(format!("'{name}' is undefined")),
         };
     };
     if let Some(cause) = miss.cause {
@@ -298,7 +298,7 @@ fn undefined_diagnostic(error: &Error, frame: &Frame) -> Diagnostic {
             let names = frame.names();
             let known = names.iter().map(String::as_str).filter(|n| *n != miss.key);
             Diagnostic::new(Kind::Undefined, format!("`{}` is undefined", miss.key))
-                .said(format!("'{}' is undefined", miss.key))
+                .with_ansible_message(format!("'{}' is undefined", miss.key))
                 .nearest(&miss.key, known)
         }
         Some(Owner { name, has, known }) => {
@@ -312,7 +312,7 @@ fn undefined_diagnostic(error: &Error, frame: &Frame) -> Diagnostic {
                 _ => no_attribute_diagnostic("dict", &miss.key),
             };
             Diagnostic::new(Kind::Undefined, format!("{owner} has no {has} `{}`", miss.key))
-                .said(words)
+                .with_ansible_message(words)
                 .nearest(&miss.key, known)
         }
     }

@@ -48,7 +48,7 @@ fn of_an_archive_only_new_files_without_text_are_counted() {
     assert_eq!(describe(&display_entries(&changes[..TRUNCATE_ABOVE], false)).len(), TRUNCATE_ABOVE);
     changes.push(change(Action::Delete, "file", "/gone", &[]));
     changes.push(change(Action::Create, "file", "/text", &[("content", Value::Null, "x".into())]));
-    let digest = host::files::content::wanted::told_by_digest(b"x", false);
+    let digest = host::files::content::wanted::describe_by_digest(b"x", false);
     changes.push(change(
         Action::Create,
         "file",

@@ -163,7 +163,9 @@ fn condition(scope: &HostScope, value: &Value, place: &Place) -> Result<Node> {
             let error =
                 Diagnostic::new(Kind::Template, "a computed string cannot be used as a condition")
                     .at(place);
-            Err(Box::new(error.said("Encountered untrusted template or expression.")))
+            Err(Box::new(
+                error.with_ansible_message("Encountered untrusted template or expression."),
+            ))
         }
         _ => Ok(scalar_node(value, place)),
     }

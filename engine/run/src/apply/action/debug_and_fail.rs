@@ -54,8 +54,8 @@ pub(crate) fn debug(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Res
                 let error = Diagnostic::new(Kind::Template, why)
                     .at(node.map_or(&ctx.task.action.place, Node::place));
                 let error = error
-                    .said("Encountered untrusted template or expression.")
-                    .said_while("Error while resolving `var` expression");
+                    .with_ansible_message("Encountered untrusted template or expression.")
+                    .with_ansible_context("Error while resolving `var` expression");
                 return Err(Box::new(error.hint("use `msg` to show a computed value")));
             }
             let mut errors = Vec::new();
@@ -123,8 +123,9 @@ fn variable(
             Node::new(place, Data::Str(format!("{{{{ {expression} }}}}").into()))
         }
     };
-    render_leniently(ctx, &node, scope, errors)
-        .map_err(|error| Box::new(error.said_while("Error while resolving `var` expression")))
+    render_leniently(ctx, &node, scope, errors).map_err(|error| {
+        Box::new(error.with_ansible_context("Error while resolving `var` expression"))
+    })
 }
 
 /// Renders a value part by part, so that one undefined part does not hide the others: its error
@@ -151,7 +152,8 @@ fn render_leniently(
         }
         _ => match ctx.run.templates.value(node, &scope.shared()) {
             Err(error) if error.kind == Kind::Undefined => {
-                let problem_text = format!("error {} - {}", errors.len() + 1, error.words());
+                let problem_text =
+                    format!("error {} - {}", errors.len() + 1, error.ansible_message());
                 let shown = Value::str(format!("<< {problem_text} >>"));
                 errors.push(problem_text);
                 Ok(shown)

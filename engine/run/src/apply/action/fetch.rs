@@ -38,7 +38,7 @@ pub(crate) async fn fetch(
             Diagnostic::input(format!("`fetch` needs the argument `{name}`"))
                 .at(&ctx.task.action.place)
         };
-        let missing = || Box::new(error().said("src and dest are required"));
+        let missing = || Box::new(error().with_ansible_message("src and dest are required"));
         args.get(name).filter(|v| !matches!(v, Value::Null)).ok_or_else(missing)
     };
     let (source, dest) = (needed("src")?, needed("dest")?);
@@ -83,7 +83,7 @@ pub(crate) async fn fetch(
         (decoded_content(&first), first.returns.get("checksum").and_then(Value::as_str))
     else {
         if first.status == Status::Unknown {
-            planned::leave_open(&path, &format!("the task `{}`", ctx.name.name));
+            planned::mark_content_unknown(&path, &format!("the task `{}`", ctx.name.name));
         }
         return Ok(first);
     };
@@ -139,7 +139,7 @@ pub(crate) async fn fetch(
         returns.insert("md5sum".into(), digest::hex("md5", &piece).into());
         planned::file(&path, piece, scope.hidden);
     } else {
-        planned::leave_open(&path, &format!("the task `{}`", ctx.name.name));
+        planned::mark_content_unknown(&path, &format!("the task `{}`", ctx.name.name));
     }
     Ok(ActionResult { changed: Changed::Yes, changes: vec![change], ..ActionResult::ok(returns) })
 }

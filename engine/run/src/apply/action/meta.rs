@@ -51,7 +51,7 @@ pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Act
         }
         "end_play" | "end_batch" => {
             for host in &ctx.batch.instance.batch {
-                if progress.gone(host).is_none() {
+                if progress.exit_reason(host).is_none() {
                     ctx.batch.remove_host(ctx.run, host, HostExit::Ended);
                 }
             }

@@ -157,7 +157,7 @@ impl PluginState {
                 .run
                 .templates
                 .answer(question, &scope.shared())
-                .map_err(|error| error.words().to_owned())?;
+                .map_err(|error| error.ansible_message().to_owned())?;
             return self.require_known(answer);
         };
         let done = self

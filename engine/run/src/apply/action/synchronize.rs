@@ -158,7 +158,12 @@ async fn mark_destination_unknown(
     {
         ctx.run
             .remotes
-            .leave_open(&receiver.connection, receiver.user.as_ref(), Some(path), why.clone())
+            .mark_content_unknown(
+                &receiver.connection,
+                receiver.user.as_ref(),
+                Some(path),
+                why.clone(),
+            )
             .await?;
     }
     Ok(())

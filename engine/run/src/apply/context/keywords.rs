@@ -155,7 +155,7 @@ impl TaskContext<'_> {
                 "`timeout` must be between 0 and 100000000, not {seconds}"
             ))
             .at(node.place());
-            return Err(Box::new(error.said(format!(
+            return Err(Box::new(error.with_ansible_message(format!(
                 "Timeout {seconds} is invalid, it must be between 0 and 100000000."
             ))));
         }
@@ -181,7 +181,7 @@ pub(crate) fn keyword_type_error(
         other => other.to_string(),
     };
     let error = Diagnostic::input(format!("`{keyword}` {why}"));
-    error.said(format!("Error processing keyword '{keyword}': The value {shown} could not be converted to '{kind}'."))
+    error.with_ansible_message(format!("Error processing keyword '{keyword}': The value {shown} could not be converted to '{kind}'."))
 }
 
 /// Returns a condition's source text, for messages.

@@ -114,7 +114,7 @@ impl TaskContext<'_> {
             outcome.fail_register(
                 &error
                     .note(format!("this is the `register` expression for `{name}`"))
-                    .said(message),
+                    .with_ansible_message(message),
             );
         }
         registered

@@ -93,20 +93,23 @@ pub(crate) fn not_a_dictionary(value: &Value, place: &Place, module: &str) -> Bo
         language::diagnostic::with_article(value.type_name())
     );
     let message = format!("Task args must resolve to a 'dict' not '{}'.", value.python_type());
-    Box::new(task_args_error(Diagnostic::input(summary).at(place).said(message), module))
+    Box::new(task_args_error(
+        Diagnostic::input(summary).at(place).with_ansible_message(message),
+        module,
+    ))
 }
 
 /// Adds Ansible's wording to an error in a task's arguments.
 fn task_args_error(error: Diagnostic, module: &str) -> Diagnostic {
     let module =
         if module.contains('.') { module.to_owned() } else { format!("ansible.builtin.{module}") };
-    error.said_while(&format!("Finalization of task args for '{module}' failed"))
+    error.with_ansible_context(&format!("Finalization of task args for '{module}' failed"))
 }
 
 /// Adds Ansible's wording to an error in one argument.
 fn argument_error(error: Diagnostic, module: &str, argument: &str) -> Diagnostic {
     task_args_error(
-        error.said_while(&format!("Error while resolving value for '{argument}'")),
+        error.with_ansible_context(&format!("Error while resolving value for '{argument}'")),
         module,
     )
 }

@@ -30,7 +30,7 @@ fn is_controller(target: &Target) -> bool {
 pub(crate) fn leave_open(target: &Target, path: Option<&str>, what: &str) {
     match path {
         _ if !is_controller(target) => {}
-        Some(path) => planned::leave_open(Path::new(path), what),
+        Some(path) => planned::mark_content_unknown(Path::new(path), what),
         None => planned::may_make(what, ""),
     }
 }
@@ -47,7 +47,7 @@ impl CommandWords {
         }
         let is_command = playbook::controller_actions::traits(module).runs_command;
         let leaves =
-            !is_command || !host::processes::effects::left_by_task(module, args).is_nothing();
+            !is_command || !host::processes::effects::predict_for_task(module, args).is_nothing();
         leaves.then(|| CommandWords(Value::from(args.clone()).to_json().to_string()))
     }
 }
@@ -70,12 +70,14 @@ pub(crate) async fn record_planned_changes(
         files += usize::from(change.kind == "file");
         let path = Path::new(&change.name);
         match (change.kind.as_str(), change.action) {
-            ("file" | "directory" | "link", Action::Delete) => planned::gone(path),
+            ("file" | "directory" | "link", Action::Delete) => planned::mark_removed(path),
             ("directory", _) => planned::folder(path),
             // Only the file's attributes change.
             ("file", Action::Update)
                 if !change.fields.iter().any(|field| field.name == "content") => {}
-            ("file" | "link", _) if files > MAX_TRACKED_FILES => planned::leave_open(path, &name),
+            ("file" | "link", _) if files > MAX_TRACKED_FILES => {
+                planned::mark_content_unknown(path, &name)
+            }
             ("file", _) if let Some(hash) = local_content_hash(ctx, change, words.as_ref()) => {
                 let contents = ctx.run.remotes.contents().clone();
                 planned::file_from(
@@ -86,7 +88,7 @@ pub(crate) async fn record_planned_changes(
             }
             ("file" | "link", _) => match content(ctx, target, path).await {
                 Some(content) => planned::file(path, content, secret),
-                None => planned::leave_open(path, &name),
+                None => planned::mark_content_unknown(path, &name),
             },
             _ if may_create_files(change) => {
                 words.iter().for_each(|words| planned::may_make(&name, &words.0))

@@ -411,12 +411,13 @@ pub(crate) fn throttle(
 ) -> Result<Option<Arc<tokio::sync::Semaphore>>> {
     let Some(node) = ctx.inherited.nearest("throttle") else { return Ok(None) };
     let value = ctx.keyword(node, "throttle", scope).map_err(|e| {
-        let message = format!("Failed to convert the throttle value to an integer: {}", e.words());
-        Box::new(e.said(message))
+        let message =
+            format!("Failed to convert the throttle value to an integer: {}", e.ansible_message());
+        Box::new(e.with_ansible_message(message))
     })?;
     let max_hosts = f64::from_value(&value).map_err(|why| {
         let message = format!("Failed to convert the throttle value to an integer: invalid literal for int() with base 10: '{value}'");
-        Box::new(Diagnostic::input(format!("`throttle` {why}")).at(node.place()).said(message))
+        Box::new(Diagnostic::input(format!("`throttle` {why}")).at(node.place()).with_ansible_message(message))
     })? as usize;
     if max_hosts == 0 {
         return Ok(None);

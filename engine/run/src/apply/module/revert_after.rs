@@ -78,11 +78,11 @@ pub(crate) async fn run(
 ) -> Result<Response> {
     let (remotes, user) = (&ctx.run.remotes, target.user.as_ref());
     let revert_delay = Duration::from_secs(guard.seconds);
-    let new_connection = target.connection.anew();
+    let new_connection = target.connection.with_own_master();
     let check_timer = async |disarm: bool| {
         let found = tokio::time::timeout(
             ATTEMPT_TIMEOUT,
-            remotes.look_at_guard(&new_connection, user, &guard.id, disarm),
+            remotes.rollback_timer_state(&new_connection, user, &guard.id, disarm),
         )
         .await;
         // Each check needs a new connection, unless the host is the controller.

@@ -13,7 +13,7 @@ use transport::{Connection, ConnectionKind};
 /// `become` user.
 pub(crate) fn target(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Target> {
     let delegate = delegate(ctx, scope)?;
-    let delegate_scope = delegate.as_ref().map(|name| scope.elsewhere(name));
+    let delegate_scope = delegate.as_ref().map(|name| scope.for_other_host(name));
     let reach = ConnectionOptions::new(
         ctx.run,
         scope,
@@ -52,7 +52,7 @@ const DELEGATE_VARIABLES: [&str; 7] = [
 /// Adds `ansible_delegated_vars`, which describes the connection to the delegate.
 pub(crate) fn with_delegated_vars(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<HostScope> {
     let Some(name) = delegate(ctx, scope)? else { return Ok(scope.clone()) };
-    let other = scope.elsewhere(&name);
+    let other = scope.for_other_host(&name);
     let mut vars = Map::default();
     for variable in DELEGATE_VARIABLES {
         // An error in one of these variables only matters if it is used.
@@ -73,7 +73,7 @@ pub(crate) fn delegate(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Optio
     match ctx.inherited.nearest("delegate_to") {
         _ if ctx.task.action.local => Ok(Some("localhost".to_string())),
         Some(node) => {
-            let value = ctx.keyword(node, "delegate_to", &scope.as_told())?;
+            let value = ctx.keyword(node, "delegate_to", &scope.for_connection())?;
             Ok(Some(value.reveal().to_string())
                 .filter(|v| v != language::template::OMIT && !v.is_empty()))
         }
@@ -95,6 +95,9 @@ pub(crate) fn empty_delegate(ctx: &TaskContext<'_>, scope: &HostScope) -> Option
         Diagnostic::input("the `delegate_to` template rendered an empty host name").at(node.place())
     };
     let words = || format!("Empty hostname produced from delegate_to: \"{}\"", node.raw());
-    (value.as_str() == Some(""))
-        .then(|| error().said(words()).hint("use `default(omit)` to keep the task on its own host"))
+    (value.as_str() == Some("")).then(|| {
+        error()
+            .with_ansible_message(words())
+            .hint("use `default(omit)` to keep the task on its own host")
+    })
 }

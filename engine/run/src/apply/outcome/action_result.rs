@@ -130,7 +130,7 @@ pub(crate) fn result_from_response(response: Response, delegate: Option<String>)
     let earlier = response.earlier;
     let changed = match response.changes.as_slice() {
         [] if !earlier.is_some_and(|earlier| earlier.changed) => Changed::No,
-        [_, ..] if !response.changes.iter().any(Change::is_sure) => Changed::Unknown,
+        [_, ..] if !response.changes.iter().any(Change::is_certain) => Changed::Unknown,
         _ => Changed::Yes,
     };
     let Response { changes, warnings, returns, .. } = response;

@@ -7,7 +7,7 @@ use crate::apply::run::batch::Batch;
 use crate::apply::run::progress::HostExit;
 use crate::apply::task;
 use crate::graph::dag::{Edge, Hosts, Vertex};
-use crate::graph::scheduler::Growth;
+use crate::graph::scheduler::GraphEdit;
 use crate::graph::{Context, Step, StepKind};
 use language::locks::lock;
 use std::sync::Arc;
@@ -20,14 +20,14 @@ impl Batch {
         run: &Arc<Run>,
         step: &Arc<Step>,
         all: &Hosts,
-    ) -> Growth<Vertex, Edge> {
+    ) -> GraphEdit<Vertex, Edge> {
         if let Some(forced) = &self.forced_handlers {
             let is_implicit = matches!(step.kind, StepKind::Flush(None));
             all.iter().for_each(|host| {
                 forced.begin_flush(
                     host,
                     is_implicit,
-                    run.progress.gone(host) == Some(HostExit::Failed),
+                    run.progress.exit_reason(host) == Some(HostExit::Failed),
                 )
             });
         }

@@ -6,7 +6,7 @@ use crate::apply::run::batch::Batch;
 use crate::apply::run::batch::includes::{IncludeRequest, expand};
 use crate::graph::Step;
 use crate::graph::dag::{Edge, Fragment, Hosts, Vertex};
-use crate::graph::scheduler::Growth;
+use crate::graph::scheduler::GraphEdit;
 use std::sync::Arc;
 
 /// Adds the steps that the hosts requested. Hosts with the same include run it together.
@@ -15,7 +15,7 @@ pub(crate) fn expand_includes(
     batch: &Arc<Batch>,
     step: &Arc<Step>,
     hosts: &Hosts,
-) -> Growth<Vertex, Edge> {
+) -> GraphEdit<Vertex, Edge> {
     let mut requests = batch.take_requests(step.id, hosts);
     requests.retain(|host, _| {
         run.progress.active(host, &step.context.sections)
@@ -62,7 +62,8 @@ pub(crate) fn expand_includes(
         );
     }
     // Hosts that have left the play take no part in synchronization.
-    let all = hosts.iter().filter(|host| run.progress.gone(host).is_none()).cloned().collect();
+    let all =
+        hosts.iter().filter(|host| run.progress.exit_reason(host).is_none()).cloned().collect();
     insert_steps(run, batch, fragments, all)
 }
 

@@ -6,7 +6,7 @@ use crate::apply::run::batch::Batch;
 use crate::apply::run::turns::Ticket;
 use crate::graph::dag::{Dag, Edge, Fragment, Hosts, Order, Strategy, Vertex};
 use crate::graph::dependencies::Needs;
-use crate::graph::scheduler::Growth;
+use crate::graph::scheduler::GraphEdit;
 use crate::graph::{Step, StepKind, dag};
 use crate::vars::HostScope;
 use language::diagnostic::Diagnostic;
@@ -20,8 +20,8 @@ pub(crate) fn insert_steps(
     batch: &Arc<Batch>,
     fragments: Vec<Fragment>,
     all: Hosts,
-) -> Growth<Vertex, Edge> {
-    fragments.iter().for_each(|(steps, _)| lock(&batch.outlook).take_in(steps));
+) -> GraphEdit<Vertex, Edge> {
+    fragments.iter().for_each(|(steps, _)| lock(&batch.outlook).index_variables(steps));
     let (run, batch) = (run.clone(), batch.clone());
     Some(Box::new(move |dag, at| {
         let order = waiting_rules(&run, &batch);
@@ -49,8 +49,8 @@ pub(crate) fn with_turns(
     run: Arc<Run>,
     batch: Arc<Batch>,
     parent: Option<Ticket>,
-    growth: Growth<Vertex, Edge>,
-) -> Growth<Vertex, Edge> {
+    growth: GraphEdit<Vertex, Edge>,
+) -> GraphEdit<Vertex, Edge> {
     let grow = growth?;
     Some(Box::new(move |dag, at| {
         let first = dag.node_count();

@@ -10,7 +10,7 @@ use crate::apply::run::progress::HostExit;
 use crate::apply::task;
 use crate::apply::task::unknown;
 use crate::graph::dag::{Edge, Vertex};
-use crate::graph::scheduler::{Continuation, Growth};
+use crate::graph::scheduler::{Continuation, GraphEdit};
 use crate::graph::{Part, Step, StepKind};
 use crate::vars::ExpectedEffects;
 use language::locks::read;
@@ -23,7 +23,7 @@ pub(crate) async fn visit(
     batch: Arc<Batch>,
     vertex: Vertex,
     continuation: Continuation,
-) -> Growth<Vertex, Edge> {
+) -> GraphEdit<Vertex, Edge> {
     let is_barrier = matches!(vertex, Vertex::Gate | Vertex::Barrier { .. });
     let ticket = batch
         .turns
@@ -140,7 +140,7 @@ impl Batch {
                         return;
                     }
                     let well = |host: &&Arc<str>| {
-                        run.progress.gone(host).is_none_or(|why| why == HostExit::Ended)
+                        run.progress.exit_reason(host).is_none_or(|why| why == HostExit::Ended)
                     };
                     for host in for_hosts.iter().filter(well) {
                         self.clear_pending_handler(run, host, *number).await;
@@ -198,7 +198,7 @@ impl Batch {
         runs: bool,
     ) {
         if matches!(
-            run.progress.gone(host),
+            run.progress.exit_reason(host),
             Some(HostExit::Failed | HostExit::Unreachable | HostExit::Stale)
         ) {
             record_unreached_task(run, step, std::slice::from_ref(host));
@@ -243,5 +243,5 @@ fn record_unreached_task(run: &Run, step: &Step, hosts: &[Arc<str>]) {
     let name = || {
         task.name.as_ref().map_or_else(|| task.action.module.clone(), |name| name.raw().to_string())
     };
-    hosts.iter().for_each(|host| run.progress.leave_undone(host, name));
+    hosts.iter().for_each(|host| run.progress.mark_task_unreached(host, name));
 }

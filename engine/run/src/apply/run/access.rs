@@ -109,7 +109,11 @@ impl Run {
     ) {
         let has_shell = || {
             user.is_some()
-                || self.remotes.ways(&connection.host).iter().any(|(known, _)| known == connection)
+                || self
+                    .remotes
+                    .agent_targets(&connection.host)
+                    .iter()
+                    .any(|(known, _)| known == connection)
         };
         if self.lockout_rollback_id(connection).is_some()
             && host::may_decide_access(line)
@@ -129,11 +133,11 @@ impl Run {
     ///
     /// # Errors
     /// Returns an error for each host that the run has locked out, or would have locked out.
-    pub async fn see_to_access(&self) -> Result<(), Vec<Diagnostic>> {
+    pub async fn verify_login_access(&self) -> Result<(), Vec<Diagnostic>> {
         self.check_access(true).await
     }
 
-    /// Like `see_to_access`, for a run that is aborted. An agent may still be busy with a task, so
+    /// Like `verify_login_access`, for a run that is aborted. An agent may still be busy with a task, so
     /// no firewall port is opened.
     pub async fn check_access_before_abort(&self) -> Result<(), Vec<Diagnostic>> {
         self.check_access(false).await
@@ -187,14 +191,14 @@ impl Run {
     }
 
     /// At the end of a plan, warns about hosts whose firewall would refuse new logins.
-    pub async fn foresee_access(&self) {
+    pub async fn warn_about_lockouts(&self) {
         let hosts = self.access_changes.take();
         let ask = async |logins: &[Login]| {
             // The agent that planned last has seen all planned changes.
             let (connection, user) = logins.last()?;
             tokio::time::timeout(
                 ATTEMPT_TIMEOUT,
-                self.remotes.would_shut(connection, user.as_ref()),
+                self.remotes.predicted_lockout(connection, user.as_ref()),
             )
             .await
             .ok()?
@@ -234,7 +238,7 @@ impl Run {
         };
         // A host that does not respond at all is down or rebooting, which does not mean that the
         // changes locked it out.
-        let open_logins = self.remotes.ways(host);
+        let open_logins = self.remotes.agent_targets(host);
         let logins: Vec<Login> = logins
             .iter()
             .filter(|login| open_logins.iter().any(|(connection, _)| *connection == login.0))
@@ -293,7 +297,7 @@ impl Run {
         for (connection, user) in logins {
             if let Ok(Ok(RollbackState::PutBack(what))) = tokio::time::timeout(
                 ATTEMPT_TIMEOUT,
-                self.remotes.put_back(connection, user.as_ref(), &name),
+                self.remotes.roll_back_access(connection, user.as_ref(), &name),
             )
             .await
             {
@@ -319,10 +323,10 @@ impl Run {
         // The run itself may have switched to another port or user.
         let others = logins
             .first()
-            .map(|(connection, _)| self.remotes.ways(&connection.host))
+            .map(|(connection, _)| self.remotes.agent_targets(&connection.host))
             .unwrap_or_default();
         for (connection, _) in logins.iter().chain(&others) {
-            let mut new_connection = connection.anew();
+            let mut new_connection = connection.with_own_master();
             if let (Some(ssh), Some(_)) = (new_connection.kind.ssh_mut(), port) {
                 ssh.port = port;
             }
@@ -365,7 +369,8 @@ impl Run {
     ) -> Result<Vec<String>, Box<Diagnostic>> {
         let (name, mut kept) = (self.run_rollback_id(), Vec::new());
         for (_, user) in logins {
-            let cancellation = self.remotes.look_at_guard(connection, user.as_ref(), &name, true);
+            let cancellation =
+                self.remotes.rollback_timer_state(connection, user.as_ref(), &name, true);
             let silent = |_| {
                 Box::new(Diagnostic::new(
                     Kind::Unreachable,
@@ -386,7 +391,10 @@ impl Run {
     async fn cancel_rollback(&self, logins: &[Login]) -> Vec<String> {
         let mut restored = Vec::new();
         for login in logins.iter().filter(|login| {
-            self.remotes.ways(&login.0.host).iter().any(|(connection, _)| *connection == login.0)
+            self.remotes
+                .agent_targets(&login.0.host)
+                .iter()
+                .any(|(connection, _)| *connection == login.0)
         }) {
             match self.log_in_over(&login.0, std::slice::from_ref(login)).await {
                 Ok(resources) => restored.extend(resources),
@@ -404,7 +412,7 @@ impl Run {
     async fn open_firewall_for_ssh(&self, logins: &[Login]) -> Option<String> {
         let name = self.run_rollback_id();
         for (connection, user) in logins {
-            let asked = self.remotes.let_in(connection, user.as_ref(), &name);
+            let asked = self.remotes.open_ssh_port(connection, user.as_ref(), &name);
             if let Ok(Ok(Some(open))) = tokio::time::timeout(ATTEMPT_TIMEOUT, asked).await {
                 return Some(open);
             }

@@ -116,7 +116,7 @@ impl Batch {
             .instance
             .batch
             .iter()
-            .filter(|h| run.progress.gone(h).is_some_and(|g| g != HostExit::Ended))
+            .filter(|h| run.progress.exit_reason(h).is_some_and(|g| g != HostExit::Ended))
             .count();
         let percentage = failed as f64 * 100.0 / self.size().max(1) as f64;
         if self.max_fail_percentage.is_some_and(|max| percentage > max) {
@@ -135,7 +135,7 @@ impl Batch {
     /// Removes all hosts from the play.
     fn end_all(&self, run: &Run) {
         for host in &self.instance.batch {
-            if run.progress.gone(host).is_none() {
+            if run.progress.exit_reason(host).is_none() {
                 self.remove_host(run, host, HostExit::Failed);
             }
         }
@@ -155,7 +155,7 @@ impl Batch {
     /// Adds the host to the play's set of departed hosts if it has failed, become unreachable or
     /// otherwise left the run.
     pub(crate) fn record_if_departed(&self, run: &Run, host: &str) {
-        if run.progress.gone(host).is_some() {
+        if run.progress.exit_reason(host).is_some() {
             write(&self.instance.gone).insert(host.to_string());
         }
     }

@@ -12,7 +12,7 @@ use protocol::value::Value;
 use std::time::Duration;
 use transport::container::{ContainerConnection, ContainerVariables};
 use transport::{
-    Become, Connection, ConnectionKind, Listening, Outward, Ssh, container, refuse_option_like,
+    AgentSocket, Become, BusHost, Connection, ConnectionKind, Ssh, container, refuse_option_like,
     refuse_user,
 };
 
@@ -30,7 +30,7 @@ pub(crate) struct ConnectionOptions<'a> {
 /// Returns a connection variable, or `None` if it is null or `omit`. Facts are ignored, because a
 /// host must not control how it is connected to.
 pub(crate) fn variable(run: &Run, scope: &HostScope, name: &str) -> Result<Option<Value>> {
-    let scope = &scope.as_told();
+    let scope = &scope.for_connection();
     let value = match scope.lookup(name) {
         Some(Binding::Value(value)) => value,
         Some(Binding::Source(node)) => run.templates.value(&node, &scope.shared())?,
@@ -51,8 +51,8 @@ impl<'a> ConnectionOptions<'a> {
         target: &HostScope,
         context: &'a Context,
     ) -> ConnectionOptions<'a> {
-        let scope = target.as_told();
-        let own = if std::ptr::eq(own, target) { scope.clone() } else { own.as_told() };
+        let scope = target.for_connection();
+        let own = if std::ptr::eq(own, target) { scope.clone() } else { own.for_connection() };
         ConnectionOptions { run, scope, context, own }
     }
 
@@ -145,14 +145,14 @@ impl<'a> ConnectionOptions<'a> {
                     self.text(&["ansible_user"], "remote_user")?.unwrap_or_else(|| "root".into());
                 return Ok(Connection {
                     host,
-                    kind: ConnectionKind::Socket(Listening { path: path.into(), user }),
+                    kind: ConnectionKind::Socket(AgentSocket { path: path.into(), user }),
                 });
             }
             "bus" => {
                 let name = self.text(&["ansible_host"], "")?.unwrap_or_else(|| host.clone());
                 let user =
                     self.text(&["ansible_user"], "remote_user")?.unwrap_or_else(|| "root".into());
-                return Ok(Connection { host, kind: ConnectionKind::Bus(Outward { name, user }) });
+                return Ok(Connection { host, kind: ConnectionKind::Bus(BusHost { name, user }) });
             }
             inside if container::KINDS.contains(&inside) => {
                 let kind = ConnectionKind::Inside(self.container_connection(inside, &host)?);

@@ -104,7 +104,7 @@ impl Progress {
     }
 
     /// Why the host has left the play, if it has.
-    pub fn gone(&self, host: &str) -> Option<HostExit> {
+    pub fn exit_reason(&self, host: &str) -> Option<HostExit> {
         lock(&self.hosts).get(host).and_then(|h| h.gone)
     }
 
@@ -129,7 +129,7 @@ impl Progress {
     }
 
     /// Records that it is unknown at plan time whether a step in these sections fails.
-    pub fn doubt(&self, host: &str, sections: &[Section]) {
+    pub fn mark_failure_uncertain(&self, host: &str, sections: &[Section]) {
         self.with(host, |h| {
             for section in sections.iter().filter(|s| s.part == Part::Body && s.rescues) {
                 h.blocks.entry(section.block).or_default().may_fail = true;
@@ -278,7 +278,7 @@ impl Progress {
     }
 
     /// Returns true if this handler's notification is uncertain at plan time, and clears that flag.
-    pub fn is_unsure(&self, host: &str, handler: usize) -> bool {
+    pub fn take_uncertain_notification(&self, host: &str, handler: usize) -> bool {
         self.with(host, |h| h.may_not_be_notified.remove(&handler))
     }
 
@@ -317,7 +317,7 @@ impl Progress {
     }
 
     /// The notified names with handlers that have not run yet.
-    pub fn owed(&self, host: &str) -> Vec<String> {
+    pub fn pending_notifications(&self, host: &str) -> Vec<String> {
         self.with(host, |h| h.pending.keys().cloned().collect())
     }
 
@@ -410,7 +410,7 @@ impl Progress {
     }
 
     /// Records that the host did not reach a task.
-    pub fn leave_undone(&self, host: &str, name: impl FnOnce() -> String) {
+    pub fn mark_task_unreached(&self, host: &str, name: impl FnOnce() -> String) {
         self.with(host, |h| {
             h.undone += 1;
             h.next.get_or_insert_with(name);
@@ -530,7 +530,7 @@ mod tests {
         assert!(p.active("h", &[section(1, Part::Rescue, true, true)]));
         assert!(p.active("h", &[section(1, Part::Always, true, true)]));
         p.end_block("h", &body[0], &[]);
-        assert_eq!(p.gone("h"), None);
+        assert_eq!(p.exit_reason("h"), None);
     }
 
     #[test]
@@ -540,7 +540,7 @@ mod tests {
         assert!(!p.fail("h", &body, Map::default()));
         assert!(p.active("h", &[section(1, Part::Always, false, true)]));
         p.end_block("h", &body[0], &[]);
-        assert_eq!(p.gone("h"), Some(HostExit::Failed));
+        assert_eq!(p.exit_reason("h"), Some(HostExit::Failed));
     }
 
     #[test]
@@ -550,13 +550,13 @@ mod tests {
         p.fail("h", &[outer.clone(), section(2, Part::Body, true, false)], Map::default());
         p.fail("h", &[outer.clone(), section(2, Part::Rescue, true, false)], Map::default());
         assert!(p.active("h", &[section(1, Part::Rescue, true, false)]));
-        assert_eq!(p.gone("h"), None);
+        assert_eq!(p.exit_reason("h"), None);
     }
 
     #[test]
     fn without_blocks_the_host_is_out() {
         let p = Progress::default();
         assert!(!p.fail("h", &[], Map::default()));
-        assert_eq!(p.gone("h"), Some(HostExit::Failed));
+        assert_eq!(p.exit_reason("h"), Some(HostExit::Failed));
     }
 }

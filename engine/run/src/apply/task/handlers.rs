@@ -26,8 +26,9 @@ pub(crate) fn notify(
                 Diagnostic::input(format!("no handler is called `{name}` or listens to it"))
                     .at(node.place());
             let lists = "either the main handlers list nor in the listening handlers list";
-            let error =
-                error.said(format!("The requested handler '{name}' was not found in {lists}"));
+            let error = error.with_ansible_message(format!(
+                "The requested handler '{name}' was not found in {lists}"
+            ));
             let error = error.nearest(&name, known.iter().map(String::as_str));
             if ctx.run.settings.error_on_missing_handler {
                 return Err(Box::new(error));

@@ -83,7 +83,7 @@ impl TaskContext<'_> {
                     "`loop` needs a list, not {}",
                     language::diagnostic::with_article(value.type_name())
                 ))
-                .said(format!(
+                .with_ansible_message(format!(
                     "The `loop` value must resolve to a 'list', not '{}'.",
                     value.python_type()
                 ))
@@ -111,17 +111,20 @@ impl TaskContext<'_> {
         let shared = self.scope.shared();
         let text =
             |node: &Node| self.run.templates.value(node, &shared).map(|v| v.reveal().to_string());
-        let name = |key: &str, node: &Node| -> Result<String> {
-            let name = text(node)?;
-            if is_name(&name) {
-                return Ok(name);
-            }
-            let error = Diagnostic::input(format!(
-                "`{key}` cannot be `{name}`: that is not a valid variable name"
-            ))
-            .at(node.place());
-            Err(Box::new(error.said(format!("Invalid '{key}': Invalid variable name '{name}'."))))
-        };
+        let name =
+            |key: &str, node: &Node| -> Result<String> {
+                let name = text(node)?;
+                if is_name(&name) {
+                    return Ok(name);
+                }
+                let error = Diagnostic::input(format!(
+                    "`{key}` cannot be `{name}`: that is not a valid variable name"
+                ))
+                .at(node.place());
+                Err(Box::new(error.with_ansible_message(format!(
+                    "Invalid '{key}': Invalid variable name '{name}'."
+                ))))
+            };
         let flag = |key: &str, node: &Node| -> Result<bool> {
             let value = self.run.templates.value(node, &shared)?;
             bool::from_value(&value).map_err(|why| {
@@ -171,7 +174,7 @@ impl TaskContext<'_> {
         });
         locals.values_mut().for_each(|value| *value = Value::unknown(what));
         let scope = self.scope.with_locals(locals);
-        scope.hiding(self.evaluate_no_log(&scope))
+        scope.with_no_log(self.evaluate_no_log(&scope))
     }
 
     /// Runs the task once, or for each item of its loop.
@@ -221,7 +224,7 @@ impl TaskContext<'_> {
                     hidden: self.no_log_of_loop(),
                     ..TaskOutcome::task_error(&error)
                 };
-                outcome.set_value("msg", error.words().into());
+                outcome.set_value("msg", error.ansible_message().into());
                 return Ok(outcome);
             }
         };
@@ -281,8 +284,10 @@ impl TaskContext<'_> {
                 Ok(label) => Some(label),
                 // The label may refer to results that a skipped item does not have.
                 Err(error) if outcome.status == Status::Skipped => {
-                    outcome
-                        .warn(format!("Failed to template loop_control label: {}", error.words()));
+                    outcome.warn(format!(
+                        "Failed to template loop_control label: {}",
+                        error.ansible_message()
+                    ));
                     None
                 }
                 Err(error) => {
@@ -365,7 +370,7 @@ impl TaskContext<'_> {
         let started = Instant::now();
         let mut scope = self.scope.with_locals(control.locals(items, number));
         scope = match number > 0 && self.may_speculate {
-            true => scope.behind_step(before.clone()),
+            true => scope.with_pending_step(before.clone()),
             false => self.with_previous_result(scope, last),
         };
         if self.items_run_singly.load(Ordering::Relaxed) {

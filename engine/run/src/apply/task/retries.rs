@@ -55,7 +55,9 @@ impl TaskContext<'_> {
                     let seen = self.scope_with_result(scope, &outcome);
                     match self
                         .evaluate_conditions(&conditions_of(node), &seen)
-                        .map_err(|error| error.said_while("An 'until' expression failed"))?
+                        .map_err(|error| {
+                            error.with_ansible_context("An 'until' expression failed")
+                        })?
                         .0
                     {
                         Condition::True => true,

@@ -268,7 +268,7 @@ impl TaskContext<'_> {
     /// own scope if it has no loop.
     fn possible_items(&self) -> Vec<HostScope> {
         let Some(looped) = &self.task.looped else {
-            return vec![self.scope.hiding(self.evaluate_no_log(&self.scope))];
+            return vec![self.scope.with_no_log(self.evaluate_no_log(&self.scope))];
         };
         let (Ok(Items::Known(items)), Ok(control)) =
             (without_executing(|| self.items(looped)), self.read_loop_control())
@@ -277,7 +277,7 @@ impl TaskContext<'_> {
         };
         let scopes =
             (0..items.len()).map(|number| self.scope.with_locals(control.locals(&items, number)));
-        scopes.map(|scope| scope.hiding(self.evaluate_no_log(&scope))).collect()
+        scopes.map(|scope| scope.with_no_log(self.evaluate_no_log(&scope))).collect()
     }
 
     /// Reports a task that the plan does not reach, so that it is listed in the plan.

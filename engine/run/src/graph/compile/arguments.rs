@@ -78,7 +78,7 @@ impl PlayExpander<'_> {
     pub(super) fn play_validation(&mut self, context: &Context) -> Result<()> {
         let checked = self.add_play_validation(context);
         checked.map_err(|error| {
-            Box::new(error.said_while("Error processing keyword 'validate_argspec'"))
+            Box::new(error.with_ansible_context("Error processing keyword 'validate_argspec'"))
         })
     }
 
@@ -108,7 +108,7 @@ impl PlayExpander<'_> {
                     .map(|name| self.compiler.templates.value(name, &scope))
                     .transpose();
                 let name = name.map_err(|error| {
-                    Box::new(error.said_while("Error processing keyword 'name'"))
+                    Box::new(error.with_ansible_context("Error processing keyword 'name'"))
                 })?;
                 let error = Diagnostic::input(
                     "`validate_argspec: true` uses the play's name as the spec name, but the play has no name",
@@ -123,7 +123,7 @@ impl PlayExpander<'_> {
                 };
                 let name = name
                     .filter(|name| !matches!(name.as_str(), Some("" | language::template::OMIT)));
-                name.ok_or_else(|| error.said(message))?.to_string()
+                name.ok_or_else(|| error.with_ansible_message(message))?.to_string()
             }
         };
         let Some(path) = file else {
@@ -132,7 +132,7 @@ impl PlayExpander<'_> {
             )
             .at(asked.place());
             let error = error.note(format!("looked for {}", language::files::listed(&meta_files)));
-            return Err(Box::new(error.said(no_file())));
+            return Err(Box::new(error.with_ansible_message(no_file())));
         };
         let document = self.compiler.loader.document(path)?;
         let specs = document.as_ref().and_then(|document| document.get("argument_specs"));
@@ -147,7 +147,10 @@ impl PlayExpander<'_> {
                 Diagnostic::input(format!("`{}` has no argument spec `{entry}`", path.display()))
                     .at(asked.place());
             let error = error
-                .said(format!("No argument spec named '{entry}' in {}.", absolute_text(path)))
+                .with_ansible_message(format!(
+                    "No argument spec named '{entry}' in {}.",
+                    absolute_text(path)
+                ))
                 .nearest(&entry, known);
             return Err(Box::new(error.hint(format!(
                 "write at least `argument_specs: {{{entry}: {{options: {{}}}}}}`"

@@ -41,7 +41,7 @@ pub fn missing_file(
     let last = paths.last().map(|path| {
         std::path::absolute(path).unwrap_or_else(|_| path.clone()).display().to_string()
     });
-    Box::new(error.said(format!(
+    Box::new(error.with_ansible_message(format!(
         "Could not find or access '{}' on the Ansible Controller.",
         last.unwrap_or_default()
     )))

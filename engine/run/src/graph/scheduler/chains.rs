@@ -4,7 +4,7 @@
 //! data is still in the CPU caches, and their requests are sent in one write. As separate tasks
 //! they would be interleaved with the steps of all other hosts.
 
-use super::{Continuation, Growth, Waiting};
+use super::{Continuation, GraphEdit, Waiting};
 use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt};
 use language::locks::lock;
@@ -34,7 +34,7 @@ pub(crate) async fn walk_in_chains<N, E, F>(dag: StableDiGraph<N, E>, run: F)
 where
     N: Clone + Send + 'static,
     E: Send + 'static,
-    F: Fn(N, Continuation) -> BoxFuture<'static, Growth<N, E>> + Send + Sync + 'static,
+    F: Fn(N, Continuation) -> BoxFuture<'static, GraphEdit<N, E>> + Send + Sync + 'static,
 {
     let mut waiting = Waiting::default();
     let mut ready: Vec<NodeIndex> =
@@ -66,7 +66,7 @@ where
 
 impl<N: Clone, E, F> Walk<N, E, F>
 where
-    F: Fn(N, Continuation) -> BoxFuture<'static, Growth<N, E>>,
+    F: Fn(N, Continuation) -> BoxFuture<'static, GraphEdit<N, E>>,
 {
     /// Runs a node and its successors, for as long as they become ready one at a time.
     async fn follow(self: Arc<Self>, first: NodeIndex) {
@@ -100,7 +100,7 @@ where
 
     /// Releases a node's successors. Returns the one that continues the chain, unless several are
     /// ready.
-    fn release(&self, node: NodeIndex, growth: Growth<N, E>) -> Option<(NodeIndex, N)> {
+    fn release(&self, node: NodeIndex, growth: GraphEdit<N, E>) -> Option<(NodeIndex, N)> {
         let (dag, waiting) = &mut *lock(&self.graph);
         let ready = waiting.release(dag, node, growth);
         match ready[..] {

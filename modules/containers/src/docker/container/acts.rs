@@ -108,7 +108,8 @@ impl ContainerTask<'_> {
         if let Some(platform) = &args.platform {
             path += &format!("&platform={}", escaped(platform));
         }
-        let answer = host.tell_engine(&self.engine, &Call::post(path, &body))?.unwrap_or_default();
+        let answer =
+            host.docker_modify(&self.engine, &Call::post(path, &body))?.unwrap_or_default();
         let created = answer.require("Error creating container")?.json();
         for warning in created["Warnings"].as_array().into_iter().flatten().filter_map(Json::as_str)
         {
@@ -116,7 +117,7 @@ impl ContainerTask<'_> {
         }
         let id = created["Id"].as_str().unwrap_or_default().to_string();
         let joined =
-            host.ask_engine(&self.engine, &format!("/containers/{id}/json"))?.unwrap_or_default();
+            host.docker_get(&self.engine, &format!("/containers/{id}/json"))?.unwrap_or_default();
         let strict = args.networks.is_some()
             && self.comparisons.of("networks", Shape::Set) == Strictness::Strict;
         let mut steps = NetworkChanges::to(networks, &joined, strict);
@@ -158,7 +159,7 @@ impl ContainerTask<'_> {
             body["MemorySwap"] = json!(2 * memory);
         }
         let call = Call::post(format!("/containers/{id}/update"), &body);
-        let answer = host.tell_engine(&self.engine, &call)?.unwrap_or_default();
+        let answer = host.docker_modify(&self.engine, &call)?.unwrap_or_default();
         for warning in answer.require("Error updating container")?.json()["Warnings"]
             .as_array()
             .into_iter()
@@ -181,7 +182,7 @@ impl ContainerTask<'_> {
     ) -> Result<bool, ModuleError> {
         let post_action = |host: &mut Host, what: &str, error_context: &str| {
             let call = Call::new("POST", format!("/containers/{id}/{what}"));
-            host.tell_engine(&self.engine, &call)?
+            host.docker_modify(&self.engine, &call)?
                 .map(|a| a.require(error_context))
                 .transpose()
                 .map(|_| ())
@@ -193,7 +194,7 @@ impl ContainerTask<'_> {
                 patience: self.stop_request_timeout(),
                 ..Call::new("POST", format!("/containers/{id}/restart{stop}"))
             };
-            host.tell_engine(&self.engine, &call)?
+            host.docker_modify(&self.engine, &call)?
                 .map(|a| a.require("Error restarting container"))
                 .transpose()?;
             return Ok(false);
@@ -222,12 +223,12 @@ impl ContainerTask<'_> {
             ..Call::new("POST", format!("/containers/{id}/wait"))
         };
         let ended = host
-            .tell_engine(&self.engine, &call)?
+            .docker_modify(&self.engine, &call)?
             .unwrap_or_default()
             .require("Error waiting for container")?
             .json();
         let container =
-            host.ask_engine(&self.engine, &format!("/containers/{id}/json"))?.unwrap_or_default();
+            host.docker_get(&self.engine, &format!("/containers/{id}/json"))?.unwrap_or_default();
         let output = self.output(&container, "", host)?;
         if self.args.cleanup {
             self.remove(&container, host)?;
@@ -254,7 +255,7 @@ impl ContainerTask<'_> {
         let call =
             Call::new("GET", format!("/containers/{id}/logs?stdout=1&stderr=1{extra_query}"));
         let raw = host
-            .question_engine(&self.engine, &call)?
+            .docker_read(&self.engine, &call)?
             .require("Error reading the container's output")?
             .body;
         let terminal = json_at(container, "Config.Tty") == &json!(true);
@@ -274,7 +275,7 @@ impl ContainerTask<'_> {
     pub(super) fn stop(&self, id: &str, now: Status, host: &mut Host) -> Result<(), ModuleError> {
         if now == Status::Paused {
             // A paused container cannot handle the stop signal.
-            host.tell_engine(
+            host.docker_modify(
                 &self.engine,
                 &Call::new("POST", format!("/containers/{id}/unpause")),
             )?;
@@ -292,7 +293,7 @@ impl ContainerTask<'_> {
             format!("/containers/{id}/stop{time}")
         };
         let call = Call { patience: self.stop_request_timeout(), ..Call::new("POST", path) };
-        let answer = host.tell_engine(&self.engine, &call)?.unwrap_or_default();
+        let answer = host.docker_modify(&self.engine, &call)?.unwrap_or_default();
         // 409 means that the container has already exited.
         if answer.status == 409 {
             Ok(())
@@ -317,7 +318,7 @@ impl ContainerTask<'_> {
             before,
             Value::Null,
         );
-        host.make_so(change, Value::Null, |host| {
+        host.perform_change(change, Value::Null, |host| {
             self.remove(container, host)?;
             self.remove_leftovers(host)
         })
@@ -333,7 +334,7 @@ impl ContainerTask<'_> {
         let force = if self.args.force_kill { "&force=1" } else { "" };
         let path = format!("/containers/{id}?v={}{force}", u8::from(!self.args.keep_volumes));
         let mut answer = host
-            .tell_engine(&self.engine, &Call::new("DELETE", path.as_str()))?
+            .docker_modify(&self.engine, &Call::new("DELETE", path.as_str()))?
             .unwrap_or_default();
         let end = self
             .args
@@ -347,7 +348,7 @@ impl ContainerTask<'_> {
                 409 if answer.message().contains("already in progress") => {}
                 _ => answer = answer.require("Error removing container")?,
             }
-            if host.ask_engine(&self.engine, &format!("/containers/{id}/json"))?.is_none() {
+            if host.docker_get(&self.engine, &format!("/containers/{id}/json"))?.is_none() {
                 return Ok(());
             }
             if end.is_some_and(|end| Instant::now() > end) {

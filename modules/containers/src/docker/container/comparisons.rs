@@ -67,7 +67,7 @@ impl Comparisons {
             self.each.iter().find(|(name, _)| *name == option).map(|(_, strictness)| *strictness);
         // A different stop timeout alone does not justify recreating the container.
         let default_strictness =
-            if option == "stop_timeout" { Strictness::Ignore } else { shape.usual() };
+            if option == "stop_timeout" { Strictness::Ignore } else { shape.default_strictness() };
         own.or(self.all).unwrap_or(default_strictness)
     }
 }

@@ -53,7 +53,7 @@ impl CarriedOver {
             let name = network.name.as_str();
             let exists = match host.remembered("network", name) {
                 Some(known) => !matches!(known, Value::Null),
-                None => host.ask_engine(engine, &format!("/networks/{}", escaped(name)))?.is_some(),
+                None => host.docker_get(engine, &format!("/networks/{}", escaped(name)))?.is_some(),
             };
             // Skip networks that no longer exist.
             if exists {

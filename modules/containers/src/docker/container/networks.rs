@@ -181,7 +181,7 @@ pub(super) fn leave(
 ) -> Result<(), ModuleError> {
     let call =
         Call::post(format!("/networks/{}/disconnect", escaped(name)), &json!({"Container": id}));
-    host.tell_engine(engine, &call)?
+    host.docker_modify(engine, &call)?
         .map(|a| a.require(&format!("Error disconnecting container from network {name}")))
         .transpose()
         .map(|_| ())
@@ -192,7 +192,7 @@ fn join(network: &Wanted, id: &str, engine: &Engine, host: &mut Host) -> Result<
     let body = json!({"Container": id, "EndpointConfig": network.endpoint});
     let call = Call::post(format!("/networks/{}/connect", escaped(&network.name)), &body);
     let error_context = format!("Error connecting container to network {}", network.name);
-    host.tell_engine(engine, &call)?.map(|a| a.require(&error_context)).transpose().map(|_| ())
+    host.docker_modify(engine, &call)?.map(|a| a.require(&error_context)).transpose().map(|_| ())
 }
 
 /// Returns the host address for published ports that name none: `default_host_ip`, else the first
@@ -216,7 +216,7 @@ pub(super) fn default_ip(
             continue;
         }
         let network =
-            host.ask_engine(engine, &format!("/networks/{}", escaped(name)))?.unwrap_or_default();
+            host.docker_get(engine, &format!("/networks/{}", escaped(name)))?.unwrap_or_default();
         let option = network
             .get("Options")
             .and_then(|o| o.get("com.docker.network.bridge.host_binding_ipv4"))

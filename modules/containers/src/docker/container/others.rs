@@ -35,7 +35,7 @@ pub(super) fn find(
     if let Some(other) = find_planned(host, name) {
         return Ok(other);
     }
-    let Some(existing) = host.ask_engine(engine, &format!("/containers/{}/json", escaped(name)))?
+    let Some(existing) = host.docker_get(engine, &format!("/containers/{}/json", escaped(name)))?
     else {
         return Ok(ContainerLookup::Missing);
     };

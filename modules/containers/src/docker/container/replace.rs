@@ -91,7 +91,7 @@ impl ContainerTask<'_> {
     /// Renames a container. Succeeds too if it is gone or being removed, as with `auto_remove`.
     fn rename(&self, id: &str, name: &str, host: &mut Host) -> Result<(), ModuleError> {
         let call = Call::new("POST", format!("/containers/{id}/rename?name={}", escaped(name)));
-        let answer = host.tell_engine(&self.engine, &call)?.unwrap_or_default();
+        let answer = host.docker_modify(&self.engine, &call)?.unwrap_or_default();
         let is_being_removed =
             answer.status == 404 || answer.message().contains("marked for removal");
         if is_being_removed {
@@ -112,7 +112,7 @@ impl ContainerTask<'_> {
         let end = Instant::now() + STARTUP_WATCH_TIME;
         while Instant::now() < end {
             let Some(container) =
-                host.ask_engine(&self.engine, &format!("/containers/{id}/json"))?
+                host.docker_get(&self.engine, &format!("/containers/{id}/json"))?
             else {
                 return Ok(());
             };
@@ -141,7 +141,7 @@ impl ContainerTask<'_> {
     /// if it is running.
     pub(super) fn remove_leftover(&self, name: &str, host: &mut Host) -> Result<(), ModuleError> {
         let Some(existing) =
-            host.ask_engine(&self.engine, &format!("/containers/{}/json", escaped(name)))?
+            host.docker_get(&self.engine, &format!("/containers/{}/json", escaped(name)))?
         else {
             return Ok(());
         };
@@ -171,7 +171,7 @@ impl ContainerTask<'_> {
             "DELETE",
             format!("/containers/{}?force=1&v={}", escaped(id), u8::from(volumes)),
         );
-        let answer = host.tell_engine(&self.engine, &call)?.unwrap_or_default();
+        let answer = host.docker_modify(&self.engine, &call)?.unwrap_or_default();
         if answer.status == 404 {
             Ok(())
         } else {
@@ -200,7 +200,7 @@ impl ContainerTask<'_> {
         let name = &self.args.name;
         match self.roll_back(old, host) {
             Ok(()) => {
-                host.take_back();
+                host.discard_last_change();
                 failure.message += &format!("; the container {name} is as it was before");
             }
             Err(other) => {
@@ -224,7 +224,7 @@ impl ContainerTask<'_> {
         let (name, status) = (self.args.name.as_str(), Status::of(old));
         self.force_remove(&new_container_name(name), true, host)?;
         let id = old["Id"].as_str().unwrap_or_default();
-        let now = host.ask_engine(&self.engine, &format!("/containers/{id}/json"))?;
+        let now = host.docker_get(&self.engine, &format!("/containers/{id}/json"))?;
         if now.as_ref().is_none_or(|now| container_name(now) != name) {
             self.force_remove(name, true, host)?;
         }
@@ -276,7 +276,7 @@ impl ContainerTask<'_> {
         let call =
             Call::post(format!("/containers/create?name={}", escaped(&self.args.name)), &body);
         let created = host
-            .tell_engine(&self.engine, &call)?
+            .docker_modify(&self.engine, &call)?
             .unwrap_or_default()
             .require("Error creating container")?
             .json();

@@ -85,7 +85,7 @@ impl ContainerTask<'_> {
             && matches!(Status::of(&existing), Status::Missing | Status::Made)
         {
             // An interrupted replacement leaves the old container under another name.
-            let backup = host.ask_engine(
+            let backup = host.docker_get(
                 &self.engine,
                 &format!("/containers/{}/json", escaped(&old_container_name(name))),
             )?;
@@ -212,7 +212,7 @@ impl ContainerTask<'_> {
                 old: &container,
             };
             let planned = predict_inspection(&basis, &creation, &context, self, after);
-            host.make_so(change, Value::from_json(&planned), |host| {
+            host.perform_change(change, Value::from_json(&planned), |host| {
                 let (id, started) = if new {
                     let id = self.create(&args.name, &creation, host)?;
                     let started = self.run(&id, status, after, false, host)?;

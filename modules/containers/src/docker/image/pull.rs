@@ -89,7 +89,7 @@ pub(crate) fn find(
             known => Some(known.to_json()),
         });
     }
-    host.ask_engine(
+    host.docker_get(
         engine,
         &format!("/images/{}/json", name.split('/').map(escaped).collect::<Vec<_>>().join("/")),
     )
@@ -120,7 +120,7 @@ pub(crate) fn ensure_pulled(
             return Ok(existing.filter(|i| !i.is_null()));
         }
         None if never => {
-            return Err(match host.may_still_come(HostObject::Other) {
+            return Err(match host.pending_creator(HostObject::Other) {
                 Some(why) => ModuleError::Unknown(format!("the image {name} ({why})")),
                 None => missing().into(),
             });
@@ -158,7 +158,7 @@ pub(crate) fn ensure_pulled(
         Value::unknown(format!("the image {name}")),
     );
     let mut image = None;
-    host.make_so(change, Value::unknown(format!("the image {name}")), |host| {
+    host.perform_change(change, Value::unknown(format!("the image {name}")), |host| {
         image = Some(fetch(name, platform, engine, host)?);
         Ok(())
     })?;
@@ -213,7 +213,7 @@ fn remote_digest(
         .map(|auth| ("X-Registry-Auth", auth))
         .into_iter()
         .collect();
-    let answer = host.question_engine(engine, &Call { headers, ..Call::new("GET", path) })?;
+    let answer = host.docker_read(engine, &Call { headers, ..Call::new("GET", path) })?;
     let digest = answer.json()["Descriptor"]["digest"].as_str().map(str::to_string);
     Ok(digest.filter(|_| answer.status < 400))
 }
@@ -239,7 +239,7 @@ fn fetch(
     // A registry can take a long time to send the first byte.
     let request_timeout = Some(engine.timeout.max(Duration::from_secs(600)));
     let answer = host
-        .tell_engine(
+        .docker_modify(
             engine,
             &Call { headers, patience: request_timeout, ..Call::new("POST", path) },
         )?

@@ -47,12 +47,12 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
-    let refused = |halt: ModuleError| halt.telling("can_talk_to_docker", false);
-    let info = host.ask_engine(&engine, "/info").map_err(refused)?.unwrap_or_default();
+    let refused = |halt: ModuleError| halt.with_return_value("can_talk_to_docker", false);
+    let info = host.docker_get(&engine, "/info").map_err(refused)?.unwrap_or_default();
     let mut outcome =
         Outcome::new().with("can_talk_to_docker", true).with("host_info", value(&info));
     if args.disk_usage {
-        let usage = host.ask_engine(&engine, "/system/df")?.unwrap_or_default();
+        let usage = host.docker_get(&engine, "/system/df")?.unwrap_or_default();
         outcome = outcome.with(
             "disk_usage",
             if args.verbose_output {
@@ -99,7 +99,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "/{folder}?filters={}{extra_query}",
             escaped(&filters_parameter(filters.as_ref()).to_string())
         );
-        let answer = host.ask_engine(&engine, &path)?.unwrap_or_default();
+        let answer = host.docker_get(&engine, &path)?.unwrap_or_default();
         let list = if name == "volumes" { &answer["Volumes"] } else { &answer };
         let shown = list
             .as_array()

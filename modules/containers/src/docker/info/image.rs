@@ -28,7 +28,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let names: Vec<String> = match &args.name {
         Some(names) => names.iter().map(|name| with_default_tag(name)).collect(),
         None => {
-            let all = host.ask_engine(&engine, "/images/json")?.unwrap_or_default();
+            let all = host.docker_get(&engine, "/images/json")?.unwrap_or_default();
             all.as_array()
                 .into_iter()
                 .flatten()

@@ -27,7 +27,7 @@ fn inspect_object(
         let outcome = Outcome::new().with("exists", exists);
         return Ok(if exists { outcome.with_unknown(kind) } else { outcome.with(kind, known) });
     }
-    let inspection = host.ask_engine(engine, &format!("/{folder}/{}{tail}", escaped(name)))?;
+    let inspection = host.docker_get(engine, &format!("/{folder}/{}{tail}", escaped(name)))?;
     Ok(Outcome::new()
         .with("exists", inspection.is_some())
         .with(kind, value(&inspection.unwrap_or_default())))

@@ -75,11 +75,11 @@ pub(super) fn members(
     // A container that was connected while stopped records only the network's name, not its ID.
     let filter = escaped(&json!({"network": [network_id, network["Name"]]}).to_string());
     let list = host
-        .ask_engine(engine, &format!("/containers/json?all=1&filters={filter}"))?
+        .docker_get(engine, &format!("/containers/json?all=1&filters={filter}"))?
         .unwrap_or_default();
     let mut members = Vec::new();
     for id in list.as_array().into_iter().flatten().filter_map(|one| one["Id"].as_str()) {
-        let Some(container) = host.ask_engine(engine, &format!("/containers/{id}/json"))? else {
+        let Some(container) = host.docker_get(engine, &format!("/containers/{id}/json"))? else {
             continue;
         };
         let networks = json_at(&container, "NetworkSettings.Networks")
@@ -147,7 +147,7 @@ pub(super) fn create_network(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let answer = host.tell_engine(engine, &Call::post("/networks/create", body))?;
+    let answer = host.docker_modify(engine, &Call::post("/networks/create", body))?;
     let name = body["Name"].as_str().unwrap_or_default();
     let created =
         answer.map(|a| a.require(&format!("cannot create the network {name}"))).transpose()?;
@@ -172,7 +172,7 @@ pub(super) fn connect(
         format!("/networks/{}/connect", escaped(network)),
         &json!({"Container": container_ref, "EndpointConfig": endpoint}),
     );
-    host.tell_engine(engine, &call)?
+    host.docker_modify(engine, &call)?
         .map(|a| a.require(&format!("{container_ref} cannot join the network")))
         .transpose()
         .map(|_| ())
@@ -189,7 +189,7 @@ pub(super) fn disconnect(
         format!("/networks/{}/disconnect", escaped(network)),
         &json!({"Container": container_ref, "Force": true}),
     );
-    host.tell_engine(engine, &call)?
+    host.docker_modify(engine, &call)?
         .map(|a| a.require(&format!("{container_ref} cannot leave the network")))
         .transpose()
         .map(|_| ())
@@ -203,8 +203,8 @@ fn remove(
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     members.iter().try_for_each(|member| disconnect(network, &member.id, engine, host))?;
-    let answer =
-        host.tell_engine(engine, &Call::new("DELETE", format!("/networks/{}", escaped(network))))?;
+    let answer = host
+        .docker_modify(engine, &Call::new("DELETE", format!("/networks/{}", escaped(network))))?;
     answer
         .map(|a| a.require(&format!("cannot remove the network {network}")))
         .transpose()
@@ -232,7 +232,7 @@ pub(super) fn replace(
     let Err(ModuleError::Failed(mut failure)) = done else { return done };
     match restore(old, members, engine, host) {
         Ok(()) => {
-            host.take_back();
+            host.discard_last_change();
             failure.message += &format!("; the network {name} is as it was before");
         }
         Err(ModuleError::Failed(other)) => {
@@ -252,7 +252,7 @@ fn restore(
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     let name = old["Name"].as_str().unwrap_or_default();
-    let now = host.ask_engine(engine, &format!("/networks/{}", escaped(name)))?.unwrap_or_default();
+    let now = host.docker_get(engine, &format!("/networks/{}", escaped(name)))?.unwrap_or_default();
     if now["Id"] != old["Id"] {
         if !now.is_null() {
             remove(name, &self::members(&now, engine, host)?, engine, host)?;
@@ -279,7 +279,7 @@ fn restore(
         create_network(&body, engine, host)?;
     }
     let current_members = self::members(
-        &host.ask_engine(engine, &format!("/networks/{}", escaped(name)))?.unwrap_or_default(),
+        &host.docker_get(engine, &format!("/networks/{}", escaped(name)))?.unwrap_or_default(),
         engine,
         host,
     )?;

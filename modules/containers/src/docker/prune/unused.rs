@@ -28,8 +28,8 @@ pub(super) struct Containers(Vec<Json>);
 
 impl Containers {
     pub(super) fn list(engine: &Engine, host: &mut Host) -> Result<Containers, ModuleError> {
-        let listed = host.ask_engine(engine, "/containers/json?all=1")?.unwrap_or_default();
-        let planned_containers = host.foreseen("container");
+        let listed = host.docker_get(engine, "/containers/json?all=1")?.unwrap_or_default();
+        let planned_containers = host.planned_resources("container");
         let mut all = Vec::new();
         for container in listed.as_array().into_iter().flatten() {
             match planned_containers.iter().find(|(name, _)| *name == name_of(container)) {
@@ -126,7 +126,7 @@ impl Sizes {
         };
         let mut sizes = HashMap::new();
         // Pruning continues even if the sizes are unavailable.
-        collect_sizes(&host.question_engine(engine, &call)?.json(), &mut sizes);
+        collect_sizes(&host.docker_read(engine, &call)?.json(), &mut sizes);
         Ok(Sizes(sizes))
     }
 
@@ -177,8 +177,8 @@ pub(super) fn images(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<Vec<Unused>, ModuleError> {
-    let listed = host.ask_engine(engine, "/images/json")?.unwrap_or_default();
-    let planned_images = host.foreseen("image");
+    let listed = host.docker_get(engine, "/images/json")?.unwrap_or_default();
+    let planned_images = host.planned_resources("image");
     let gone = |name: &str| {
         planned_images.iter().any(|(known, state)| known == name && matches!(state, Value::Null))
     };
@@ -224,10 +224,10 @@ pub(super) fn networks(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<Vec<Unused>, ModuleError> {
-    let listed = host.ask_engine(engine, "/networks")?.unwrap_or_default();
-    let planned_networks = host.foreseen("network");
+    let listed = host.docker_get(engine, "/networks")?.unwrap_or_default();
+    let planned_networks = host.planned_resources("network");
     // Only swarm managers can list services.
-    let services = host.question_engine(engine, &Call::new("GET", "/services"))?;
+    let services = host.docker_read(engine, &Call::new("GET", "/services"))?;
     let services = if services.status < 400 { services.json() } else { Json::Null };
     let mut out = Vec::new();
     for network in listed.as_array().into_iter().flatten() {
@@ -253,7 +253,7 @@ pub(super) fn networks(
                 .any(|n| n["Target"] == id || n["Target"] == name)
         });
         // Some networks contain endpoints of Docker itself, whose keys are not container IDs.
-        let details = host.ask_engine(engine, &format!("/networks/{id}"))?.unwrap_or_default();
+        let details = host.docker_get(engine, &format!("/networks/{id}"))?.unwrap_or_default();
         let has_other_endpoints =
             details["Containers"].as_object().into_iter().flatten().any(|(id, _)| id.len() != 64);
         if !used && !has_other_endpoints {
@@ -278,8 +278,8 @@ pub(super) fn volumes(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<Vec<Unused>, ModuleError> {
-    let listed = host.ask_engine(engine, "/volumes")?.unwrap_or_default();
-    let planned_volumes = host.foreseen("volume");
+    let listed = host.docker_get(engine, "/volumes")?.unwrap_or_default();
+    let planned_volumes = host.planned_resources("volume");
     let named = |volume: &Json| volume["Labels"].get("com.docker.volume.anonymous").is_none();
     let mut out = Vec::new();
     for volume in listed["Volumes"].as_array().into_iter().flatten() {

@@ -109,7 +109,7 @@ pub(super) const SECRET_FIELDS: [&str; 2] = ["JoinTokens", "UnlockKey"];
 
 /// Returns this node's swarm state: `inactive`, `active`, `pending`, `locked` and so on.
 fn local_node_state(engine: &Engine, host: &mut Host) -> Result<String, ModuleError> {
-    let info = host.ask_engine(engine, "/info")?.unwrap_or_default();
+    let info = host.docker_get(engine, "/info")?.unwrap_or_default();
     Ok(json_at(&info, "Swarm.LocalNodeState").as_str().unwrap_or("inactive").to_string())
 }
 
@@ -221,12 +221,12 @@ fn present(
         for (option, _, value) in &settings {
             change = change.field(option, Value::Null, crate::docker::value(value));
         }
-        host.make_so(change, Value::str("active"), |host| {
+        host.perform_change(change, Value::str("active"), |host| {
             let call = Call {
                 patience: Some(Duration::from_secs(120)),
                 ..Call::post("/swarm/init", &body)
             };
-            host.tell_engine(engine, &call)?
+            host.docker_modify(engine, &call)?
                 .map(|a| a.require("Can not create a new Swarm Cluster"))
                 .transpose()
                 .map(|_| ())
@@ -274,8 +274,8 @@ fn present(
         args.rotate_worker_token,
         args.rotate_manager_token
     );
-    host.make_so(change, Value::str("active"), |host| {
-        host.tell_engine(engine, &Call::post(path, &after))?
+    host.perform_change(change, Value::str("active"), |host| {
+        host.docker_modify(engine, &Call::post(path, &after))?
             .map(|a| a.require("Can not update a Swarm Cluster"))
             .transpose()?;
         await_ca_rotation(engine, host)
@@ -298,7 +298,7 @@ fn await_ca_rotation(engine: &Engine, host: &mut Host) -> Result<(), ModuleError
 
 /// Inspects the swarm. Returns `None` if this node is not a manager.
 fn swarm(engine: &Engine, host: &mut Host) -> Result<Option<Json>, ModuleError> {
-    let answer = host.question_engine(engine, &Call::new("GET", "/swarm"))?;
+    let answer = host.docker_read(engine, &Call::new("GET", "/swarm"))?;
     Ok(if answer.status == 200 { Some(answer.json()) } else { None })
 }
 
@@ -312,7 +312,7 @@ fn facts(outcome: Outcome, engine: &Engine, host: &mut Host) -> Result<Outcome, 
     let mut facts = existing.clone();
     facts["UnlockKey"] = Json::Null;
     if json_at(&existing, "Spec.EncryptionConfig.AutoLockManagers") == &json!(true) {
-        let key = host.question_engine(engine, &Call::new("GET", "/swarm/unlockkey"))?.json();
+        let key = host.docker_read(engine, &Call::new("GET", "/swarm/unlockkey"))?.json();
         facts["UnlockKey"] = key["UnlockKey"].clone();
     }
     Ok(outcome.with("swarm_facts", with_secret_fields(&facts, &SECRET_FIELDS)))
@@ -345,10 +345,10 @@ fn join(
     let change = Change::new(Action::Update, "swarm", "swarm")
         .field("state", state, "active")
         .field("managers", Value::Null, others.clone());
-    host.make_so(change, Value::str(PLANNED_JOIN_STATE), |host| {
+    host.perform_change(change, Value::str(PLANNED_JOIN_STATE), |host| {
         let call =
             Call { patience: Some(Duration::from_secs(120)), ..Call::post("/swarm/join", &body) };
-        host.tell_engine(engine, &call)?
+        host.docker_modify(engine, &call)?
             .map(|a| a.require("Can not join the Swarm Cluster"))
             .transpose()?;
         // Joining continues in the background.
@@ -376,12 +376,12 @@ fn leave(
         );
     }
     let change = Change::new(Action::Update, "swarm", "swarm").field("state", state, "inactive");
-    host.make_so(change, Value::str("inactive"), |host| {
+    host.perform_change(change, Value::str("inactive"), |host| {
         let call = Call {
             patience: Some(Duration::from_secs(120)),
             ..Call::new("POST", format!("/swarm/leave?force={}", args.force))
         };
-        host.tell_engine(engine, &call)?
+        host.docker_modify(engine, &call)?
             .map(|a| a.require("This node can not leave the Swarm Cluster"))
             .transpose()
             .map(|_| ())
@@ -399,7 +399,7 @@ fn remove(args: &Args, engine: &Engine, host: &mut Host) -> Result<Outcome, Modu
     let path = format!("/nodes/{}", escaped(id));
     let existing = match host.remembered("swarm node", id) {
         Some(known) => Some(known.to_json()).filter(|node| !node.is_null()),
-        None => host.ask_engine(engine, &path)?,
+        None => host.docker_get(engine, &path)?,
     };
     if existing.is_none() {
         return Ok(Outcome::new().with("actions", Value::list([])));
@@ -409,9 +409,9 @@ fn remove(args: &Args, engine: &Engine, host: &mut Host) -> Result<Outcome, Modu
         "present",
         Value::Null,
     );
-    host.make_so(change, Value::Null, |host| {
+    host.perform_change(change, Value::Null, |host| {
         let call = Call::new("DELETE", format!("{path}?force={}", args.force));
-        host.tell_engine(engine, &call)?
+        host.docker_modify(engine, &call)?
             .map(|a| a.require("Can not remove the node from the Swarm Cluster"))
             .transpose()
             .map(|_| ())

@@ -1,7 +1,7 @@
 //! Compares the changes that the Docker CLI requests for a stack with the swarm's current state.
 
 use crate::docker::{json_at, value};
-use host::clients::docker::rehearsal::Wish;
+use host::clients::docker::rehearsal::InterceptedRequest;
 use protocol::change::Change;
 use protocol::value::Value;
 use serde_json::{Map, Value as Json};
@@ -52,12 +52,12 @@ impl Stack {
 
     /// Adds to `change` a field for everything that these intercepted API requests of Docker's CLI
     /// would alter.
-    pub(super) fn differences(&self, requests: &[Wish], change: Change) -> Change {
+    pub(super) fn differences(&self, requests: &[InterceptedRequest], change: Change) -> Change {
         requests.iter().fold(change, |change, request| self.difference(request, change))
     }
 
     /// Adds to `change` what one intercepted API request would create, delete or alter.
-    fn difference(&self, request: &Wish, change: Change) -> Change {
+    fn difference(&self, request: &InterceptedRequest, change: Change) -> Change {
         let mut parts = request.path.trim_start_matches('/').split(['/', '?']);
         let (kind, id) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
         let noun = kind.trim_end_matches('s');
@@ -226,7 +226,7 @@ mod tests {
         (stack, sent)
     }
 
-    fn fields(stack: &Stack, wish: Wish) -> Vec<(String, String, String)> {
+    fn fields(stack: &Stack, wish: InterceptedRequest) -> Vec<(String, String, String)> {
         let change = stack.differences(&[wish], Change::new(Action::Update, "stack", "app"));
         change
             .fields
@@ -235,8 +235,12 @@ mod tests {
             .collect()
     }
 
-    fn update(body: Json) -> Wish {
-        Wish { method: "POST".into(), path: "/services/s1/update?version=3".into(), body }
+    fn update(body: Json) -> InterceptedRequest {
+        InterceptedRequest {
+            method: "POST".into(),
+            path: "/services/s1/update?version=3".into(),
+            body,
+        }
     }
 
     #[test]
@@ -267,12 +271,20 @@ mod tests {
     #[test]
     fn what_comes_and_goes() {
         let (stack, sent) = service();
-        let made = Wish { method: "POST".into(), path: "/services/create".into(), body: sent };
+        let made = InterceptedRequest {
+            method: "POST".into(),
+            path: "/services/create".into(),
+            body: sent,
+        };
         assert_eq!(
             fields(&stack, made),
             [("service app_web".into(), "None".into(), "web:1".into())]
         );
-        let gone = Wish { method: "DELETE".into(), path: "/services/s1".into(), body: Json::Null };
+        let gone = InterceptedRequest {
+            method: "DELETE".into(),
+            path: "/services/s1".into(),
+            body: Json::Null,
+        };
         assert_eq!(
             fields(&stack, gone),
             [("service app_web".into(), "present".into(), "None".into())]

@@ -28,11 +28,11 @@ pub mod nodes {
 
     fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let engine = args.engine(host)?;
-        let all = host.ask_engine(&engine, "/nodes")?.unwrap_or_default();
+        let all = host.docker_get(&engine, "/nodes")?.unwrap_or_default();
         let all = all.as_array().cloned().unwrap_or_default();
         let found = match (&args.name, args.own) {
             (_, true) => {
-                let info = host.ask_engine(&engine, "/info")?.unwrap_or_default();
+                let info = host.docker_get(&engine, "/info")?.unwrap_or_default();
                 find_nodes(json_at(&info, "Swarm.NodeID").as_str().unwrap_or_default(), &all)
             }
             (Some(names), false) => names.iter().flat_map(|name| find_nodes(name, &all)).collect(),
@@ -84,9 +84,10 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let facts = ["can_talk_to_docker", "docker_swarm_active", "docker_swarm_manager"];
-    let refused =
-        |halt: ModuleError| facts.into_iter().fold(halt, |halt, fact| halt.telling(fact, false));
-    let info = host.ask_engine(&engine, "/info").map_err(refused)?.unwrap_or_default();
+    let refused = |halt: ModuleError| {
+        facts.into_iter().fold(halt, |halt, fact| halt.with_return_value(fact, false))
+    };
+    let info = host.docker_get(&engine, "/info").map_err(refused)?.unwrap_or_default();
     let active = json_at(&info, "Swarm.LocalNodeState") == "active";
     let manager = active && json_at(&info, "Swarm.ControlAvailable") == true;
     let status_flags = [
@@ -100,9 +101,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let failure = status_flags
             .iter()
             .fold(failure, |failure, (name, is_set)| failure.with(name, *is_set));
-        return Err(host.premature(failure));
+        return Err(host.defer_failure(failure));
     }
-    let swarm = host.ask_engine(&engine, "/swarm")?.unwrap_or_default();
+    let swarm = host.docker_get(&engine, "/swarm")?.unwrap_or_default();
     let mut outcome = status_flags
         .iter()
         .fold(Outcome::new(), |outcome, (name, is_set)| outcome.with(name, *is_set))
@@ -117,11 +118,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 "/{what}?filters={}",
                 escaped(&filters_parameter(filters.as_ref()).to_string())
             );
-            let list = host.ask_engine(&engine, &path)?.unwrap_or_default();
+            let list = host.docker_get(&engine, &path)?.unwrap_or_default();
             let hosts = if args.verbose_output || what == "nodes" {
                 Json::Null
             } else {
-                host.ask_engine(&engine, "/nodes")?.unwrap_or_default()
+                host.docker_get(&engine, "/nodes")?.unwrap_or_default()
             };
             let shown = |item: &Json| {
                 if args.verbose_output {
@@ -135,7 +136,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     }
     if args.unlock_key {
-        let key = host.question_engine(&engine, &Call::new("GET", "/swarm/unlockkey"))?.json();
+        let key = host.docker_read(&engine, &Call::new("GET", "/swarm/unlockkey"))?.json();
         outcome = outcome.with("swarm_unlock_key", value(&key["UnlockKey"]).into_secret());
     }
     Ok(outcome)

@@ -52,7 +52,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     {
         return Err(ModuleError::Unknown(format!("the node {key}: the swarm comes first")));
     }
-    let nodes = host.ask_engine(&engine, "/nodes")?.unwrap_or_default();
+    let nodes = host.docker_get(&engine, "/nodes")?.unwrap_or_default();
     let found = find_nodes(key, nodes.as_array().map_or(&[], Vec::as_slice));
     let [node] = found.as_slice() else {
         let message = if found.is_empty() {
@@ -60,7 +60,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         } else {
             format!("several nodes are named {key}: specify the node ID")
         };
-        return Err(host.premature(Failure::new(message)));
+        return Err(host.defer_failure(Failure::new(message)));
     };
     let before = match host.remembered("swarm node", key) {
         Some(known) => known.to_json(),
@@ -97,8 +97,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             format!("/nodes/{}/update?version={}", escaped(id), json_at(node, "Version.Index")),
             &after,
         );
-        host.make_so(change, Value::from_json(&after), |host| {
-            host.tell_engine(&engine, &call)?
+        host.perform_change(change, Value::from_json(&after), |host| {
+            host.docker_modify(&engine, &call)?
                 .map(|a| a.require(&format!("Failed to update node {key}")))
                 .transpose()
                 .map(|_| ())
@@ -107,6 +107,6 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if host.remembered("swarm node", key).is_some() {
         return Ok(Outcome::new().with_unknown("node"));
     }
-    let node = host.ask_engine(&engine, &format!("/nodes/{}", escaped(id)))?.unwrap_or_default();
+    let node = host.docker_get(&engine, &format!("/nodes/{}", escaped(id)))?.unwrap_or_default();
     Ok(Outcome::new().with("node", value(&node)))
 }

@@ -64,7 +64,11 @@ pub(super) fn converge(
                 &memory,
                 *name,
             );
-            host.make_so(change.field("content", "(other)", "(new)"), digest.into(), |_| Ok(()))?;
+            host.perform_change(
+                change.field("content", "(other)", "(new)"),
+                digest.into(),
+                |_| Ok(()),
+            )?;
         }
         return Ok(if wanted.present {
             Outcome::new().with_unknown(&format!("{kind}_id"))
@@ -74,8 +78,10 @@ pub(super) fn converge(
     }
     let mut existing = list(wanted, engine, host)?;
     let remove = |one: &Existing, host: &mut Host| {
-        let answer = host
-            .tell_engine(engine, &Call::new("DELETE", format!("/{kind}s/{}", escaped(&one.id))))?;
+        let answer = host.docker_modify(
+            engine,
+            &Call::new("DELETE", format!("/{kind}s/{}", escaped(&one.id))),
+        )?;
         answer
             .map(|a| a.require(&format!("Error removing {kind} {}", one.name)))
             .transpose()
@@ -85,7 +91,7 @@ pub(super) fn converge(
         if !existing.is_empty() {
             let change =
                 Change::new(Action::Delete, &memory, *name).field("state", "present", Value::Null);
-            host.make_so(change, Value::Null, |host| {
+            host.perform_change(change, Value::Null, |host| {
                 existing.iter().try_for_each(|one| remove(one, host))
             })?;
         }
@@ -134,7 +140,7 @@ pub(super) fn converge(
         Change::new(if newest.is_some() { Action::Update } else { Action::Create }, &memory, *name)
             .field("sha224", before, digest.as_str());
     let mut id = String::new();
-    host.make_so(change, Value::str(&digest), |host| {
+    host.perform_change(change, Value::str(&digest), |host| {
         let old = if wanted.rolling { Vec::new() } else { std::mem::take(&mut existing) };
         if !old.is_empty() {
             // The old object must be deleted to free its name, and a secret cannot be restored. So
@@ -154,7 +160,7 @@ pub(super) fn converge(
             existing.len().saturating_sub(usize::try_from(wanted.keep.max(1) - 1).unwrap_or(0));
         if wanted.rolling && wanted.keep >= 0 {
             for one in existing.iter().take(excess_count) {
-                host.tell_engine(
+                host.docker_modify(
                     engine,
                     &Call::new("DELETE", format!("/{kind}s/{}", escaped(&one.id))),
                 )?;
@@ -177,7 +183,7 @@ fn create(
     host: &mut Host,
 ) -> Result<String, ModuleError> {
     let answer = host
-        .tell_engine(engine, &Call::post(format!("/{kind}s/create"), body))?
+        .docker_modify(engine, &Call::post(format!("/{kind}s/create"), body))?
         .unwrap_or_default();
     let created = answer
         .require(&format!("Error creating {kind} {}", body["Name"].as_str().unwrap_or_default()))?
@@ -262,13 +268,13 @@ fn list(
     host: &mut Host,
 ) -> Result<Vec<Existing>, ModuleError> {
     let filter = json!({"name": [wanted.name]}).to_string();
-    let answer = host.question_engine(
+    let answer = host.docker_read(
         engine,
         &Call::new("GET", format!("/{}s?filters={}", wanted.kind, escaped(&filter))),
     )?;
     if answer.status == 503 {
         // The node is not a swarm manager. In a plan, an earlier task may make it one.
-        return Err(host.premature(Failure::new(format!(
+        return Err(host.defer_failure(Failure::new(format!(
             "Error accessing {}s: {}",
             wanted.kind,
             answer.message()

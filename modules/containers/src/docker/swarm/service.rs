@@ -278,7 +278,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let id = existing["ID"].as_str().unwrap_or_default().to_string();
     let remove = |host: &mut Host| {
         let call = Call::new("DELETE", format!("/services/{}", escaped(&id)));
-        host.tell_engine(&engine, &call)?
+        host.docker_modify(&engine, &call)?
             .map(|a| a.require(&format!("cannot remove the service {key}")))
             .transpose()
             .map(|_| ())
@@ -292,7 +292,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "present",
             Value::Null,
         );
-        host.make_so(change, Value::Null, remove)?;
+        host.perform_change(change, Value::Null, remove)?;
         return Ok(answer(Vec::new(), false, Value::map::<&str>([])));
     }
     if args.image.is_none() {
@@ -362,7 +362,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         + i64::from(args.force_update);
     spec::set_at_path(&mut wanted, "TaskTemplate.ForceUpdate", json!(count));
     let planned_state = json!({"ID": "", "Spec": wanted, "Planned": parts.iter().map(|p| (p.path.to_string(), p.wanted.clone())).collect::<serde_json::Map<_, _>>()});
-    host.make_so(change, Value::from_json(&planned_state), |host| {
+    host.perform_change(change, Value::from_json(&planned_state), |host| {
         let path = if existing.is_null() || must_recreate {
             if must_recreate {
                 remove(host)?;
@@ -382,7 +382,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .map(|auth| ("X-Registry-Auth", auth))
             .into_iter()
             .collect();
-        let answer = host.tell_engine(&engine, &Call { headers, ..Call::post(path, &wanted) })?;
+        let answer = host.docker_modify(&engine, &Call { headers, ..Call::post(path, &wanted) })?;
         let answer = answer
             .map(|a| a.require(&format!("cannot create or update the service {key}")))
             .transpose();
@@ -390,7 +390,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Err(ModuleError::Failed(mut failure)) if must_recreate => {
                 // The old service was deleted because its mode is immutable and names are unique.
                 // Try to restore it.
-                let back = host.tell_engine(&engine, &Call::post("/services/create", now))?;
+                let back = host.docker_modify(&engine, &Call::post("/services/create", now))?;
                 if back.is_some_and(|answer| answer.status < 400) {
                     failure.message += &format!("; the service {key} is as it was before");
                 }
@@ -424,12 +424,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Returns the service with this name, or null if there is none.
 fn find_service(name: &str, engine: &Engine, host: &mut Host) -> Result<Json, ModuleError> {
     let filter = json!({"name": [name]}).to_string();
-    let answer = host.question_engine(
+    let answer = host.docker_read(
         engine,
         &Call::new("GET", format!("/services?filters={}", escaped(&filter))),
     )?;
     if answer.status == 503 {
-        return Err(host.premature(
+        return Err(host.defer_failure(
             Failure::new(answer.message())
                 .hint("services can only be managed on a swarm manager: see `docker_swarm`"),
         ));

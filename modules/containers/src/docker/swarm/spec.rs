@@ -225,10 +225,10 @@ fn image(
         "/distribution/{}/json",
         full.split('/').map(escaped).collect::<Vec<_>>().join("/")
     );
-    let answer = host.question_engine(engine, &Call::new("GET", path))?;
+    let answer = host.docker_read(engine, &Call::new("GET", path))?;
     if answer.status >= 400 {
         // In a plan, an earlier task may push the image.
-        return Err(host.premature(Failure::new(format!(
+        return Err(host.defer_failure(Failure::new(format!(
             "Error looking for an image named {name}: {}",
             answer.message()
         ))));
@@ -346,14 +346,13 @@ fn network(given: &Value, engine: &Engine, host: &mut Host) -> Result<Json, Modu
         ),
         None => (text(given), None),
     };
-    let existing = host.ask_engine(engine, &format!("/networks/{}", escaped(&name)))?;
+    let existing = host.docker_get(engine, &format!("/networks/{}", escaped(&name)))?;
     let id = match existing.as_ref().and_then(|n| n["Id"].as_str()) {
         Some(id) => id.to_string(),
         None if host.remembered("network", &name).is_some() => name,
         None => {
-            return Err(
-                host.premature(Failure::new(format!("Could not find a network named: {name}.")))
-            );
+            return Err(host
+                .defer_failure(Failure::new(format!("Could not find a network named: {name}."))));
         }
     };
     let mut out = json!({"Target": id});
@@ -444,7 +443,7 @@ fn secret_or_config_ref(
         None => {
             let filter = json!({"name": [name]}).to_string();
             let found = host
-                .ask_engine(engine, &format!("/{kind}s?filters={}", escaped(&filter)))?
+                .docker_get(engine, &format!("/{kind}s?filters={}", escaped(&filter)))?
                 .unwrap_or_default();
             let one = found
                 .as_array()
@@ -455,7 +454,7 @@ fn secret_or_config_ref(
                 Some(id) => id.to_string(),
                 None if host.remembered(&format!("swarm {kind}"), &name).is_some() => name.clone(),
                 None => {
-                    return Err(host.premature(Failure::new(format!(
+                    return Err(host.defer_failure(Failure::new(format!(
                         "Could not find a {kind} named \"{name}\""
                     ))));
                 }

@@ -4,7 +4,7 @@ use super::difference::Stack;
 use crate::arguments;
 use crate::docker::{json_at, with_secret_fields};
 use contract::module;
-use host::clients::docker::rehearsal::Wish;
+use host::clients::docker::rehearsal::InterceptedRequest;
 use host::clients::docker::{Call, Engine, escaped};
 use host::files::edit::temporary::write;
 use host::processes::environment::PrivateFolder;
@@ -91,7 +91,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(Outcome::new().with("stack_spec_diff", Value::map::<&str>([])).with("rc", 0));
     }
     let mut output = Output::default();
-    host.make_so(change, Value::Bool(true), |host| {
+    host.perform_change(change, Value::Bool(true), |host| {
         let done = host.perform(&deploy_command(
             args,
             &program,
@@ -141,7 +141,7 @@ fn engine_for_context(
 ) -> Result<Engine, ModuleError> {
     let output = host.query(&Command::new([program, "context", "inspect", context]))?;
     if !output.success() {
-        return Err(host.premature(Failure::new(output.errors().trim())));
+        return Err(host.defer_failure(Failure::new(output.errors().trim())));
     }
     let described: Json = serde_json::from_str(&output.text()).unwrap_or_default();
     let (context, docker) = (&described[0], &described[0]["Endpoints"]["docker"]);
@@ -223,7 +223,7 @@ fn dry_run_deploy(
     files: &[PathBuf],
     engine: &Engine,
     host: &mut Host,
-) -> Result<Vec<Wish>, ModuleError> {
+) -> Result<Vec<InterceptedRequest>, ModuleError> {
     let stage = host.files().stage(files)?;
     let places: Vec<PathBuf> = files.iter().map(|file| stage.place(file)).collect();
     let (output, requests) = host.rehearse(engine, |address| {
@@ -234,9 +234,11 @@ fn dry_run_deploy(
             "docker stack up failed: {}",
             stage.unmasked(output.errors().trim())
         ));
-        return Err(host.premature(failure.with("rc", output.code).with("stderr", output.errors())));
+        return Err(
+            host.defer_failure(failure.with("rc", output.code).with("stderr", output.errors()))
+        );
     }
-    let real = |request: Wish| Wish {
+    let real = |request: InterceptedRequest| InterceptedRequest {
         body: serde_json::from_str(&stage.unmasked(&request.body.to_string()))
             .unwrap_or(Json::Null),
         ..request
@@ -253,10 +255,10 @@ fn inspect_stack(stack: &str, engine: &Engine, host: &mut Host) -> Result<Stack,
     let filter =
         escaped(&json!({"label": [format!("com.docker.stack.namespace={stack}")]}).to_string());
     let mut list = |path: String| {
-        let answer = host.question_engine(engine, &Call::new("GET", path))?;
+        let answer = host.docker_read(engine, &Call::new("GET", path))?;
         if answer.status == 503 {
             let hint = "stacks can only be deployed on a swarm manager: see `docker_swarm`";
-            return Err(host.premature(Failure::new(answer.message()).hint(hint)));
+            return Err(host.defer_failure(Failure::new(answer.message()).hint(hint)));
         }
         Ok(answer.require("cannot list the stack")?.json().as_array().cloned().unwrap_or_default())
     };
@@ -293,7 +295,7 @@ fn remove(
             .chain(place.iter().map(String::as_str))
             .chain(["stack", "rm", &args.name]),
     );
-    host.make_so(change, Value::Bool(false), |host| {
+    host.perform_change(change, Value::Bool(false), |host| {
         let mut done = host.perform(&command)?.unwrap_or_default();
         for _ in 0..args.absent_retries {
             if inspect_stack(&args.name, engine, host)?.is_empty(&args.name) {

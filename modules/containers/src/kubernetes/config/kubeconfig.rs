@@ -287,7 +287,7 @@ fn token(user: &Entry, host: &mut Host) -> Result<Option<String>, ModuleError> {
         .filter(|token| !token.is_empty());
     match read.or(inline_token) {
         Some(token) => Ok(Some(token)),
-        None => Err(host.premature(Failure::new(format!(
+        None => Err(host.defer_failure(Failure::new(format!(
             "the kubeconfig's {} has no token: there is none in {}",
             user.title,
             path.display()
@@ -309,7 +309,7 @@ fn certificate(user: &Entry, base: &mut Request, host: &mut Host) -> Result<(), 
     }
     let mut content = |path: PathBuf| match host.files().read(&path)? {
         Some(bytes) => Ok(bytes.to_vec()),
-        None => Err(host.premature(Failure::new(format!(
+        None => Err(host.defer_failure(Failure::new(format!(
             "the kubeconfig's {}: there is no {}",
             user.title,
             path.display()

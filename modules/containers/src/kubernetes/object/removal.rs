@@ -71,7 +71,7 @@ pub(super) fn remove(
     let kind = object.kind.kind.as_str();
     let change =
         Change::new(Action::Delete, kind, object.title()).field("state", "present", Value::Null);
-    host.make_so(change, Value::Null, |host| api.remove(object, &options, host))?;
+    host.perform_change(change, Value::Null, |host| api.remove(object, &options, host))?;
     if object.kind.defines_kinds() {
         api.mark_definition_deleted(live_object);
     }

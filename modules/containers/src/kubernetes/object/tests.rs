@@ -29,7 +29,7 @@ fn made_changed_and_removed() {
     bench.run(false, &MODULE, map(&server, json!({"a": "1"}))).result.unwrap();
     assert_eq!(server.paths(), before, "a plan changes nothing");
     let (outcome, changes) =
-        bench.law_ignoring_result(&MODULE, map(&server, json!({"a": "1", "b": "2"})));
+        bench.assert_converges_ignoring_result(&MODULE, map(&server, json!({"a": "1", "b": "2"})));
     assert_eq!(
         (changes[0].action, changes[0].kind.as_str(), changes[0].name.as_str()),
         (Action::Create, "ConfigMap", "shop/web")
@@ -43,11 +43,14 @@ fn made_changed_and_removed() {
     let mut there = server.get(MAP).unwrap();
     there["data"]["theirs"] = json!("x");
     server.put(MAP, there);
-    let (_, changes) = bench.law_ignoring_result(&MODULE, map(&server, json!({"a": "3"})));
+    let (_, changes) =
+        bench.assert_converges_ignoring_result(&MODULE, map(&server, json!({"a": "3"})));
     assert_eq!(names(&changes), ["data.a", "data.b"]);
     assert_eq!(server.get(MAP).unwrap()["data"], json!({"a": "3", "theirs": "x"}));
-    let (_, changes) =
-        bench.law_ignoring_result(&MODULE, with(map(&server, json!({})), "state", json!("absent")));
+    let (_, changes) = bench.assert_converges_ignoring_result(
+        &MODULE,
+        with(map(&server, json!({})), "state", json!("absent")),
+    );
     assert_eq!((changes[0].action, server.get(MAP)), (Action::Delete, None));
 }
 
@@ -61,7 +64,7 @@ fn yaml_of_many_objects_in_a_namespace_that_is_new() {
             - {apiVersion: apps/v1, kind: Deployment, metadata: {name: web, namespace: new}, spec: {replicas: 2}}\n",
     );
     let args = json!({"host": server.url, "src": "/scratch/shop.yaml", "wait": true, "wait_sleep": 1, "wait_timeout": 3});
-    let (outcome, changes) = bench.law_ignoring_result(&MODULE, args.clone());
+    let (outcome, changes) = bench.assert_converges_ignoring_result(&MODULE, args.clone());
     assert_eq!(
         changes.iter().map(|c| c.name.as_str()).collect::<Vec<_>>(),
         ["new", "new/a", "new/web"]
@@ -92,7 +95,7 @@ fn names_for_content_and_from_the_server() {
         );
     }
     let (server, mut bench) = (Server::start(), Bench::new());
-    let (_, changes) = bench.law_ignoring_result(
+    let (_, changes) = bench.assert_converges_ignoring_result(
         &MODULE,
         with(map(&server, json!({"a": "1"})), "append_hash", json!(true)),
     );
@@ -111,8 +114,8 @@ fn names_for_content_and_from_the_server() {
     );
     let all = json!({"host": server.url, "namespace": "shop", "kind": "ConfigMap", "state": "absent", "delete_all": true});
     let labelled = with(all.clone(), "label_selectors", json!(["app=shop"]));
-    assert_eq!(bench.law_ignoring_result(&MODULE, labelled).1.len(), 1);
-    assert_eq!(bench.law_ignoring_result(&MODULE, all).1.len(), 1);
+    assert_eq!(bench.assert_converges_ignoring_result(&MODULE, labelled).1.len(), 1);
+    assert_eq!(bench.assert_converges_ignoring_result(&MODULE, all).1.len(), 1);
 }
 
 #[test]
@@ -152,11 +155,11 @@ fn pruning_takes_only_its_own() {
     let (server, mut bench) = (Server::start(), Bench::new());
     let one = |name: &str| json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, "labels": {"app": "shop"}}, "data": {}});
     let args = |names: &[&str]| json!({"host": server.url, "namespace": "shop", "definition": names.iter().map(|n| one(n)).collect::<Vec<_>>(), "prune": true, "label_selectors": ["app=shop"]});
-    bench.law_ignoring_result(&MODULE, args(&["a", "b"]));
+    bench.assert_converges_ignoring_result(&MODULE, args(&["a", "b"]));
     let mut theirs = one("theirs");
     theirs["metadata"]["managedFields"] = json!([{"manager": "kubectl", "operation": "Update"}]);
     server.put("/api/v1/namespaces/shop/configmaps/theirs", theirs);
-    let (_, changes) = bench.law_ignoring_result(&MODULE, args(&["a"]));
+    let (_, changes) = bench.assert_converges_ignoring_result(&MODULE, args(&["a"]));
     assert_eq!(
         changes.iter().map(|c| (c.action, c.name.as_str())).collect::<Vec<_>>(),
         [(Action::Delete, "shop/b")]
@@ -216,12 +219,12 @@ fn patches_and_replacements() {
     let (server, mut bench) = (Server::start(), Bench::new());
     let patch = with(map(&server, json!({"a": "9"})), "state", json!("patched"));
     assert_eq!(
-        bench.law_ignoring_result(&MODULE, patch.clone()).1,
+        bench.assert_converges_ignoring_result(&MODULE, patch.clone()).1,
         [],
         "what is not there is not patched"
     );
     bench.apply(&MODULE, map(&server, json!({"a": "1", "b": "2"})));
-    assert_eq!(names(&bench.law_ignoring_result(&MODULE, patch).1), ["data.a"]);
+    assert_eq!(names(&bench.assert_converges_ignoring_result(&MODULE, patch).1), ["data.a"]);
     assert_eq!(server.get(MAP).unwrap()["data"], json!({"a": "9", "b": "2"}));
 }
 
@@ -289,7 +292,7 @@ fn objects_are_replaced_and_failures_told_at_the_end() {
     let mut there = server.get(MAP).unwrap();
     there["data"]["theirs"] = json!("x");
     server.put(MAP, there);
-    let (outcome, _) = bench.law_ignoring_result(
+    let (outcome, _) = bench.assert_converges_ignoring_result(
         &MODULE,
         with(
             with(map(&server, json!({"a": "2"})), "force", json!(true)),
@@ -447,12 +450,13 @@ fn a_kind_and_its_objects_at_once() {
         json!({"apiVersion": "v1", "kind": "cm", "metadata": {"name": "one"}, "data": {"a": "1"}});
     let args =
         json!({"host": server.url, "namespace": "shop", "definition": [definition, gadget, after]});
-    let (_, changes) = bench.law_ignoring_result(&MODULE, args.clone());
+    let (_, changes) = bench.assert_converges_ignoring_result(&MODULE, args.clone());
     assert_eq!(
         changes.iter().map(|change| change.name.as_str()).collect::<Vec<_>>(),
         ["gadgets.example.net", "shop/one", "shop/one"]
     );
-    let (_, changes) = bench.law_ignoring_result(&MODULE, with(args, "state", json!("absent")));
+    let (_, changes) =
+        bench.assert_converges_ignoring_result(&MODULE, with(args, "state", json!("absent")));
     assert_eq!(changes.len(), 2, "objects go with their kind");
 }
 
@@ -479,8 +483,11 @@ fn what_a_secret_no_longer_declares_goes() {
         let definition = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "sd"}, "stringData": data});
         json!({"host": server.url, "namespace": "shop", "definition": definition})
     };
-    bench.law_ignoring_result(&MODULE, secret(json!({"a": "1", "b": "2"})));
-    assert_eq!(bench.law_ignoring_result(&MODULE, secret(json!({"a": "1"}))).1.len(), 1);
+    bench.assert_converges_ignoring_result(&MODULE, secret(json!({"a": "1", "b": "2"})));
+    assert_eq!(
+        bench.assert_converges_ignoring_result(&MODULE, secret(json!({"a": "1"}))).1.len(),
+        1
+    );
     assert_eq!(
         server.get("/api/v1/namespaces/shop/secrets/sd").unwrap()["data"],
         json!({"a": "MQ=="})
@@ -539,7 +546,7 @@ fn what_there_is() {
         (json!({"label_selectors": ["app=shop"]}), 1),
         (json!({"label_selectors": ["app=x"]}), 0),
     ] {
-        let (outcome, changes) = bench.law(info, look(more.clone()));
+        let (outcome, changes) = bench.assert_converges(info, look(more.clone()));
         let found = outcome.returns["resources"].as_list().unwrap().len();
         assert_eq!((found, changes.len()), (count, 0), "{more}");
     }

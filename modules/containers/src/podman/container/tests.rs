@@ -28,18 +28,21 @@ fn containers_are_made_started_changed_and_removed() {
     let fields = |changes: &[Change]| {
         changes[0].fields.iter().map(|field| field.name.clone()).collect::<Vec<_>>().join(" ")
     };
-    assert_eq!(fields(&bench.law(&MODULE, args("80:80", 1, "started")).1), "image state");
+    assert_eq!(
+        fields(&bench.assert_converges(&MODULE, args("80:80", 1, "started")).1),
+        "image state"
+    );
     assert!(
         bench.read("made").is_some_and(|made| made.contains("--env=A\"")),
         "values are no words of the command"
     );
-    assert_eq!(fields(&bench.law(&MODULE, args("81:80", 1, "started")).1), "publish");
-    assert_eq!(fields(&bench.law(&MODULE, args("81:80", 2, "started")).1), "env");
-    assert_eq!(fields(&bench.law(&MODULE, args("81:80", 2, "stopped")).1), "state");
+    assert_eq!(fields(&bench.assert_converges(&MODULE, args("81:80", 1, "started")).1), "publish");
+    assert_eq!(fields(&bench.assert_converges(&MODULE, args("81:80", 2, "started")).1), "env");
+    assert_eq!(fields(&bench.assert_converges(&MODULE, args("81:80", 2, "stopped")).1), "state");
     assert_eq!(
         fields(
             &bench
-                .law(
+                .assert_converges(
                     &MODULE,
                     json!({"name": "web", "state": "absent", "executable": "/scratch/podman"})
                 )

@@ -117,14 +117,14 @@ impl Host {
     /// # Errors
     /// Fails if the engine rejects the request or is unreachable. In a plan, an unreachable engine
     /// or a 503 may give an unknown result instead, since earlier tasks may start the engine.
-    pub fn ask_engine(&mut self, engine: &Engine, path: &str) -> Result<Option<Json>, ModuleError> {
+    pub fn docker_get(&mut self, engine: &Engine, path: &str) -> Result<Option<Json>, ModuleError> {
         let answer = self.call(engine, &Call::new("GET", path))?;
         if answer.status == 404 {
             return Ok(None);
         }
         if answer.status == 503 {
             // The engine is not in a swarm, or is not a manager. Earlier tasks may change that.
-            return Err(self.premature(Failure::new(answer.message())));
+            return Err(self.defer_failure(Failure::new(answer.message())));
         }
         Ok(Some(
             answer
@@ -138,13 +138,13 @@ impl Host {
 
     /// Sends a read-only request to the Docker Engine, in plans too, and returns the response
     /// regardless of its status.
-    pub fn question_engine(&mut self, engine: &Engine, call: &Call) -> Result<Answer, ModuleError> {
+    pub fn docker_read(&mut self, engine: &Engine, call: &Call) -> Result<Answer, ModuleError> {
         self.call(engine, call)
     }
 
     /// Sends a modifying request to the Docker Engine, as part of a recorded change, and returns
     /// the response regardless of its status. In a plan, sends nothing and returns `None`.
-    pub fn tell_engine(
+    pub fn docker_modify(
         &mut self,
         engine: &Engine,
         call: &Call,
@@ -158,7 +158,7 @@ impl Host {
 
     /// Records a change and carries it out with `work`. A plan stores `becomes` in the overlay as
     /// the resource's state instead.
-    pub fn make_so(
+    pub fn perform_change(
         &mut self,
         change: Change,
         becomes: Value,
@@ -176,7 +176,7 @@ impl Host {
 
     /// Stores `becomes` in the overlay as the planned state of a resource. Does nothing in an
     /// apply.
-    pub fn foresee(&mut self, kind: &str, name: &str, becomes: Value) {
+    pub fn set_planned_state(&mut self, kind: &str, name: &str, becomes: Value) {
         if !self.is_live() {
             self.overlay().set_state(kind, name, becomes);
         }
@@ -184,7 +184,7 @@ impl Host {
 
     /// Returns the name and planned state of each resource of a kind that this plan creates,
     /// changes or removes. The state of a removed resource is null.
-    pub fn foreseen(&mut self, kind: &str) -> Vec<(String, Value)> {
+    pub fn planned_resources(&mut self, kind: &str) -> Vec<(String, Value)> {
         if self.is_live() {
             return Vec::new();
         }
@@ -198,7 +198,8 @@ impl Host {
     /// created anything that is later found missing.
     pub fn unpredicted(&mut self, change: Change) {
         if !self.is_live() {
-            self.overlay().add_maker(format!("`{}`", change.name), PossibleEffects::Anything);
+            self.overlay()
+                .add_possible_creator(format!("`{}`", change.name), PossibleEffects::Anything);
         }
         self.record(change);
     }
@@ -209,7 +210,7 @@ impl Host {
         engine.send_request(call, self.time_left()).or_else(|why| self.simulate_planned_engine(engine, call).ok_or(why)).map_err(|why| {
             let failure =
                 Failure::new(format!("Error connecting: Error while fetching server API version: cannot reach the Docker Engine at {why}"));
-            self.premature(failure.hint("is Docker running, and does this user have access to it? Set `docker_host` to use another engine"))
+            self.defer_failure(failure.hint("is Docker running, and does this user have access to it? Set `docker_host` to use another engine"))
         })
     }
 }

@@ -26,7 +26,7 @@ impl Host {
         if self.is_live() || call.method != "GET" || !is_own || !is_new {
             return None;
         }
-        self.overlay().maker_of(HostObject::Program("dockerd"))?;
+        self.overlay().possible_creator_of(HostObject::Program("dockerd"))?;
         Some(empty_engine_response(call.path.split('?').next().unwrap_or_default()))
     }
 }

@@ -11,12 +11,15 @@ use std::os::unix::net::{UnixListener, UnixStream};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+#[doc(hidden)]
+pub use crate::compat::clients_docker_rehearsal::*;
+
 /// How long the proxy waits for a request on an open connection.
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A modifying request that the proxy intercepted.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Wish {
+pub struct InterceptedRequest {
     /// The HTTP method, such as `POST` or `DELETE`.
     pub method: String,
     /// The path and query without the API version, such as `/services/create`.
@@ -36,7 +39,7 @@ impl Host {
         &mut self,
         engine: &Engine,
         program: impl FnOnce(&str) -> Command,
-    ) -> Result<(Output, Vec<Wish>), ModuleError> {
+    ) -> Result<(Output, Vec<InterceptedRequest>), ModuleError> {
         let folder = PrivateFolder::new()?;
         let socket = folder.path().join("docker.sock");
         let listener = UnixListener::bind(&socket)
@@ -73,7 +76,7 @@ fn serve_proxy(
     engine: &Engine,
     to_be: bool,
     over: &AtomicBool,
-) -> Vec<Wish> {
+) -> Vec<InterceptedRequest> {
     let mut wishes = Vec::new();
     for stream in listener.incoming() {
         if over.load(Ordering::SeqCst) {
@@ -91,7 +94,7 @@ fn handle_request(
     mut stream: UnixStream,
     engine: &Engine,
     to_be: bool,
-    wishes: &mut Vec<Wish>,
+    wishes: &mut Vec<InterceptedRequest>,
 ) -> std::io::Result<()> {
     stream.set_read_timeout(Some(READ_TIMEOUT))?;
     let mut reader = BufReader::new(stream.try_clone()?);
@@ -120,7 +123,7 @@ fn handle_request(
         "GET" => forward_query(engine, to_be, "GET", path, wishes),
         "HEAD" => forward_query(engine, to_be, "HEAD", path, wishes),
         _ => {
-            let wish = Wish {
+            let wish = InterceptedRequest {
                 method: method.into(),
                 path: strip_api_version(path).into(),
                 body: serde_json::from_slice(&body).unwrap_or_default(),
@@ -160,7 +163,7 @@ fn forward_query(
     to_be: bool,
     method: &'static str,
     path: &str,
-    wishes: &[Wish],
+    wishes: &[InterceptedRequest],
 ) -> Answer {
     let mut answer = match engine.send_request(&Call::new(method, path), None) {
         Ok(answer) => answer,
@@ -201,7 +204,7 @@ fn forward_query(
 }
 
 /// Returns the response that the engine would give if it had carried out the intercepted request.
-fn fake_success(wish: &Wish) -> Answer {
+fn fake_success(wish: &InterceptedRequest) -> Answer {
     let is_create = wish.path.ends_with("/create");
     let body = if is_create {
         json!({"ID": placeholder_id(wish), "Id": placeholder_id(wish)})
@@ -217,7 +220,7 @@ fn fake_success(wish: &Wish) -> Answer {
 }
 
 /// Returns the placeholder ID `new-<name>` for an object whose creation was intercepted.
-fn placeholder_id(wish: &Wish) -> String {
+fn placeholder_id(wish: &InterceptedRequest) -> String {
     format!("new-{}", wish.body["Name"].as_str().unwrap_or_default())
 }
 

@@ -35,13 +35,13 @@ fn proxy_from_environment(request: &Request, uri: &Uri) -> Option<ureq::Proxy> {
     let address =
         either(&format!("{}_proxy", uri.scheme_str()?)).or_else(|| either("all_proxy"))?;
     let port = uri.port_u16().unwrap_or(if uri.scheme_str() == Some("https") { 443 } else { 80 });
-    let is_spared =
-        either("no_proxy").is_some_and(|list| spares(&list, uri.host().unwrap_or_default(), port));
+    let is_spared = either("no_proxy")
+        .is_some_and(|list| matches_no_proxy(&list, uri.host().unwrap_or_default(), port));
     if is_spared { None } else { ureq::Proxy::new(&address).ok() }
 }
 
 /// Returns true if a list in `no_proxy` format matches the host, or this port on the host.
-pub fn spares(list: &str, host: &str, port: u16) -> bool {
+pub fn matches_no_proxy(list: &str, host: &str, port: u16) -> bool {
     let bare = |host: &str| host.trim_matches(['[', ']']).to_ascii_lowercase();
     let host = bare(host);
     let names = |entry: &str| {

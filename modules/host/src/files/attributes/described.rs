@@ -44,14 +44,14 @@ impl Host {
             .with("mode", mode_text(stat.mode))
             .with("state", state_name(&stat))
             .with("size", size);
-        self.veil_uncertain(path, &mut outcome.returns);
+        self.mark_uncertain_values(path, &mut outcome.returns);
         Ok(outcome)
     }
 
     /// In a plan, marks the uncertain return values in `result` (mode, owner, size, checksum and so
     /// on) as unknown. A value is uncertain if something else may have created the path and no task
     /// has declared it.
-    pub fn veil_uncertain(&mut self, path: &Path, result: &mut Map) {
+    pub fn mark_uncertain_values(&mut self, path: &Path, result: &mut Map) {
         let (assumed, is_open) = self.files().uncertain_attributes(path);
         let of_mode = [
             "mode", "wusr", "rusr", "xusr", "wgrp", "rgrp", "xgrp", "woth", "roth", "xoth",

@@ -129,7 +129,7 @@ pub fn names(letters: &str) -> Vec<&'static str> {
 impl Files<'_> {
     /// Returns the attributes of `path` as letters, or `None` if its file system does not support
     /// them.
-    pub fn letters(&mut self, path: &Path, stat: &Stat) -> Option<String> {
+    pub fn attribute_letters(&mut self, path: &Path, stat: &Stat) -> Option<String> {
         let at = self.followed(path).ok()?;
         self.flags(&at, stat).map(letters)
     }

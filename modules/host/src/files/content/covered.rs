@@ -1,9 +1,9 @@
 //! Redacts secrets in the file contents that a change displays.
 
-use super::wanted::SHOWN;
+use super::wanted::MAX_DISPLAYED_BYTES;
 use crate::Host;
 use crate::files::encoding::readable;
-use protocol::value::COVER;
+use protocol::value::SECRET_PLACEHOLDER;
 use std::collections::HashMap;
 
 /// The text that a module run writes, with its secrets redacted.
@@ -11,7 +11,7 @@ pub(in crate::files) struct RedactedText(String);
 
 impl Host {
     /// Sets the redacted version of the text that this module run writes, to be shown in its diff.
-    pub fn show_covered(&mut self, text: String) {
+    pub fn set_redacted_content(&mut self, text: String) {
         self.memory.module_run.set(RedactedText(text));
     }
 }
@@ -25,7 +25,7 @@ impl RedactedText {
         before: &[u8],
         after: &[u8],
     ) -> Option<(String, String)> {
-        if before.len() as u64 > SHOWN || after.len() as u64 > SHOWN {
+        if before.len() as u64 > MAX_DISPLAYED_BYTES || after.len() as u64 > MAX_DISPLAYED_BYTES {
             return None;
         }
         let (before, after) = (readable(before)?, readable(after)?);
@@ -40,7 +40,7 @@ impl RedactedText {
         for (line, covered) in lines.into_iter().zip(covered) {
             let known = shown.entry(line).or_insert(covered);
             // The same line may be a secret in one place but not in another. Redact it everywhere.
-            if covered.contains(COVER) {
+            if covered.contains(SECRET_PLACEHOLDER) {
                 *known = covered;
             }
         }
@@ -48,7 +48,7 @@ impl RedactedText {
             shown
                 .get(line)
                 .copied()
-                .unwrap_or(if line.is_empty() { line } else { COVER })
+                .unwrap_or(if line.is_empty() { line } else { SECRET_PLACEHOLDER })
                 .to_owned()
         };
         Some((before.split('\n').map(cover).collect::<Vec<_>>().join("\n"), self.0.clone()))
@@ -57,7 +57,7 @@ impl RedactedText {
 
 /// Returns true if `line` matches `covered`, in which each redaction marker is a wildcard.
 fn matches_redacted(line: &str, covered: &str) -> bool {
-    let mut parts = covered.split(COVER);
+    let mut parts = covered.split(SECRET_PLACEHOLDER);
     let Some(mut rest) = parts.next().and_then(|first| line.strip_prefix(first)) else {
         return false;
     };

@@ -44,7 +44,7 @@ impl Files<'_> {
     ///
     /// # Errors
     /// Fails on any other I/O error.
-    pub fn nature(
+    pub fn mime_type_and_charset(
         &mut self,
         path: &Path,
         stat: &Stat,

@@ -7,8 +7,11 @@ use protocol::value::Value;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
+#[doc(hidden)]
+pub use crate::compat::files_content_wanted::*;
+
 /// The maximum size in bytes of content that a change displays as text.
-pub const SHOWN: u64 = 256 << 10;
+pub const MAX_DISPLAYED_BYTES: u64 = 256 << 10;
 
 /// The content to write to a file: either available locally, or too large to transfer until it is
 /// written.
@@ -48,13 +51,17 @@ pub const AS_DECLARED: &str = "(as declared)";
 /// Formats content for display in a change: as text, or as a digest if it is binary, large or
 /// secret.
 pub fn shown_bytes(bytes: &[u8], secret: bool) -> Value {
-    let text = if secret || bytes.len() as u64 > SHOWN { None } else { encoding::readable(bytes) };
-    text.map_or_else(|| told_by_digest(bytes, secret), Value::str)
+    let text = if secret || bytes.len() as u64 > MAX_DISPLAYED_BYTES {
+        None
+    } else {
+        encoding::readable(bytes)
+    };
+    text.map_or_else(|| describe_by_digest(bytes, secret), Value::str)
 }
 
 /// Hashes content and returns `<algorithm>:<hash> (<size> bytes)`, for a change to display instead
 /// of the content.
-pub fn told_by_digest(bytes: &[u8], secret: bool) -> Value {
+pub fn describe_by_digest(bytes: &[u8], secret: bool) -> Value {
     shown_digest(&digest::content(bytes), bytes.len() as u64, secret)
 }
 
@@ -88,7 +95,7 @@ mod tests {
 
     #[test]
     fn digests_are_told_from_texts() {
-        let shown = |bytes: &[u8]| told_by_digest(bytes, false).to_string();
+        let shown = |bytes: &[u8]| describe_by_digest(bytes, false).to_string();
         assert!(is_shown_digest(&shown(b"x")) && is_shown_digest(&shown(b"")));
         for text in
             ["blake3: x", "blake3:ab (2 bytes)", "the file", "", &format!("{}\n", shown(b"x"))]

@@ -3,13 +3,14 @@
 use super::steps::state_name;
 use crate::files::content::RedactedText;
 use crate::files::content::wanted::{
-    AS_DECLARED, SHOWN, Written, shown_bytes, shown_digest, shown_path, told_by_digest,
+    AS_DECLARED, MAX_DISPLAYED_BYTES, Written, describe_by_digest, shown_bytes, shown_digest,
+    shown_path,
 };
 use crate::files::foresight::expected::PartialContentDiff;
 use crate::files::perform::{Step, StepAction};
 use crate::files::{Content, Desired, FileKind, Files, Stat};
 use crate::formats::digest;
-use crate::large_content::HELD;
+use crate::large_content::MAX_IN_MEMORY_BYTES;
 use protocol::change::{Action, Change, Partial};
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
@@ -61,10 +62,12 @@ impl Files<'_> {
                 // The ledger stores only the hash, so the content can be compared but not
                 // displayed.
                 Content::Blob(_) if self.host.task.is_replayed => Written::Here(Vec::new().into()),
-                Content::Blob(hash) => match self.host.content_at_most(hash, HELD as u64)? {
-                    Ok(bytes) => Written::Here(bytes),
-                    Err(size) => Written::Sent { hash: hash.clone(), size },
-                },
+                Content::Blob(hash) => {
+                    match self.host.content_at_most(hash, MAX_IN_MEMORY_BYTES as u64)? {
+                        Ok(bytes) => Written::Here(bytes),
+                        Err(size) => Written::Sent { hash: hash.clone(), size },
+                    }
+                }
             };
             let is_named = self.host.task.is_replayed && matches!(content, Content::Blob(_));
             let part = match (&written, old) {
@@ -85,13 +88,13 @@ impl Files<'_> {
             let after = match &written {
                 _ if is_named => Value::str(AS_DECLARED),
                 Written::Here(bytes) if desired.brief.is_some() && lines.is_none() => {
-                    told_by_digest(bytes, secret)
+                    describe_by_digest(bytes, secret)
                 }
                 Written::Here(_) if lines.is_some() => {
                     shown_bytes(lines.as_deref().unwrap_or_default(), secret)
                 }
                 Written::Here(bytes) if desired.packed && old.is_none() => {
-                    told_by_digest(bytes, secret)
+                    describe_by_digest(bytes, secret)
                 }
                 Written::Here(bytes) => shown_bytes(bytes, secret),
                 Written::Sent { hash, size } => shown_digest(hash, *size, secret),
@@ -119,7 +122,7 @@ impl Files<'_> {
         })
     }
 
-    /// Attaches the redacted texts from `show_covered` to a secret file's before and after values,
+    /// Attaches the redacted texts from `set_redacted_content` to a secret file's before and after values,
     /// if they match the content being written.
     fn with_redacted_texts(
         &mut self,
@@ -132,7 +135,7 @@ impl Files<'_> {
         let Written::Here(bytes) = written else { return Ok((before, after)) };
         if !is_secret
             || self.host.memory.module_run.get::<RedactedText>().is_none()
-            || old.is_some_and(|stat| stat.size > SHOWN)
+            || old.is_some_and(|stat| stat.size > MAX_DISPLAYED_BYTES)
         {
             return Ok((before, after));
         }
@@ -156,7 +159,7 @@ impl Files<'_> {
     fn has_same_content(&mut self, at: &Path, stat: &Stat, content: &Content) -> bool {
         match content {
             Content::Bytes(bytes) if stat.size != bytes.len() as u64 => false,
-            Content::Bytes(bytes) if bytes.len() > HELD => {
+            Content::Bytes(bytes) if bytes.len() > MAX_IN_MEMORY_BYTES => {
                 let mut pieces =
                     bytes.chunks(COMPARE_CHUNK_BYTES).zip((0..).step_by(COMPARE_CHUNK_BYTES));
                 pieces.all(|(piece, from)| {
@@ -178,7 +181,7 @@ impl Files<'_> {
         stat: &Stat,
         after: &[u8],
     ) -> Result<Option<PartialContentDiff>, ModuleError> {
-        let known = if self.host.guesses.is_some() && stat.size <= HELD as u64 {
+        let known = if self.host.guesses.is_some() && stat.size <= MAX_IN_MEMORY_BYTES as u64 {
             self.known_partial_content(at)?
         } else {
             None
@@ -193,7 +196,7 @@ impl Files<'_> {
         secret: bool,
         briefly: bool,
     ) -> Result<Value, ModuleError> {
-        if stat.size <= SHOWN && !briefly {
+        if stat.size <= MAX_DISPLAYED_BYTES && !briefly {
             return Ok(self.read(at)?.map_or(Value::Null, |bytes| shown_bytes(&bytes, secret)));
         }
         Ok(shown_digest(&self.digest(at, digest::CONTENT)?.unwrap_or_default(), stat.size, secret))

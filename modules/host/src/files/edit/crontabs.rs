@@ -55,7 +55,7 @@ impl Host {
                         .require("cannot read the crontab")
                         .err()
                         .unwrap_or_else(|| ModuleError::failed("no crontab"))),
-                    Err(halt) => match self.may_still_come(HostObject::Program("crontab")) {
+                    Err(halt) => match self.pending_creator(HostObject::Program("crontab")) {
                         Some(why) => Err(ModuleError::Unknown(format!("the crontab ({why})"))),
                         None => Err(halt),
                     },

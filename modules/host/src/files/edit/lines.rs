@@ -7,6 +7,9 @@ use protocol::outcome::{Failure, ModuleError, Refused};
 use protocol::value::{Map, Value};
 use std::path::Path;
 
+#[doc(hidden)]
+pub use crate::compat::files_edit_lines::*;
+
 /// A text split into lines. Untouched lines keep every byte, and new lines use the text's
 /// prevailing line ending.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -197,7 +200,7 @@ pub fn word(text: &str) -> Result<&str, ModuleError> {
     }
 }
 
-/// Returns the failure `a value <why>` for text that cannot be written. `blamed` later replaces
+/// Returns the failure `a value <why>` for text that cannot be written. `with_argument_name` later replaces
 /// `a value` with the argument's name.
 pub fn refused(text: &str, why: &str) -> ModuleError {
     Failure {
@@ -209,7 +212,7 @@ pub fn refused(text: &str, why: &str) -> ModuleError {
 
 /// Rewrites a failure from `refused` to name the module's argument that held the value. Returns
 /// other errors unchanged.
-pub fn blamed(halt: ModuleError, module: &str, given: &Map) -> ModuleError {
+pub fn with_argument_name(halt: ModuleError, module: &str, given: &Map) -> ModuleError {
     let ModuleError::Failed(mut failure) = halt else { return halt };
     if let Some(Refused(text)) = failure.refused.take().map(|refused| *refused)
         && let Some(name) = source_argument(&text, given)
@@ -247,7 +250,7 @@ fn any_string(value: &Value, is: &dyn Fn(&str) -> bool) -> bool {
 
 /// Returns a module's arguments with one final line break, as left by YAML's `>` and `|`, removed
 /// from every string. Intended for modules whose values are lines or parts of a line.
-pub fn unended(given: &Map) -> Map {
+pub fn without_final_newlines(given: &Map) -> Map {
     given.iter().map(|(name, value)| (name.clone(), without_line_ending(value))).collect()
 }
 
@@ -255,7 +258,7 @@ fn without_line_ending(value: &Value) -> Value {
     match value {
         Value::Str(text) if text.ends_with('\n') => Value::str(bare(text)),
         Value::List(items) => Value::list(items.iter().map(without_line_ending)),
-        Value::Map(pairs) => Value::Map(unended(pairs).into()),
+        Value::Map(pairs) => Value::Map(without_final_newlines(pairs).into()),
         Value::Secret(hidden) => without_line_ending(hidden).into_secret(),
         other => other.clone(),
     }
@@ -316,7 +319,7 @@ mod tests {
         );
         for (text, name) in [("a\nb", "options"), ("a\nb k", "options"), ("k", "key")] {
             let ModuleError::Failed(failure) =
-                blamed(refused(text, "is wrong"), "m", given.as_map().unwrap())
+                with_argument_name(refused(text, "is wrong"), "m", given.as_map().unwrap())
             else {
                 panic!()
             };

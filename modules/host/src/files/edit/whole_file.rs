@@ -46,7 +46,7 @@ impl Host {
     /// Writes a file whose content `make` generates with the program `by`, and hides that content
     /// in the recorded change. A plan uses a placeholder instead of calling `make`. Returns the
     /// backup's path, if one was made.
-    pub fn edit_made(
+    pub fn write_generated(
         &mut self,
         path: &Path,
         desired: Desired,
@@ -61,7 +61,7 @@ impl Host {
         })?;
         if !live {
             content = "(known after apply)\n".into();
-            self.foresee("made file", &path.display().to_string(), Value::Bool(true));
+            self.set_planned_state("made file", &path.display().to_string(), Value::Bool(true));
         }
         self.with_hidden_content(&format!("(made by {by})"), |host| {
             host.edit(path, Content::of(content), desired, backup, None)
@@ -79,13 +79,13 @@ impl Host {
         self.set_content_placeholder(Some(placeholder.to_owned()));
         let result = write(self);
         self.set_content_placeholder(None);
-        self.veil(from, placeholder);
+        self.redact_content_from(from, placeholder);
         result
     }
 
     /// Rolls a file back to the content `before`, or removes it if that is `None`, after the new
     /// content turned out to be invalid. Does nothing in a plan.
-    pub fn put_back(
+    pub fn roll_back_file(
         &mut self,
         path: &Path,
         before: Option<LargeContent>,
@@ -104,7 +104,7 @@ impl Host {
 
     /// Returns true if a program will generate this file during apply, so that the plan does not
     /// know its content.
-    pub fn is_to_be_made(&mut self, path: &Path) -> bool {
+    pub fn is_generated_during_apply(&mut self, path: &Path) -> bool {
         self.remembered("made file", &path.display().to_string()).is_some()
             && !matches!(self.files().stat(path), Ok(None))
     }

@@ -325,7 +325,7 @@ impl Host {
     /// In a plan, marks the fields of `changes` that contain placeholders for unknown values as
     /// partial, and marks the content of those files as unknown to later tasks. `what` names the
     /// source of the unknown values.
-    pub fn leave_gaps(&mut self, changes: &mut [Change], what: &str) {
+    pub fn mark_partial_fields(&mut self, changes: &mut [Change], what: &str) {
         for change in changes {
             let (kind, name) = (change.kind.clone(), change.name.clone());
             for field in &mut change.fields {

@@ -26,7 +26,7 @@ impl Files<'_> {
         before: Option<&Stat>,
     ) -> Result<(), ModuleError> {
         // An earlier task may remove the obstacle.
-        if self.host.overlay.maker_of(HostObject::Path(&step.at)).is_some() {
+        if self.host.overlay.possible_creator_of(HostObject::Path(&step.at)).is_some() {
             return Ok(());
         }
         let is_tree = matches!(step.act, StepAction::Remove)

@@ -14,15 +14,15 @@ impl Host {
     /// Marks the content of `path` in a plan as unknown until apply, because it depends on `what`,
     /// a noun phrase. If the path has a trailing `/`, `what` may also create anything below it.
     /// Without a path, it may create anything at all.
-    pub fn leave_open(&mut self, path: Option<&str>, what: &str) {
+    pub fn mark_content_unknown(&mut self, path: Option<&str>, what: &str) {
         let Some(written) = path else {
-            return self.overlay.add_maker(what, PossibleEffects::Anything);
+            return self.overlay.add_possible_creator(what, PossibleEffects::Anything);
         };
         let path = self.expand_home(written);
         // Use the path as written if it cannot be resolved.
         let at = self.files().followed(&path).unwrap_or(path);
         if written.ends_with('/') {
-            self.overlay.add_maker(what, PossibleEffects::Within(at.clone()));
+            self.overlay.add_possible_creator(what, PossibleEffects::Within(at.clone()));
         }
         self.overlay.open.insert(at, what.to_owned());
     }
@@ -31,7 +31,7 @@ impl Host {
     ///
     /// # Errors
     /// See [`Files::converge`](crate::Files::converge).
-    pub fn foresee_file(
+    pub fn plan_unknown_file(
         &mut self,
         path: &Path,
         desired: Desired,
@@ -60,13 +60,13 @@ impl Host {
     ///
     /// # Errors
     /// Fails on an I/O error.
-    pub fn foresee_below(&mut self, path: &Path, what: &str) -> Result<(), ModuleError> {
+    pub fn plan_recursive_change(&mut self, path: &Path, what: &str) -> Result<(), ModuleError> {
         let at = self.files().followed(path)?;
         let Some(by) = self
             .overlay
-            .maker_of(HostObject::Path(&at.join("*")))
+            .possible_creator_of(HostObject::Path(&at.join("*")))
             .map(str::to_owned)
-            .filter(|_| self.supposes())
+            .filter(|_| self.is_guessing())
         else {
             return Ok(());
         };
@@ -100,7 +100,7 @@ impl Host {
             Node { kind: NodeKind::Directory, mode, uid, gid, times, flags: None, supposed },
         );
         if let Some(by) = filled_by {
-            self.overlay.add_maker(by, PossibleEffects::Within(at));
+            self.overlay.add_possible_creator(by, PossibleEffects::Within(at));
         }
         Ok(())
     }
@@ -124,7 +124,7 @@ impl Host {
                 // Partly known content may have been copied to another file.
                 if let Some(by) = guesses.and_then(|guesses| guesses.parts.into_values().next()) {
                     let mut changes = std::mem::take(&mut self.changes.pending);
-                    self.leave_gaps(&mut changes, &by);
+                    self.mark_partial_fields(&mut changes, &by);
                     self.changes.pending = changes;
                 }
             }
@@ -138,13 +138,13 @@ impl Host {
 
     /// Returns true if the module runs under `guess`, and so makes assumptions about what earlier
     /// tasks may create instead of failing as unknown.
-    pub fn supposes(&self) -> bool {
+    pub fn is_guessing(&self) -> bool {
         self.guesses.is_some()
     }
 
     /// Under `guess`, treats everything that the module queries from now on as missing. The program
     /// or server that would answer is not installed yet, and may come with resources of its own.
-    pub fn suppose_blank(&mut self) {
+    pub fn assume_nothing_exists(&mut self) {
         let by = self.awaited().unwrap_or_else(|| "what comes before".to_owned());
         if let Some(guesses) = &mut self.guesses {
             guesses.blank = Some(by);
@@ -176,19 +176,22 @@ impl Host {
     /// In a plan, returns a noun phrase for an earlier task that may create things that the plan
     /// cannot track, such as a server. Returns `None` if there is none.
     pub(crate) fn awaited(&self) -> Option<String> {
-        self.overlay.maker_of(HostObject::Other).map(str::to_owned).filter(|_| !self.live)
+        self.overlay
+            .possible_creator_of(HostObject::Other)
+            .map(str::to_owned)
+            .filter(|_| !self.live)
     }
 
     /// Under `guess`, switches to assuming that a path which earlier tasks may create is a file
     /// with partly known content.
-    pub fn suppose_there(&mut self) {
+    pub fn assume_file_exists(&mut self) {
         if let Some(guesses) = &mut self.guesses {
             guesses.how = Assumption::There;
         }
     }
 
     /// Under `guess`, assumes that `path` is a directory if earlier tasks may create it.
-    pub fn suppose_directory(&mut self, path: &Path) {
+    pub fn assume_directory(&mut self, path: &Path) {
         let at = self.files().followed(path).unwrap_or_else(|_| path.to_path_buf());
         if let Some(guesses) = &mut self.guesses {
             guesses.directories.insert(at);
@@ -197,7 +200,7 @@ impl Host {
 
     /// Under `guess`, sets a description of the edit, which the plan shows if it does not know
     /// enough of the file's content for a diff.
-    pub fn in_words(&mut self, what: impl FnOnce() -> String) {
+    pub fn describe_edit(&mut self, what: impl FnOnce() -> String) {
         if let Some(guesses) = &mut self.guesses {
             guesses.edit_description = Some(what());
         }
@@ -227,7 +230,7 @@ impl Host {
 
     /// In a plan, returns `<task> comes first` if an earlier task may create the missing `thing`,
     /// else `None`.
-    pub fn may_still_come(&mut self, thing: HostObject<'_>) -> Option<String> {
+    pub fn pending_creator(&mut self, thing: HostObject<'_>) -> Option<String> {
         let maker = if self.live { None } else { self.overlay.provider_of(thing) };
         maker.map(|what| format!("{what} comes first"))
     }

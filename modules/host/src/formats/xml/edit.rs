@@ -2,7 +2,7 @@
 //! needed.
 
 use super::evaluate::{Found, Item, Namespaces, evaluate, namespace_of};
-use super::tree::{Id, Kind, Name, Reading, Tree, is_name};
+use super::tree::{Id, Kind, Name, ParseOptions, Tree, is_name};
 use super::xpath::{Axis, Expression, Path, Step, Test};
 use protocol::value::Value;
 
@@ -352,7 +352,7 @@ impl Editor<'_> {
 
     /// Parses XML text and returns its root element as an unattached node of this document.
     pub fn literal(&mut self, text: &str) -> Result<Id, String> {
-        let other = Tree::parse(text, Reading::default())
+        let other = Tree::parse(text, ParseOptions::default())
             .map_err(|why| format!("Error while parsing child element: {why}"))?;
         Ok(self.tree.import_node(&other, other.root()))
     }

@@ -8,6 +8,9 @@ use reader::Reader;
 use std::collections::HashMap;
 use std::fmt::Write;
 
+#[doc(hidden)]
+pub use crate::compat::formats_xml_tree::*;
+
 /// The maximum nesting depth of elements, as in libxml2.
 const MAX_ELEMENT_DEPTH: usize = 256;
 /// The namespace of the predeclared `xml` prefix.
@@ -94,7 +97,7 @@ pub struct Tree {
 
 /// Parser options.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Reading {
+pub struct ParseOptions {
     /// If true, drops whitespace between elements.
     pub no_blanks: bool,
     /// If true, converts CDATA sections to plain text.
@@ -106,11 +109,11 @@ impl Tree {
     ///
     /// # Errors
     /// Returns a description of the syntax error, with its line number.
-    pub fn parse(text: &str, reading: Reading) -> Result<Tree, String> {
+    pub fn parse(text: &str, reading: ParseOptions) -> Result<Tree, String> {
         Tree::parse_with(text, reading, Entities::default())
     }
 
-    fn parse_with(text: &str, reading: Reading, entities: Entities) -> Result<Tree, String> {
+    fn parse_with(text: &str, reading: ParseOptions, entities: Entities) -> Result<Tree, String> {
         let text =
             text.strip_prefix('\u{feff}').unwrap_or(text).replace("\r\n", "\n").replace('\r', "\n");
         let nodes = vec![Node { kind: Kind::Document, parent: None, children: Vec::new() }];

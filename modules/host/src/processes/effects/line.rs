@@ -39,7 +39,7 @@ pub(super) fn left_by(line: &str, folder: &Path) -> CommandEffects {
                 Some(to) if !to.contains(['$', '~', '*']) && to != "-" => folder = folder.join(to),
                 _ => return CommandEffects::anything(),
             },
-            _ => left.add(super::left_by(&words, &folder)),
+            _ => left.add(super::predict_for_command(&words, &folder)),
         }
     }
     left

@@ -232,7 +232,7 @@ impl Units<'_> {
         }
         self.host.record(Change::new(Action::Update, KIND, name).field("enabled", true, false));
         let links = self.links(name).into_iter().map(|link| link.to_string_lossy().into_owned());
-        self.host.carry_out_quietly(&[Command::new(
+        self.host.run_unrecorded(&[Command::new(
             ["rm", "-f", "--"].map(String::from).into_iter().chain(links),
         )])?;
         self.predict_links(name, false);
@@ -250,7 +250,7 @@ impl Units<'_> {
 
     fn predict_links(&mut self, name: &str, enabled: bool) {
         let key = self.key(name);
-        self.host.foresee(ENABLED_BY_PLAN, &key, Value::Bool(enabled));
+        self.host.set_planned_state(ENABLED_BY_PLAN, &key, Value::Bool(enabled));
     }
 
     /// For an indirect unit, returns true if the units in its `Also=` are enabled. If it lists

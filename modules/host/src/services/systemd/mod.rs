@@ -133,7 +133,7 @@ impl Units<'_> {
             return Ok(predict_from_unit_file(&content, linked));
         }
         match self.host.overlay().provider_of(HostObject::Unit(name)).map(str::to_owned) {
-            Some(by) if self.host.supposes() => Ok(placeholder_unit(by)),
+            Some(by) if self.host.is_guessing() => Ok(placeholder_unit(by)),
             Some(by) => Err(ModuleError::Unknown(format!("the unit {name} ({by} comes first)"))),
             None => Ok(unit),
         }

@@ -93,13 +93,13 @@ impl Units<'_> {
         let bus_reply =
             self.host.memory.agent.get::<Manager>().cloned().and_then(|Manager(manager)| manager);
         Ok(bus_reply.is_some_and(|manager| is_unchanged_since_reload(&manager))
-            || self.ask_manager()?.is_some_and(|manager| is_unchanged_since_reload(&manager)))
+            || self.query_manager()?.is_some_and(|manager| is_unchanged_since_reload(&manager)))
     }
 
     /// Queries and caches the system manager's properties in `MANAGER_PROPERTIES`, such as its
     /// version and last reload time. Returns `None` if no manager is running or it is too old to
     /// report them.
-    pub fn ask_manager(&mut self) -> Result<Option<Unit>, ModuleError> {
+    pub fn query_manager(&mut self) -> Result<Option<Unit>, ModuleError> {
         let manager = match bus::read_properties(bus::MANAGER, "Manager", &MANAGER_PROPERTIES) {
             Ok(mut manager) => {
                 // D-Bus returns microseconds; `systemctl` prints seconds.

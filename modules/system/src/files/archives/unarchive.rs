@@ -90,7 +90,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let what = without_password(source_label(args));
     let bytes = read_archive(args, host)?;
-    host.suppose_directory(&args.dest);
+    host.assume_directory(&args.dest);
     if host.files().stat_followed(&args.dest)?.is_none_or(|stat| stat.kind != FileKind::Directory) {
         return Err(Failure::new(format!(
             "dest '{}' must be an existing dir",
@@ -159,7 +159,8 @@ fn read_archive(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleErro
                     without_password(src),
                     answer.reason
                 );
-                Err(host.premature(Failure::new(message).with("status_code", i64::from(status))))
+                Err(host
+                    .defer_failure(Failure::new(message).with("status_code", i64::from(status))))
             }
         };
     }
@@ -296,7 +297,7 @@ mod tests {
     fn a_symbolic_mode_changes_that_of_the_archive() {
         let mut bench = Bench::new();
         let blob = bench.blob(&archive());
-        bench.law(
+        bench.assert_converges(
             &MODULE,
             json!({"src": "a.tar", "_blob": blob, "dest": "/scratch", "mode": "u+rwX,g-r,o="}),
         );
@@ -311,7 +312,7 @@ mod tests {
         let mut bench = Bench::new();
         let blob = bench.blob(&archive());
         let args = json!({"src": "a.tar", "_blob": blob, "dest": "/scratch", "list_files": true});
-        let (outcome, changes) = bench.law(&MODULE, args.clone());
+        let (outcome, changes) = bench.assert_converges(&MODULE, args.clone());
         assert_eq!(
             bench.tree(),
             ["top/ 755", "top/README 644 hi", "top/bin/ 755", "top/bin/run 755 #!"]
@@ -322,7 +323,7 @@ mod tests {
             "['top/', 'top/bin/', 'top/bin/run', 'top/README']"
         );
         bench.write("top/README", "edited");
-        let (_, changes) = bench.law(&MODULE, args);
+        let (_, changes) = bench.assert_converges(&MODULE, args);
         assert_eq!(changes.len(), 1, "{changes:#?}");
     }
 
@@ -332,7 +333,7 @@ mod tests {
         bench.write("a.tar", archive());
         let path = json!("/scratch/a.tar");
         bench.write("out/x", "");
-        bench.law(
+        bench.assert_converges(
             &MODULE,
             json!({"src": path, "remote_src": true, "dest": "/scratch/out", "extra_opts": ["--strip-components=1"], "exclude": ["bin"]}),
         );
@@ -340,7 +341,7 @@ mod tests {
             (bench.read("out/README").as_deref(), bench.read("out/bin/run")),
             (Some("hi"), None)
         );
-        bench.law(&MODULE, json!({"src": path, "remote_src": true, "dest": "/scratch/out", "include": ["top/bin"], "mode": "0700"}));
+        bench.assert_converges(&MODULE, json!({"src": path, "remote_src": true, "dest": "/scratch/out", "include": ["top/bin"], "mode": "0700"}));
         assert!(bench.read("out/top/bin/run").is_some() && bench.read("out/top/README").is_none());
         assert!(
             bench
@@ -360,7 +361,7 @@ mod tests {
                 )
                 .ends_with("does not exist")
         );
-        let (outcome, _) = bench.law(&MODULE, json!({"src": "/no", "remote_src": true, "dest": "/scratch", "creates": "/scratch/out"}));
+        let (outcome, _) = bench.assert_converges(&MODULE, json!({"src": "/no", "remote_src": true, "dest": "/scratch", "creates": "/scratch/out"}));
         assert!(outcome.skipped);
     }
 
@@ -368,7 +369,7 @@ mod tests {
     fn makes_folders_that_the_archive_does_not_list() {
         let mut bench = Bench::new();
         let blob = bench.blob(&tarball(&[("a/b/c", "hi", 0o640)]));
-        bench.law(&MODULE, json!({"src": "a.tar", "_blob": blob, "dest": "/scratch"}));
+        bench.assert_converges(&MODULE, json!({"src": "a.tar", "_blob": blob, "dest": "/scratch"}));
         assert_eq!(bench.tree(), ["a/ 755", "a/b/ 755", "a/b/c 640 hi"]);
     }
 
@@ -378,7 +379,7 @@ mod tests {
         let blob = bench.blob(&archive());
         bench.write("elsewhere/x", "");
         std::os::unix::fs::symlink("elsewhere", bench.path("top")).expect("linked");
-        bench.law(&MODULE, json!({"src": "a.tar", "_blob": blob, "dest": "/scratch"}));
+        bench.assert_converges(&MODULE, json!({"src": "a.tar", "_blob": blob, "dest": "/scratch"}));
         assert_eq!(
             (bench.read("top/README").as_deref(), bench.read("elsewhere/README")),
             (Some("hi"), None)
@@ -464,7 +465,7 @@ mod tests {
                 &mut bench,
                 &[&["-xf", &src, "-C", &format!("/scratch/{theirs}")], options].concat(),
             ) {
-                bench.law(&MODULE, args);
+                bench.assert_converges(&MODULE, args);
             } else {
                 assert!(
                     bench.failure(&MODULE, args).contains("Not found in archive"),
@@ -496,7 +497,7 @@ mod tests {
         let mut bench = Bench::new();
         let blob = bench.blob(&writer.finish().unwrap().into_inner());
         bench.write("old", "mine");
-        bench.law(
+        bench.assert_converges(
             &MODULE,
             json!({"src": "a.zip", "_blob": blob, "dest": "/scratch", "extra_opts": ["-j", "-n"]}),
         );

@@ -9,14 +9,14 @@ use std::os::unix::fs::PermissionsExt;
 #[test]
 fn writes_content_and_json() {
     let mut bench = Bench::new();
-    let (outcome, changes) =
-        bench.law(&MODULE, json!({"dest": "/scratch/a", "content": "x", "mode": "0600"}));
+    let (outcome, changes) = bench
+        .assert_converges(&MODULE, json!({"dest": "/scratch/a", "content": "x", "mode": "0600"}));
     assert_eq!(returned(&outcome, "checksum"), "11f6ad8ec52a2984abaafd7c3b516503785c2072");
     assert_eq!(
         (returned(&outcome, "mode"), returned(&outcome, "size"), changes.len()),
         ("0600".into(), "1".into(), 1)
     );
-    bench.law(&MODULE, json!({"dest": "/scratch/b", "content": {"a": [1, true]}}));
+    bench.assert_converges(&MODULE, json!({"dest": "/scratch/b", "content": {"a": [1, true]}}));
     assert_eq!(bench.read("b").as_deref(), Some(r#"{"a": [1, true]}"#));
 }
 
@@ -38,7 +38,7 @@ fn a_plan_does_without_what_is_much() {
     assert!(
         matches!(later.result, Err(ModuleError::Unknown(why)) if why.contains("only apply sends"))
     );
-    let (outcome, changes) = bench.law(&MODULE, args);
+    let (outcome, changes) = bench.assert_converges(&MODULE, args);
     assert_eq!(changes[0].fields[1].after.to_string(), format!("blake3:{blob} (9437184 bytes)"));
     assert_eq!(returned(&outcome, "checksum").len(), 40);
     assert!(std::fs::read(bench.path("much")).unwrap() == much);
@@ -55,7 +55,7 @@ fn much_takes_the_place_of_a_file_as_little_does() {
         let existing = bench.path(&file);
         std::fs::set_permissions(&existing, PermissionsExt::from_mode(0o640)).unwrap();
         let args = json!({"dest": existing, "src": "much", "_blob": blob, "_source_name": "much", "unsafe_writes": written == "unsafe"});
-        bench.law(&MODULE, args);
+        bench.assert_converges(&MODULE, args);
         assert!(std::fs::read(&existing).unwrap() == much);
         assert_eq!(std::fs::metadata(&existing).unwrap().permissions().mode() & 0o7777, 0o640);
         assert_eq!(
@@ -75,7 +75,10 @@ fn a_folder_is_not_copied_into_itself() {
         json!({"src": "/scratch/a/", "dest": "/scratch/a/b/copy/", "remote_src": true}),
     );
     assert!(why.starts_with("cannot copy "), "{why}");
-    bench.law(&MODULE, json!({"src": "/scratch/a/", "dest": "/scratch/ab", "remote_src": true}));
+    bench.assert_converges(
+        &MODULE,
+        json!({"src": "/scratch/a/", "dest": "/scratch/ab", "remote_src": true}),
+    );
     assert_eq!(bench.read("ab/b/c").as_deref(), Some("x"));
 }
 
@@ -92,10 +95,10 @@ fn goes_beneath_directories() {
     let mut bench = Bench::new();
     let blob = bench.blob(b"text");
     let args = json!({"dest": "/scratch/d/e/", "_blob": blob, "_source_name": "f", "src": "f", "directory_mode": "0700"});
-    bench.law(&MODULE, args);
+    bench.assert_converges(&MODULE, args);
     assert_eq!(bench.read("d/e/f").as_deref(), Some("text"));
     let (outcome, _) =
-        bench.law(&MODULE, json!({"dest": "/scratch/d", "_blob": blob, "_source_name": "g", "_mode": "0640", "mode": "preserve"}));
+        bench.assert_converges(&MODULE, json!({"dest": "/scratch/d", "_blob": blob, "_source_name": "g", "_mode": "0640", "mode": "preserve"}));
     assert!(returned(&outcome, "dest").ends_with("/d/g"));
     assert_eq!(returned(&outcome, "mode"), "0640");
     assert_eq!(
@@ -144,11 +147,17 @@ fn keeps_what_is_not_forced_and_checks_checksums() {
 fn copies_trees() {
     let mut bench = Bench::new();
     bench.write("from/x/y", "1");
-    bench.law(&MODULE, json!({"dest": "/scratch/to", "src": "/scratch/from", "remote_src": true}));
+    bench.assert_converges(
+        &MODULE,
+        json!({"dest": "/scratch/to", "src": "/scratch/from", "remote_src": true}),
+    );
     assert_eq!(bench.read("to/from/x/y").as_deref(), Some("1"));
     let blob = bench.blob(b"2");
     let tree = json!([{"path": "p", "kind": "directory"}, {"path": "p/q", "blob": blob, "mode": "0600"}, {"path": "l", "kind": "link", "target": "p"}]);
-    bench.law(&MODULE, json!({"dest": "/scratch/tree", "_tree": tree, "mode": "preserve"}));
+    bench.assert_converges(
+        &MODULE,
+        json!({"dest": "/scratch/tree", "_tree": tree, "mode": "preserve"}),
+    );
     assert_eq!(bench.read("tree/l/q").as_deref(), Some("2"));
     let out = json!([{"path": "../p", "kind": "directory"}]);
     assert!(
@@ -169,7 +178,7 @@ fn of_very_many_files_most_are_told_by_their_digests() {
         listing.add(&Listed { path: format!("d/{at:05}").into(), mode: 0o640, kind });
     }
     let listing = Value::from(listing.finish());
-    let (_, changes) = bench.law(
+    let (_, changes) = bench.assert_converges(
         &MODULE,
         json!({"dest": "/scratch/to", "_listing": listing.as_str(), "mode": "preserve"}),
     );
@@ -207,12 +216,15 @@ fn keeps_links_of_the_host_unless_following() {
     let mut bench = Bench::new();
     bench.write("from/f", "x");
     std::os::unix::fs::symlink("f", bench.path("from/l")).unwrap();
-    bench.law(&MODULE, json!({"dest": "/scratch/a", "src": "/scratch/from/", "remote_src": true}));
-    bench.law(&MODULE, json!({"dest": "/scratch/b", "src": "/scratch/from/", "remote_src": true, "local_follow": true}));
+    bench.assert_converges(
+        &MODULE,
+        json!({"dest": "/scratch/a", "src": "/scratch/from/", "remote_src": true}),
+    );
+    bench.assert_converges(&MODULE, json!({"dest": "/scratch/b", "src": "/scratch/from/", "remote_src": true, "local_follow": true}));
     assert!(bench.path("a/l").is_symlink() && !bench.path("b/l").is_symlink());
     let nobody = json!({"dest": "/scratch/c", "src": "/scratch/from/", "remote_src": true, "owner": "65534", "follow": true});
     if rustix::process::geteuid().is_root() {
-        bench.law(&MODULE, nobody);
+        bench.assert_converges(&MODULE, nobody);
         let owner = |name: &str| {
             std::os::unix::fs::MetadataExt::uid(
                 &std::fs::symlink_metadata(bench.path(name)).unwrap(),
@@ -235,16 +247,20 @@ fn replaces_links_unless_following() {
     let mut bench = Bench::new();
     bench.write("target", "old");
     std::os::unix::fs::symlink("target", bench.path("l")).unwrap();
-    bench.law(&MODULE, json!({"dest": "/scratch/l", "content": "new", "follow": true}));
+    bench
+        .assert_converges(&MODULE, json!({"dest": "/scratch/l", "content": "new", "follow": true}));
     std::os::unix::fs::symlink("gone", bench.path("dangling")).unwrap();
-    bench.law(&MODULE, json!({"dest": "/scratch/dangling", "content": "here", "follow": true}));
+    bench.assert_converges(
+        &MODULE,
+        json!({"dest": "/scratch/dangling", "content": "here", "follow": true}),
+    );
     assert_eq!(
         (bench.read("dangling").as_deref(), bench.read("gone")),
         (Some("here"), None),
         "what leads nowhere is replaced"
     );
     assert_eq!(bench.read("target").as_deref(), Some("new"));
-    bench.law(&MODULE, json!({"dest": "/scratch/l", "content": "newer"}));
+    bench.assert_converges(&MODULE, json!({"dest": "/scratch/l", "content": "newer"}));
     assert_eq!(
         (bench.read("target").as_deref(), bench.read("l").as_deref()),
         (Some("new"), Some("newer"))

@@ -135,10 +135,10 @@ fn copy_listing_entries(
             let is_brief = over_limit
                 && (!is_reported() || host.files().stat(&args.dest.join(&item.path))?.is_none());
             item.brief = is_brief.then_some(size);
-            host.read_along(listing, left);
+            host.announce_listing(listing, left);
         }
         copy_item(args, host, &args.dest, item)?;
-        host.tell_many();
+        host.stream_changes();
     }
     Ok(())
 }
@@ -154,7 +154,7 @@ pub(super) fn copy_items(
     host.pass_through(|host| {
         items.into_iter().try_for_each(|item| {
             copy_item(args, host, dest, item)?;
-            host.tell_many();
+            host.stream_changes();
             Ok::<_, ModuleError>(())
         })
     })?;

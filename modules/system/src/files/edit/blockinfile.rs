@@ -91,7 +91,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         create_parents(host, &path)?;
     }
     if args.state == State::Absent || args.block.is_empty() {
-        host.in_words(|| {
+        host.describe_edit(|| {
             format!(
                 "without the block between {:?} and its end",
                 args.marker.replace("{mark}", &args.marker_begin)
@@ -311,7 +311,7 @@ mod tests {
             bench.write("f", before);
             let mut given = args.clone();
             given["path"] = "/scratch/f".into();
-            let (outcome, _) = bench.law(&MODULE, given);
+            let (outcome, _) = bench.assert_converges(&MODULE, given);
             assert_eq!(
                 (bench.read("f").unwrap(), returned(&outcome, "msg")),
                 (after, message.to_string()),
@@ -324,11 +324,11 @@ mod tests {
     fn keeps_the_encoding_of_a_file() {
         let mut bench = Bench::new();
         bench.write("f", b"caf\xe9\n");
-        bench.law(&MODULE, json!({"path": "/scratch/f", "block": "th\u{e9}", "encoding": "latin-1", "marker": "# {mark}"}));
+        bench.assert_converges(&MODULE, json!({"path": "/scratch/f", "block": "th\u{e9}", "encoding": "latin-1", "marker": "# {mark}"}));
         assert_eq!(std::fs::read(bench.path("f")).unwrap(), b"caf\xe9\n# BEGIN\nth\xe9\n# END\n");
         // Both raw bytes and the private-use characters that represent them are preserved.
         let block = protocol::byte_text::lossless(b"\xe9 \xf4\x8f\xbf\xa9");
-        bench.law(
+        bench.assert_converges(
             &MODULE,
             json!({"path": "/scratch/h", "create": true, "block": block, "marker": "# {mark}"}),
         );
@@ -341,7 +341,7 @@ mod tests {
             ("utf-16-be", b"\0#"),
         ] {
             let args = json!({"path": "/scratch/g", "create": true, "block": "a", "encoding": encoding, "marker": "# {mark}"});
-            bench.law(&MODULE, args);
+            bench.assert_converges(&MODULE, args);
             assert!(std::fs::read(bench.path("g")).unwrap().starts_with(expected), "{encoding}");
             std::fs::remove_file(bench.path("g")).unwrap();
         }
@@ -373,11 +373,11 @@ mod tests {
                 .failure(&MODULE, json!({"path": "/scratch/f", "block": "x"}))
                 .ends_with("does not exist !")
         );
-        let (outcome, _) =
-            bench.law(&MODULE, json!({"path": "/scratch/f", "block": "x", "create": true}));
+        let (outcome, _) = bench
+            .assert_converges(&MODULE, json!({"path": "/scratch/f", "block": "x", "create": true}));
         assert_eq!(returned(&outcome, "msg"), "File created");
         let (outcome, changes) =
-            bench.law(&MODULE, json!({"path": "/scratch/no", "state": "absent"}));
+            bench.assert_converges(&MODULE, json!({"path": "/scratch/no", "state": "absent"}));
         assert!(returned(&outcome, "msg").ends_with("not present") && changes.is_empty());
     }
 }

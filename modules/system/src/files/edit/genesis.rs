@@ -367,18 +367,19 @@ mod tests {
     fn the_order_of_nodes_does_not_matter() {
         let mut bench = Bench::new();
         let args = |names: &[&str], path: &str| json!({"path": path, "parts": names.iter().map(|n| part(n)).collect::<Vec<_>>(), "key": "pub_key.value"});
-        let (outcome, changes) = bench.law(&MODULE, args(&["c", "a", "b", "a"], "/scratch/1"));
+        let (outcome, changes) =
+            bench.assert_converges(&MODULE, args(&["c", "a", "b", "a"], "/scratch/1"));
         assert_eq!((changes.len(), returned(&outcome, "counts")), (1, "{'validators': 3}".into()));
-        bench.law(&MODULE, args(&["b", "c", "a"], "/scratch/2"));
+        bench.assert_converges(&MODULE, args(&["b", "c", "a"], "/scratch/2"));
         assert_eq!(bench.read("1"), bench.read("2"));
         let text = bench.read("1").unwrap();
         assert!(text.starts_with(
             "{\n  \"genesis_time\": \"2024-a\",\n  \"chain_id\": \"default\",\n  \"validators\": [\n    {\n      \"pub_key\""
         ));
-        bench.law(&MODULE, args(&["d", "b", "c", "a"], "/scratch/2"));
+        bench.assert_converges(&MODULE, args(&["d", "b", "c", "a"], "/scratch/2"));
         assert_eq!(bench.read("2").unwrap().matches("\"value\"").count(), 4);
         std::os::unix::fs::symlink("1", bench.path("link")).expect("made");
-        bench.law(&MODULE, args(&["a", "b"], "/scratch/link"));
+        bench.assert_converges(&MODULE, args(&["a", "b"], "/scratch/link"));
         assert_eq!(
             (
                 bench.read("1").unwrap().matches("\"value\"").count(),
@@ -399,16 +400,16 @@ mod tests {
         );
         let generated = part("a").to_string();
         bench.write("g", &generated);
-        let (outcome, changes) = bench.law(&MODULE, own.clone());
+        let (outcome, changes) = bench.assert_converges(&MODULE, own.clone());
         assert_eq!(
             (changes.len(), outcome.returns.get("own").unwrap().get("chain_id")),
             (1, Some(&Value::str("default")))
         );
-        bench.law(
+        bench.assert_converges(
             &MODULE,
             json!({"path": "/scratch/g", "parts": [part("a"), part("b").to_string()]}),
         );
-        let (outcome, changes) = bench.law(&MODULE, own);
+        let (outcome, changes) = bench.assert_converges(&MODULE, own);
         assert_eq!(
             (
                 changes.len(),
@@ -426,7 +427,7 @@ mod tests {
         );
         assert_eq!(bench.read("g.own"), Some(generated.clone()));
         bench.write("h", &generated);
-        bench.law(
+        bench.assert_converges(
             &MODULE,
             json!({"path": "/scratch/h", "state": "own", "own_copy": "/scratch/mine"}),
         );
@@ -437,7 +438,7 @@ mod tests {
     fn joins_lists_inside_lists() {
         let mut bench = Bench::new();
         let part = |n: u32| json!({"contracts": [{"name": "coin"}, {"name": "dpos", "init": {"validators": [{"id": n}]}}]});
-        bench.law(
+        bench.assert_converges(
             &MODULE,
             json!({"path": "/scratch/g", "parts": [part(2), part(1)], "merge": ["contracts.*.init.validators"], "indent": 0}),
         );
@@ -453,7 +454,7 @@ mod tests {
         let mut bench = Bench::new();
         let part = |name: &str| json!({"alloc": {name: {"balance": "1"}}});
         let (outcome, _) =
-            bench.law(&MODULE, json!({"path": "/scratch/g", "parts": [part("b"), part("a"), part("b")], "merge": ["alloc"], "indent": 0}));
+            bench.assert_converges(&MODULE, json!({"path": "/scratch/g", "parts": [part("b"), part("a"), part("b")], "merge": ["alloc"], "indent": 0}));
         let text = bench.read("g").unwrap().replace(['\n', ' '], "");
         assert_eq!(text, r#"{"alloc":{"a":{"balance":"1"},"b":{"balance":"1"}}}"#);
         assert_eq!(returned(&outcome, "counts"), "{'alloc': 2}");
@@ -469,7 +470,7 @@ mod tests {
     fn sets_values_and_names_mistakes() {
         let mut bench = Bench::new();
         let args = json!({"path": "/scratch/g", "parts": [part("a")], "set": {"params.block.max": 5, "chain_id": "x"}, "indent": 1, "mode": "0600"});
-        bench.law(&MODULE, args);
+        bench.assert_converges(&MODULE, args);
         let text = bench.read("g").unwrap();
         assert!(text.contains("\"chain_id\": \"x\"") && text.contains("\"max\": 5"), "{text}");
         let fails = |bench: &mut Bench, parts: Json, extra: Json| {

@@ -112,7 +112,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .section
             .as_deref()
             .map_or_else(|| "above all sections".to_string(), |section| format!("in [{section}]"));
-        host.in_words(|| {
+        host.describe_edit(|| {
             args.option.as_ref().map_or_else(
                 || format!("without what is {section}"),
                 |option| format!("without `{option}` {section}"),
@@ -580,7 +580,7 @@ mod tests {
             bench.write("f", before);
             let mut given = args.clone();
             given["path"] = "/scratch/f".into();
-            bench.law(&MODULE, given);
+            bench.assert_converges(&MODULE, given);
             assert_eq!(bench.read("f").as_deref(), Some(after), "{before:?} {args}");
         }
     }
@@ -636,7 +636,7 @@ mod tests {
             let mut bench = Bench::new();
             bench.write("f", peers);
             let given = merged(json!({"path": "/scratch/f", "section": "p"}), &more);
-            bench.law(&MODULE, given);
+            bench.assert_converges(&MODULE, given);
             assert_eq!(bench.read("f").unwrap(), after, "{more}");
         }
         let mut bench = Bench::new();
@@ -659,9 +659,9 @@ mod tests {
             .unwrap();
             std::os::unix::fs::symlink("f", bench.path("l")).unwrap();
             let of = |value: &str| json!({"path": "/scratch/l", "section": "a", "option": "x", "value": value, "follow": follow, "no_extra_spaces": value == "1"});
-            assert_eq!(bench.law(&MODULE, of("1")).1, []);
+            assert_eq!(bench.assert_converges(&MODULE, of("1")).1, []);
             assert!(bench.path("l").is_symlink());
-            bench.law(&MODULE, of("2"));
+            bench.assert_converges(&MODULE, of("2"));
             assert_eq!(
                 (bench.read("f").unwrap().as_str(), bench.path("l").is_symlink()),
                 (target, is_link)

@@ -102,7 +102,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         (State::Present, _) => {
             if args.backrefs {
-                host.in_words(|| {
+                host.describe_edit(|| {
                     format!(
                         "{} becomes {:?}",
                         args.describe_search(),
@@ -117,7 +117,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             (after, message.to_string(), None)
         }
         (State::Absent, _) => {
-            host.in_words(|| format!("without {}", args.describe_search()));
+            host.describe_edit(|| format!("without {}", args.describe_search()));
             let (after, found) = remove_lines(args, &lines)?;
             (
                 after,
@@ -217,7 +217,7 @@ impl<'a> EncodedText<'a> {
         let text = match &stored {
             Some(stored) if !encoding::is_utf8(encoding) => {
                 let decoded = encoding::decode(&encoding::restored(stored), encoding, host);
-                Some(decoded.map_err(|why| encoding::misread(shown, encoding, why))?)
+                Some(decoded.map_err(|why| encoding::encoding_failure(shown, encoding, why))?)
             }
             stored => stored.clone(),
         };
@@ -232,7 +232,7 @@ impl<'a> EncodedText<'a> {
             Some(stored) if self.text.as_deref() == Some(after) => Ok(encoding::restored(stored)),
             _ if encoding::is_utf8(self.encoding) => Ok(encoding::restored(after)),
             _ => encoding::encode(after, self.encoding, host)
-                .map_err(|why| encoding::misread(self.shown, self.encoding, why)),
+                .map_err(|why| encoding::encoding_failure(self.shown, self.encoding, why)),
         }
     }
 }
@@ -472,7 +472,7 @@ mod tests {
     fn keeps_the_encoding_of_a_file() {
         let mut bench = Bench::new();
         bench.write("f", b"caf\xe9\n");
-        bench.law(&MODULE, json!({"path": "/scratch/f", "regexp": "^caf\u{e9}", "line": "th\u{e9}", "encoding": "latin-1"}));
+        bench.assert_converges(&MODULE, json!({"path": "/scratch/f", "regexp": "^caf\u{e9}", "line": "th\u{e9}", "encoding": "latin-1"}));
         assert_eq!(std::fs::read(bench.path("f")).unwrap(), b"th\xe9\n");
         bench.failure(
             &MODULE,
@@ -558,7 +558,7 @@ mod tests {
     fn bytes_that_are_no_text_stay() {
         let mut bench = Bench::new();
         bench.write("f", b"caf\xe9\n");
-        bench.law(&MODULE, json!({"path": "/scratch/f", "line": "tea"}));
+        bench.assert_converges(&MODULE, json!({"path": "/scratch/f", "line": "tea"}));
         assert_eq!(std::fs::read(bench.path("f")).unwrap(), b"caf\xe9\ntea\n");
     }
 
@@ -570,7 +570,7 @@ mod tests {
                 .failure(&MODULE, json!({"path": "/scratch/f", "line": "x"}))
                 .ends_with("does not exist !")
         );
-        bench.law(
+        bench.assert_converges(
             &MODULE,
             json!({"path": "/scratch/d/f", "line": "x", "create": true, "mode": "0600"}),
         );

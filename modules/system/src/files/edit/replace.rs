@@ -48,13 +48,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .with("rc", 257)
             .into());
     };
-    host.in_words(|| format!("each match of `{}` becomes {:?}", args.regexp, args.replace));
+    host.describe_edit(|| format!("each match of `{}` becomes {:?}", args.regexp, args.replace));
     // Bytes that are not valid UTF-8 do not match as letters and are preserved.
     let utf8 = encoding::is_utf8(&args.encoding);
     let text = match utf8 {
         true => text,
         false => encoding::decode(&encoding::restored(&text), &args.encoding, host)
-            .map_err(|why| encoding::misread(&args.path, &args.encoding, why))?,
+            .map_err(|why| encoding::encoding_failure(&args.path, &args.encoding, why))?,
     };
     // If all lines end in CR LF, convert them so that `$` matches at their ends.
     let marked = text.contains('\n') && text.matches('\n').count() == text.matches("\r\n").count();
@@ -64,7 +64,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let pattern = section_pattern(args).unwrap_or_default();
         let message =
             format!("Pattern for before/after params did not match the given file: {pattern}");
-        if host.supposes() {
+        if host.is_guessing() {
             // The text between `after` and `before` may exist by the time of the apply.
             host.edit(&path, Content::of(encoding::restored(&text)), args.desired(), false, None)?;
         }
@@ -87,7 +87,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let content = match utf8 {
         true => encoding::restored(&content),
         false => encoding::encode(&content, &args.encoding, host)
-            .map_err(|why| encoding::misread(&args.path, &args.encoding, why))?,
+            .map_err(|why| encoding::encoding_failure(&args.path, &args.encoding, why))?,
     };
     let kept = host.edit(
         &path,
@@ -200,10 +200,13 @@ mod tests {
         );
         assert!(why.ends_with("the text does not fit the encoding ascii"), "{why}");
         bench.write("f", b"\xe9=1\r\nx=1\r\n");
-        bench.law(&MODULE, json!({"path": "/scratch/f", "regexp": "^x=1$", "replace": "x=2\ny=1"}));
+        bench.assert_converges(
+            &MODULE,
+            json!({"path": "/scratch/f", "regexp": "^x=1$", "replace": "x=2\ny=1"}),
+        );
         assert_eq!(std::fs::read(bench.path("f")).unwrap(), b"\xe9=1\r\nx=2\r\ny=1\r\n");
         bench.write("f", "old\n");
-        let (outcome, _) = bench.law(
+        let (outcome, _) = bench.assert_converges(
             &MODULE,
             json!({"path": "/scratch/f", "regexp": "^old$", "replace": "new", "mode": "0600"}),
         );

@@ -122,7 +122,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Value::Null,
             line.as_str(),
         ));
-        host.carry_out_quietly(&[step])?;
+        host.run_unrecorded(&[step])?;
     }
     Ok(Outcome::new())
 }

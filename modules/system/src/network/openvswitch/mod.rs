@@ -43,7 +43,7 @@ impl Switch<'_> {
     ) -> Result<String, ModuleError> {
         let output = self.query(host, words)?;
         if !output.success() {
-            return Err(host.premature(
+            return Err(host.defer_failure(
                 Failure::new(format!("{error_context}: {}", output.errors().trim()))
                     .with("rc", output.code),
             ));

@@ -80,8 +80,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         lines.push(command.line());
         let change =
             Change::new(action, kind, wanted.label.as_str()).field("state", word(existing), after);
-        host.make_so(change, Value::Bool(present), |host| {
-            host.carry_out_quietly(&[command])?;
+        host.perform_change(change, Value::Bool(present), |host| {
+            host.run_unrecorded(&[command])?;
             if list_refs(args, &["list"], host)?.iter().any(|line| wanted.matches_line(line))
                 != present
             {
@@ -213,7 +213,7 @@ esac
         let mut run_task = |mut args: serde_json::Value| {
             args["executable"] = json!("/scratch/flatpak");
             let _ = std::fs::remove_file(bench.path("log"));
-            bench.law(&MODULE, args);
+            bench.assert_converges(&MODULE, args);
             bench.read("log").unwrap_or_default()
         };
         let (all, one) = (json!({"name": ["org.a.Base", "org.a.App"]}), "org.a.App");

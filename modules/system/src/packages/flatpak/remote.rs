@@ -87,7 +87,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let lines = steps.iter().map(Command::line).collect::<Vec<_>>().join("; ");
     let change =
         Change::new(action, kind, args.name.as_str()).field("state", before, after.clone());
-    host.make_so(change, after, |host| host.carry_out_quietly(&steps))?;
+    host.perform_change(change, after, |host| host.run_unrecorded(&steps))?;
     Ok(Outcome::new().with("command", lines))
 }
 
@@ -129,7 +129,7 @@ esac >"$here/remotes"
         let mut run_task = |mut args: serde_json::Value| {
             (args["name"], args["executable"]) = (json!("own"), json!("/scratch/flatpak"));
             let _ = std::fs::remove_file(bench.path("log"));
-            bench.law(&MODULE, args);
+            bench.assert_converges(&MODULE, args);
             bench.read("log").unwrap_or_default()
         };
         let new = |enabled: bool| json!({"flatpakrepo_url": "http://a/b.flatpakrepo", "enabled": enabled});

@@ -137,7 +137,7 @@ impl Brew {
         words.push(name);
         let command = self.command(&words);
         let change = Change::new(action, resource, name).field("version", before, after.clone());
-        host.make_so(change, after, |host| host.carry_out_quietly(&[command]))?;
+        host.perform_change(change, after, |host| host.run_unrecorded(&[command]))?;
         Ok(true)
     }
 
@@ -165,7 +165,7 @@ impl Brew {
         let command = self.command(&[if wanted { "link" } else { "unlink" }, name]);
         let change = Change::new(Action::Update, "link of the formula", name)
             .field("linked", linked, wanted);
-        host.make_so(change, Value::Bool(wanted), |host| host.carry_out_quietly(&[command]))?;
+        host.perform_change(change, Value::Bool(wanted), |host| host.run_unrecorded(&[command]))?;
         Ok(true)
     }
 
@@ -207,20 +207,20 @@ impl Brew {
                 installed,
                 newest.as_str(),
             ));
-            host.foresee(resource, &name, Value::str(&newest));
+            host.set_planned_state(resource, &name, Value::str(&newest));
             names.push(name);
         }
         if !names.is_empty() {
             let words: Vec<&str> =
                 ["upgrade", kind].into_iter().chain(options.iter().map(String::as_str)).collect();
-            host.carry_out_quietly(&[self.command(&words)])?;
+            host.run_unrecorded(&[self.command(&words)])?;
         }
         Ok(names)
     }
 
     /// Runs `brew update`. Does nothing in a plan.
     fn update(&self, host: &mut Host) -> Result<(), ModuleError> {
-        host.carry_out_quietly(&[self.command(&["update"])])
+        host.run_unrecorded(&[self.command(&["update"])])
     }
 }
 

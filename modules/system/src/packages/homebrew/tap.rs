@@ -82,7 +82,7 @@ mod tests {
         let mut run_task = |mut args: serde_json::Value| {
             args["path"] = json!("/scratch");
             let _ = std::fs::remove_file(bench.path("log"));
-            bench.law(&MODULE, args);
+            bench.assert_converges(&MODULE, args);
             bench.read("log").unwrap_or_default()
         };
         assert_eq!(run_task(json!({"name": "homebrew/homebrew-core"})), "");

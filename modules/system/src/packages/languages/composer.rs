@@ -76,7 +76,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if let Some(dir) = args.working_dir.as_ref().filter(|_| !args.global_command)
         && host.files().stat_followed(dir)?.is_none()
     {
-        return Err(match host.may_still_come(HostObject::Path(dir)) {
+        return Err(match host.pending_creator(HostObject::Path(dir)) {
             Some(why) => ModuleError::Unknown(format!("the folder {} ({why})", dir.display())),
             None => Failure::new(format!("there is no folder {}", dir.display())).into(),
         });
@@ -126,7 +126,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .into());
     }
     if text.contains(NOTHING_TO_DO) {
-        host.take_back();
+        host.discard_last_change();
     }
     Ok(Outcome::new().with("msg", one_line(&text)).with("stdout", text))
 }
@@ -287,7 +287,7 @@ esac
         let mut bench = Bench::new();
         bench.program("composer", COMPOSER);
         let args = json!({"working_dir": "/scratch", "composer_executable": "/scratch/composer"});
-        let (outcome, changes) = bench.law(&MODULE, args);
+        let (outcome, changes) = bench.assert_converges(&MODULE, args);
         assert_eq!(
             (changes.len(), returned(&outcome, "msg").as_str()),
             (1, "- Installing me/lib (1.0.0)")

@@ -102,7 +102,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let command = if args.state == State::Absent { uninstall(args) } else { install(args) };
     let change = Change::new(action, KIND, args.name.as_str()).field("version", shown, after);
-    host.make_so(change, Value::from(left), |host| host.carry_out_quietly(&[command]))?;
+    host.perform_change(change, Value::from(left), |host| host.run_unrecorded(&[command]))?;
     Ok(outcome)
 }
 
@@ -231,7 +231,7 @@ mod tests {
         let mut bench = Bench::new();
         bench.program("gem", GEM);
         for (state, changes) in [("latest", 1), ("present", 0), ("absent", 1), ("absent", 0)] {
-            let (_, changed) = bench.law(
+            let (_, changed) = bench.assert_converges(
                 &MODULE,
                 json!({"name": "rake", "state": state, "executable": "/scratch/gem"}),
             );

@@ -156,8 +156,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         host.files()
             .converge(dir, &Desired { entry: Some(Entry::Directory), ..Desired::default() })?;
     }
-    host.make_so(change, Value::Bool(wants), |host| {
-        host.carry_out_quietly(&steps)?;
+    host.perform_change(change, Value::Bool(wants), |host| {
+        host.run_unrecorded(&steps)?;
         let after = list_installed(args, &program, host)?;
         let still_installed = after.iter().any(|(n, v)| v.is_some() && n == name);
         if args.name.is_some() && still_installed == (args.state == State::Absent) {
@@ -210,7 +210,7 @@ fn list_installed(
     if let Some(path) = &args.path
         && host.files().stat_followed(path)?.is_none()
     {
-        return match host.may_still_come(HostObject::Path(path)) {
+        return match host.pending_creator(HostObject::Path(path)) {
             Some(why) => {
                 Err(ModuleError::Unknown(format!("the folder {} ({why})", path.display())))
             }

@@ -104,8 +104,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let before = match if unborn { Some(BTreeMap::new()) } else { installed_versions(&pip, host)? }
     {
         Some(before) => before,
-        None if host.supposes() => {
-            host.suppose_blank();
+        None if host.is_guessing() => {
+            host.assume_nothing_exists();
             BTreeMap::new()
         }
         None => return Err(ModuleError::Unknown("what pip has installed".into())),
@@ -198,7 +198,7 @@ fn pip_argv(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     if let Some(executable) = &args.executable {
         let name = executable.display().to_string();
         if !name.contains('/') && !host.has_program(&name) {
-            return Err(match host.may_still_come(HostObject::Program(&name)) {
+            return Err(match host.pending_creator(HostObject::Program(&name)) {
                 Some(why) => ModuleError::Unknown(format!("the program {name} ({why})")),
                 None => ModuleError::failed(format!(
                     "Unable to find any of {name} to use.  pip needs to be installed."
@@ -222,7 +222,7 @@ fn pip_argv(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     {
         return Ok(module);
     }
-    Err(match host.may_still_come(HostObject::Program("pip3")) {
+    Err(match host.pending_creator(HostObject::Program("pip3")) {
         Some(why) => ModuleError::Unknown(format!("the program pip ({why})")),
         None => Failure::new("Unable to find any of pip3, pip to use.  pip needs to be installed.")
             .hint("install `python3-pip`")
@@ -396,7 +396,7 @@ fn installed_versions(
             .concat();
     match host.query_once(&Command::new(without_cwd_on_path(argv))) {
         Ok(output) => Ok(Some(parse_freeze(&output.require("pip cannot list packages")?.text()))),
-        Err(_) if host.may_still_come(HostObject::Program("pip3")).is_some() => Ok(None),
+        Err(_) if host.pending_creator(HostObject::Program("pip3")).is_some() => Ok(None),
         Err(halt) => Err(halt),
     }
 }

@@ -111,8 +111,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let lines: Vec<String> = steps.iter().map(Command::line).collect();
     let planned =
         wanted.as_ref().map_or(Value::Null, |d| Value::from(format!("{}\n{}", d.divert, d.holder)));
-    host.make_so(change, planned, |host| {
-        host.carry_out_quietly(&steps)?;
+    host.perform_change(change, planned, |host| {
+        host.run_unrecorded(&steps)?;
         match current_diversion(&path, host)? {
             after if after == wanted => Ok(()),
             after => Err(Failure::new(format!(

@@ -46,7 +46,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "Failed to find package '{}' to perform selection '{wanted}'.",
             args.name
         ));
-        return Err(match host.may_still_come(HostObject::Other) {
+        return Err(match host.pending_creator(HostObject::Other) {
             Some(why) => ModuleError::Unknown(format!("the package {} ({why})", args.name)),
             None => failure.hint("dpkg knows packages that are installed, and those of `apt-cache dumpavail | dpkg --merge-avail`").into(),
         });

@@ -110,7 +110,7 @@ fn plan_unknown_keys(
     else {
         return Err(ModuleError::Unknown(why));
     };
-    host.foresee_file(
+    host.plan_unknown_file(
         ring,
         Desired { mode: Some(Mode::Bits(0o644)), follow: true, ..Desired::default() },
         "the keys that are fetched",
@@ -308,15 +308,18 @@ mod tests {
     fn keys_come_and_go_without_gpg() {
         let mut bench = Bench::new();
         let ring = "/scratch/ring.gpg";
-        let (outcome, changes) = bench.law(&MODULE, json!({"data": ARMORED, "keyring": ring}));
+        let (outcome, changes) =
+            bench.assert_converges(&MODULE, json!({"data": ARMORED, "keyring": ring}));
         assert_eq!(changes.len(), 1);
         let id = &FINGERPRINT.trim()[24..];
         assert_eq!(returned(&outcome, "fp"), id);
-        let (_, changes) =
-            bench.law(&MODULE, json!({"id": id, "url": "http://no.example/x", "keyring": ring}));
+        let (_, changes) = bench.assert_converges(
+            &MODULE,
+            json!({"id": id, "url": "http://no.example/x", "keyring": ring}),
+        );
         assert!(changes.is_empty(), "what is there is not fetched");
         let (outcome, _) =
-            bench.law(&MODULE, json!({"id": id, "state": "absent", "keyring": ring}));
+            bench.assert_converges(&MODULE, json!({"id": id, "state": "absent", "keyring": ring}));
         assert_eq!(returned(&outcome, "after"), "[]");
         assert_eq!(bench.read("ring.gpg"), None);
     }
@@ -324,7 +327,7 @@ mod tests {
     #[test]
     fn keyrings_keep_the_form_that_their_names_promise_and_what_they_hold() {
         let mut bench = Bench::new();
-        bench.law(&MODULE, json!({"data": ARMORED, "keyring": "/scratch/ring.asc"}));
+        bench.assert_converges(&MODULE, json!({"data": ARMORED, "keyring": "/scratch/ring.asc"}));
         assert_eq!(bench.read("ring.asc").as_deref().map(str::trim), Some(ARMORED.trim()));
         bench.write("box.gpg", "a keybox");
         let message =

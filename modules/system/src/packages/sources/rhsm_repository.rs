@@ -62,7 +62,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     {
         let failure = Failure::new(format!("{name} is not a valid repository ID"));
         return Err(host
-            .premature(failure.hint(
+            .defer_failure(failure.hint(
                 "`subscription-manager repos --list` lists the subscription's repositories",
             )));
     }

@@ -271,18 +271,21 @@ mod tests {
         let mut bench = Bench::new();
         let args = json!({"name": "epel", "description": "EPEL YUM repo", "baseurl": "https://x.example/$releasever", "gpgcheck": false,
             "exclude": ["a", "b"], "enabled": true, "reposdir": "/scratch"});
-        bench.law(&MODULE, args);
+        bench.assert_converges(&MODULE, args);
         let expected = "[epel]\nbaseurl = https://x.example/$releasever\nenabled = 1\nexclude = a b\ngpgcheck = 0\nname = EPEL YUM repo\n\n";
         assert_eq!(bench.read("epel.repo").unwrap(), expected);
         let other = json!({"name": "x", "file": "epel", "description": "X", "baseurl": ["a://b", "c://d"], "reposdir": "/scratch"});
-        bench.law(&MODULE, other);
+        bench.assert_converges(&MODULE, other);
         assert_eq!(
             bench.read("epel.repo").unwrap(),
             format!("{expected}[x]\nbaseurl = a://b\n\tc://d\nname = X\n\n")
         );
-        bench.law(&MODULE, json!({"name": "epel", "state": "absent", "reposdir": "/scratch"}));
+        bench.assert_converges(
+            &MODULE,
+            json!({"name": "epel", "state": "absent", "reposdir": "/scratch"}),
+        );
         assert_eq!(bench.read("epel.repo").unwrap(), "[x]\nbaseurl = a://b\n\tc://d\nname = X\n\n");
-        bench.law(
+        bench.assert_converges(
             &MODULE,
             json!({"name": "x", "file": "epel", "state": "absent", "reposdir": "/scratch"}),
         );

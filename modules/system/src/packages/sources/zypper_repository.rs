@@ -1,7 +1,7 @@
 //! The `zypper_repository` module: manages SUSE and openSUSE repositories.
 
 use contract::{arguments, module};
-use host::formats::xml::tree::{Id, Reading, Tree};
+use host::formats::xml::tree::{Id, ParseOptions, Tree};
 use host::system::settings::Setting;
 use host::{Command, Host};
 use protocol::choices;
@@ -199,7 +199,7 @@ fn list_repositories(host: &mut Host) -> Result<Vec<Repository>, ModuleError> {
 
 /// Parses the output of `zypper --xmlout repos`.
 fn parse_repos(text: &str) -> Result<Vec<Repository>, String> {
-    let tree = Tree::parse(text, Reading::default())?;
+    let tree = Tree::parse(text, ParseOptions::default())?;
     let is = |id: &Id, name: &str| tree.name(*id).is_some_and(|own| own.local == name);
     let repositories = (0..tree.nodes.len()).filter(|id| is(id, "repo"));
     Ok(repositories

@@ -152,8 +152,8 @@ pub(super) fn check_user(file: &Path, user: &str, host: &mut Host) -> Result<(),
         "cron would ignore all of {}: there is no user {user} on this host",
         file.display()
     );
-    Err(match host.may_still_come(HostObject::User(user)) {
-        Some(_) if host.supposes() => return Ok(()),
+    Err(match host.pending_creator(HostObject::User(user)) {
+        Some(_) if host.is_guessing() => return Ok(()),
         Some(why) => ModuleError::Unknown(format!("the user {user} ({why})")),
         None => Failure::new(message).hint("create the user first, with the module `user`").into(),
     })

@@ -297,7 +297,7 @@ esac
         bench.program("launchctl", LAUNCHCTL);
         bench.write("org.shop.plist", JOB);
         let mut run_task = |args: serde_json::Value| {
-            let (outcome, _) = bench.law(&MODULE, of(args));
+            let (outcome, _) = bench.assert_converges(&MODULE, of(args));
             let call_log = bench
                 .read("said")
                 .unwrap_or_default()

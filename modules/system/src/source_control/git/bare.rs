@@ -90,7 +90,7 @@ impl Git<'_> {
         // Record the remote's current commits, so that they do not count as unpushed if the remote
         // later drops them.
         steps.push(self.fetch_command(&[&self.tracking_refspec()]));
-        host.carry_out(change, &steps)?;
+        host.apply_with_commands(change, &steps)?;
         self.verify_signature(host, true)?;
         self.write_archive(host, after.as_deref().unwrap_or("HEAD"), true)?;
         let now = if host.is_live() {
@@ -143,7 +143,7 @@ impl Git<'_> {
         if !host.is_live() && names.iter().any(|(_, commit)| !self.has_commit(host, commit)) {
             return Ok(Vec::new());
         }
-        host.carry_out_quietly(&[self.fetch_command(&[&self.tracking_refspec()])])?;
+        host.run_unrecorded(&[self.fetch_command(&[&self.tracking_refspec()])])?;
         let exclusions: String =
             names.iter().chain(&tracking_refs).map(|(_, commit)| format!("^{commit}\n")).collect();
         let max_count = format!("--max-count={}", MAX_LISTED + 1);

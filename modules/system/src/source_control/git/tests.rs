@@ -121,7 +121,7 @@ fn files_that_git_does_not_know_are_never_overwritten() {
         assert_eq!(bench.read(&format!("site/{file}")).as_deref(), Some("the password"));
         let mut forced = args;
         forced["force"] = true.into();
-        let (_, changes) = bench.law(&MODULE, forced);
+        let (_, changes) = bench.assert_converges(&MODULE, forced);
         assert!(
             changes[0].fields.iter().any(|field| field.before.to_string() == file),
             "{changes:?}"
@@ -140,7 +140,7 @@ fn files_that_hold_the_same_or_are_in_no_way_stay() {
     );
     bench.write("site/settings.ini", "sample");
     bench.write("site/conf/own", "mine");
-    bench.law(
+    bench.assert_converges(
         &MODULE,
         json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "next"}),
     );
@@ -169,7 +169,7 @@ fn commits_that_no_server_has_are_kept() {
     git(&bench.path("site"), "branch -f main origin/main");
     bench.write("origin/f", "another history");
     git(&origin, "commit -q -a --amend -m other");
-    bench.law(&MODULE, args);
+    bench.assert_converges(&MODULE, args);
     assert_eq!(bench.read("site/f").as_deref(), Some("another history"));
 }
 
@@ -194,7 +194,7 @@ fn versions_are_compared_as_commits() {
         "refs/heads/main",
     ] {
         let (outcome, _) =
-            bench.law(&MODULE, json!({"repo": "/scratch/origin", "dest": format!("/scratch/{}", version.len()), "version": version}));
+            bench.assert_converges(&MODULE, json!({"repo": "/scratch/origin", "dest": format!("/scratch/{}", version.len()), "version": version}));
         assert_eq!(returned(&outcome, "after"), commit, "{version}");
     }
     // The same holds when switching from another version.
@@ -202,7 +202,7 @@ fn versions_are_compared_as_commits() {
         &MODULE,
         json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "next"}),
     );
-    let (outcome, _) = bench.law(
+    let (outcome, _) = bench.assert_converges(
         &MODULE,
         json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": commit[..7]}),
     );
@@ -240,19 +240,19 @@ fn clones_updates_and_keeps_local_changes() {
     bench.write("origin/f", "2");
     git(&origin, "commit -q -a -m two");
     let args = |version: &str| json!({"repo": "/scratch/origin", "dest": "/scratch/here", "version": version});
-    let (outcome, changes) = bench.law(&MODULE, args("v1"));
+    let (outcome, changes) = bench.assert_converges(&MODULE, args("v1"));
     assert_eq!(
         (bench.read("here/f").as_deref(), returned(&outcome, "before"), changes.len()),
         (Some("1"), "None".into(), 1)
     );
-    let (outcome, _) = bench.law(&MODULE, args("HEAD"));
+    let (outcome, _) = bench.assert_converges(&MODULE, args("HEAD"));
     assert_eq!(bench.read("here/f").as_deref(), Some("2"));
     assert_ne!(returned(&outcome, "before"), returned(&outcome, "after"));
     bench.write("here/f", "mine");
     assert!(bench.failure(&MODULE, args("v1")).starts_with("Local modifications exist"));
     let mut forced = args("v1");
     forced["force"] = true.into();
-    bench.law(&MODULE, forced);
+    bench.assert_converges(&MODULE, forced);
     assert_eq!(bench.read("here/f").as_deref(), Some("1"));
     assert!(
         bench.failure(&MODULE, args("no-such")).contains("has no branch, tag or commit `no-such`")
@@ -277,12 +277,12 @@ fn repositories_without_a_working_tree_follow_all_branches() {
         )
         .expect("text")
     };
-    bench.law(&MODULE, args(false));
+    bench.assert_converges(&MODULE, args(false));
     for (branch, text) in [("next", "3"), ("main", "4")] {
         git(&origin, &format!("checkout -q {branch}"));
         bench.write("origin/f", text);
         git(&origin, "commit -q -a -m more");
-        let (outcome, changes) = bench.law(&MODULE, args(false));
+        let (outcome, changes) = bench.assert_converges(&MODULE, args(false));
         assert_eq!((changes.len(), changes[0].fields[0].name.as_str()), (1, branch));
         assert_eq!(
             returned(&outcome, "before") == returned(&outcome, "after"),
@@ -293,7 +293,7 @@ fn repositories_without_a_working_tree_follow_all_branches() {
     }
     // The remote rewrites its history; the dropped commit does not count as unpushed.
     git(&origin, "commit -q -a --amend -m another");
-    bench.law(&MODULE, args(false));
+    bench.assert_converges(&MODULE, args(false));
 
     // Someone pushes to the bare repository.
     git(&bench.path(""), "clone -q site.git work");
@@ -309,7 +309,7 @@ fn repositories_without_a_working_tree_follow_all_branches() {
         );
     }
     assert_eq!(names(&bench, "site.git"), pushed);
-    let (_, changes) = bench.law(&MODULE, args(true));
+    let (_, changes) = bench.assert_converges(&MODULE, args(true));
     assert!(
         changes[0].fields.iter().any(|field| field.name == "commits no server has"),
         "{changes:?}"

@@ -19,7 +19,7 @@ impl Git<'_> {
             .require(&format!("cannot ask the repository {}", self.address.url))
         {
             // An earlier task may still provide the key, the host name or the repository itself.
-            Err(ModuleError::Failed(failure)) => return Err(host.premature(*failure)),
+            Err(ModuleError::Failed(failure)) => return Err(host.defer_failure(*failure)),
             other => other?,
         };
         let pair = |line: &str| {

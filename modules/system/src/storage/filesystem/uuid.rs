@@ -20,7 +20,7 @@ pub(super) fn record_planned_uuid(device: &str, uuid: Option<&str>, host: &mut H
     let value = uuid
         .filter(|uuid| !is_generated(uuid))
         .map_or_else(|| Value::unknown(format!("the UUID of {device}")), normalize_uuid);
-    host.foresee(KIND, &format!("{device} {FIELD}"), value);
+    host.set_planned_state(KIND, &format!("{device} {FIELD}"), value);
 }
 
 /// Sets the UUID of the file system of type `kind` on `device` to `wanted`.
@@ -54,7 +54,7 @@ pub(super) fn converge(
     let command = command(device, kind, wanted)?;
     if is_generated(wanted) || wanted == "restore" {
         host.record(Change::new(Action::Update, KIND, device).field(FIELD, current, wanted));
-        host.carry_out_quietly(&[command])?;
+        host.run_unrecorded(&[command])?;
         record_planned_uuid(device, None, host);
         return Ok(());
     }

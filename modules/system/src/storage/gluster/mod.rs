@@ -17,13 +17,13 @@ pub(crate) fn gluster<'a>(words: impl IntoIterator<Item = &'a str>) -> Command {
 pub(crate) fn query(command: &Command, host: &mut Host) -> Result<Output, ModuleError> {
     let output = host.query(command).map_err(|halt| match halt {
         ModuleError::Failed(failure) => {
-            host.premature(failure.hint("the package is glusterfs-server"))
+            host.defer_failure(failure.hint("the package is glusterfs-server"))
         }
         unknown => unknown,
     })?;
     let words = format!("{}{}", output.text(), output.errors());
     if words.contains("Connection failed") {
-        return Err(host.premature(
+        return Err(host.defer_failure(
             Failure::new(format!("gluster: {}", words.trim())).hint("is glusterd started?"),
         ));
     }

@@ -57,7 +57,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "gluster peer",
             node.as_str(),
         );
-        host.make_so(
+        host.perform_change(
             change.field("state", state(!present), state(present)),
             Value::Bool(present),
             |host| {

@@ -87,7 +87,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 state(volume.started),
                 Value::Null,
             );
-            host.make_so(change, Value::Null, |host| {
+            host.perform_change(change, Value::Null, |host| {
                 if volume.started {
                     run_change(&["volume", "stop", name, "force"], host)?;
                 }
@@ -102,7 +102,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         None if args.state == State::Present && !wanted.is_empty() => create(args, &wanted, host)?,
         None => {
             let failure = Failure::new(format!("volume not found {name}"));
-            return Err(host.premature(if args.state == State::Present {
+            return Err(host.defer_failure(if args.state == State::Present {
                 failure.hint("to create the volume, set `bricks`")
             } else {
                 failure
@@ -215,7 +215,7 @@ fn create(args: &Args, bricks: &[String], host: &mut Host) -> Result<Volume, Mod
     let change = change.field("state", Value::Null, state(started));
     let planned =
         Value::map([("started", Value::Bool(started)), ("bricks", Value::from(bricks.to_vec()))]);
-    host.make_so(change, planned, |host| {
+    host.perform_change(change, planned, |host| {
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         run_change(&words, host)?;
         if started { run_change(&["volume", "start", name], host) } else { Ok(()) }
@@ -258,7 +258,7 @@ fn add_bricks(
     );
     let planned =
         Value::map([("started", Value::Bool(existing.started)), ("bricks", Value::from(all))]);
-    host.make_so(change, planned, |host| {
+    host.perform_change(change, planned, |host| {
         let replicas = args.replicas.filter(|n| *n > 1).map(|n| n.to_string());
         let mut words = vec!["volume", "add-brick", name];
         if let Some(replicas) = &replicas {
@@ -300,7 +300,11 @@ fn set_options(args: &Args, existing: &Volume, host: &mut Host) -> Result<(), Mo
                 .is_none_or(|v| v != value.as_str().into())
         {
             change = change.field(&option, now, value.as_str());
-            host.foresee("gluster option", &format!("{name} {option}"), value.as_str().into());
+            host.set_planned_state(
+                "gluster option",
+                &format!("{name} {option}"),
+                value.as_str().into(),
+            );
             sets.push(vec!["volume".into(), "set".into(), name.into(), option, value]);
         }
     }
@@ -315,7 +319,11 @@ fn set_options(args: &Args, existing: &Volume, host: &mut Host) -> Result<(), Mo
             && host.remembered("gluster quota", &format!("{name} {dir}")).is_none()
         {
             change = change.field(&format!("quota {dir}"), now, quota.as_str());
-            host.foresee("gluster quota", &format!("{name} {dir}"), quota.as_str().into());
+            host.set_planned_state(
+                "gluster quota",
+                &format!("{name} {dir}"),
+                quota.as_str().into(),
+            );
             sets.extend(
                 (!enabled).then(|| ["volume", "quota", name, "enable"].map(String::from).to_vec()),
             );
@@ -385,7 +393,7 @@ fn start_or_stop(args: &Args, existing: &Volume, host: &mut Host) -> Result<(), 
         ("started", Value::Bool(wanted)),
         ("bricks", Value::from(existing.bricks.clone())),
     ]);
-    host.make_so(change, planned, |host| {
+    host.perform_change(change, planned, |host| {
         run_change(&["volume", if wanted { "start" } else { "stop" }, name], host)
     })
 }

@@ -79,7 +79,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         if !args.force && group.is_some_and(|group| group.volumes > 0) {
             let message =
                 format!("Refuse to remove non-empty volume group {} without force=true", args.vg);
-            return Err(host.premature(Failure::new(message).hint("its volumes would be lost")));
+            return Err(host.defer_failure(Failure::new(message).hint("its volumes would be lost")));
         }
         if group_exists {
             for volume in query_report("lvs", "lv_name", Some(&args.vg), host)?
@@ -158,7 +158,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 format!("that of its {of}"),
                 "(new)",
             );
-            host.carry_out(change, &[Command::new(command)])?;
+            host.apply_with_commands(change, &[Command::new(command)])?;
         }
     }
     if matches!(args.state, State::Active | State::Inactive) {
@@ -192,7 +192,7 @@ fn check_devices<'a>(
             ));
             lost.push(device.clone());
         }
-        host.foresee_signatures(device, &["LVM2_member"]);
+        host.plan_signatures(device, &["LVM2_member"]);
     }
     Ok(lost)
 }

@@ -70,7 +70,7 @@ pub(crate) fn canonical_device(name: &str, host: &mut Host) -> Result<String, Mo
         return Ok(name.to_string());
     }
     if host.files().stat_followed(Path::new(name))?.is_none() {
-        return Err(match host.may_still_come(HostObject::Path(Path::new(name))) {
+        return Err(match host.pending_creator(HostObject::Path(Path::new(name))) {
             Some(why) => ModuleError::Unknown(format!("the device {name} ({why})")),
             None => Failure::new(format!("Device {name} not found.")).into(),
         });

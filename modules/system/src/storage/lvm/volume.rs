@@ -121,7 +121,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return match (args.state, known) {
             (State::Absent, _) => Ok(Outcome::new().with("stdout", failure.message)),
             (_, Some(_)) => Ok(Outcome::new()),
-            (State::Present, None) => Err(host.premature(failure)),
+            (State::Present, None) => Err(host.defer_failure(failure)),
         };
     };
     let mut existing = read_volume(&args.vg, name, host)?;
@@ -310,7 +310,7 @@ fn resize(
         let message = format!(
             "Logical Volume {name} could not be extended. Not enough free space left ({needed}b required / {free}b available)"
         );
-        return Err(host.premature(Failure::new(message)));
+        return Err(host.defer_failure(Failure::new(message)));
     }
     if !grows && target == 0 {
         return Err(ModuleError::failed(format!("Sorry, no shrinking of {name} to 0 permitted.")));

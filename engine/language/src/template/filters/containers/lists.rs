@@ -54,7 +54,7 @@ pub(crate) fn empty_list_undefined(filter: &str, item: &str) -> JinjaValue {
     let error = Diagnostic::new(Kind::Undefined, format!("`{filter}` was given an empty list"));
     record_missing_variable(
         filter,
-        Some(error.said(format!("No {item} item, sequence was empty."))),
+        Some(error.with_ansible_message(format!("No {item} item, sequence was empty."))),
     );
     JinjaValue::UNDEFINED
 }

@@ -60,9 +60,9 @@ fn missing_mandatory_error() -> Error {
             Kind::Template,
             format!("the variable `{name}` is mandatory, and not defined"),
         )
-        .said(format!("Mandatory variable '{name}' not defined.")),
+        .with_ansible_message(format!("Mandatory variable '{name}' not defined.")),
         None => Diagnostic::new(Kind::Template, "a mandatory value is not defined")
-            .said("Mandatory variable not defined."),
+            .with_ansible_message("Mandatory variable not defined."),
     };
     from_diagnostic(error)
 }

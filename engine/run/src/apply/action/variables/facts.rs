@@ -44,7 +44,7 @@ pub(crate) fn set_fact(
         set.push((name, value.clone()));
     }
     if cacheable {
-        ctx.run.fleet.learn(&owner, &args);
+        ctx.run.fleet.add_facts(&owner, &args);
     }
     let mut returns = Map::default();
     returns.insert("ansible_facts".into(), args.into());
@@ -142,7 +142,7 @@ pub(crate) async fn gather(
     let other = facts_owner(ctx, scope)?;
     if let Some(facts) = done.returns.get("ansible_facts").and_then(Value::as_map) {
         // Store the facts now, because the `vars_files` paths below may depend on them.
-        ctx.run.fleet.hear(other.as_deref().unwrap_or(ctx.host), facts);
+        ctx.run.fleet.store_reported_facts(other.as_deref().unwrap_or(ctx.host), facts);
     }
     done.fact_owner = other.map_or(FactOwner::Own, FactOwner::Delegate);
     vars_files(ctx.run, &ctx.batch.instance, Some(ctx.host))?;

@@ -20,7 +20,9 @@ pub(crate) fn set_stats(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionResul
     if let Some(name) = data.keys().map(Value::to_string).find(|name| !is_variable_name(name)) {
         let error = Diagnostic::input(format!("`{name}` cannot be the name of a variable"))
             .at(&ctx.task.action.place);
-        return Err(Box::new(error.said(format!("Invalid variable name '{name}'."))));
+        return Err(Box::new(
+            error.with_ansible_message(format!("Invalid variable name '{name}'.")),
+        ));
     }
     let flag = |name: &str, default| {
         args.get(name).map_or(default, |v| bool::from_value(v).unwrap_or(false))

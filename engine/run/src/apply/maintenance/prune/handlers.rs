@@ -101,7 +101,8 @@ impl Notifications {
         for (index, mut hosts) in notified {
             let (batch, flush) = &self.batches[index];
             hosts.retain(|host, _| {
-                !run.stopped() && matches!(run.progress.gone(host), None | Some(HostExit::Ended))
+                !run.stopped()
+                    && matches!(run.progress.exit_reason(host), None | Some(HostExit::Ended))
             });
             hosts.sort_keys();
             if !hosts.is_empty() {

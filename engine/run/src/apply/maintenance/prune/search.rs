@@ -73,7 +73,11 @@ impl Run {
         let read: Vec<Login> = ledgers.iter().map(|(login, _)| login.clone()).collect();
         let is_available = |login: &Login| {
             read.contains(login)
-                || self.remotes.ways(host).iter().any(|(connection, _)| *connection == login.0)
+                || self
+                    .remotes
+                    .agent_targets(host)
+                    .iter()
+                    .any(|(connection, _)| *connection == login.0)
         };
         let logins: IndexSet<Login> = read
             .iter()
@@ -118,7 +122,7 @@ impl Run {
         warnings: &GroupedWarnings,
     ) -> Result<Vec<(Login, Inspection)>> {
         let (connection, user) = self.connection_and_user(host)?;
-        let mut logins = self.remotes.ways(host);
+        let mut logins = self.remotes.agent_targets(host);
         // The login user and the `become` user may also have ledgers, regardless of which users the
         // plays ran as.
         let connection = logins.first().map_or(connection, |(connection, _)| connection.clone());

@@ -53,7 +53,9 @@ pub(crate) fn prepare(
         }
     }
     if let Some((message, familiar)) = check_src_and_dest(name, &args) {
-        return Err(Box::new(Diagnostic::input(message).at(&ctx.task.action.place).said(familiar)));
+        return Err(Box::new(
+            Diagnostic::input(message).at(&ctx.task.action.place).with_ansible_message(familiar),
+        ));
     }
     match name {
         "template" => return template(ctx, scope, args),
@@ -547,7 +549,7 @@ fn script(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()
     let words = transport::split_args(&line).map_err(|e| e.at(&ctx.task.action.place))?;
     let Some(file) = words.first() else {
         let error = Diagnostic::input("`script` needs a file").at(&ctx.task.action.place);
-        return Err(Box::new(error.said(modules::commands::script::NO_SCRIPT)));
+        return Err(Box::new(error.with_ansible_message(modules::commands::script::NO_SCRIPT)));
     };
     let path = find(ctx, scope, "files", file)?;
     let decrypt = args.get("decrypt").is_none_or(|v| bool::from_value(v).unwrap_or(true));

@@ -44,7 +44,7 @@ impl Run {
         let (connection, _) = logins.first().filter(|_| !ports.is_empty())?;
         for account in self.accounts(logins).await {
             for port in ports {
-                let mut fresh = connection.anew();
+                let mut fresh = connection.with_own_master();
                 let ssh = fresh.kind.ssh_mut()?;
                 (ssh.user, ssh.port) = (Some(account.name.clone()), port.or(ssh.port));
                 let is_usable = self.is_administrator(&fresh, &account, logins).await;

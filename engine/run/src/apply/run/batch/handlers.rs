@@ -13,7 +13,7 @@ impl Batch {
     /// Returns true if a failed host still runs its handlers (`force_handlers`).
     pub(crate) fn is_forced(&self, run: &Run, host: &str) -> bool {
         self.forced_handlers.as_ref().is_some_and(|forced| forced.is_forced(host))
-            && run.progress.gone(host) == Some(HostExit::Failed)
+            && run.progress.exit_reason(host) == Some(HostExit::Failed)
     }
 
     /// Notifies the handlers that an earlier run had notified but not run.
@@ -26,7 +26,7 @@ impl Batch {
         // notify nothing.
         let waiting = run.resumed_run().filter(|_| !run.records.journal.is_past_resume_point(host));
         for PendingHandler { handler, run: by, .. } in
-            run.remotes.take_owed(host, &self.instance.name, waiting)
+            run.remotes.take_pending_handlers(host, &self.instance.name, waiting)
         {
             let found = self.handlers_notified_by(run, &handler);
             if found.is_empty() {
@@ -64,9 +64,17 @@ impl Batch {
     pub(crate) async fn clear_finished_handlers_on(&self, run: &Run, host: &str, whole: bool) {
         if run.live && run.settings.remembers {
             // A failed host may not have reached all the steps that notified them.
-            let has_failed = run.progress.gone(host).is_some_and(|exit| exit != HostExit::Ended);
+            let has_failed =
+                run.progress.exit_reason(host).is_some_and(|exit| exit != HostExit::Ended);
             let resumed = run.resumed_run().filter(|_| whole && !has_failed);
-            run.remotes.settle(host, &self.instance.name, &run.progress.owed(host), resumed).await;
+            run.remotes
+                .settle(
+                    host,
+                    &self.instance.name,
+                    &run.progress.pending_notifications(host),
+                    resumed,
+                )
+                .await;
         }
     }
 
@@ -119,7 +127,12 @@ impl Batch {
                     let why = "because it has no listen topics and the name could not be templated (host-specific variables are not \
                                supported in handler names). The error";
                     let message = format!("Handler '{text}' is unusable {why}: {}", error.summary);
-                    run.warn(warning.at(written.place()).note(error.summary.clone()).said(message));
+                    run.warn(
+                        warning
+                            .at(written.place())
+                            .note(error.summary.clone())
+                            .with_ansible_message(message),
+                    );
                 }
                 None
             }

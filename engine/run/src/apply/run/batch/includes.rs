@@ -2,7 +2,7 @@
 
 use super::Batch;
 use crate::apply::run::Run;
-use crate::graph::compile::{RoleCall, Unfolded};
+use crate::graph::compile::{Expansion, RoleCall};
 use crate::graph::{Context, Step};
 use language::diagnostic::Result;
 use language::source::Place;
@@ -62,7 +62,7 @@ pub(crate) fn expand(
     batch: &Arc<Batch>,
     step: &Step,
     request: &IncludeRequest,
-) -> Result<Unfolded> {
+) -> Result<Expansion> {
     let context = &Context {
         trail: format!("{}[{}]", step.path, request.number).into(),
         ..request.context.clone()

@@ -30,7 +30,7 @@ pub(crate) fn instance(
     // again in the next batch.
     let departed = all_hosts
         .iter()
-        .filter(|h| run.progress.gone(h).is_some_and(|exit| exit != HostExit::Ended))
+        .filter(|h| run.progress.exit_reason(h).is_some_and(|exit| exit != HostExit::Ended))
         .cloned()
         .collect();
     let instance = PlayInstance {

@@ -115,7 +115,7 @@ impl Run {
     }
 
     /// Returns the resources that remain on hosts although they are no longer declared.
-    pub fn left(&self) -> Vec<Left> {
+    pub fn undeclared_resources(&self) -> Vec<Left> {
         lock(&self.records.former_names.left).clone()
     }
 
@@ -132,7 +132,7 @@ impl Run {
     async fn recognise_on(&self, host: &str) -> Option<Vec<PendingResponse>> {
         let report = self
             .report_of(host)
-            .filter(|_| matches!(self.progress.gone(host), None | Some(HostExit::Ended)))?;
+            .filter(|_| matches!(self.progress.exit_reason(host), None | Some(HostExit::Ended)))?;
         let inspect = async |mut report: RunReport| {
             // `prune` looks for orphans itself.
             report

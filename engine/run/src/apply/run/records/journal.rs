@@ -202,7 +202,7 @@ impl Run {
         let taken = self.records.journal.with(host, |journal| std::mem::take(&mut journal.taken));
         if self.live && continues && (failed || taken.iter().any(|taken| taken.failed)) {
             for FinishedStep { connection, user, step, .. } in taken {
-                self.remotes.stand(&connection, user.as_ref(), step).await;
+                self.remotes.mark_failure_final(&connection, user.as_ref(), step).await;
             }
         }
     }

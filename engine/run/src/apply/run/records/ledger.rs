@@ -242,7 +242,7 @@ impl Run {
     }
 
     /// Returns true if the run completed all requested work.
-    pub fn ended_well(&self) -> bool {
+    pub fn completed_all_work(&self) -> bool {
         !self.stopped()
             && self
                 .progress
@@ -285,15 +285,14 @@ impl Run {
     async fn send_report(&self, host: &str) {
         let Some(mut report) = self.report_of(host) else { return };
         report.commit = self.commit.get();
-        let (query, running) = (Query::Finish(report), self.remotes.ways(host));
+        let (query, running) = (Query::Finish(report), self.remotes.agent_targets(host));
         // A reboot or `reset_connection` has ended these agents. Their declarations are in the
         // journal.
         let mut ended = self.records.ledger_use.logins(host);
         ended.retain(|(_, user)| !running.iter().any(|(_, other)| other == user));
-        for (connection, user) in ended
-            .into_iter()
-            .filter(|_| !self.stopped() && self.progress.gone(host) != Some(HostExit::Unreachable))
-        {
+        for (connection, user) in ended.into_iter().filter(|_| {
+            !self.stopped() && self.progress.exit_reason(host) != Some(HostExit::Unreachable)
+        }) {
             let connection =
                 running.first().map_or(connection, |(connection, _)| connection.clone());
             if let Err(error) = self.query::<()>(&(connection, user), &query).await {
@@ -310,10 +309,10 @@ impl Run {
 
     /// Records the end of this run in its hosts' ledgers. If `well` is true, nothing is left to do,
     /// and a saved plan is marked as fully applied.
-    pub async fn write_down(&self, well: bool) {
+    pub async fn record_run_end(&self, well: bool) {
         let Some(run) = self.ledger_run() else { return };
         futures::future::join_all(run.hosts.iter().map(|own| self.send_report(&own.host))).await;
-        for problem_text in self.remotes.write_down(&run, well).await {
+        for problem_text in self.remotes.record_run_end(&run, well).await {
             self.warn(language::diagnostic::Diagnostic::input(problem_text));
         }
         let Some(plan) = self.more.plan.as_ref().filter(|_| well) else { return };

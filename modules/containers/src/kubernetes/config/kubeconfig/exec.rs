@@ -72,7 +72,7 @@ pub(super) fn log_in(
     };
     // An earlier task may log in to the cloud, or create the cluster.
     credentials.map_err(|why| {
-        host.premature(Failure::new(format!("the credential plugin `{name}` {why}")))
+        host.defer_failure(Failure::new(format!("the credential plugin `{name}` {why}")))
     })
 }
 

@@ -1,6 +1,6 @@
 //! Entities declared in a DOCTYPE's internal subset. External entities are never fetched.
 
-use super::{Reading, Tree, escaped};
+use super::{ParseOptions, Tree, escaped};
 use std::cell::Cell;
 use std::collections::HashMap;
 use std::rc::Rc;
@@ -160,7 +160,7 @@ impl Entities {
         }
         // Elements inside an entity cannot be edited, so only their text is used.
         let inner = Entities { depth: depth + 1, ..self.clone() };
-        let tree = Tree::parse_with(&format!("<x>{value}</x>"), Reading::default(), inner)?;
+        let tree = Tree::parse_with(&format!("<x>{value}</x>"), ParseOptions::default(), inner)?;
         Ok(tree.string(tree.root()))
     }
 }

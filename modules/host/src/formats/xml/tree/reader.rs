@@ -10,7 +10,7 @@ pub(super) struct Reader<'a> {
     pub(super) tree: Tree,
     /// The stack of open elements, outermost first.
     open: Vec<Id>,
-    reading: Reading,
+    reading: ParseOptions,
     entities: Entities,
     /// The whitespace since the last top-level node.
     gap: String,
@@ -20,7 +20,7 @@ impl<'a> Reader<'a> {
     pub(super) fn of(
         text: &'a str,
         tree: Tree,
-        reading: Reading,
+        reading: ParseOptions,
         entities: Entities,
     ) -> Reader<'a> {
         Reader { text, at: 0, tree, open: vec![0], reading, entities, gap: String::new() }

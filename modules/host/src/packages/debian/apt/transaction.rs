@@ -145,7 +145,8 @@ impl Packages<'_> {
     /// Returns true if this plan has already updated the lists, or run something that may have.
     /// apt's simulation does not reflect that.
     fn simulation_may_differ(&mut self) -> bool {
-        self.host.overlay().maker_of(HostObject::Other).is_some() || self.has_planned_list_update()
+        self.host.overlay().possible_creator_of(HostObject::Other).is_some()
+            || self.has_planned_list_update()
     }
 
     /// Runs `command`, whose `steps` are recorded already, and returns its output; `None` in a

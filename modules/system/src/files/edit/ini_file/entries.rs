@@ -145,11 +145,11 @@ fn parse_setting(line: &str) -> Option<Setting> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Chance;
+    use contract::test_support::SeededRandom;
 
     #[test]
     fn whatever_a_file_holds_is_kept() {
-        let mut rng = Chance(2);
+        let mut rng = SeededRandom(2);
         for _ in 0..5000 {
             let text = rng.text(
                 &[

@@ -7,7 +7,7 @@ use host::files::encoding;
 use host::files::{Content, Desired};
 use host::formats::xml::edit::Editor;
 use host::formats::xml::evaluate::Item;
-use host::formats::xml::tree::{Name, Reading, Tree};
+use host::formats::xml::tree::{Name, ParseOptions, Tree};
 use host::formats::xml::xpath::Expression;
 use protocol::change::{Action, Change};
 use protocol::choices;
@@ -93,7 +93,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .map(|(prefix, space)| (prefix.to_string(), space.to_string()))
         .collect();
     let (path, before) = read_source(args, host)?;
-    let reading = Reading { no_blanks: args.pretty_print, no_cdata: args.strip_cdata_tags };
+    let reading = ParseOptions { no_blanks: args.pretty_print, no_cdata: args.strip_cdata_tags };
     let what = args
         .path
         .as_ref()

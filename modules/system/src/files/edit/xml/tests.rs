@@ -15,7 +15,7 @@ fn after(before: &str, args: serde_json::Value) -> (String, Outcome) {
     let (outcome, _) = if args.get("add_children").is_some() {
         bench.apply(&MODULE, given)
     } else {
-        bench.law(&MODULE, given)
+        bench.assert_converges(&MODULE, given)
     };
     (bench.read("f").unwrap(), outcome)
 }
@@ -336,7 +336,7 @@ fn changes_where_a_link_leads_and_keeps_the_old() {
 
 #[test]
 fn whatever_is_given_comes_to_an_end() {
-    let mut rng = contract::test_support::Chance(5);
+    let mut rng = contract::test_support::SeededRandom(5);
     let (markup, words) = (
         [
             "<a>",
@@ -399,13 +399,13 @@ fn whatever_is_given_comes_to_an_end() {
             "string-length(",
         ],
     );
-    let tree = Tree::parse("<a b='1'>x<a><a/></a><!--c--></a>", Reading::default()).unwrap();
+    let tree = Tree::parse("<a b='1'>x<a><a/></a><!--c--></a>", ParseOptions::default()).unwrap();
     for _ in 0..4000 {
         let text = format!("<!DOCTYPE a [<!ENTITY e 'x'>]><a>{}</a>", rng.text(&markup, 10));
         for text in [text, rng.text(&markup, 12)] {
-            if let Ok(tree) = Tree::parse(&text, Reading::default()) {
+            if let Ok(tree) = Tree::parse(&text, ParseOptions::default()) {
                 let written = tree.write(false);
-                let again = Tree::parse(&written, Reading::default())
+                let again = Tree::parse(&written, ParseOptions::default())
                     .unwrap_or_else(|why| panic!("{why}: {text:?} {written:?}"));
                 assert_eq!(again.write(false), written, "{text:?}");
             }

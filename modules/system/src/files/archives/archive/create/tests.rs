@@ -94,7 +94,7 @@ fn packs_what_is_asked_for() {
         ),
     ] {
         let mut bench = bench();
-        let (outcome, changes) = bench.law(&MODULE, args.clone());
+        let (outcome, changes) = bench.assert_converges(&MODULE, args.clone());
         assert_eq!(
             (names(&mut bench, file).as_str(), returned(&outcome, "dest_state").as_str()),
             (holds, state),
@@ -108,9 +108,9 @@ fn packs_what_is_asked_for() {
 fn packs_anew_what_differs_and_keeps_the_rest() {
     let mut bench = bench();
     let given = json!({"path": "/scratch/d", "dest": "/scratch/o.tgz", "mode": "0600"});
-    bench.law(&MODULE, given.clone());
+    bench.assert_converges(&MODULE, given.clone());
     bench.write("d/a", "longer\n");
-    assert_eq!(bench.law(&MODULE, given.clone()).1.len(), 1);
+    assert_eq!(bench.assert_converges(&MODULE, given.clone()).1.len(), 1);
     // The same contents, compressed differently, are not a change.
     let bytes = std::fs::read(bench.path("o.tgz")).unwrap();
     let Unpacked::Archive(_) = unpack(bytes.clone().into(), "x", &mut bench.host).unwrap() else {
@@ -125,14 +125,14 @@ fn packs_anew_what_differs_and_keeps_the_rest() {
     assert_eq!(bench.apply(&MODULE, given.clone()).1, []);
     let mut other = given;
     other["mode"] = "0640".into();
-    assert_eq!(bench.law(&MODULE, other).1.len(), 1);
+    assert_eq!(bench.assert_converges(&MODULE, other).1.len(), 1);
 }
 
 #[test]
 fn removes_what_it_packed() {
     let mut bench = bench();
     let given = json!({"path": "/scratch/d", "dest": "/scratch/o.tgz", "remove": true});
-    bench.law(&MODULE, given.clone());
+    bench.assert_converges(&MODULE, given.clone());
     assert!(!bench.path("d").exists());
     let (outcome, changes) = bench.apply(&MODULE, given);
     assert_eq!((returned(&outcome, "dest_state").as_str(), changes.len()), ("archive", 0));
@@ -142,7 +142,7 @@ fn removes_what_it_packed() {
 fn an_archive_of_an_earlier_run_is_no_part_of_the_next() {
     let mut bench = bench();
     let given = json!({"path": "/scratch/d/*", "dest": "/scratch/d/o.zip", "format": "zip", "remove": true});
-    bench.law(&MODULE, given.clone());
+    bench.assert_converges(&MODULE, given.clone());
     assert_eq!(
         (names(&mut bench, "d/o.zip"), bench.tree().len()),
         ("ZipArchive a l sub/b".into(), 3)
@@ -162,7 +162,7 @@ fn a_folder_is_packed_by_whatever_link_it_is_named() {
     ] {
         let given =
             json!({"path": format!("/scratch/{path}"), "dest": "/scratch/o", "format": format});
-        bench.law(&MODULE, given.clone());
+        bench.assert_converges(&MODULE, given.clone());
         assert_eq!(names(&mut bench, "o"), holds, "{path}");
         // `remove` would only delete the symlink.
         let mut removes = given;
@@ -197,7 +197,7 @@ fn removes_nothing_that_is_not_in_the_archive() {
         assert_eq!(bench.tree(), before);
     }
     let given = json!({"path": "/scratch/d", "dest": "/scratch/o.tgz", "exclusion_patterns": ["*/b"], "remove": true});
-    bench.law(&MODULE, given);
+    bench.assert_converges(&MODULE, given);
     assert_eq!(names(&mut bench, "o.tgz"), "TgzArchive d/a d/l d/sub");
     assert_eq!((bench.read("d/sub/b").as_deref(), bench.read("d/a")), (Some("b\n"), None));
 }
@@ -214,13 +214,13 @@ fn names_are_bytes() {
         json!({"path": "/scratch/old", "dest": "/scratch/o.zip", "format": "zip", "remove": true}),
     );
     assert!(failure.contains("caf\\xe9") && bench.path("old").exists(), "{failure}");
-    bench.law(
+    bench.assert_converges(
         &MODULE,
         json!({"path": "/scratch/old", "dest": "/scratch/o.tar", "format": "tar", "remove": true}),
     );
     assert!(!bench.path("old").exists());
     let bytes = std::fs::read(bench.path("o.tar")).unwrap();
-    bench.law(
+    bench.assert_converges(
         &crate::files::archives::unarchive::MODULE,
         json!({"src": "/scratch/o.tar", "remote_src": true, "dest": "/scratch"}),
     );
@@ -241,6 +241,6 @@ fn refuses_what_is_wrong() {
         assert!(error_message.contains(message), "{args}: {error_message}");
     }
     let (outcome, changes) =
-        bench.law(&MODULE, json!({"path": "/scratch/none", "dest": "/scratch/o"}));
+        bench.assert_converges(&MODULE, json!({"path": "/scratch/none", "dest": "/scratch/o"}));
     assert_eq!((returned(&outcome, "dest_state").as_str(), changes.len()), ("absent", 0));
 }

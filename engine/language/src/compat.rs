@@ -1,0 +1,23 @@
+//! Deprecated paths that released versions exported. They exist only so that other programs keep
+//! compiling: do not use them here.
+//!
+//! Each submodule is re-exported by the module that it is named after.
+
+mod methods;
+
+pub(crate) mod files_checkout {
+    pub use crate::files::checkout::CHECKOUT_PLACEHOLDER as HERE;
+}
+
+pub(crate) mod files_planned {
+    pub use crate::files::planned::mark_content_unknown as leave_open;
+    pub use crate::files::planned::mark_removed as gone;
+}
+
+pub(crate) mod plugins_callbacks {
+    pub use crate::plugins::callbacks::CallbackOutput as Said;
+}
+
+pub(crate) mod printable {
+    pub use crate::printable::write_unicode_escape as write_sign;
+}

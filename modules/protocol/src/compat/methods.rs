@@ -1,0 +1,41 @@
+//! Methods under the names that released versions had. Do not use them here.
+
+use crate::change::Change;
+use crate::ledger::Resource;
+use crate::outcome::ModuleError;
+use crate::value::Value;
+
+#[doc(hidden)]
+impl Change {
+    /// Alias for `is_certain`.
+    pub fn is_sure(&self) -> bool {
+        self.is_certain()
+    }
+
+    /// Alias for `is_persistent`.
+    pub fn lasts(&self) -> bool {
+        self.is_persistent()
+    }
+}
+
+#[doc(hidden)]
+impl Resource {
+    /// Alias for `mark_as_edited`.
+    pub fn gets_a_part(&mut self) {
+        self.mark_as_edited();
+    }
+}
+
+#[doc(hidden)]
+impl ModuleError {
+    /// Alias for `with_return_value`.
+    #[must_use]
+    pub fn telling(self, name: &str, value: impl Into<Value>) -> ModuleError {
+        self.with_return_value(name, value)
+    }
+
+    /// Alias for `mark_not_started`.
+    pub fn before_anything(self) -> ModuleError {
+        self.mark_not_started()
+    }
+}
