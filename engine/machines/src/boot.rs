@@ -15,6 +15,7 @@ const LOGIN_LOG: &str = "ssh.log";
 const RETRY_DELAY: Duration = Duration::from_millis(200);
 const ACCELERATED_BOOT_TIMEOUT: Duration = Duration::from_secs(300);
 const EMULATED_BOOT_TIMEOUT: Duration = Duration::from_secs(1200);
+const EMULATION_HINT: &str = "to use emulation, set `ENGINE_ACCELERATOR=tcg`";
 const CONSOLE_LINES: usize = 25;
 
 /// Starts a stopped machine. If an accelerator that the user did not choose fails, `qemu` falls back
@@ -71,15 +72,19 @@ pub(crate) fn wait_for_login(
             Diagnostic::new(Kind::Unreachable, format!("machine `{}` {why}", instance.name()))
         };
         if !instance.is_running()? {
-            break failure("stopped while booting")
+            let mut error = failure("stopped while booting")
                 .note(format!("QEMU's log: {}", log(process::LOG_FILE, 5)));
+            // A broken hypervisor can abort QEMU after it has started.
+            error
+                .hints
+                .extend((accelerator != Accelerator::Tcg).then(|| EMULATION_HINT.to_owned()));
+            break error;
         }
         // If the monitor does not respond, a later check or the timeout reports the problem.
         let status = process::execute(&instance.directory, "query-status", &json!({}));
         match status.as_ref().ok().and_then(|status| status["status"].as_str()) {
             Some("internal-error") => {
-                break failure("crashed in the hypervisor")
-                    .hint("to use emulation, set `ENGINE_ACCELERATOR=tcg`");
+                break failure("crashed in the hypervisor").hint(EMULATION_HINT);
             }
             Some("io-error") => {
                 break failure("cannot write to its disk").hint("check the free disk space");

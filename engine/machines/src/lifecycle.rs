@@ -15,10 +15,12 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::path::{Path, PathBuf};
+use std::sync::mpsc::RecvTimeoutError;
 use std::time::{Duration, Instant};
 
 /// Disks are sparse, so this is only the space for a first boot and a few packages.
 const MIN_FREE_BYTES_PER_NEW_MACHINE: u64 = GIB;
+const STATUS_INTERVAL: Duration = Duration::from_secs(5);
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(180);
 /// A guest that is still booting ignores the power button, so it is pressed repeatedly.
 const POWER_BUTTON_INTERVAL: Duration = Duration::from_secs(10);
@@ -226,7 +228,11 @@ impl<'a> Run<'a> {
                 let names: Vec<&str> =
                     pending.iter().map(|machine| machine.name.as_str()).collect();
                 run.progress.status(&format!("waiting for {} to boot", names.join(", ")));
-                let Ok((machine, result)) = receiver.recv() else { break };
+                let (machine, result) = match receiver.recv_timeout(STATUS_INTERVAL) {
+                    Ok(finished) => finished,
+                    Err(RecvTimeoutError::Timeout) => continue,
+                    Err(RecvTimeoutError::Disconnected) => break,
+                };
                 pending.retain(|other| other.name != machine.name);
                 match result {
                     Ok(()) => {
