@@ -1,9 +1,13 @@
-//! The GitHub Action that users run in their own repositories.
+//! The GitHub action and the GitLab CI template that users run in their own repositories.
 
 use crate::support::launcher;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
+
+fn in_repository(path: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path)
+}
 
 /// Runs the action's steps in a temporary directory, as a GitHub runner would.
 struct Runner {
@@ -13,13 +17,11 @@ struct Runner {
 
 impl Runner {
     fn new() -> Runner {
-        let file = std::fs::read_to_string(
-            Path::new(env!("CARGO_MANIFEST_DIR")).join("../.github/action.yml"),
-        )
-        .unwrap();
+        let file = std::fs::read_to_string(in_repository(".github/action.yml")).unwrap();
         let action: serde_yaml::Value = serde_yaml::from_str(&file).unwrap();
         let text = |value: &serde_yaml::Value| value.as_str().unwrap().to_owned();
         let steps = action["runs"]["steps"].as_sequence().unwrap().iter();
+        let steps = steps.filter(|step| step.get("uses").is_none());
         let steps = steps.map(|step| (text(&step["name"]), text(&step["run"]))).collect();
         let runner = Runner { folder: tempfile::tempdir().unwrap(), steps };
         std::fs::create_dir(runner.at("bin")).unwrap();
@@ -42,6 +44,9 @@ impl Runner {
             .env("HOME", self.folder.path())
             .env("RUNNER_TEMP", self.folder.path());
         bash.env("GITHUB_STEP_SUMMARY", self.at("summary")).env("GITHUB_PATH", self.at("path"));
+        bash.env("GITHUB_ACTION_PATH", in_repository(".github"));
+        bash.env("GITHUB_OUTPUT", self.at("output")).env("REPORT", self.folder.path());
+        bash.env("COMMAND", "plan");
         bash.envs(variables.iter().copied()).output().unwrap()
     }
 }
@@ -78,4 +83,21 @@ fn the_action_plans_and_applies_what_was_planned() {
     assert!(!target.exists());
     ended(runner.step("Apply", &[arguments, plan]));
     assert_eq!(std::fs::read_to_string(&target).unwrap(), "two words");
+}
+
+/// Runs a module of `tests/forges`, which tests an integration against a mock of the forge's API.
+fn test_against_mock(module: &str) {
+    let mut python = Command::new("python3");
+    python.args(["-B", "-m", "unittest", module]).current_dir(in_repository("tests/forges"));
+    launcher::run(python.env("ENGINE", launcher::ENGINE), 0);
+}
+
+#[test]
+fn the_action_works_with_github() {
+    test_against_mock("test_github");
+}
+
+#[test]
+fn the_template_works_with_gitlab() {
+    test_against_mock("test_gitlab");
 }

@@ -1,0 +1,154 @@
+"""Runs the jobs of .gitlab/engine.yml against a mock of GitLab."""
+
+from __future__ import annotations
+
+import shutil
+import subprocess
+
+from mocks import GitLab, Outage, Response
+from workspace import REPOSITORY, WorkspaceTest, load_yaml
+
+MARKER = "<!-- engine plan -->\n<!-- engine environment: production -->\n"
+SHA = "a" * 40
+NEXT_SHA = "b" * 40
+
+
+class TemplateTest(WorkspaceTest):
+    # Runners use bash if the image has it, and sh otherwise.
+    SHELL = "bash -eo pipefail"
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.gitlab = GitLab(self.sleeps)
+        self.addCleanup(self.gitlab.close)
+        self.template = load_yaml(REPOSITORY / ".gitlab/engine.yml")
+
+    def job(self, name: str, code: int = 0, **variables: str) -> str:
+        """Run a job's script, check its exit code and return its log."""
+        job = self.template[name]
+        predefined = {"CI_API_V4_URL": f"{self.gitlab.api.url}/api/v4", "CI_PROJECT_ID": "5", "CI_JOB_TOKEN": "job-token"}
+        variables = {**predefined, **self.template[job["extends"]]["variables"], **job.get("variables", {}), **variables}
+        actual, log = self.shell([*self.SHELL.split(), "-c", "\n".join(job["script"])], variables)
+        self.assertEqual(actual, code, log)
+        return log
+
+    def post_notes(self, code: int = 0, **variables: str) -> str:
+        return self.job(".engine-notes", code, **{"ENGINE_NOTES_TOKEN": "notes-token", **variables})
+
+    def only_note(self) -> str:
+        self.assertEqual(len(self.gitlab.notes), 1)
+        return str(self.gitlab.notes[0]["body"])
+
+
+class Notes(TemplateTest):
+    def push(self, iid: int, sha: str, report: bytes, project: int = 5, status: str = "success") -> None:
+        self.gitlab.push(iid, sha)
+        artifacts = {"engine-report/commit": f"{sha}\n".encode(), "engine-report/plan.md": b"<!-- engine plan -->\n" + report}
+        self.gitlab.add_pipeline(iid, project, {"diff": status, "lint": "success"}, artifacts)
+
+    def test_one_note_per_environment_is_kept_current(self) -> None:
+        self.push(1, SHA, b'First "report" & more')
+        self.post_notes()
+        self.post_notes()
+        self.assertRegex(self.only_note(), f'(?s)^{MARKER}.*First "report" & more.*{SHA}')
+        self.push(1, NEXT_SHA, b"A task failed", status="failed")
+        self.post_notes()
+        self.assertRegex(self.only_note(), f"(?s)A task failed.*{NEXT_SHA}")
+        self.post_notes(ENGINE_ENVIRONMENT="staging")
+        self.assertEqual(self.gitlab.writes(), ["POST", "PUT", "POST"])
+
+    def test_report_of_an_earlier_commit_is_withdrawn(self) -> None:
+        self.push(1, SHA, b"No changes")
+        self.post_notes()
+        # A push with `[skip ci]` starts no jobs.
+        self.gitlab.push(1, NEXT_SHA)
+        self.post_notes()
+        self.assertIn("No report for this commit", self.only_note())
+        self.push(1, NEXT_SHA, b"Unfinished", status="running")
+        self.post_notes()
+        self.assertIn("No report for this commit", self.only_note())
+
+    def test_paging(self) -> None:
+        self.push(1, SHA, b"")
+        artifacts = {"engine-report/commit": SHA.encode(), "engine-report/plan.md": b"New report"}
+        self.gitlab.add_pipeline(1, 5, {"diff": "success", **{f"test {number}": "success" for number in range(120)}}, artifacts)
+        self.gitlab.add_note(1, 2, MARKER + "Pasted by a person")
+        for number in range(230):
+            self.gitlab.add_note(1, GitLab.BOT_ID, f"Coverage: {number}")
+        own = self.gitlab.add_note(1, GitLab.BOT_ID, MARKER + "Old report")
+        self.post_notes()
+        self.assertEqual(self.gitlab.writes(), ["PUT"])
+        self.assertIn("New report", own["body"])
+
+    def test_forks_and_a_locked_merge_request(self) -> None:
+        self.push(1, SHA, b"From a fork", project=6)
+        self.push(2, SHA, b"Unreadable", project=GitLab.PRIVATE_FORK)
+        self.push(3, SHA, b"Locked")
+        self.gitlab.merge_requests[3]["discussion_locked"] = True
+        self.assertIn("cannot update the notes of !3\n", self.post_notes(code=1))
+        self.assertIn("From a fork", self.only_note())
+        self.assertNotIn("notes-token", str(self.gitlab.storage.requests))
+
+    def test_report_cannot_run_quick_actions(self) -> None:
+        self.push(1, SHA, b"/merge\n\r/approve\n\0/close\n  +/etc/motd\n")
+        self.post_notes()
+        self.assertEqual(self.gitlab.quick_actions, [])
+        self.assertIn("\n  +/etc/motd\n", self.only_note())
+
+    def test_rate_limits(self) -> None:
+        self.gitlab.outages = [
+            Outage("GET", 90, lambda reset: Response(429, b"Retry later\n", {"Retry-After": "90", "RateLimit-Reset": str(reset)})),
+            Outage("POST", 60, lambda _: Response(429, {"message": {"error": "This endpoint has been requested too many times."}})),
+        ]
+        self.push(1, SHA, b"Report")
+        self.post_notes()
+        self.assertEqual((self.gitlab.writes(), self.gitlab.early_retries), (["POST", "POST"], 0))
+        self.assertIn("Report", self.only_note())
+
+    def test_wrong_token(self) -> None:
+        self.assertIn("HTTP 401", self.post_notes(code=1, ENGINE_NOTES_TOKEN="job-token"))
+
+
+class NotesInSh(Notes):
+    SHELL = "sh -e"
+
+
+class Flow(TemplateTest):
+    def diff(self, sha: str, code: int = 0) -> str:
+        """Run the diff job in a fork, then the notes job, and return the diff job's log."""
+        variables = {"CI_PROJECT_ID": "6", "CI_MERGE_REQUEST_PROJECT_ID": "5", "CI_MERGE_REQUEST_DIFF_BASE_SHA": self.base}
+        log = self.job(".engine-diff", code, CI_COMMIT_SHA=sha, **variables)
+        artifacts = {f"engine-report/{path.name}": path.read_bytes() for path in (self.checkout / "engine-report").iterdir()}
+        self.gitlab.push(1, sha)
+        self.gitlab.add_pipeline(1, 6, {"diff": "failed" if code else "success"}, artifacts)
+        self.post_notes()
+        return log
+
+    def test_deploy_then_review_then_deploy(self) -> None:
+        self.job(".engine-plan", CI_COMMIT_BEFORE_SHA="0" * 40)
+        self.assertFalse(self.target.exists())
+        (self.checkout / "engine-report/plan.json").chmod(0o666)
+        self.job(".engine-apply")
+        self.assertEqual(self.target.read_text(), "colour = green\n")
+
+        self.diff(self.commit("colour = red on {{ ansible_facts.system }}"))
+        self.assertIn("red on Linux", self.only_note())
+        self.job(".engine-plan", CI_COMMIT_BEFORE_SHA=self.base)
+        self.job(".engine-apply")
+        self.assertEqual(self.target.read_text(), "colour = red on Linux\n")
+
+    def test_failures_replace_the_report(self) -> None:
+        self.assertIn("no snapshot is available", self.diff(self.commit("colour = {{ shop_colour }}"), code=3))
+        self.assertIn("shop_colour", self.only_note())
+        self.diff(self.commit_playbook("- hosts: ["), code=1)
+        self.assertIn("No report for this commit", self.only_note())
+
+
+class Lint(TemplateTest):
+    def test_scripts_are_posix_shell(self) -> None:
+        self.assertTrue(shutil.which("shellcheck"), "install shellcheck")
+        for name in (".engine-diff", ".engine-notes", ".engine-plan", ".engine-apply"):
+            script = "\n".join(self.template[name]["script"])
+            # The plan job does not use the shared variable `snapshot_url`.
+            process = subprocess.run(["shellcheck", "-s", "sh", "-e", "SC2034", "-"], input=script, capture_output=True, text=True, check=False)
+            self.assertEqual(process.returncode, 0, process.stdout)

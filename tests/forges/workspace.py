@@ -1,0 +1,89 @@
+"""The base of the CI integration tests: a git repository with a playbook, and an isolated environment to run jobs in."""
+
+from __future__ import annotations
+
+import functools
+import json
+import os
+import shutil
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+from typing import Any
+
+REPOSITORY = Path(__file__).resolve().parents[2]
+ENGINE = Path(os.environ.get("ENGINE") or shutil.which("engine") or "engine").resolve()
+
+
+@functools.lru_cache(maxsize=None)
+def load_yaml(path: Path) -> Any:
+    """Parse a file with engine, because Python's standard library has no YAML parser."""
+    with tempfile.TemporaryDirectory() as directory:
+        task = {"copy": {"dest": f"{directory}/out", "content": f"{{{{ lookup('file', '{path}') | from_yaml | to_json }}}}"}}
+        Path(directory, "site.yaml").write_text(json.dumps([{"hosts": "all", "gather_facts": False, "tasks": [task]}]))
+        command = [str(ENGINE), "apply", "--yes", "-i", "localhost,", "-c", "local"]
+        environment = {"PATH": os.environ["PATH"], "HOME": directory, "XDG_STATE_HOME": directory}
+        subprocess.run(command, cwd=directory, env=environment, check=True, capture_output=True)
+        return json.loads(Path(directory, "out").read_bytes())
+
+
+class WorkspaceTest(unittest.TestCase):
+    """The repository starts with the commit `self.base`, whose playbook writes `colour = green` to `self.target`."""
+
+    def setUp(self) -> None:
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        self.root = Path(directory.name)
+        self.checkout, self.bin, self.target = self.root / "shop", self.root / "bin", self.root / "shop.conf"
+        for path in (self.checkout, self.bin, self.root / "temp"):
+            path.mkdir()
+        (self.bin / "engine").symlink_to(ENGINE)
+        self.sleeps = self.root / "sleeps"
+        self.sleeps.touch()
+        self.add_program("sleep", f'echo "$1" >>"{self.sleeps}"')
+        self.environment = {
+            "PATH": os.pathsep.join([str(self.bin), *os.get_exec_path()]),
+            "HOME": str(self.root),
+            "TMPDIR": str(self.root / "temp"),
+            "XDG_STATE_HOME": str(self.root / "state"),
+        }
+        self.git("init", "-q")
+        (self.checkout / "hosts.yaml").write_text("web: {hosts: {web-1: {ansible_connection: local}}}\n")
+        self.base = self.commit("colour = green")
+
+    def uninstall_engine(self) -> None:
+        (self.bin / "engine").unlink()
+        self.environment["PATH"] = os.pathsep.join(path for path in os.get_exec_path(self.environment) if not Path(path, "engine").exists())
+
+    def add_program(self, name: str, script: str) -> None:
+        (self.bin / name).write_text(f"#!/bin/sh\n{script}\n")
+        (self.bin / name).chmod(0o755)
+
+    def git(self, *arguments: str) -> str:
+        command = ["git", "-c", "user.name=Ann", "-c", "user.email=ann@example.org", *arguments]
+        return subprocess.check_output(command, cwd=self.checkout, env=self.environment, text=True).strip()
+
+    def commit(self, content: str) -> str:
+        """Commit a playbook that writes `content`, and return the commit."""
+        task = {"name": "Write the settings", "copy": {"dest": str(self.target), "content": content + "\n"}}
+        return self.commit_playbook(json.dumps([{"hosts": "web", "tasks": [task]}]))
+
+    def commit_playbook(self, text: str) -> str:
+        (self.checkout / "site.yaml").write_text(text)
+        self.git("add", "hosts.yaml", "site.yaml")
+        self.git("commit", "-q", "--allow-empty", "-m", "Change the playbook")
+        return self.git("rev-parse", "HEAD")
+
+    def shell(self, command: list[str], variables: dict[str, str]) -> tuple[int, str]:
+        """Run a command in the checkout, and return its exit code and output."""
+        process = subprocess.run(
+            command,
+            cwd=self.checkout,
+            env={**self.environment, **variables},
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            check=False,
+        )
+        return process.returncode, process.stdout.decode(errors="replace")
