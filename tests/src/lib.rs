@@ -3,6 +3,7 @@
 
 pub mod checkout;
 mod clusters;
+pub mod conda;
 pub mod hosts;
 pub mod inventories;
 pub mod program;

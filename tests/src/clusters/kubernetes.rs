@@ -1,7 +1,10 @@
 //! A minimal Kubernetes API server. It supports discovery, get, list, delete and server-side apply
 //! of any object, with field managers, conflicts and dry runs as described in
 //! <https://kubernetes.io/docs/reference/using-api/server-side-apply/>. It runs no workloads.
+//!
+//! [`ControlPlane`] starts a real API server instead.
 
+mod control_plane;
 mod fields;
 
 use crate::http::{Request, serve};
@@ -10,6 +13,8 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::net::TcpListener;
 use std::sync::{Arc, Mutex};
+
+pub use control_plane::ControlPlane;
 
 /// Objects by API path.
 type Store = BTreeMap<String, Value>;

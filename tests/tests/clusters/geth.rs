@@ -1,8 +1,8 @@
 //! geth on Kubernetes: five environments from one playbook are planned with server-side dry runs,
 //! applied, pruned and removed.
 //!
-//! The tests use a mock API server unless `ENGINE_KUBERNETES` is set to `URL TOKEN`. Neither kind
-//! of server runs pods, so the test itself marks the nodes as ready.
+//! Each test starts a real API server, or a mock with `ENGINE_TESTS=local`. To use another server,
+//! set `ENGINE_KUBERNETES` to `URL TOKEN`. No pods run, so the test itself marks the nodes as ready.
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
@@ -10,8 +10,10 @@ use serde_json::{Value, json};
 use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread::JoinHandle;
 use std::time::Duration;
 use tests::checkout::Checkout;
+use tests::kubernetes::ControlPlane;
 use tests::{Program, Run, kubernetes};
 
 const JWT: &str = "5f0c1a2b3c4d5e6f708192a3b4c5d6e7f8091a2b3c4d5e6f708192a3b4c5d6e7";
@@ -72,7 +74,7 @@ impl Api {
     }
 
     /// Acts as the controller manager by reporting the nodes as ready.
-    fn play_controller(&self) {
+    fn play_controller(&self, finalize_namespaces: bool) {
         for (environment, ..) in ENVIRONMENTS {
             let nodes = self.nodes(environment);
             let (count, seen) = (&nodes["spec"]["replicas"], &nodes["metadata"]["generation"]);
@@ -81,6 +83,9 @@ impl Api {
                 let path =
                     format!("/apis/apps/v1/namespaces/geth-{environment}/statefulsets/geth/status");
                 self.ask("PATCH", &path, &json!({"status": status}));
+            }
+            if !finalize_namespaces {
+                continue;
             }
             // An API server alone does not finalize a terminating namespace either.
             let path = format!("/api/v1/namespaces/geth-{environment}");
@@ -99,12 +104,18 @@ struct Environments {
     api: Api,
     checkout: Checkout,
     ends: Arc<AtomicBool>,
+    controller: Option<JoinHandle<()>>,
+    control_plane: Option<ControlPlane>,
 }
 
 impl Environments {
     fn new() -> Environments {
-        let given = std::env::var("ENGINE_KUBERNETES")
-            .unwrap_or_else(|_| format!("{} t0ken", kubernetes::start()));
+        let given = std::env::var("ENGINE_KUBERNETES").ok();
+        let control_plane = if given.is_some() { None } else { ControlPlane::for_case() };
+        let given = given.unwrap_or_else(|| match &control_plane {
+            Some(real) => format!("{} {}", real.url(), real.token()),
+            None => format!("{} t0ken", kubernetes::start()),
+        });
         let (url, token) = given.split_once(' ').expect("ENGINE_KUBERNETES is `URL TOKEN`");
         let (api, checkout) =
             (Api { url: url.to_owned(), token: token.to_owned() }, Checkout::new());
@@ -116,13 +127,14 @@ impl Environments {
         std::fs::write(checkout.home().join(".kube/config"), config.to_string()).unwrap();
         let (ends, controlled) = (Arc::new(AtomicBool::new(false)), api.clone());
         let ended = Arc::clone(&ends);
-        std::thread::spawn(move || {
+        let finalize_namespaces = control_plane.is_none();
+        let controller = std::thread::spawn(move || {
             while !ended.load(Ordering::Relaxed) {
-                controlled.play_controller();
-                std::thread::sleep(Duration::from_millis(300));
+                controlled.play_controller(finalize_namespaces);
+                std::thread::sleep(Duration::from_secs(1));
             }
         });
-        Environments { api, checkout, ends }
+        Environments { api, checkout, ends, controller: Some(controller), control_plane }
     }
 
     fn engine(&self, command: &[&str], environment: &str, playbook: &str, more: &[&str]) -> Run {
@@ -157,6 +169,8 @@ impl Environments {
 impl Drop for Environments {
     fn drop(&mut self) {
         self.ends.store(true, Ordering::Relaxed);
+        // The thread must end before the server does. If it panicked, it has printed the reason.
+        drop(self.controller.take().map(JoinHandle::join));
     }
 }
 
@@ -268,6 +282,21 @@ fn a_consensus_client_and_a_snapshot_are_deployed_with_exec_credentials() {
     let arguments = spec["template"]["spec"]["containers"][1]["args"].as_array().unwrap();
     assert!(arguments.contains(&json!("--network=mainnet")), "{spec}");
     assert_eq!(spec["volumeClaimTemplates"][0]["spec"]["dataSource"]["name"], "synced");
+
+    // A namespace that enforces the `restricted` standard admits the pod. The mock has no admission.
+    if all.control_plane.is_some() {
+        let namespace = "/api/v1/namespaces/geth-staging";
+        let labels = json!({"pod-security.kubernetes.io/enforce": "restricted"});
+        all.api.ask("PATCH", namespace, &json!({"metadata": {"labels": labels}}));
+        let mut pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "geth-0"}, "spec": spec["template"]["spec"]});
+        let volume = json!({"name": "data", "persistentVolumeClaim": {"claimName": "data-geth-0"}});
+        pod["spec"]["volumes"].as_array_mut().unwrap().push(volume);
+        let path = format!("{namespace}/pods?dryRun=All");
+        let admitted = all.api.send("POST", &path, "application/json", &pod);
+        assert_eq!(admitted["kind"], "Pod", "{admitted}");
+        pod["spec"]["securityContext"] = json!({});
+        assert_eq!(all.api.send("POST", &path, "application/json", &pod)["code"], 403);
+    }
     all.settle("staging", &["-e", "geth_state=absent"]);
 }
 

@@ -200,6 +200,13 @@ fn kubernetes() {
 }
 
 #[test]
+fn kubernetes_with_a_real_api_server() {
+    let Some(real) = tests::kubernetes::ControlPlane::for_case() else { return };
+    let host = json!({"ansible_connection": "local", "server": real.url(), "token": real.token(), "certificate": real.certificate()});
+    check_contract("kubernetes", &json!({"all": {"hosts": {HOST: host}}}).to_string());
+}
+
+#[test]
 fn apt() {
     check_on_test_host("apt", &["gpg", "gpg-agent"]);
 }

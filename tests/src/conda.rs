@@ -1,0 +1,48 @@
+//! Programs from conda-forge that Debian lacks, or has only in old versions.
+
+use crate::Failure;
+use crate::hosts::cache;
+use std::fs::File;
+use std::io::ErrorKind;
+use std::path::PathBuf;
+use std::process::Command;
+
+/// Returns the `bin` directory of a cached environment with these packages, creating it on first
+/// use.
+///
+/// # Errors
+/// If micromamba is not installed, or cannot install the packages.
+pub fn programs(name: &str, packages: &[&str]) -> Result<PathBuf, Failure> {
+    std::fs::create_dir_all(cache())?;
+    let lock = File::create(cache().join(format!("{name}.lock")))?;
+    lock.lock()?;
+    let environment = cache().join(name);
+    let done = environment.join("installed");
+    if done.exists() {
+        return Ok(environment.join("bin"));
+    }
+    if environment.exists() {
+        std::fs::remove_dir_all(&environment)?;
+    }
+    let list = packages.join(" and ");
+    eprintln!("installing {list}, once");
+    let created = Command::new("micromamba")
+        .args(["create", "--yes", "--quiet", "--override-channels", "--channel", "conda-forge"])
+        .arg("--prefix")
+        .arg(&environment)
+        .args(packages)
+        .status();
+    match created {
+        Err(error) if error.kind() == ErrorKind::NotFound => Err(format!(
+            "this test installs {list} from conda-forge, but `micromamba` is not on PATH; install \
+             micromamba, or set ENGINE_TESTS=local to run only the tests that need no real servers"
+        )
+        .into()),
+        Err(error) => Err(format!("cannot run micromamba: {error}").into()),
+        Ok(status) if !status.success() => Err(format!("micromamba cannot install {list}").into()),
+        Ok(_) => {
+            std::fs::write(done, "")?;
+            Ok(environment.join("bin"))
+        }
+    }
+}
