@@ -4,4 +4,19 @@
   become: true
   gather_facts: false
   roles:
-    - quorum
+    - role: quorum
+      vars:
+        quorum_restart_later: true
+
+# The chain keeps running during an upgrade, and a binary that does not start takes down only one node.
+- name: Restart outdated nodes one at a time
+  hosts: quorum
+  become: true
+  gather_facts: false
+  serial: 1
+  tasks:
+    - name: Restart the node if it is outdated
+      include_role:
+        name: quorum
+        tasks_from: restart
+      when: quorum_state | default('present') == 'present'

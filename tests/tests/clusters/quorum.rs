@@ -228,6 +228,27 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     assert!(cluster.plan(2).resources("quorum-2").join("\n").contains("quorum.service"));
     cluster.settle();
 
+    // A new binary is rolled out one node at a time, so a majority keeps running.
+    let upgrade = cluster.checkout.path("geth-2");
+    copy_as("24.4.1", &built("geth"), &upgrade).unwrap();
+    let binary = format!("quorum_binary={}", upgrade.display());
+    let (least, polls) = cluster.hosts.answering_while(3, 50400, || {
+        cluster.engine(&["apply", "--yes"], "site.yaml", &["-e", &binary]).expect(0);
+    });
+    assert!(least >= 2 && polls > 10, "only {least} nodes ran at a time, in {polls} polls");
+    for index in 0..3 {
+        let running = "tail -n 1 /proc/$(systemctl show -P MainPID quorum)/exe";
+        assert_eq!(cluster.hosts.sh(index, running), "imitates release 24.4.1\n");
+    }
+
+    // A binary that does not start takes down only one node, even if it is applied again.
+    let broken = ["-e", "quorum_binary=/bin/false", "-e", "quorum_timeout=3"];
+    for _ in 0..2 {
+        cluster.engine(&["apply", "--yes"], "site.yaml", &broken).expect(3);
+        assert!((1..3).all(|index| cluster.members(index) == [1, 2, 3]));
+    }
+    cluster.settle();
+
     // A wiped node rejoins with a new ID.
     cluster.hosts.sh(1, "systemctl stop quorum && rm -rf /var/lib/quorum /etc/systemd/system/quorum.service && systemctl daemon-reload");
     let plan = cluster.plan(2);

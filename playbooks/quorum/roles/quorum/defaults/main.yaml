@@ -50,3 +50,6 @@ quorum_balancer: haproxy
 
 # How many seconds nodes may take to find together.
 quorum_timeout: 60
+
+# Leave the restart of a node that is in service to restart.yaml. site.yaml sets this, and runs that file on one host at a time.
+quorum_restart_later: false

@@ -36,6 +36,19 @@
   failed_when: false
   when: quorum_started.stat.exists
 
+- name: Check whether the node is in service
+  uri:
+    url: "{{ quorum_rpc }}"
+    method: POST
+    body_format: json
+    body: {jsonrpc: "2.0", id: 1, method: raft_leader, params: []}
+    timeout: 5
+  register: quorum_serving
+  check_mode: false
+  changed_when: false
+  failed_when: false
+  when: quorum_restart_later and quorum_started.stat.exists
+
 - name: Tell the others where this node is
   set_fact:
     quorum_seat: "{{ quorum_address }}:{{ quorum_rpc_port }}"
