@@ -33,6 +33,11 @@
         name: cluster
         tasks_from: inspect
       when: cluster_state | default('present') == 'present'
+    - name: Read the application's Compose files
+      include_role:
+        name: stack
+        tasks_from: resolve
+      when: cluster_state | default('present') == 'present' and stack_compose_files | default([]) | length > 0
     - name: Know where packages come from
       include_role:
         name: cluster

@@ -61,6 +61,10 @@ fn a_swarm_cluster_comes_up_from_packages_of_red_hat_and_goes() {
         assert!(plan.out.contains(part), "no {part}: {}", plan.out);
     }
 
+    let extensions = ["-e", r#"{"postgres_extensions": ["pgcrypto"]}"#];
+    let plan = system.engine(&["plan"], "site.yaml", &extensions).expect(0);
+    assert!(plan.out.contains("postgresql15-contrib"), "{}", plan.out);
+
     system.engine(&["apply", "--yes"], "site.yaml", &[]).expect(0);
     system.engine(&["plan", "--detailed-exitcode"], "site.yaml", &[]).expect(0);
     system.engine(&["apply", "--yes"], "check.yaml", &[]).expect(0);

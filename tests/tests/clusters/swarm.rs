@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use tests::checkout::Checkout;
 use tests::hosts::SERVICES;
 use tests::program::repository;
-use tests::{Hosts, Program, Run};
+use tests::{Hosts, Program, Run, conda};
 
 const SECRET: &str = "a secret that nobody may see";
 /// A firewall that allows only ssh.
@@ -167,6 +167,44 @@ impl Cluster {
     }
 }
 
+/// Replaces the built-in stack of a running four-host cluster with the user's own Compose files.
+fn deploy_compose_files(cluster: &Cluster) {
+    let compose =
+        conda::programs("docker-compose", &["docker-compose"]).unwrap().join("docker-compose");
+    let files = repository().join("tests/tests/clusters/swarm/compose");
+    let write_inventory = |greeting: &str| {
+        let variables = [
+            format!("stack_compose_command: [{}]", compose.display()),
+            format!("stack_compose_files: [{0}/compose.yaml, {0}/override.yaml]", files.display()),
+            format!("stack_configs: {{greeting: {greeting}}}"),
+            "stack_database_scheme: pgsql".to_owned(),
+            "stack_secret_key: ''".to_owned(),
+            "stack_secret_key_file: /mnt/shared/var/.secret_key".to_owned(),
+            "postgres_extensions: [pgcrypto]".to_owned(),
+        ];
+        cluster.write_inventory(4, &variables.map(|line| format!("    {line}\n")).concat());
+    };
+    write_inventory("first");
+    let plan = cluster.plan(3, &["-e", r#"{"stack_compose_files": ["/missing.yaml"]}"#]);
+    expect_refused(&plan, "swarm-3", "config` failed on the controller");
+
+    let plan = cluster.plan(2, &[]);
+    assert!(plan.out.contains("pgcrypto") && !plan.out.contains("compose-token"), "{}", plan.out);
+    cluster.engine(&["apply", "--yes"], "site.yaml", &[]).expect(0);
+    assert_eq!(cluster.page(3), "two\nfile\nfirst compose-token\n");
+    assert_eq!(cluster.query(1, "SELECT length(digest('a', 'sha256'))"), "32");
+    let hosts = cluster.hosts.sh(1, "docker service inspect app_app");
+    assert!(hosts.contains("host-gateway host.docker.internal"), "{hosts}");
+
+    // The application writes its own key, which is kept. A changed config replaces the old one.
+    let key = "/mnt/shared/var/.secret_key";
+    assert_eq!(cluster.hosts.sh(1, &format!("cat {key} && printf generated >{key}")), "");
+    write_inventory("second");
+    cluster.settle(&[]);
+    assert_eq!(cluster.page(3), "two\nfile\nsecond compose-token\n");
+    assert_eq!(cluster.hosts.sh(2, &format!("cat {key}")), "generated");
+}
+
 #[test]
 fn three_servers_become_a_cluster_that_survives_one() {
     let Some(cluster) = Cluster::new(4) else { return };
@@ -298,6 +336,8 @@ fn three_servers_become_a_cluster_that_survives_one() {
     );
     cluster.works();
     assert_eq!(cluster.page(3), "two\nfile\nhello\n");
+
+    deploy_compose_files(&cluster);
 
     // Stopping the application keeps its data.
     cluster.settle(&["-e", "stack_state=absent"]);

@@ -85,6 +85,8 @@ WantedBy=multi-user.target
 UNIT
 printf '%s\n' /var/lib/pgsql /var/lib/pgsql/15 /var/lib/pgsql/15/data /run/postgresql >postgresql15-server.folders
 package postgresql15-server postgresql15 "$postgres"
+mkdir postgresql15-contrib
+package postgresql15-contrib postgresql15-server
 
 bring pgpool-II /usr/sbin/pgpool
 cat >pgpool-II/usr/lib/systemd/system/pgpool-II.service <<'UNIT'

@@ -5,3 +5,10 @@ postgres_wal_keep_size: 1GB
 
 # More settings, as postgresql.conf has them.
 postgres_settings: {}
+
+# Extensions to create in the application's database, such as [pgcrypto], and the package that is then installed to provide them.
+postgres_extensions: []
+postgres_contrib_package: "{{ cluster_system.postgres_contrib | default('') }}"
+
+# Attributes of the application's role, such as CREATEDB.
+postgres_user_attributes: ""

@@ -7,7 +7,7 @@
 
 - name: Remove PostgreSQL
   package:
-    name: "{{ postgres_package }}"
+    name: "{{ postgres_packages }}"
     state: absent
     purge: "{{ cluster_system.purge | default(omit) }}"
   when: cluster_keeps

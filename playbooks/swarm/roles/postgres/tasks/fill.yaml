@@ -37,6 +37,7 @@
   postgresql_user:
     name: "{{ postgres_user }}"
     password: "{{ postgres_password }}"
+    role_attr_flags: "{{ postgres_user_attributes or omit }}"
   become: true
   become_user: postgres
 
@@ -46,5 +47,13 @@
     owner: "{{ postgres_user }}"
     encoding: UTF8
     template: template0
+  become: true
+  become_user: postgres
+
+- name: Create the database's extensions
+  postgresql_ext:
+    name: "{{ item }}"
+    login_db: "{{ postgres_database }}"
+  loop: "{{ postgres_extensions }}"
   become: true
   become_user: postgres

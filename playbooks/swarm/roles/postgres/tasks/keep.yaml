@@ -1,6 +1,6 @@
 - name: Install PostgreSQL
   package:
-    name: "{{ postgres_package }}"
+    name: "{{ postgres_packages }}"
     state: present
 
 - name: Do what Debian's package does by itself

@@ -7,3 +7,4 @@ postgres_primary: >-
   {{ ((postgres_seats | selectattr('writes') | sort(attribute='timeline', reverse=true) | map(attribute='host') | list)
       + (postgres_seats | selectattr('led') | map(attribute='host') | list)
       + cluster_keepers) | first }}
+postgres_packages: "{{ [postgres_package] + ([postgres_contrib_package] if postgres_extensions and postgres_contrib_package else []) }}"

@@ -2,6 +2,12 @@
 stack_state: present
 stack_name: app
 
+# Absolute paths of Compose files on the controller. They replace the built-in stack of `stack_image` and nginx.
+stack_compose_files: []
+stack_compose_command: [docker, compose]
+# Contents for configs of those files, by name. They replace the configs' own files.
+stack_configs: {}
+
 # The application's image, its command unless the image's own will do, and the port it listens on in its container.
 stack_image: "{{ undef(hint='set stack_image to the image of your application') }}"
 stack_command: []
@@ -11,8 +17,15 @@ stack_replicas: "{{ cluster_hosts | length }}"
 # What it is told by its environment: SHARED_DIR, LOG_DIR, SECRET_KEY_FILE, DATABASE_URL and these.
 stack_shared_dir: "{{ gluster_mount }}"
 stack_log_dir: "{{ stack_shared_dir }}/log"
-stack_database_url: postgresql://{{ postgres_user }}:{{ postgres_password | urlencode }}@{{ swarm_gateway }}:{{ pgpool_port }}/{{ postgres_database }}
+stack_database_scheme: postgresql
+stack_database_url: >-
+  {{ stack_database_scheme }}://{{ postgres_user }}:{{ postgres_password | urlencode }}@{{ swarm_gateway }}:{{ pgpool_port }}/{{ postgres_database }}
 stack_environment: {}
+
+# The application's secret key. It is written only if the file does not exist.
+stack_secret_key_file: "{{ stack_shared_dir }}/var/secret_key"
+stack_secret_key: "{{ (cluster_secret ~ ' key') | hash('sha512') }}\n"
+stack_secret_key_mode: "0600"
 
 # The user that it runs as in its container, by number.
 stack_uid: 0
@@ -34,5 +47,5 @@ stack_registry_password: ""
 # Where hosts reach no registry: images by name, each with an archive of this machine that `docker save` made.
 stack_archives: {}
 
-# What is asked of nginx to see that the application answers.
+# The path that every host must serve on `stack_https_port`. If empty, nothing is requested.
 stack_check_path: /

@@ -7,3 +7,4 @@
   retries: "{{ cluster_timeout }}"
   delay: 1
   changed_when: false
+  when: stack_check_path | length > 0

@@ -2,7 +2,7 @@
   file:
     path: "{{ item.path }}"
     state: directory
-    owner: "{{ item.owner }}"
+    owner: "{{ omit if item.owner == '' else item.owner }}"
     mode: "{{ item.mode }}"
   loop: "{{ stack_folders }}"
   loop_control:
@@ -10,11 +10,12 @@
 
 - name: Make the application's secret key, once
   copy:
-    content: "{{ (cluster_secret ~ ' key') | hash('sha512') }}\n"
-    dest: "{{ stack_secret }}"
+    content: "{{ stack_secret_key }}"
+    dest: "{{ stack_secret_key_file }}"
     force: false
     owner: "{{ stack_uid }}"
-    mode: "0600"
+    mode: "{{ stack_secret_key_mode }}"
+  diff: false
 
 - name: See whether there is a certificate
   stat:

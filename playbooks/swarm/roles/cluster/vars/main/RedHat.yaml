@@ -19,6 +19,7 @@ cluster_redhat:
   gluster: glusterfs-server
   gluster_client: glusterfs-fuse
   postgres: postgresql{{ postgres_version }}-server
+  postgres_contrib: postgresql{{ postgres_version }}-contrib
   postgres_client: postgresql{{ postgres_version }}
   postgres_programs: /usr/pgsql-{{ postgres_version }}/bin
   postgres_data: /var/lib/pgsql/{{ postgres_version }}/data

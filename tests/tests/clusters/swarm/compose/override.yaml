@@ -1,0 +1,6 @@
+services:
+  nginx:
+    deploy:
+      mode: global
+      resources:
+        reservations: {cpus: "0.01"}
