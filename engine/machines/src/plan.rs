@@ -116,6 +116,12 @@ impl<'a> Plan<'a> {
         Ok(plan)
     }
 
+    /// Returns the names of the machines whose disks the plan deletes.
+    pub fn destroyed_machines(&self) -> Vec<&str> {
+        let destructive = self.changes.iter().filter(|change| change.action.deletes_disks());
+        destructive.map(|change| change.name.as_str()).collect()
+    }
+
     pub(crate) fn cluster(&self) -> Option<&'a Cluster> {
         match self.goal {
             Goal::Up(cluster) | Goal::Reset(cluster) => Some(cluster),

@@ -114,7 +114,7 @@ impl Annotations {
     pub fn is_drift(&self, play: usize, task: usize, host: &str, change: Option<usize>) -> bool {
         let is_marked =
             |change| self.drift.contains(&Position { play, task, host: host.to_owned(), change });
-        !self.drift.is_empty() && (is_marked(None) || is_marked(change))
+        self.separates_drift() && (is_marked(None) || is_marked(change))
     }
 
     /// Returns the part of a task's result on a host that is drift, or with `wants_drift` false,

@@ -53,11 +53,6 @@ impl HostRules {
         }
         Ok(())
     }
-
-    /// Returns true if the resource must not be removed or replaced.
-    pub fn protects(&self, kind: &str, name: &str) -> bool {
-        self.protection.pattern_for(kind, name).is_some()
-    }
 }
 
 /// Returns a variable's value, or the reason why it cannot be used without rendering.

@@ -5,6 +5,7 @@ use super::confirm::{self, ask_confirmation, confirm_plan};
 use super::exit::CommandResult;
 use super::machines::{MachineScope, PendingMachineChanges};
 use super::plan::{format_commit_line, run_exit_code, run_plan, without_repeated_failures};
+use super::rules::{self, EXIT_REJECTED, RuleOptions};
 use super::saved::{self, ReviewedPlan};
 use super::setup::options::{
     ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions, PruneOptions,
@@ -18,9 +19,11 @@ use language::diagnostic::{
 use language::files::checkout;
 use language::files::trust::doubt;
 use plan::Recorder;
+use plan::annotations::Annotations;
 use plan::compare::{Deviation, Guard};
 use plan::event::{Observer, Observers};
 use plan::fingerprint::Fingerprinter;
+use plan::rules::ChangeClass;
 use plan::saved::{Extras, Saved, is_saved};
 use plan::unreported::Unreported;
 use report::live::Live;
@@ -93,6 +96,8 @@ pub(super) struct Apply {
     playbook: PlaybookOptions,
     #[command(flatten, next_help_heading = "Connection options")]
     connection: ConnectionOptions,
+    #[command(flatten, next_help_heading = "Rule options")]
+    rules: RuleOptions,
     #[command(flatten, next_help_heading = "Pruning options")]
     prune: PruneOptions,
     #[command(flatten, next_help_heading = "Profiling options")]
@@ -122,6 +127,7 @@ impl Apply {
             target: TargetOptions::default(),
             playbook,
             connection,
+            rules: RuleOptions::default(),
             prune: PruneOptions::default(),
             profile: ProfileOptions::default(),
             is_part: true,
@@ -152,9 +158,10 @@ impl Apply {
         } else if self.resume {
             session.resume();
         }
-        if self.check {
-            if MachineScope::for_session(&session)?.show_plan(true)? == PendingMachineChanges::Boot
-            {
+        // Rules cannot check changes to machines, so an apply with rules makes none.
+        if self.check || !self.rules.is_empty() {
+            let machines = MachineScope::for_session(&session)?;
+            if machines.show_plan(self.rules.is_empty())? == PendingMachineChanges::Boot {
                 return Ok(EXIT_DONE);
             }
         } else if !self.is_part
@@ -163,18 +170,23 @@ impl Apply {
             return Ok(code);
         }
         let mut reviewed = None;
-        if self.check || self.needs_confirmation() {
+        let asks = !self.check && self.needs_confirmation();
+        if self.check || asks || !self.rules.is_empty() {
             if !self.check {
                 session.set_fingerprinter(Arc::new(Fingerprinter::ephemeral(saved::random_key()?)));
             }
-            let ((plan, unreported), run) =
+            let ((plan, unreported, annotations), run) =
                 run_plan(&session, &self.profile.only_if(self.check), |plan, extras| {
                     let brief = without_repeated_failures(&plan);
                     let style = Style::stdout(session.verbosity > 0);
                     print(&text::styled(brief.as_ref().unwrap_or(&plan), style));
                     print(&format_commit_line(&extras));
-                    Ok((plan, extras.unreported.unwrap_or_default()))
+                    let (plan, annotations) = self.check_rules(&session, plan, &extras)?;
+                    Ok((plan, extras.unreported.unwrap_or_default(), annotations))
                 })?;
+            if annotations.is_rejected() || run.is_rejected() {
+                return Ok(self.rejected());
+            }
             let code = run_exit_code(&run);
             if self.check || !plan.totals().any() {
                 return Ok(code);
@@ -183,17 +195,25 @@ impl Apply {
                 EXIT_DONE => "Apply these changes?",
                 EXIT_UNREACHABLE => "Apply these changes to the hosts that can be reached?",
                 _ => {
-                    eprint(
-                        "\nNothing was changed, since the plan failed. To run the tasks before the failure anyway, use `--yes`.\n",
-                    );
+                    let hint = if self.rules.is_empty() {
+                        " To run the tasks before the failure anyway, use `--yes`."
+                    } else {
+                        ""
+                    };
+                    eprint(&format!("\nNothing was changed, since the plan failed.{hint}\n"));
                     return Ok(code);
                 }
             };
-            if !confirm_plan(question, &plan, &unreported)? {
+            if asks && !confirm_plan(question, &plan, &unreported)? {
                 eprint("Nothing was changed.\n");
                 return Ok(EXIT_INTERRUPTED);
             }
-            reviewed = Some(Reviewed { plan, unreported: Some(unreported), is_interactive: true });
+            reviewed = Some(Reviewed {
+                plan,
+                unreported: Some(unreported),
+                consent: Consent::of(asks),
+                fail_on: annotations.fail_on,
+            });
         }
         self.warn_if_no_terminal();
         if !self.is_part {
@@ -220,6 +240,33 @@ impl Apply {
         outcome
     }
 
+    /// Checks a new plan against the rules and prints their verdicts. Returns the plan again.
+    fn check_rules(
+        &self,
+        session: &Session,
+        plan: plan::Plan,
+        extras: &Extras,
+    ) -> Result<(plan::Plan, Annotations), Vec<Diagnostic>> {
+        let mut command =
+            saved::recorded_command(session, &self.hosts, &self.playbook, &self.connection, None)?;
+        self.prune.save(&mut command);
+        command.target.clone_from(&self.target.target);
+        // With the key, a policy could guess secrets from their fingerprints.
+        let saved = saved::build_saved_plan(plan, command, "");
+        let mut annotations = rules::annotations_for(session, &saved.plan);
+        self.rules.check(session, &saved, extras, &mut annotations)?;
+        print(&text::verdicts(&annotations.verdicts, Paint::stdout()));
+        Ok((saved.plan, annotations))
+    }
+
+    /// Reports that a rule has rejected the plan, and returns the exit code.
+    fn rejected(&self) -> u8 {
+        if !self.check {
+            eprint("\nNothing was changed, since a rule rejected the plan.\n");
+        }
+        EXIT_REJECTED
+    }
+
     /// Applies only the changes of a plan that the caller has shown and, if necessary, had confirmed.
     pub(super) fn apply_shown_plan(
         &self,
@@ -227,7 +274,12 @@ impl Apply {
         plan: plan::Plan,
         unreported: Vec<Unreported>,
     ) -> CommandResult {
-        let reviewed = Reviewed { plan, unreported: Some(unreported), is_interactive: !self.yes };
+        let reviewed = Reviewed {
+            plan,
+            unreported: Some(unreported),
+            consent: Consent::of(!self.yes),
+            fail_on: Vec::new(),
+        };
         self.apply_and_report(session, Some(reviewed), &[])
     }
 
@@ -297,6 +349,11 @@ impl Apply {
                 "review it with `engine show`, then copy it with `cp` and apply your copy",
             )]);
         }
+        let annotations = Annotations::read(path)?;
+        if annotations.is_rejected() {
+            print(&text::verdicts(&annotations.verdicts, Paint::stdout()));
+            return Ok(self.rejected());
+        }
         let ReviewedPlan { saved, extras, plan, mut session, stale } = saved::load_and_validate(
             path,
             self.resume || self.take_over.is_some(),
@@ -311,6 +368,14 @@ impl Apply {
         session.set_prune(
             prune.map(|prune| Prune { reviewed: Some(Arc::new(Prune::reviewed(&plan))), ..prune }),
         )?;
+        // A plan file must not choose programs to run, so only this command's policies apply.
+        let mut checked = annotations.clone();
+        checked.verdicts.clear();
+        self.rules.check(&session, &saved, &extras, &mut checked)?;
+        print(&text::verdicts(&checked.verdicts, Paint::stdout()));
+        if checked.is_rejected() {
+            return Ok(self.rejected());
+        }
         let hosts = saved.plan.hosts().len();
         if self.check || stale.len() == hosts {
             return Ok(if stale.is_empty() { EXIT_DONE } else { EXIT_STALE });
@@ -331,12 +396,14 @@ impl Apply {
         let applied_by = Some(remote::somebody());
         let applied_plan =
             Saved { applied: Some(plan::saved::now()), applied_by, digest: None, ..saved };
-        applied_plan.write_with(&checkout::typed(path), &extras).map_err(|e| vec![*e])?;
+        applied_plan
+            .write_annotated(&checkout::typed(path), &extras, &annotations)
+            .map_err(|e| vec![*e])?;
         let unreported =
             extras.unreported.as_deref().map(|unreported| applied_plan.unreported_here(unreported));
         let outcome = self.apply_and_report(
             &session,
-            Some(Reviewed { plan, unreported, is_interactive: false }),
+            Some(Reviewed { plan, unreported, consent: Consent::Saved, fail_on: checked.fail_on }),
             &stale,
         );
         let fully_applied = match &outcome {
@@ -346,7 +413,11 @@ impl Apply {
         };
         if fully_applied {
             applied_plan
-                .write_with(&checkout::typed(path), &Extras { whole: true, ..extras })
+                .write_annotated(
+                    &checkout::typed(path),
+                    &Extras { whole: true, ..extras },
+                    &annotations,
+                )
                 .map_err(|e| vec![*e])?;
         }
         outcome
@@ -362,9 +433,11 @@ impl Apply {
     ) -> CommandResult {
         let recorder = Arc::new(Recorder::default());
         let live = Arc::new(Live::new(session.verbosity, false));
-        let guard = reviewed.map(|Reviewed { plan, unreported, is_interactive }| {
-            if is_interactive {
-                // These warnings were already shown before the confirmation prompt.
+        let terms = reviewed.as_ref().map(|reviewed| (reviewed.consent, reviewed.fail_on.clone()));
+        let guard = reviewed.map(|Reviewed { plan, unreported, consent, .. }| {
+            let is_interactive = consent == Consent::Confirmed;
+            if consent != Consent::Saved {
+                // These warnings were already shown with the plan.
                 live.skip_warnings(&plan.warnings);
             }
             Arc::new(Guard::checking_ahead(
@@ -387,9 +460,14 @@ impl Apply {
             // A task's name describes what it created, not its removal.
             live.list_changes();
         }
-        if let Some(guard) = &guard {
+        if let Some((guard, (consent, fail_on))) = guard.as_ref().zip(terms) {
             guard.watch(&run);
-            run.hold_to(guard.clone());
+            run.forbid(&fail_on);
+            if consent == Consent::Unconfirmed {
+                run.hold_to_unreviewed(guard.clone());
+            } else {
+                run.hold_to(guard.clone());
+            }
         }
         stale.iter().for_each(|host| run.progress.leave(host, HostExit::Stale));
         let interrupted = Arc::new(AtomicBool::new(false));
@@ -436,8 +514,8 @@ impl Apply {
             );
         }
         self.profile.print_profile(profiler.as_deref(), &run)?;
-        outcome?;
-        if let Some(error) = run.unmatched_start() {
+        rules::report_if_rejected(&run, outcome)?;
+        if let Some(error) = run.unmatched_start().filter(|_| !run.is_rejected()) {
             return Err(vec![error]);
         }
         if interrupted.load(Ordering::Relaxed) {
@@ -447,14 +525,33 @@ impl Apply {
     }
 }
 
-/// A plan that a user has reviewed.
+/// A plan that an apply is held to.
 #[derive(Clone)]
 struct Reviewed {
     plan: plan::Plan,
     /// `None` if the plan does not list unreported actions.
     unreported: Option<Vec<Unreported>>,
-    /// True if the user confirmed the plan at the terminal, and can be asked about further changes.
-    is_interactive: bool,
+    consent: Consent,
+    /// `--fail-on`.
+    fail_on: Vec<ChangeClass>,
+}
+
+/// How a plan came to be applied.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Consent {
+    /// It was saved earlier.
+    Saved,
+    /// The user confirmed it at the terminal, and can be asked about further changes.
+    Confirmed,
+    /// It was just made, and nobody was asked.
+    Unconfirmed,
+}
+
+impl Consent {
+    /// Returns the consent to a plan that was just made.
+    fn of(is_confirmed: bool) -> Consent {
+        if is_confirmed { Consent::Confirmed } else { Consent::Unconfirmed }
+    }
 }
 
 /// Prints, for each host that was stopped, how it deviated from the plan.

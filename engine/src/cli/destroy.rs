@@ -5,6 +5,7 @@ use super::confirm::confirm_plan;
 use super::exit::CommandResult;
 use super::machines::{self, MachineScope};
 use super::plan::{run_exit_code, without_repeated_failures};
+use super::rules::{EXIT_REJECTED, InventoryRules, object_to_yes};
 use super::saved;
 use super::setup::config::Config;
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
@@ -94,6 +95,13 @@ impl Destroy {
         let machine_plans = if keeps_machines { Vec::new() } else { machine_scope.removals()? };
         let (inventory, limit) = session.inventory_and_limit();
         let mut hosts = inventory.select(limit.unwrap_or("all"))?;
+        if machine_scope.is_refused(&machine_plans, self.yes && !self.check)?
+            || self.yes
+                && !self.check
+                && InventoryRules::for_session(&session).refuses(&hosts, object_to_yes)?
+        {
+            return Ok(EXIT_REJECTED);
+        }
         let selected_count = hosts.len();
         // A machine's resources are removed with its disks, so it does not have to be running.
         hosts.retain(|host| keeps_machines || !machine_scope.declares(host));

@@ -2,12 +2,14 @@
 
 use super::confirm::ask_confirmation;
 use super::exit::{CommandResult, print_errors};
+use super::rules::{EXIT_REJECTED, InventoryRules, object_to_deleting_disks, object_to_yes};
 use super::setup::options::InventoryOptions;
 use super::setup::session::{Session, read_inventory};
 use inventory::Inventory;
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, Kind};
 use machines::{Cluster, Instance, Interrupts, Machine, Outcome, Plan, Selection, Store};
 use std::os::unix::process::CommandExt;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
@@ -90,11 +92,11 @@ impl Machines {
             Command::List { hosts, .. } => MachineScope::read(hosts)?.list(),
             Command::Up(options) => {
                 let scope = MachineScope::read(&options.hosts)?;
-                apply_machine_plans(&scope.plans(Plan::up)?, options.yes)
+                scope.apply(&scope.plans(Plan::up)?, options.yes)
             }
             Command::Reset(options) => {
                 let scope = MachineScope::read(&options.hosts)?;
-                apply_machine_plans(&scope.plans(Plan::reset)?, options.yes)
+                scope.apply(&scope.plans(Plan::reset)?, options.yes)
             }
             Command::Stop(hosts) => MachineScope::read(hosts)?.stop(),
             Command::Ssh { hosts, machine, command } => {
@@ -105,7 +107,7 @@ impl Machines {
                 let scope = MachineScope::read(&options.hosts)?;
                 let plans =
                     scope.plans(|cluster, selection| Plan::destroy(&cluster.store, selection))?;
-                apply_machine_plans(&plans, options.yes)
+                scope.apply(&plans, options.yes)
             }
         }
     }
@@ -120,13 +122,19 @@ impl Machines {
 pub(super) struct MachineScope {
     clusters: Vec<Arc<Cluster>>,
     selection: Selection,
+    /// The source of the machines' rules. `None` if it declares no machines.
+    inventory: Option<Inventory>,
+    playbooks: Vec<PathBuf>,
 }
 
 impl MachineScope {
     /// Returns the scope of a run. It is empty for an inventory without virtual machines.
     pub(super) fn for_session(session: &Session) -> Result<MachineScope, Vec<Diagnostic>> {
         let (inventory, limit) = session.inventory_and_limit();
-        MachineScope::new(inventory, limit)
+        Ok(MachineScope {
+            playbooks: session.playbooks.clone(),
+            ..MachineScope::new(inventory, limit)?
+        })
     }
 
     fn new(inventory: &Inventory, limit: Option<&str>) -> Result<MachineScope, Vec<Diagnostic>> {
@@ -135,7 +143,30 @@ impl MachineScope {
             Some(limit) if !clusters.is_empty() => Selection::named(inventory.select(limit)?),
             _ => Selection::all(),
         };
-        Ok(MachineScope { clusters, selection })
+        let inventory = (!clusters.is_empty()).then(|| inventory.clone());
+        Ok(MachineScope { clusters, selection, inventory, playbooks: Vec::new() })
+    }
+
+    /// Returns true, after printing why, if the inventory's rules forbid deleting the disks that
+    /// these plans delete. `yes` is true if nobody will be asked.
+    pub(super) fn is_refused(
+        &self,
+        plans: &[Plan<'_>],
+        yes: bool,
+    ) -> Result<bool, Vec<Diagnostic>> {
+        let Some(inventory) = &self.inventory else { return Ok(false) };
+        let machines: Vec<&str> = plans.iter().flat_map(|plan| plan.destroyed_machines()).collect();
+        let mut rules = InventoryRules::new(inventory, &self.playbooks);
+        Ok(rules.refuses(&machines, object_to_deleting_disks)?
+            || yes && rules.refuses(&machines, object_to_yes)?)
+    }
+
+    /// Applies the plans of an `engine machines` command, unless a rule forbids that.
+    fn apply(&self, plans: &[Plan<'_>], yes: bool) -> CommandResult {
+        if self.is_refused(plans, yes)? {
+            return Ok(EXIT_REJECTED);
+        }
+        apply_machine_plans(plans, yes)
     }
 
     /// Reads the inventory, and fails unless it declares machines and `--limit` selects one.
@@ -307,6 +338,9 @@ impl MachineScope {
         let plans = self.pending_plans()?;
         if plans.is_empty() {
             return Ok(None);
+        }
+        if self.is_refused(&plans, yes)? {
+            return Ok(Some(EXIT_REJECTED));
         }
         let code = confirm_and_apply(&plans, yes, Terminal::open().is_some())?;
         eprint("\n");

@@ -13,6 +13,7 @@ mod machines;
 mod modules;
 mod plan;
 mod records;
+mod rules;
 mod saved;
 mod serve;
 mod setup;
@@ -41,6 +42,7 @@ Exit codes:
   3    A task failed
   4    A host was unreachable
   5    The saved plan is stale
+  6    A rule rejected the plan or refused a change
   130  Interrupted, or the confirmation prompt was declined";
 
 /// Plan and apply configuration changes on Linux hosts.

@@ -2,6 +2,7 @@
 
 use super::exit::CommandResult;
 use super::machines::{MachineScope, PendingMachineChanges};
+use super::rules::{self, EXIT_REJECTED, RuleOptions};
 use super::saved;
 use super::setup::options::{
     ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions, PruneOptions,
@@ -12,9 +13,11 @@ use language::diagnostic::{
     Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_PENDING, EXIT_STALE, EXIT_UNREACHABLE,
 };
 use plan::Recorder;
+use plan::annotations::Annotations;
 use plan::event::{Observer, Observers};
 use plan::saved::{Commits, Extras, Saved};
 use report::live::Live;
+use report::plan::overview::Overview;
 use report::plan::text::Style;
 use report::plan::{html, junit, markdown, text, unreported};
 use run::apply::{HostExit, Run};
@@ -55,6 +58,8 @@ pub(super) struct Plan {
     connection: ConnectionOptions,
     #[command(flatten, next_help_heading = "Output options")]
     show: ShowOptions,
+    #[command(flatten, next_help_heading = "Rule options")]
+    rules: RuleOptions,
     #[command(flatten, next_help_heading = "Pruning options")]
     prune: PruneOptions,
     #[command(flatten, next_help_heading = "Profiling options")]
@@ -67,8 +72,8 @@ pub(super) struct ShowOptions {
     /// Output format
     #[arg(long, value_enum, default_value_t = Format::Text)]
     format: Format,
-    /// Maximum size of `markdown` output; omitted entries are counted (pull request comments are
-    /// often limited to 65,536 bytes)
+    /// Maximum size of `markdown` output; file contents are shortened first (pull request comments
+    /// are often limited to 65,536 bytes)
     #[arg(long, value_name = "BYTES", default_value_t = 65_000)]
     max_bytes: usize,
 }
@@ -99,37 +104,27 @@ impl ShowOptions {
         &self,
         saved: &Saved,
         extras: &Extras,
+        annotations: &Annotations,
         all: bool,
         graph: impl FnOnce() -> Option<String>,
     ) {
         let (unreported, host_count) =
             (extras.unreported.as_deref().unwrap_or_default(), saved.plan.hosts().len());
+        let overview = Overview::new(saved, extras, annotations);
         print(&match self.format {
             Format::Text => {
-                text::styled(&saved.plan, Style::stdout(all))
+                text::render_overview(&overview, Style::stdout(all))
                     + &format_commit_line(extras)
                     + &unreported::text(unreported, host_count, Paint::stdout())
+                    + &text::verdicts(&annotations.verdicts, Paint::stdout())
             }
-            Format::Json => saved.text_with(extras),
-            Format::Junit => junit::render(&saved.plan),
-            Format::Markdown => {
-                let commits = extras
-                    .commits
-                    .sentence()
-                    .map(|text| format!("\n{}\n", legible::markdown::words(&text)))
-                    .unwrap_or_default();
-                let footer =
-                    unreported::markdown(unreported, host_count, self.max_bytes / 10) + &commits;
-                markdown::render(&saved.plan, self.max_bytes.saturating_sub(footer.len())) + &footer
-            }
+            Format::Json => saved.annotated_text(extras, annotations),
+            Format::Junit => junit::render_overview(&overview),
+            Format::Markdown => markdown::render_overview(&overview, self.max_bytes),
             Format::Html => {
-                let about = saved::describe_origin(saved)
-                    + &extras
-                        .commits
-                        .sentence()
-                        .map(|text| format!(". {text}"))
-                        .unwrap_or_default();
-                html::Page { plan: &saved.plan, about, graph: graph(), timeline: None }.render()
+                let about = format!("engine {}, {}", saved.program, saved.made);
+                let page = html::Page { plan: &saved.plan, about, graph: graph(), timeline: None };
+                page.render_overview(&overview)
             }
         });
     }
@@ -160,7 +155,7 @@ impl Plan {
         session.set_targets(&self.target.target)?;
         session.set_prune(self.prune.requested())?;
         let pending = MachineScope::for_session(&session)?
-            .show_plan(self.out.is_none() && self.show.is_text())?;
+            .show_plan(self.out.is_none() && self.show.is_text() && self.rules.is_empty())?;
         if pending == PendingMachineChanges::Boot {
             return Ok(if self.detailed_exitcode { EXIT_PENDING } else { EXIT_DONE });
         }
@@ -171,7 +166,7 @@ impl Plan {
         fingerprinter
             .iter()
             .for_each(|fingerprinter| session.set_fingerprinter(fingerprinter.clone()));
-        let (plan, run) = run_plan(&session, &self.profile, |plan, extras| {
+        let ((plan, is_rejected), run) = run_plan(&session, &self.profile, |plan, extras| {
             let mut command = saved::recorded_command(
                 &session,
                 &self.hosts,
@@ -185,22 +180,28 @@ impl Plan {
                 saved::warn_about_external_files(&command);
             }
             let saved = saved::build_saved_plan(plan, command, &key);
+            let mut annotations = rules::annotations_for(&session, &saved.plan);
+            self.rules.check(&session, &saved, &extras, &mut annotations)?;
             let brief = self.show.is_text().then(|| without_repeated_failures(&saved.plan));
             let brief = brief.flatten().map(|plan| Saved { plan, ..saved.clone() });
             self.show.print(
                 brief.as_ref().unwrap_or(&saved),
                 &extras,
+                &annotations,
                 session.verbosity > 0 || self.diff,
                 || super::inspection::graph::svg_if_small(&session),
             );
-            self.out.as_ref().map_or(Ok(()), |path| saved.write_with(path, &extras))?;
-            Ok(saved.plan)
+            self.out
+                .as_ref()
+                .map_or(Ok(()), |path| saved.write_annotated(path, &extras, &annotations))?;
+            Ok((saved.plan, annotations.is_rejected()))
         })?;
         if let Some(path) = &self.out {
-            eprint(&saved_message(path, &plan));
+            eprint(&saved_message(path, &plan, is_rejected));
         }
         let has_changes = plan.totals().any() || pending == PendingMachineChanges::Removal;
         Ok(match run_exit_code(&run) {
+            _ if is_rejected => EXIT_REJECTED,
             EXIT_DONE if self.detailed_exitcode && has_changes => EXIT_PENDING,
             code => code,
         })
@@ -208,10 +209,12 @@ impl Plan {
 }
 
 /// Describes what applying the newly saved plan would do.
-fn saved_message(path: &Path, plan: &plan::Plan) -> String {
+fn saved_message(path: &Path, plan: &plan::Plan, is_rejected: bool) -> String {
     let command = format!("`engine apply {}`", legible::line(&quote(&path.display().to_string())));
     let (totals, hosts) = (plan.totals(), plan.hosts().len());
-    if hosts == 0 {
+    if is_rejected {
+        format!("Saved, but a rule rejected the plan: {command} refuses it.\n")
+    } else if hosts == 0 {
         format!("Saved, but the plan has no hosts: {command} changes nothing.\n")
     } else if totals.unreachable >= hosts && !totals.any() {
         format!("Saved, but the plan reached no host: {command} changes nothing.\n")
@@ -267,9 +270,12 @@ pub(super) fn run_plan<T>(
     }
 }
 
-/// Returns the exit code for the hosts' final states. In order of precedence: stale plan, failure,
-/// unreachable host.
+/// Returns the exit code for the hosts' final states. In order of precedence: refusal by a rule,
+/// stale plan, failure, unreachable host.
 pub(super) fn run_exit_code(run: &Run) -> u8 {
+    if run.is_rejected() {
+        return EXIT_REJECTED;
+    }
     let counts = run.progress.counts();
     let unreachable = counts
         .iter()

@@ -12,6 +12,7 @@ use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
 use language::files::project::Project;
 use language::files::{checkout, inputs};
 use language::vault::Vault;
+use plan::annotations::Annotations;
 use plan::compare::{Comparison, Deviation};
 use plan::fingerprint::Fingerprinter;
 use plan::saved::{Command, Extra, Extras, FORMAT, Saved, VERSION};
@@ -54,6 +55,7 @@ impl Show {
         self.show.print(
             &saved,
             &Extras::read(&self.path).map_err(|e| vec![*e])?,
+            &Annotations::read(&self.path)?,
             self.verbose,
             || None,
         );
@@ -104,28 +106,6 @@ pub(super) fn build_saved_plan(plan: plan::Plan, command: Command, key: &str) ->
         plan,
         digest: None,
     }
-}
-
-/// Describes a plan's origin in one line.
-pub(super) fn describe_origin(saved: &Saved) -> String {
-    let playbooks: Vec<String> =
-        saved.command.playbooks.iter().map(|path| path.display().to_string()).collect();
-    let limit = saved
-        .command
-        .limit
-        .iter()
-        .chain(&saved.command.target)
-        .cloned()
-        .collect::<Vec<_>>()
-        .join(", ");
-    let limit = if limit.is_empty() { limit } else { format!(", limited to {limit}") };
-    format!(
-        "{} on {}{limit}; engine {}, {}",
-        playbooks.join(", "),
-        saved.command.inventory.join(", "),
-        saved.program,
-        saved.made
-    )
 }
 
 /// Returns the parts of the command line that a saved plan records.

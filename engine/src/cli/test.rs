@@ -4,6 +4,7 @@ use super::apply;
 use super::exit::CommandResult;
 use super::machines::MachineScope;
 use super::plan::{run_exit_code, run_plan};
+use super::rules::{EXIT_REJECTED, InventoryRules, object_to_test};
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions};
 use super::setup::session::{Session, runtime};
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INTERRUPTED};
@@ -63,6 +64,9 @@ impl Test {
     pub(super) fn run(&self) -> CommandResult {
         let session = Session::open(&self.hosts, &self.playbook, &self.connection, true)?;
         let hosts = session.require_selected_hosts("all")?;
+        if InventoryRules::for_session(&session).refuses(&hosts, object_to_test)? {
+            return Ok(EXIT_REJECTED);
+        }
         if !self.confirm_destructive_test(&hosts)? {
             eprint("Nothing was changed.\n");
             return Ok(EXIT_INTERRUPTED);

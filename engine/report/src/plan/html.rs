@@ -5,12 +5,13 @@
 //! Security Policy allows only that script, by hash.
 
 mod data;
+mod head;
 mod timeline;
 
 use super::outline::Outline;
+use super::overview::Overview;
 use super::rolling_update;
 use super::rolling_update::Rollout;
-use super::text::summary;
 use base64::Engine;
 use minijinja::{Environment, context};
 use plan::Plan;
@@ -37,11 +38,16 @@ pub struct Page<'a> {
 impl Page<'_> {
     /// Renders the self-contained HTML page.
     pub fn render(&self) -> String {
+        self.render_overview(&Overview::of_plan(self.plan))
+    }
+
+    /// Renders the page with everything else that is known about its plan.
+    pub fn render_overview(&self, overview: &Overview<'_>) -> String {
         let summary = match self.timeline {
-            None => summary(self.plan),
-            Some(_) => to_past_tense(&summary(self.plan)),
+            None => overview.title(),
+            Some(_) => to_past_tense(&overview.title()),
         };
-        let outline = Outline::of(self.plan);
+        let outline = Outline::of(overview.plan);
         let certain = outline
             .certainty
             .summarize(|task| format!("{} ({})", task.name, task.place))
@@ -63,10 +69,11 @@ impl Page<'_> {
                 title => html(&summary),
                 summary => html(&summary),
                 about => html(&self.about),
+                head => head::render(overview, &outline),
                 certain => certain.unwrap_or_default(),
-                waves => rolling_update::find_rollouts(self.plan).iter().map(render_rollout).collect::<String>(),
+                waves => rolling_update::find_rollouts(overview.plan).iter().map(render_rollout).collect::<String>(),
                 graph => graph.unwrap_or_default(),
-                data => data::to_embedded_json(self.plan, &outline, self.timeline.as_ref()),
+                data => data::to_embedded_json(overview, &outline, self.timeline.as_ref()),
                 style => STYLE,
                 script => SCRIPT,
                 style_digest => sha256_base64(STYLE),

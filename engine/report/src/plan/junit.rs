@@ -4,14 +4,23 @@
 //! The format has no formal standard, so this uses only what Jenkins and GitLab read: `testsuites`,
 //! `testsuite`, and `testcase` with `failure`, `skipped` and `system-out`.
 
+use super::overview::Overview;
 use plan::event::Status;
-use plan::{Plan, PlannedChange, Row};
+use plan::rules::Verdict;
+use plan::{Left, Plan, PlannedChange, Row};
 use protocol::change::Action;
 use std::fmt::Write;
 use terminal::legible::xml;
 
 /// Renders the plan as XML.
 pub fn render(plan: &Plan) -> String {
+    render_overview(&Overview::of_plan(plan))
+}
+
+/// Renders the plan as XML, with further suites for the verdicts of rules, and for the resources that
+/// a diff finds no longer declared.
+pub fn render_overview(overview: &Overview<'_>) -> String {
+    let (plan, verdicts) = (overview.plan, &overview.annotations.verdicts);
     let mut out = String::from(
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"engine plan\">\n",
     );
@@ -38,8 +47,49 @@ pub fn render(plan: &Plan) -> String {
         }
         out.push_str("  </testsuite>\n");
     }
+    if overview.annotations.is_diff && !plan.left.is_empty() {
+        write_undeclared(&mut out, &plan.left);
+    }
+    if !verdicts.is_empty() {
+        write_verdicts(&mut out, verdicts);
+    }
     out.push_str("</testsuites>\n");
     out
+}
+
+fn write_undeclared(out: &mut String, all: &[Left]) {
+    let (name, tests) = ("no longer declared", all.len());
+    let _ = writeln!(
+        out,
+        "  <testsuite name=\"{name}\" tests=\"{tests}\" failures=\"0\" skipped=\"0\">"
+    );
+    for left in all {
+        let (host, resources) = (xml(&left.host), xml(&left.resources.join("\n")));
+        let _ = writeln!(
+            out,
+            "    <testcase name=\"{name}\" classname=\"{host}\"><system-out>{resources}</system-out></testcase>"
+        );
+    }
+    out.push_str("  </testsuite>\n");
+}
+
+fn write_verdicts(out: &mut String, verdicts: &[Verdict]) {
+    let (tests, failures) = (verdicts.len(), verdicts.iter().filter(|one| !one.passed).count());
+    let _ = writeln!(
+        out,
+        "  <testsuite name=\"rules\" tests=\"{tests}\" failures=\"{failures}\" skipped=\"0\">"
+    );
+    for verdict in verdicts {
+        let (rule, messages) = (xml(&verdict.rule), xml(&verdict.messages.join("\n")));
+        let body = if verdict.passed {
+            format!("<system-out>{messages}</system-out>")
+        } else {
+            format!("<failure message=\"{messages}\"/>")
+        };
+        let _ =
+            writeln!(out, "    <testcase name=\"{rule}\" classname=\"rules\">{body}</testcase>");
+    }
+    out.push_str("  </testsuite>\n");
 }
 
 /// Returns the XML inside a row's `<testcase>`: a failure, a skip, or its changes as

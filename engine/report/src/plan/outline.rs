@@ -3,6 +3,7 @@
 //! under their reason.
 
 use super::certainty::Certainty;
+use super::overview::{Overview, Part};
 use crate::alike::{normalize_for_grouping, replace_host_name};
 use host::files::content::wanted::{AS_DECLARED, is_shown_digest};
 use indexmap::{IndexMap, IndexSet};
@@ -126,6 +127,9 @@ impl<'a, T: Hash + Eq> Sections<'a, T> {
     }
 }
 
+/// A part of a report, and its task summaries.
+pub(crate) type RenderedPart<'a> = (Part, Sections<'a, TaskSummary<'a>>);
+
 /// A plan, with the plan-wide data needed to render it.
 pub(crate) struct Outline<'a> {
     plan: &'a Plan,
@@ -183,42 +187,76 @@ impl<'a> Outline<'a> {
     }
 
     /// Summarises each task that has something to report on each host, and groups the hosts that
-    /// share summaries. `render` renders the changes of one task on one host.
-    pub(crate) fn sections(
+    /// share summaries, separately for each part of the report. `render` renders the changes of one
+    /// task on one host, in pieces that hosts can share one by one. Also returns the hosts that have
+    /// nothing to report in any part.
+    pub(crate) fn parts(
         &self,
-        render: impl Fn(&TaskSummary<'a>, &'a PlannedTask, &'a Row) -> String,
-    ) -> Sections<'a, TaskSummary<'a>> {
-        let Outline { plan, folder, certainty, .. } = self;
-        let summarize_row = |undeclared: bool, task: &'a PlannedTask, row: &'a Row| {
-            let source = TaskLabel::of(task, folder);
-            let group = match (undeclared, split_role(task).0) {
-                _ if row.is_unknown() => Group::KnownAfterApply(
-                    split_reason(row.reason.as_deref().unwrap_or_default()).1,
-                    certainty.cause_of(source, row),
-                ),
-                (true, _) => Group::Undeclared,
-                (false, Some(role)) => Group::Role(role),
-                (false, None) => Group::Play,
-            };
-            let mut summary =
-                TaskSummary { group, task: source, failed: row.failed, rendered: String::new() };
-            summary.rendered = render(&summary, task, row);
-            summary
-        };
-        let summarize_host = |host| {
-            let rows = plan.plays_of(host).flat_map(|(undeclared, rows)| {
-                rows.into_iter().map(move |(task, row)| (undeclared, task, row))
-            });
-            let rows = rows.filter(|(.., row)| {
-                row.says_anything() || row.is_forgiven() && row.reason.is_some()
-            });
-            (
-                host,
-                rows.map(|(undeclared, task, row)| summarize_row(undeclared, task, row)).collect(),
-            )
-        };
-        Sections::of(generalize_host_names(plan.hosts().into_iter().map(summarize_host)))
+        overview: &Overview<'_>,
+        render: impl Fn(&TaskSummary<'a>, &PlannedTask, &Row) -> Vec<String>,
+    ) -> (Vec<RenderedPart<'a>>, Vec<&'a str>) {
+        let mut parts = Vec::new();
+        for part in overview.parts() {
+            let summarize =
+                |host: &'a str| (host, self.summarize_host(host, overview, part, &render));
+            let hosts = self.plan.hosts().into_iter().map(summarize);
+            parts.push((part, Sections::of(generalize_host_names(hosts))));
+        }
+        let unchanged = unchanged_in_all(parts.iter().map(|(_, sections)| sections));
+        (parts, unchanged)
     }
+
+    fn summarize_host(
+        &self,
+        host: &str,
+        overview: &Overview<'_>,
+        part: Part,
+        render: &impl Fn(&TaskSummary<'a>, &PlannedTask, &Row) -> Vec<String>,
+    ) -> Vec<TaskSummary<'a>> {
+        let mut summaries = Vec::new();
+        for (number, play) in self.plan.plays.iter().enumerate() {
+            for (at, task) in play.tasks.iter().enumerate() {
+                let Some(row) = task.hosts.get(host) else { continue };
+                if !(row.says_anything() || row.is_forgiven() && row.reason.is_some()) {
+                    continue;
+                }
+                let Some(shown) =
+                    overview.annotations.select((number, at, host), row, part.is_drift)
+                else {
+                    continue;
+                };
+                let source = self.source(task);
+                let group = match (play.undeclared, split_role(task).0) {
+                    _ if row.is_unknown() => Group::KnownAfterApply(
+                        split_reason(row.reason.as_deref().unwrap_or_default()).1,
+                        self.certainty.cause_of(source, row),
+                    ),
+                    (true, _) => Group::Undeclared,
+                    (false, Some(role)) => Group::Role(role),
+                    (false, None) => Group::Play,
+                };
+                let summary = TaskSummary {
+                    group,
+                    task: source,
+                    failed: row.failed,
+                    rendered: String::new(),
+                };
+                let pieces = render(&summary, task, &shown).into_iter();
+                summaries
+                    .extend(pieces.map(|rendered| TaskSummary { rendered, ..summary.clone() }));
+            }
+        }
+        summaries
+    }
+}
+
+/// Returns the hosts that have nothing to report in any of the parts.
+pub(crate) fn unchanged_in_all<'s, 'a: 's, T: 's>(
+    parts: impl Iterator<Item = &'s Sections<'a, T>>,
+) -> Vec<&'a str> {
+    let hosts =
+        parts.map(|part| part.unchanged_hosts.iter().copied().collect::<IndexSet<&'a str>>());
+    hosts.reduce(|one, other| &one & &other).unwrap_or_default().into_iter().collect()
 }
 
 /// The indices of a summary: unchanged, and with the host's name replaced if it occurs.

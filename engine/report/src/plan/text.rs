@@ -2,11 +2,13 @@
 //! its role, followed by its task.
 
 use super::outline::{Entry, Group, Outline, TaskLabel, TaskSummary};
+use super::overview::{Overview, UNDECLARED_HEADING};
 use super::resource::{self, ResourceLine};
 use super::rolling_update::Rollout;
 use super::wrapping::WrappedLine;
 use super::{outline, rolling_update};
 use crate::alike::HOSTNAME_PLACEHOLDER;
+use plan::rules::Verdict;
 use plan::{Plan, PlannedChange, PlannedTask, Row};
 use protocol::change::Action;
 use std::fmt::Write;
@@ -15,6 +17,9 @@ use terminal::{legible, wrap};
 
 /// Longer host lists are collapsed into ranges.
 const MAX_HOSTS_WITHOUT_RANGES: usize = 8;
+/// In a summary, a longer host list is cut to `ABBREVIATED_HOSTS` names.
+const MAX_HOST_LIST_BYTES: usize = 120;
+const ABBREVIATED_HOSTS: usize = 2;
 /// The line width if the output is not a terminal.
 const DEFAULT_WIDTH: usize = 120;
 /// The extra indentation of a change's details.
@@ -49,9 +54,14 @@ pub fn render(plan: &Plan, paint: Paint) -> String {
 
 /// Renders a plan as text in the given style: changes, waves, summary, leftovers and certainty.
 pub fn styled(plan: &Plan, style: Style) -> String {
-    let paint = style.paint;
+    render_overview(&Overview::of_plan(plan), style)
+}
+
+/// Renders a plan as `styled` does, with drift listed separately, and with its base and snapshot.
+pub fn render_overview(overview: &Overview<'_>, style: Style) -> String {
+    let (plan, paint) = (overview.plan, style.paint);
     let outline = Outline::of(plan);
-    let mut out = render_changes(&outline, style);
+    let mut out = render_changes(overview, &outline, style);
     for rollout in rolling_update::find_rollouts(plan) {
         write_prose(&mut out, &paint.bold(&legible::line(&rollout.title())));
         let Rollout { waves, rule, .. } = rollout;
@@ -60,8 +70,9 @@ pub fn styled(plan: &Plan, style: Style) -> String {
         }
         write_prose(&mut out, &format!("  {}\n", paint.dim(&legible::line(&rule))));
     }
-    write_prose(&mut out, &summary(plan));
-    if let Some(left) = super::leftovers::told(&plan.left) {
+    write_prose(&mut out, &overview.title());
+    if let Some(left) = super::leftovers::told(&plan.left).filter(|_| !overview.annotations.is_diff)
+    {
         write_prose(&mut out, &legible::line(&left));
     }
     if let Some((certain, causes)) =
@@ -74,38 +85,70 @@ pub fn styled(plan: &Plan, style: Style) -> String {
             out.push_str(&flow.end());
         }
     }
+    for (label, value) in overview.comparison() {
+        let _ = writeln!(out, "{label}: {}.", legible::line(&value));
+    }
+    out
+}
+
+/// Renders the verdicts of rules, with rejections last. The text is empty if there are none.
+pub fn verdicts(verdicts: &[Verdict], paint: Paint) -> String {
+    let mut out = if verdicts.is_empty() { String::new() } else { "\n".to_owned() };
+    for passed in [true, false] {
+        for verdict in verdicts.iter().filter(|verdict| verdict.passed == passed) {
+            let result = if passed { paint.green("Passed") } else { paint.red("Rejected by") };
+            let _ = writeln!(out, "{result} {}", legible::line(&verdict.rule));
+            for message in &verdict.messages {
+                let _ = writeln!(out, "  {}", legible::line(message));
+            }
+        }
+    }
     out
 }
 
 /// Renders the changes by host, without the summary.
 pub fn changes(plan: &Plan, paint: Paint) -> String {
-    render_changes(&Outline::of(plan), Style::of(paint))
+    render_changes(&Overview::of_plan(plan), &Outline::of(plan), Style::of(paint))
 }
 
 /// Renders changes host by host like `changes`, but with unshortened task locations, since what
 /// hosts report may come from several projects.
 pub fn found(plan: &Plan, paint: Paint) -> String {
-    render_changes(&Outline::for_several_projects(plan), Style::of(paint))
+    render_changes(&Overview::of_plan(plan), &Outline::for_several_projects(plan), Style::of(paint))
 }
 
 /// Renders the changes in sections of hosts that share them, followed by footnotes and the hosts
 /// without changes.
-fn render_changes(outline: &Outline<'_>, style: Style) -> String {
-    let all = outline
-        .sections(|task_summary, task, row| render_task(outline, task_summary, task, row, style));
+fn render_changes(overview: &Overview<'_>, outline: &Outline<'_>, style: Style) -> String {
+    let (parts, unchanged_hosts) = outline.parts(overview, |task_summary, task, row| {
+        vec![render_task(outline, task_summary, task, row, style)]
+    });
     let mut out = String::new();
-    for section in &all.sections {
-        write_prose(&mut out, &style.paint.bold(&names(&section.hosts)));
-        for (at, (group, summaries)) in
-            outline::group_by_heading(all.entries_in(section)).into_iter().enumerate()
-        {
-            if at > 0 {
-                out.push('\n');
-            }
-            write_group(&mut out, group, &summaries, style);
+    for (part, all) in &parts {
+        if let Some(heading) = part.heading {
+            let none = if all.sections.is_empty() { " none" } else { "" };
+            let _ = writeln!(out, "{}{none}\n", style.paint.bold(&format!("{heading}:")));
         }
+        for section in &all.sections {
+            write_prose(&mut out, &style.paint.bold(&names(&section.hosts)));
+            for (at, (group, summaries)) in
+                outline::group_by_heading(all.entries_in(section)).into_iter().enumerate()
+            {
+                if at > 0 {
+                    out.push('\n');
+                }
+                write_group(&mut out, group, &summaries, style);
+            }
+            out.push('\n');
+        }
+    }
+    for (hosts, resources) in &overview.undeclared() {
+        let heading = format!("{UNDECLARED_HEADING}: {}", names(hosts));
+        write_prose(&mut out, &style.paint.bold(&heading));
+        resources.iter().for_each(|resource| _ = writeln!(out, "  {}", legible::line(resource)));
         out.push('\n');
     }
+    let unchanged_hosts = overview.without_undeclared(unchanged_hosts);
     let placeholder_note = out
         .contains(HOSTNAME_PLACEHOLDER)
         .then(|| format!("{HOSTNAME_PLACEHOLDER} stands for the name of each host"));
@@ -115,8 +158,8 @@ fn render_changes(outline: &Outline<'_>, style: Style) -> String {
     if placeholder_note.is_some() || outline.footnotes().next().is_some() {
         out.push('\n');
     }
-    if !all.unchanged_hosts.is_empty() {
-        let unchanged = format!("no changes: {}", names(&all.unchanged_hosts));
+    if !unchanged_hosts.is_empty() {
+        let unchanged = format!("no changes: {}", names(&unchanged_hosts));
         write_prose(&mut out, &style.paint.dim(&unchanged));
         out.push('\n');
     }
@@ -174,6 +217,20 @@ pub fn names(hosts: &[&str]) -> String {
         hosts.join(", ")
     };
     legible::line(&names).into_owned()
+}
+
+/// Formats host names as inventory ranges, or names only the first hosts if that is still too long.
+/// The text is not escaped.
+pub(crate) fn abbreviated_names(hosts: &[&str]) -> String {
+    let ranges = super::markdown::format_host_ranges(hosts);
+    if ranges.len() <= MAX_HOST_LIST_BYTES || hosts.len() <= ABBREVIATED_HOSTS + 1 {
+        return ranges;
+    }
+    format!(
+        "{} and {} more",
+        hosts[..ABBREVIATED_HOSTS].join(", "),
+        hosts.len() - ABBREVIATED_HOSTS
+    )
 }
 
 /// Returns a one-line summary of the plan.

@@ -160,11 +160,12 @@ impl AdHocOptions {
             print(&format!("  hosts ({}):\n{lines}", hosts.len()));
             return Ok(None);
         }
-        runtime()?.block_on(async {
+        let outcome = runtime()?.block_on(async {
             let outcome = run.playbooks(&session.playbooks).await;
             run.remotes.close().await;
             outcome
-        })?;
+        });
+        crate::cli::rules::report_if_rejected(&run, outcome)?;
         Ok(Some(run))
     }
 }

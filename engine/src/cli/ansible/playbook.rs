@@ -179,7 +179,7 @@ impl Options {
             }
             ansible_output.end();
         }
-        outcome?;
+        crate::cli::rules::report_if_rejected(&run, outcome)?;
         // As in Ansible, an unmatched `--start-at-task` does not fail the run.
         run.unmatched_start()
             .iter()
@@ -368,6 +368,7 @@ pub(crate) fn ansible_exit_code(run: &Run) -> u8 {
     let unreachable =
         counts.iter().any(|(_, _, host_exit)| *host_exit == Some(HostExit::Unreachable));
     match (failed, unreachable) {
+        _ if run.is_rejected() => crate::cli::rules::EXIT_REJECTED,
         _ if run.exceeded_max_failures.load(std::sync::atomic::Ordering::Relaxed) => {
             EXIT_HOST_FAILED
         }

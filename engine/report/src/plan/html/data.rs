@@ -4,9 +4,11 @@
 use super::timeline::Timed;
 use crate::plan::markdown::format_host_ranges;
 use crate::plan::outline;
-use crate::plan::outline::{Outline, Section, Sections, TaskLabel};
+use crate::plan::outline::{Outline, Sections, TaskLabel};
+use crate::plan::overview::Overview;
+use crate::plan::text::abbreviated_names;
 use indexmap::IndexSet;
-use plan::{Plan, PlannedChange, PlannedField, PlannedTask, Row};
+use plan::{PlannedChange, PlannedField, PlannedTask, Row};
 use protocol::change::Action;
 use protocol::value::Value;
 use serde::{Serialize, Serializer};
@@ -25,6 +27,8 @@ struct Data<'a> {
     #[serde(serialize_with = "serialize_escaped_list")]
     texts: Vec<Cow<'a, str>>,
     groups: Vec<Group>,
+    /// The headings of the parts, if drift is listed separately.
+    parts: Vec<&'static str>,
     unchanged: Option<String>,
     #[serde(serialize_with = "serialize_escaped_list")]
     warnings: Vec<&'a str>,
@@ -60,6 +64,8 @@ struct Task<'a> {
 
 #[derive(Serialize)]
 struct Group {
+    /// The index of its part.
+    part: usize,
     title: String,
     hosts: Vec<usize>,
     rows: Vec<usize>,
@@ -120,12 +126,12 @@ fn serialize_escaped_list<S: Serializer, T: AsRef<str>>(
 /// Returns the data as JSON that is safe inside a `<script>` element: characters that could end the
 /// element or a JavaScript line are escaped.
 pub(crate) fn to_embedded_json(
-    plan: &Plan,
+    overview: &Overview<'_>,
     outline: &Outline<'_>,
     timeline: Option<&Timed>,
 ) -> String {
     // Plain data with string keys always serialises.
-    let json = serde_json::to_string(&build_data(plan, outline, timeline)).unwrap_or_default();
+    let json = serde_json::to_string(&build_data(overview, outline, timeline)).unwrap_or_default();
     let mut out = String::with_capacity(json.len() + json.len() / 16);
     for c in json.chars() {
         match c {
@@ -140,12 +146,17 @@ pub(crate) fn to_embedded_json(
 
 /// Builds the data for the page's script, with equal rows and diffs stored once and hosts grouped
 /// by the rows that they share.
-fn build_data<'a>(plan: &'a Plan, outline: &Outline<'a>, timeline: Option<&'a Timed>) -> Data<'a> {
+fn build_data<'a>(
+    overview: &Overview<'a>,
+    outline: &Outline<'a>,
+    timeline: Option<&'a Timed>,
+) -> Data<'a> {
+    let (plan, parts) = (overview.plan, overview.parts());
     let hosts: IndexSet<&str> = plan.hosts().into_iter().collect();
     let (mut plays, mut tasks) = (Vec::new(), Vec::new());
     let (mut rows, mut texts) = (IndexSet::new(), IndexSet::new());
-    let mut rows_by_host: HashMap<&str, Vec<usize>> = HashMap::new();
-    for play in &plan.plays {
+    let mut rows_by_host: HashMap<(&str, bool), Vec<usize>> = HashMap::new();
+    for (play_number, play) in plan.plays.iter().enumerate() {
         let first = tasks.len();
         for task in &play.tasks {
             let number = tasks.len();
@@ -160,10 +171,16 @@ fn build_data<'a>(plan: &'a Plan, outline: &Outline<'a>, timeline: Option<&'a Ti
                 u: play.undeclared,
             });
             for (host, row) in &task.hosts {
-                for line in build_rows(number, task, row, outline, &mut texts) {
+                let lines = build_rows(number, task, row, outline, &mut texts);
+                // The lines of the changes come last.
+                let first_change = lines.len().saturating_sub(row.changes.len());
+                for (index, line) in lines.into_iter().enumerate() {
+                    let change = index.checked_sub(first_change).filter(|_| !row.failed);
+                    let is_drift =
+                        overview.annotations.is_drift(play_number, number - first, host, change);
                     let (at, _) =
                         rows.insert_full(serde_json::to_string(&line).unwrap_or_default());
-                    rows_by_host.entry(host).or_default().push(at);
+                    rows_by_host.entry((host.as_str(), is_drift)).or_default().push(at);
                 }
             }
         }
@@ -173,22 +190,31 @@ fn build_data<'a>(plan: &'a Plan, outline: &Outline<'a>, timeline: Option<&'a Ti
             tasks: (first..tasks.len()).collect(),
         });
     }
-    let all = Sections::of(
-        hosts.iter().map(|host| (*host, rows_by_host.remove(host).unwrap_or_default())),
-    );
-    let group = |section: &Section<'_>| Group {
-        title: legible::line(&format_host_ranges(&section.hosts)).into_owned(),
-        rows: all.entries_in(section).into_iter().copied().collect(),
-        hosts: section.hosts.iter().filter_map(|host| hosts.get_index_of(host)).collect(),
-    };
+    let (mut groups, mut sections_by_part) = (Vec::new(), Vec::new());
+    for (number, part) in parts.iter().enumerate() {
+        let all =
+            Sections::of(hosts.iter().map(|host| {
+                (*host, rows_by_host.remove(&(*host, part.is_drift)).unwrap_or_default())
+            }));
+        groups.extend(all.sections.iter().map(|section| Group {
+            part: number,
+            title: legible::line(&abbreviated_names(&section.hosts)).into_owned(),
+            rows: all.entries_in(section).into_iter().copied().collect(),
+            hosts: section.hosts.iter().filter_map(|host| hosts.get_index_of(host)).collect(),
+        }));
+        sections_by_part.push(all);
+    }
+    let unchanged_hosts =
+        overview.without_undeclared(outline::unchanged_in_all(sections_by_part.iter()));
     Data {
-        groups: all.sections.iter().map(group).collect(),
+        groups,
+        parts: parts.iter().filter_map(|part| part.heading).collect(),
         hosts: hosts.iter().copied().collect(),
         plays,
         tasks,
         rows: rows.iter().filter_map(|line| serde_json::from_str(line).ok()).collect(),
         texts: texts.into_iter().collect(),
-        unchanged: Some(legible::line(&format_host_ranges(&all.unchanged_hosts)).into_owned())
+        unchanged: Some(legible::line(&format_host_ranges(&unchanged_hosts)).into_owned())
             .filter(|names| !names.is_empty()),
         warnings: plan.warnings.iter().map(String::as_str).collect(),
         timeline,

@@ -215,7 +215,13 @@
       for (const host of of.hosts) reached.add(host);
     }
     at("count").textContent = count ? `${count} on ${reached.size} host${reached.size === 1 ? "" : "s"}` : "Nothing to show.";
-    lazily(at("groups"), groups.length, (i) => group(groups[i], groups.length <= 8 || i < 2));
+    const items = [];
+    for (const [number, heading] of (data.parts.length ? data.parts : [null]).entries()) {
+      const own = groups.filter((of) => of.part === number);
+      if (heading) items.push(() => make("h2", "origin", heading, own.length ? "" : make("span", "quiet", ": none")));
+      own.forEach((of, i) => items.push(() => group(of, own.length <= 8 || i < 2)));
+    }
+    lazily(at("groups"), items.length, (i) => items[i]());
   };
 
   // Filters.

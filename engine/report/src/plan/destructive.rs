@@ -1,0 +1,129 @@
+//! Collects the changes that remove or replace resources, with their sizes.
+
+use super::outline::{Outline, TaskLabel};
+use super::overview::Overview;
+use crate::alike::replace_host_name;
+use indexmap::{IndexMap, IndexSet};
+use plan::PlannedChange;
+use protocol::protection::{Destruction, FILE_COUNT, MIN_FILE_COUNT};
+
+/// Entries with more resources than this are listed last, so that they do not bury the others.
+const LONG_ENTRY_NAMES: usize = 20;
+
+/// Resources of one kind that a task destroys on the same hosts.
+pub(crate) struct Destructive<'a> {
+    pub(crate) action: Action<'a>,
+    pub(crate) names: Vec<String>,
+    /// The home directory that is removed with a user.
+    pub(crate) home: Option<String>,
+    /// The size of the directory, such as `with 300 files`.
+    pub(crate) size: Option<String>,
+    pub(crate) hosts: Vec<&'a str>,
+}
+
+/// What a task does to a kind of resource.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) struct Action<'a> {
+    pub(crate) task: TaskLabel<'a>,
+    pub(crate) kind: &'a str,
+    pub(crate) is_drift: bool,
+    destruction: Destruction,
+    is_unknown: bool,
+}
+
+impl Action<'_> {
+    /// Returns `remove` or `replace`, with `may` if that is known only after apply.
+    pub(crate) fn verb(&self) -> String {
+        format!("{}{}", if self.is_unknown { "may " } else { "" }, self.destruction.verb())
+    }
+}
+
+/// One resource on all hosts that destroy it.
+struct Resource<'a> {
+    /// The change on the first host.
+    change: &'a PlannedChange,
+    hosts: IndexSet<&'a str>,
+    /// The smallest and largest number of files on a host.
+    files: (i64, i64),
+    is_count_incomplete: bool,
+}
+
+impl<'a> Resource<'a> {
+    fn new(change: &'a PlannedChange) -> Resource<'a> {
+        Resource {
+            change,
+            hosts: IndexSet::new(),
+            files: (i64::MAX, 0),
+            is_count_incomplete: false,
+        }
+    }
+
+    fn add(&mut self, host: &'a str, change: &PlannedChange) {
+        let count = |name: &str| change.fields.iter().find(|f| f.name == name)?.before.as_int();
+        let files = count(FILE_COUNT).or_else(|| count(MIN_FILE_COUNT)).unwrap_or(0);
+        self.files = (self.files.0.min(files), self.files.1.max(files));
+        self.is_count_incomplete |= count(MIN_FILE_COUNT).is_some();
+        self.hosts.insert(host);
+    }
+
+    fn size(&self) -> Option<String> {
+        let more = if self.is_count_incomplete { " or more" } else { "" };
+        match self.files {
+            (_, 0) => None,
+            (1, 1) => Some(format!("with 1 file{more}")),
+            (least, most) if least == most => Some(format!("with {most} files{more}")),
+            (least, most) => Some(format!("with {least} to {most} files{more}")),
+        }
+    }
+}
+
+/// Returns a plan's destructive changes, each once for all hosts.
+pub(crate) fn collect<'a>(overview: &Overview<'a>, outline: &Outline<'a>) -> Vec<Destructive<'a>> {
+    let mut resources: IndexMap<(Action<'a>, String, Option<String>), Resource<'a>> =
+        IndexMap::new();
+    let tasks = overview.plan.plays.iter().enumerate().flat_map(|(number, play)| {
+        play.tasks.iter().enumerate().map(move |(at, task)| (number, at, task))
+    });
+    for (play, at, task) in tasks {
+        for (host, row) in task.hosts.iter().filter(|(_, row)| !row.failed) {
+            for (number, change) in row.changes.iter().enumerate() {
+                let Some(destruction) = change.destruction() else { continue };
+                let action = Action {
+                    task: outline.source(task),
+                    kind: &change.kind,
+                    is_drift: overview.annotations.is_drift(play, at, host, Some(number)),
+                    destruction,
+                    is_unknown: row.is_unknown(),
+                };
+                let general =
+                    |text: &str| replace_host_name(text, host).unwrap_or_else(|| text.into());
+                let key = (action, general(&change.name), change.removed_home().map(general));
+                let resource = resources.entry(key).or_insert_with(|| Resource::new(change));
+                resource.add(host, change);
+            }
+        }
+    }
+    let mut entries: Vec<Destructive<'a>> = Vec::new();
+    let mut positions: IndexMap<(Action<'a>, Vec<&'a str>), usize> = IndexMap::new();
+    for ((action, name, home), resource) in resources {
+        let (size, Resource { change, hosts, .. }) = (resource.size(), resource);
+        let (name, home) = if hosts.len() > 1 {
+            (name, home)
+        } else {
+            (change.name.clone(), change.removed_home().map(str::to_owned))
+        };
+        let hosts: Vec<&str> = hosts.into_iter().collect();
+        // Resources without details share an entry.
+        let position = if size.is_none() && home.is_none() {
+            *positions.entry((action, hosts.clone())).or_insert(entries.len())
+        } else {
+            entries.len()
+        };
+        match entries.get_mut(position) {
+            Some(entry) => entry.names.push(name),
+            None => entries.push(Destructive { action, names: vec![name], home, size, hosts }),
+        }
+    }
+    entries.sort_by_key(|entry| entry.names.len() > LONG_ENTRY_NAMES);
+    entries
+}

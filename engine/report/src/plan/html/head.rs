@@ -1,0 +1,126 @@
+//! The summary at the top of the page, which is readable without the page's script.
+
+use crate::plan::destructive::{self, Destructive};
+use crate::plan::outline::{Outline, TaskLabel};
+use crate::plan::overview::{Overview, UNDECLARED_HEADING};
+use crate::plan::text::abbreviated_names;
+use std::fmt::Write;
+use terminal::legible::html;
+
+/// The number of entries in a list, and of names in an entry. The page lists all changes below.
+const MAX_LISTED: usize = 200;
+
+/// Renders the plan's origin, counts per group, verdicts, failures and destructive changes.
+pub(super) fn render<'a>(overview: &Overview<'a>, outline: &Outline<'a>) -> String {
+    let destructive = destructive::collect(overview, outline);
+    let mut failures = Vec::new();
+    for failure in overview.failures() {
+        failures.push(format!(
+            "<code>{}</code> {}",
+            html(failure.reason),
+            source(&failure.hosts, outline.source(failure.task))
+        ));
+    }
+    let mut undeclared = Vec::new();
+    for (hosts, resources) in overview.undeclared() {
+        let names: Vec<String> = resources.into_iter().map(code).collect();
+        undeclared.push(format!("{} on {}", names.join(", "), html(&abbreviated_names(&hosts))));
+    }
+    let destructive: Vec<String> = destructive.iter().map(destructive_item).collect();
+    [
+        origin(overview),
+        group_table(overview),
+        verdicts(overview),
+        panel("failures", "Failures", true, &failures),
+        panel("destructive", "Destructive changes", true, &destructive),
+        panel("undeclared", UNDECLARED_HEADING, false, &undeclared),
+    ]
+    .concat()
+}
+
+fn origin(overview: &Overview<'_>) -> String {
+    let mut facts = String::new();
+    for (label, value) in overview.origin() {
+        let _ = write!(facts, "<div><dt>{label}</dt><dd>{}</dd></div>", html(&value));
+    }
+    if facts.is_empty() { facts } else { format!("<dl id=\"origin\">{facts}</dl>\n") }
+}
+
+fn group_table(overview: &Overview<'_>) -> String {
+    let Some(table) = overview.group_table() else { return String::new() };
+    let mut out = String::from(
+        "<div id=\"totals\" role=\"region\" aria-label=\"Counts per host group\" tabindex=\"0\"><table><tr><th>Group</th><th>Hosts</th>",
+    );
+    table.columns.iter().for_each(|column| _ = write!(out, "<th>{column}</th>"));
+    for row in &table.rows {
+        let _ = write!(out, "</tr><tr><td>{}</td><td>{}</td>", html(&row.names), row.hosts);
+        for count in &row.counts {
+            let count = if *count == 0 { String::new() } else { count.to_string() };
+            let _ = write!(out, "<td>{count}</td>");
+        }
+    }
+    out + "</tr></table></div>\n"
+}
+
+fn verdicts(overview: &Overview<'_>) -> String {
+    let mut verdicts: Vec<_> = overview.annotations.verdicts.iter().collect();
+    verdicts.sort_by_key(|verdict| verdict.passed);
+    let mut items = Vec::new();
+    for verdict in verdicts {
+        let result = if verdict.passed { "passed" } else { "<b class=\"delete\">rejected</b> by" };
+        let mut item = format!("{result} {}", code(&verdict.rule));
+        if !verdict.messages.is_empty() {
+            let _ =
+                write!(item, "<pre tabindex=\"0\">{}</pre>", html(&verdict.messages.join("\n")));
+        }
+        items.push(item);
+    }
+    let is_rejected = overview.annotations.is_rejected();
+    panel("rules", if is_rejected { "Rejected by rules" } else { "Rules" }, is_rejected, &items)
+}
+
+fn destructive_item(entry: &Destructive<'_>) -> String {
+    let Destructive { action, names, home, size, hosts } = entry;
+    let named: Vec<String> = names.iter().take(MAX_LISTED).map(|name| code(name)).collect();
+    let mut out = format!(
+        "<b class=\"delete\">{}</b> {} {}",
+        action.verb(),
+        html(action.kind),
+        named.join(", ")
+    );
+    if names.len() > named.len() {
+        let _ = write!(out, " and {} more", names.len() - named.len());
+    }
+    if let Some(home) = home {
+        let _ = write!(out, " and home directory {}", code(home));
+    }
+    if let Some(size) = size {
+        let _ = write!(out, " <b>{size}</b>");
+    }
+    let drift = if action.is_drift { ", as drift" } else { "" };
+    format!("{out}{drift} {}", source(hosts, action.task))
+}
+
+/// Returns the line that names the hosts and the task of an entry.
+fn source(hosts: &[&str], task: TaskLabel<'_>) -> String {
+    let text = format!("{} — {} ({})", abbreviated_names(hosts), task.name, task.place);
+    format!("<div class=\"quiet\">{}</div>", html(&text))
+}
+
+fn code(text: &str) -> String {
+    format!("<code>{}</code>", html(text))
+}
+
+/// Renders a titled list of items that are already escaped, or nothing if there are none.
+fn panel(id: &str, title: &str, is_alarming: bool, items: &[String]) -> String {
+    if items.is_empty() {
+        return String::new();
+    }
+    let class = if is_alarming { "panel alarm" } else { "panel" };
+    let mut out = format!("<section id=\"{id}\" class=\"{class}\"><h2>{title}</h2><ul>");
+    items.iter().take(MAX_LISTED).for_each(|item| _ = write!(out, "<li>{item}</li>"));
+    if items.len() > MAX_LISTED {
+        let _ = write!(out, "<li>… and {} more</li>", items.len() - MAX_LISTED);
+    }
+    out + "</ul></section>\n"
+}

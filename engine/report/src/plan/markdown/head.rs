@@ -1,0 +1,179 @@
+//! The part of a pull request comment that is never collapsed.
+
+use super::{fit, format_task_label};
+use crate::plan::destructive::{self, Destructive};
+use crate::plan::outline::Outline;
+use crate::plan::overview::{Overview, UNDECLARED_HEADING};
+use crate::plan::text::abbreviated_names;
+use crate::plan::{leftovers, rolling_update};
+use plan::rules::Verdict;
+use std::fmt::Write;
+use terminal::legible::markdown::{code, fenced, within_html, words};
+
+/// The maximum number of waves listed per play.
+const MAX_LISTED_WAVES: usize = 20;
+/// The maximum number of rows in the table of host groups.
+const MAX_LISTED_GROUPS: usize = 12;
+/// Longer one-line texts, such as the reason of a failure, are shortened.
+const MAX_LINE_CHARS: usize = 300;
+
+/// Appends everything between the title and the details, within `max_bytes` for all of `out`.
+pub(super) fn write<'a>(
+    out: &mut String,
+    overview: &Overview<'a>,
+    outline: &Outline<'a>,
+    max_bytes: usize,
+) {
+    let share = max_bytes / 10;
+    let blocks = [
+        origin(overview),
+        group_table(overview),
+        verdicts(&overview.annotations.verdicts, share),
+        failures(overview, outline, share),
+        destructive_changes(&destructive::collect(overview, outline), max_bytes / 2),
+        undeclared(overview, max_bytes / 4),
+        fit::items(&notes(overview, outline), share),
+    ];
+    for block in blocks {
+        if out.len() + block.len() <= max_bytes {
+            out.push_str(&block);
+        }
+    }
+}
+
+fn origin(overview: &Overview<'_>) -> String {
+    let format = |(label, value): &(&str, String)| format!("{label} {}", code(&clip(value)));
+    let facts: Vec<String> = overview.origin().iter().map(format).collect();
+    if facts.is_empty() { String::new() } else { format!("\n{}\n", facts.join(" · ")) }
+}
+
+fn group_table(overview: &Overview<'_>) -> String {
+    let Some(table) = overview.group_table() else { return String::new() };
+    let (columns, alignment) = (table.columns.join(" | "), "--:|".repeat(table.columns.len()));
+    let mut out = format!("\n| Group | Hosts | {columns} |\n|---|--:|{alignment}\n");
+    for row in table.rows.iter().take(MAX_LISTED_GROUPS) {
+        let cell = |count: &usize| if *count == 0 { String::new() } else { count.to_string() };
+        let counts: Vec<String> = row.counts.iter().map(cell).collect();
+        // Inline code could not contain a `|` here.
+        let names = within_html(&clip(&row.names));
+        let _ = writeln!(out, "| {names} | {} | {} |", row.hosts, counts.join(" | "));
+    }
+    if table.rows.len() > MAX_LISTED_GROUPS {
+        let _ = writeln!(out, "| … and {} more |", table.rows.len() - MAX_LISTED_GROUPS);
+    }
+    out
+}
+
+fn verdicts(verdicts: &[Verdict], max_bytes: usize) -> String {
+    if verdicts.is_empty() {
+        return String::new();
+    }
+    let mut list = String::new();
+    for passed in [false, true] {
+        for verdict in verdicts.iter().filter(|verdict| verdict.passed == passed) {
+            let result = if passed { "passed" } else { "**rejected** by" };
+            let _ = writeln!(list, "- {result} {}", code(&clip(&verdict.rule)));
+            if !verdict.messages.is_empty() {
+                list.push_str(&fenced("", &verdict.messages.join("\n")));
+            }
+        }
+    }
+    let is_rejected = verdicts.iter().any(|verdict| !verdict.passed);
+    let heading = if is_rejected { "Rejected by rules" } else { "Rules" };
+    format!("\n#### {heading}\n\n{}", fit::shorten_contents(&list, max_bytes / verdicts.len()))
+}
+
+fn failures<'a>(overview: &Overview<'a>, outline: &Outline<'a>, max_bytes: usize) -> String {
+    let mut items = Vec::new();
+    for failure in overview.failures() {
+        items.push(format!(
+            "- {} on {}: {}\n",
+            format_task_label(outline.source(failure.task)),
+            words(&abbreviated_names(&failure.hosts)),
+            code(&clip(failure.reason))
+        ));
+    }
+    titled_list("Failures", &items, max_bytes)
+}
+
+fn destructive_changes(entries: &[Destructive<'_>], max_bytes: usize) -> String {
+    let mut max_names = entries.iter().map(|entry| entry.names.len()).max().unwrap_or(0);
+    loop {
+        let items: Vec<String> =
+            entries.iter().map(|entry| destructive_item(entry, max_names)).collect();
+        if max_names <= 1 || items.iter().map(String::len).sum::<usize>() <= max_bytes {
+            return titled_list("Destructive changes", &items, max_bytes);
+        }
+        max_names = max_names * 3 / 4;
+    }
+}
+
+fn destructive_item(entry: &Destructive<'_>, max_names: usize) -> String {
+    let Destructive { action, names, home, size, hosts } = entry;
+    let named: Vec<String> = names.iter().take(max_names).map(|name| code(&clip(name))).collect();
+    let mut out = format!("- **{}** {} {}", action.verb(), words(action.kind), named.join(", "));
+    if names.len() > named.len() {
+        let _ = write!(out, " and {} more", names.len() - named.len());
+    }
+    if let Some(home) = home {
+        let _ = write!(out, " and home directory {}", code(home));
+    }
+    if let Some(size) = size {
+        let _ = write!(out, " **{size}**");
+    }
+    let drift = if action.is_drift { ", as drift" } else { "" };
+    let hosts = words(&abbreviated_names(hosts));
+    format!("{out} on {hosts}{drift} — {}\n", format_task_label(action.task))
+}
+
+fn undeclared(overview: &Overview<'_>, max_bytes: usize) -> String {
+    let mut items = Vec::new();
+    for (hosts, resources) in overview.undeclared() {
+        let hosts = words(&abbreviated_names(&hosts));
+        items.extend(resources.iter().map(|name| format!("- {} on {hosts}\n", code(&clip(name)))));
+    }
+    titled_list(UNDECLARED_HEADING, &items, max_bytes)
+}
+
+/// Returns the paragraphs about warnings, leftovers, unknown results and rolling updates.
+fn notes(overview: &Overview<'_>, outline: &Outline<'_>) -> Vec<String> {
+    let plan = overview.plan;
+    let mut notes = Vec::new();
+    for warning in &plan.warnings {
+        notes.push(format!("\n> {}\n", words(warning.lines().next().unwrap_or_default())));
+    }
+    if let Some(left) = leftovers::told(&plan.left).filter(|_| !overview.annotations.is_diff) {
+        notes.push(format!("\n{}\n", words(&left)));
+    }
+    if let Some((certain, causes)) = outline.certainty.summarize(format_task_label) {
+        let causes: Vec<String> = causes.iter().map(|line| format!("- {line}\n")).collect();
+        notes.push(format!("\n{certain}\n\n{}", causes.concat()));
+    }
+    for rollout in rolling_update::find_rollouts(plan) {
+        let mut note = format!("\n**{}**. {}\n\n", words(&rollout.title()), words(&rollout.rule));
+        for (number, hosts) in rollout.waves.iter().take(MAX_LISTED_WAVES).enumerate() {
+            let _ = writeln!(note, "{}. {}", number + 1, words(&clip(hosts)));
+        }
+        if rollout.waves.len() > MAX_LISTED_WAVES {
+            let _ =
+                writeln!(note, "\n… and {} more of these", rollout.waves.len() - MAX_LISTED_WAVES);
+        }
+        notes.push(note);
+    }
+    notes
+}
+
+/// Returns a heading and the list items that fit, or an empty string if there are no items.
+fn titled_list(heading: &str, items: &[String], max_bytes: usize) -> String {
+    if items.is_empty() {
+        return String::new();
+    }
+    format!("\n#### {heading}\n\n{}", fit::items(items, max_bytes))
+}
+
+fn clip(text: &str) -> String {
+    match text.char_indices().nth(MAX_LINE_CHARS) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text.to_owned(),
+    }
+}

@@ -1,0 +1,250 @@
+//! What a report says about a plan as a whole: its origin, and its counts per host group.
+
+use super::text::summary;
+use crate::alike::normalize_for_grouping;
+use indexmap::{IndexMap, IndexSet};
+use plan::annotations::Annotations;
+use plan::saved::{Command, Extras, Saved};
+use plan::unreported::Unreported;
+use plan::{Plan, PlannedChange, PlannedTask, Totals};
+use protocol::change::Action;
+use std::collections::HashMap;
+use std::sync::LazyLock;
+
+/// The number of commits, of those last applied, that a report names.
+const MAX_NAMED_COMMITS: usize = 3;
+/// The titles of the columns of a [`GroupTable`], in the order of `counts`.
+const COLUMNS: [&str; 6] = ["Create", "Change", "Remove", "Run", "Unknown", "Failed"];
+
+static NO_ANNOTATIONS: LazyLock<Annotations> = LazyLock::new(Annotations::default);
+
+/// A plan, with everything that is known about it.
+#[derive(Clone, Copy)]
+pub struct Overview<'a> {
+    pub(crate) plan: &'a Plan,
+    pub(crate) annotations: &'a Annotations,
+    origin: Option<(&'a Command, &'a Extras)>,
+}
+
+/// One of the parts in which a report lists changes.
+#[derive(Clone, Copy)]
+pub(crate) struct Part {
+    /// `None` if this is the only part.
+    pub(crate) heading: Option<&'static str>,
+    pub(crate) is_drift: bool,
+}
+
+/// The counts per host group, without the columns that are zero throughout.
+pub(crate) struct GroupTable {
+    pub(crate) columns: Vec<&'static str>,
+    pub(crate) rows: Vec<GroupRow>,
+}
+
+/// The counts of the groups that have the same hosts.
+pub(crate) struct GroupRow {
+    pub(crate) names: String,
+    /// How many of the hosts are affected, such as `2 of 3`.
+    pub(crate) hosts: String,
+    pub(crate) counts: Vec<usize>,
+}
+
+/// A task that failed in the same way on some hosts.
+pub(crate) struct Failure<'a> {
+    pub(crate) task: &'a PlannedTask,
+    /// The first line of the reason, as the first host reported it.
+    pub(crate) reason: &'a str,
+    pub(crate) hosts: Vec<&'a str>,
+}
+
+impl<'a> Overview<'a> {
+    /// Creates the overview of a saved plan.
+    pub fn new(saved: &'a Saved, extras: &'a Extras, annotations: &'a Annotations) -> Overview<'a> {
+        Overview { plan: &saved.plan, annotations, origin: Some((&saved.command, extras)) }
+    }
+
+    /// Creates the overview of a plan of which only the changes are known.
+    pub(crate) fn of_plan(plan: &'a Plan) -> Overview<'a> {
+        Overview { plan, annotations: &NO_ANNOTATIONS, origin: None }
+    }
+
+    /// Returns the one-line summary.
+    pub(crate) fn title(&self) -> String {
+        let title = summary(self.plan);
+        if !self.annotations.is_diff {
+            return title;
+        }
+        let title = title.replacen("Plan:", "Diff:", 1);
+        match self.plan.left.iter().map(|left| left.resources.len()).sum::<usize>() {
+            0 => title,
+            count => {
+                let start = title.trim_end_matches('.').trim_end_matches(", no changes");
+                format!("{start}, {count} no longer declared.")
+            }
+        }
+    }
+
+    /// Returns the labels and values that say what was planned. They are not escaped.
+    pub(crate) fn origin(&self) -> Vec<(&'static str, String)> {
+        let Some((command, extras)) = self.origin else { return Vec::new() };
+        let commits = &extras.commits;
+        let mut applied: Vec<String> =
+            commits.last_applied.iter().take(MAX_NAMED_COMMITS).map(ToString::to_string).collect();
+        applied
+            .extend((commits.last_applied.len() > MAX_NAMED_COMMITS).then(|| "others".to_owned()));
+        let playbooks: Vec<String> =
+            command.playbooks.iter().map(|path| path.display().to_string()).collect();
+        let limits: Vec<&str> =
+            command.limit.iter().chain(&command.target).map(String::as_str).collect();
+        let mut facts =
+            vec![("Commit", commits.commit.as_ref().map(ToString::to_string).unwrap_or_default())];
+        facts.extend(self.comparison());
+        facts.extend([
+            ("Last applied", applied.join(", ")),
+            ("Inventory", command.inventory.join(", ")),
+            ("Playbook", playbooks.join(", ")),
+            ("Limit", limits.join(", ")),
+            ("Tags", command.tags.join(", ")),
+            ("Skipped tags", command.skip_tags.join(", ")),
+        ]);
+        facts.retain(|(_, value)| !value.is_empty());
+        facts
+    }
+
+    /// Returns the labels and values of the base revision and the snapshot, if there are any.
+    pub(crate) fn comparison(&self) -> Vec<(&'static str, String)> {
+        let mut facts = Vec::new();
+        if let Some(base) = &self.annotations.base {
+            let commit: String = base.commit.chars().take(10).collect();
+            let is_id = base.commit.starts_with(&base.revision);
+            facts.push((
+                "Base",
+                if is_id { commit } else { format!("{} ({commit})", base.revision) },
+            ));
+        }
+        if let Some(snapshot) = &self.annotations.snapshot {
+            let age = format_age(snapshot.age_seconds);
+            facts.push(("Snapshot", format!("{age} old ({})", snapshot.made)));
+        } else if self.annotations.is_diff {
+            facts.push(("Snapshot", "none, so facts are unknown".into()));
+        }
+        facts
+    }
+
+    /// Returns the actions that tasks perform without reporting a change.
+    pub(crate) fn unreported(&self) -> &'a [Unreported] {
+        self.origin.and_then(|(_, extras)| extras.unreported.as_deref()).unwrap_or_default()
+    }
+
+    /// Returns the parts in which the changes are listed.
+    pub(crate) fn parts(&self) -> Vec<Part> {
+        if !self.annotations.separates_drift() {
+            return vec![Part { heading: None, is_drift: false }];
+        }
+        vec![
+            Part { heading: Some("Changes from this commit"), is_drift: false },
+            Part { heading: Some("Drift that the apply will also correct"), is_drift: true },
+        ]
+    }
+
+    /// Returns the counts per host group, affected groups first. Returns `None` if there is nothing
+    /// to count, or if the hosts are in no groups.
+    pub(crate) fn group_table(&self) -> Option<GroupTable> {
+        let groups = &self.annotations.groups;
+        if groups.keys().all(|name| name == "ungrouped") {
+            return None;
+        }
+        let counts = counts_by_host(self.plan);
+        let columns: Vec<usize> =
+            (0..COLUMNS.len()).filter(|at| counts.values().any(|own| own[*at] > 0)).collect();
+        let mut names_by_hosts: IndexMap<&[String], Vec<&str>> = IndexMap::new();
+        for (name, hosts) in groups {
+            names_by_hosts.entry(hosts.as_slice()).or_default().push(name);
+        }
+        let mut rows = Vec::new();
+        for (hosts, names) in names_by_hosts {
+            let affected: Vec<&Counts> =
+                hosts.iter().filter_map(|host| counts.get(host.as_str())).collect();
+            let sum = |at: &usize| affected.iter().map(|own| own[*at]).sum::<usize>();
+            rows.push(GroupRow {
+                names: names.join(", "),
+                hosts: format!("{} of {}", affected.len(), hosts.len()),
+                counts: columns.iter().map(sum).collect(),
+            });
+        }
+        rows.sort_by_key(|row| row.counts.iter().all(|count| *count == 0));
+        let columns: Vec<&str> = columns.into_iter().map(|at| COLUMNS[at]).collect();
+        (!columns.is_empty()).then_some(GroupTable { columns, rows })
+    }
+
+    /// Returns the failures that stop hosts.
+    pub(crate) fn failures(&self) -> Vec<Failure<'a>> {
+        let mut failures: IndexMap<(&str, String), Failure<'a>> = IndexMap::new();
+        for task in self.plan.plays.iter().flat_map(|play| &play.tasks) {
+            for (host, row) in task.hosts.iter().filter(|(_, row)| row.failed) {
+                let reason = row.reason.as_deref().and_then(|all| all.lines().next());
+                let reason = reason.unwrap_or_default();
+                let key = (task.place.as_str(), normalize_for_grouping(reason, host));
+                let new = || Failure { task, reason, hosts: Vec::new() };
+                failures.entry(key).or_insert_with(new).hosts.push(host);
+            }
+        }
+        failures.into_values().collect()
+    }
+
+    /// For a diff, returns the resources that are no longer declared, by the hosts that have them.
+    /// They are a part of what the commit changes, so they are listed in full.
+    pub(crate) fn undeclared(&self) -> IndexMap<Vec<&'a str>, Vec<&'a str>> {
+        let mut hosts_by_resource: IndexMap<&'a str, IndexSet<&'a str>> = IndexMap::new();
+        for left in self.plan.left.iter().filter(|_| self.annotations.is_diff) {
+            for resource in &left.resources {
+                hosts_by_resource.entry(resource).or_default().insert(&left.host);
+            }
+        }
+        let mut grouped: IndexMap<Vec<&'a str>, Vec<&'a str>> = IndexMap::new();
+        for (resource, hosts) in hosts_by_resource {
+            grouped.entry(hosts.into_iter().collect()).or_default().push(resource);
+        }
+        grouped
+    }
+
+    /// Removes the hosts that `undeclared` lists from the hosts without changes.
+    pub(crate) fn without_undeclared<'h>(&self, mut hosts: Vec<&'h str>) -> Vec<&'h str> {
+        let listed: IndexSet<&str> = self.undeclared().into_keys().flatten().collect();
+        hosts.retain(|host| !listed.contains(*host));
+        hosts
+    }
+}
+
+/// The heading above [`Overview::undeclared`].
+pub(crate) const UNDECLARED_HEADING: &str = "No longer declared (removed only by --prune)";
+
+type Counts = [usize; COLUMNS.len()];
+
+/// Returns the counts of each host that has anything to count.
+fn counts_by_host(plan: &Plan) -> HashMap<&str, Counts> {
+    let mut all: HashMap<&str, Counts> = HashMap::new();
+    for (host, row) in plan.plays.iter().flat_map(|play| &play.tasks).flat_map(|task| &task.hosts) {
+        let mut totals = Totals::default();
+        totals.count(row);
+        // As in the title, packages that others need are not counted as created.
+        let is_needed = |change: &&PlannedChange| change.needed && change.action == Action::Create;
+        let create = totals.create.saturating_sub(row.changes.iter().filter(is_needed).count());
+        let Totals { update, delete, run, unknown, failed, unreachable, .. } = totals;
+        let counts = [create, update, delete, run, unknown, failed + unreachable];
+        if counts.iter().any(|count| *count > 0) {
+            let sums = all.entry(host).or_default();
+            sums.iter_mut().zip(counts).for_each(|(sum, count)| *sum += count);
+        }
+    }
+    all
+}
+
+/// Formats an age in its largest whole unit, such as `3 hours`.
+fn format_age(seconds: u64) -> String {
+    let (count, unit) = match seconds {
+        0..3600 => (seconds / 60, "minute"),
+        3600..86_400 => (seconds / 3600, "hour"),
+        _ => (seconds / 86_400, "day"),
+    };
+    format!("{count} {unit}{}", if count == 1 { "" } else { "s" })
+}

@@ -1,0 +1,201 @@
+//! Checks a plan against `--fail-on`, `--policy` and the inventory's rules.
+
+mod policy;
+
+use super::exit::print_errors;
+use super::setup::session::Session;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use inventory::{Inventory, PlaybookVars};
+use language::diagnostic::Diagnostic;
+use plan::Plan;
+use plan::annotations::Annotations;
+use plan::rules::{ChangeClass, check_class, check_protection};
+use plan::saved::{Extras, Saved};
+use run::apply::Run;
+use run::rules::{HostRules, PROTECT, REQUIRE_PLAN};
+use std::collections::HashSet;
+use std::path::{Path, PathBuf};
+
+/// Exit code: a rule has rejected the plan or refused a change.
+pub(super) const EXIT_REJECTED: u8 = 6;
+
+// The options that reject plans.
+#[derive(Debug, Clone, Default, clap::Args)]
+pub(super) struct RuleOptions {
+    /// Reject a plan that contains these kinds of changes, with exit code 6 (comma-separated)
+    #[arg(long, value_name = "KINDS", value_delimiter = ',', value_parser = class_parser())]
+    fail_on: Vec<ChangeClass>,
+    /// Pass the plan as JSON to this shell command, and reject it with exit code 6 unless the
+    /// command succeeds (repeatable)
+    #[arg(long, value_name = "COMMAND", value_parser = parse_command)]
+    policy: Vec<String>,
+}
+
+fn class_parser() -> impl TypedValueParser<Value = ChangeClass> {
+    PossibleValuesParser::new(ChangeClass::ALL.map(ChangeClass::name)).try_map(|name: String| {
+        ChangeClass::ALL.into_iter().find(|class| class.name() == name).ok_or("unknown kind")
+    })
+}
+
+/// Rejects a blank command, such as an unset variable, because it would accept every plan.
+fn parse_command(text: &str) -> Result<String, &'static str> {
+    if text.trim().is_empty() { Err("the command is empty") } else { Ok(text.to_owned()) }
+}
+
+impl RuleOptions {
+    /// Returns true if neither option is given.
+    pub(super) fn is_empty(&self) -> bool {
+        self.fail_on.is_empty() && self.policy.is_empty()
+    }
+
+    /// Checks a plan, and adds the verdicts to `annotations`. Contacts no host.
+    ///
+    /// # Errors
+    /// Fails if the inventory's rules cannot be read.
+    pub(super) fn check(
+        &self,
+        session: &Session,
+        saved: &Saved,
+        extras: &Extras,
+        annotations: &mut Annotations,
+    ) -> Result<(), Vec<Diagnostic>> {
+        let mut rules = InventoryRules::for_session(session);
+        let protection_of = |host: &str| rules.of_host(host).map(|own| own.protection);
+        let verdict = check_protection(&saved.plan, PROTECT, protection_of)?;
+        annotations.verdicts.extend((!verdict.passed).then_some(verdict));
+        let unreported = extras.unreported.as_deref().unwrap_or_default();
+        for class in &self.fail_on {
+            if !annotations.fail_on.contains(class) {
+                annotations.fail_on.push(*class);
+                annotations.verdicts.push(check_class(&saved.plan, unreported, *class));
+            }
+        }
+        if !self.policy.is_empty() {
+            let json = saved.annotated_text(extras, annotations);
+            annotations.verdicts.extend(self.policy.iter().map(|line| policy::run(line, &json)));
+        }
+        Ok(())
+    }
+}
+
+/// Reads hosts' rules outside of a run.
+pub(super) struct InventoryRules<'a> {
+    inventory: &'a Inventory,
+    playbooks: &'a [PathBuf],
+    /// The variable files next to each playbook, once they are needed.
+    playbook_vars: Option<Vec<PlaybookVars>>,
+}
+
+impl<'a> InventoryRules<'a> {
+    pub(super) fn new(inventory: &'a Inventory, playbooks: &'a [PathBuf]) -> InventoryRules<'a> {
+        InventoryRules { inventory, playbooks, playbook_vars: None }
+    }
+
+    pub(super) fn for_session(session: &'a Session) -> InventoryRules<'a> {
+        InventoryRules::new(session.inventory_and_limit().0, &session.playbooks)
+    }
+
+    /// Returns the restrictions on a host.
+    ///
+    /// # Errors
+    /// Fails if they are invalid, or if a file that may contain them cannot be read.
+    pub(super) fn of_host(&mut self, host: &str) -> Result<HostRules, Vec<Diagnostic>> {
+        if let Some(error) = self.inventory.unreadable().error_for(host, self.inventory) {
+            return Err(vec![error.clone()]);
+        }
+        if self.playbook_vars.is_none() {
+            let mut all = Vec::new();
+            for playbook in self.playbooks {
+                let directory = playbook.parent().unwrap_or(Path::new(""));
+                all.push(PlaybookVars::read_deferring(directory, &self.inventory.reading.vault)?.0);
+            }
+            self.playbook_vars = Some(all);
+        }
+        let mut rules = HostRules::default();
+        rules.add(self.inventory, None, host)?;
+        for vars in self.playbook_vars.iter().flatten() {
+            rules.add(self.inventory, Some(vars), host)?;
+        }
+        Ok(rules)
+    }
+
+    /// Asks `objection` about each host in turn. Prints the first objection as an error, and returns
+    /// true if there was one.
+    ///
+    /// # Errors
+    /// As for [`InventoryRules::of_host`].
+    pub(super) fn refuses(
+        &mut self,
+        hosts: &[impl AsRef<str>],
+        objection: impl Fn(&str, &HostRules) -> Option<Diagnostic>,
+    ) -> Result<bool, Vec<Diagnostic>> {
+        for host in hosts.iter().map(AsRef::<str>::as_ref) {
+            if let Some(error) = objection(host, &self.of_host(host)?) {
+                print_errors(&[error.note("nothing was changed")]);
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
+
+/// Objects to changing a host that requires a plan, in a command that was given `--yes`.
+pub(super) fn object_to_yes(host: &str, rules: &HostRules) -> Option<Diagnostic> {
+    rules.requires_plan.then(|| {
+        Diagnostic::input(format!(
+            "{host} accepts only a saved or confirmed plan (`{REQUIRE_PLAN}`)"
+        ))
+        .hint("run this command in a terminal, without `--yes`")
+    })
+}
+
+/// Objects to deleting the disks of a machine that is protected, or that has protected resources.
+pub(super) fn object_to_deleting_disks(machine: &str, rules: &HostRules) -> Option<Diagnostic> {
+    let patterns = &rules.protection.patterns;
+    let content = || patterns.iter().map(String::as_str).find(|own| !own.starts_with("machine "));
+    let pattern = rules.protection.pattern_for("machine", machine).or_else(content)?;
+    Some(Diagnostic::input(format!(
+        "refused to delete the disks of machine {machine}: `{PROTECT}` lists `{pattern}`"
+    )))
+}
+
+/// Objects to running `engine test`, which deletes managed resources, on a host with any rule.
+pub(super) fn object_to_test(host: &str, rules: &HostRules) -> Option<Diagnostic> {
+    let variable = if rules.requires_plan { REQUIRE_PLAN } else { PROTECT };
+    (rules.requires_plan || !rules.protection.is_empty()).then(|| {
+        Diagnostic::input(format!(
+            "refused to run a destructive test on {host}, which has `{variable}`"
+        ))
+        .hint("use an inventory of disposable hosts")
+    })
+}
+
+/// Returns the annotations that every plan has: the groups of its hosts.
+pub(super) fn annotations_for(session: &Session, plan: &Plan) -> Annotations {
+    let (inventory, _) = session.inventory_and_limit();
+    let planned: HashSet<&str> = plan.hosts().into_iter().collect();
+    let mut annotations = Annotations::default();
+    for group in inventory.groups.keys().filter(|group| *group != "all") {
+        let mut hosts = inventory.hosts_of(group);
+        hosts.retain(|host| planned.contains(host.as_str()));
+        if !hosts.is_empty() {
+            annotations.groups.insert(group.clone(), hosts);
+        }
+    }
+    annotations
+}
+
+/// Passes on the outcome of a run, unless a rule has refused the run. Its errors are then printed
+/// instead, because the run's exit code reports the refusal.
+pub(super) fn report_if_rejected(
+    run: &Run,
+    outcome: Result<(), Vec<Diagnostic>>,
+) -> Result<(), Vec<Diagnostic>> {
+    match outcome {
+        Err(errors) if run.is_rejected() => {
+            print_errors(&errors);
+            Ok(())
+        }
+        outcome => outcome,
+    }
+}
