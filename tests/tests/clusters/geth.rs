@@ -143,6 +143,8 @@ impl Environments {
         let args = [command, &["-i", &inventory, &path], more].concat();
         let run = Program::engine(args, &self.checkout.home(), &self.checkout.root())
             .with("GETH_JWT", JWT)
+            // Otherwise the apply would hold root's lock on this machine, which other tests need.
+            .with("XDG_STATE_HOME", self.checkout.home().join("state"))
             .run();
         assert!(
             !run.out.contains(&JWT[..12]) && !run.err.contains(&JWT[..12]),

@@ -89,7 +89,11 @@ impl Cluster {
             more,
         ]
         .concat();
-        let run = Program::engine(args, &self.checkout.home(), &self.checkout.root()).run();
+        let run = Program::engine(args, &self.checkout.home(), &self.checkout.root())
+            // Otherwise Docker Compose would run under root's lock on this machine, which other
+            // tests need.
+            .with("XDG_STATE_HOME", self.checkout.home().join("state"))
+            .run();
         for secret in [SECRET, "SWMTKN-", &self.password()] {
             assert!(
                 !run.out.contains(secret) && !run.err.contains(secret),

@@ -7,7 +7,10 @@
     name: "{{ item.key }}"
     source: load
     load_path: "{{ stack_shared_dir }}/images/{{ item.value | basename }}"
-    force_source: "{{ hostvars[swarm_first].stack_copied | default({}) is changed }}"
+    # An archive may hold several images, and one load replaces them all.
+    force_source: >-
+      {{ hostvars[swarm_first].stack_copied | default({}) is changed
+         and item == stack_archives | dict2items | selectattr('value', 'equalto', item.value) | first }}
   loop: "{{ stack_archives | dict2items }}"
   loop_control:
     label: "{{ item.key }}"
