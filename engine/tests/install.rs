@@ -133,7 +133,7 @@ fn installs_the_newest_with_dependencies_and_locks_them() {
 }
 
 #[test]
-fn a_lock_gives_the_same_to_others_until_it_is_upgraded() {
+fn lock_pins_versions_until_upgraded() {
     let server = site().start();
     let project = Project::new(
         &server,
@@ -168,7 +168,7 @@ fn a_lock_gives_the_same_to_others_until_it_is_upgraded() {
 }
 
 #[test]
-fn what_fails_and_is_ignored_keeps_its_pin() {
+fn ignored_failure_keeps_its_pin() {
     let server = site().start();
     let project = Project::new(&server, ROLE_AND_COLLECTION);
     project.install("");
@@ -227,7 +227,7 @@ fn contradictions_are_explained() {
 }
 
 #[test]
-fn slow_and_failing_servers_are_asked_again_side_by_side() {
+fn slow_and_failing_servers_are_retried_concurrently() {
     let mut site = site();
     (site.failures, site.delay) = (1, Duration::from_millis(200));
     for number in 0..12 {
@@ -267,7 +267,7 @@ fn tokens_stay_with_their_server() {
 }
 
 #[test]
-fn what_is_not_as_announced_is_not_installed() {
+fn mismatched_artifact_is_not_installed() {
     let mut liar = site();
     liar.wrong_digest = true;
     let liar = liar.start();
@@ -410,7 +410,7 @@ fn repositories_archives_and_folders_are_sources_too() {
 }
 
 #[test]
-fn what_people_made_or_edited_stays() {
+fn local_edits_are_preserved() {
     let server = site().start();
     let project = Project::new(&server, "roles: [acme.common]\n");
     write(&project.at(ROLES), &[("acme.common/tasks/main.yml", "# mine\n")]);
@@ -505,7 +505,7 @@ fn called_as_ansible_galaxy() {
 }
 
 #[test]
-fn servers_hear_of_builds_and_forget_roles() {
+fn servers_receive_builds_and_role_deletions() {
     let server = site().start();
     let project = Project::new(&server, ROLE_AND_COLLECTION);
     let run = |words: &str| {
@@ -525,7 +525,7 @@ fn servers_hear_of_builds_and_forget_roles() {
 }
 
 #[test]
-fn collections_for_another_ansible_are_left_out() {
+fn incompatible_collections_are_skipped() {
     let mut site = site();
     site.requires_ansible =
         [("1.2.0".into(), ">=2.99".into()), ("1.1.0".into(), ">=2.15.0,<3".into())].into();
@@ -572,7 +572,7 @@ fn new_roles_and_collections_are_copies_of_skeletons() {
 }
 
 #[test]
-fn plans_say_how_to_get_what_is_missing() {
+fn plans_explain_how_to_install_missing_content() {
     let server = site().start();
     let project = Project::new(&server, ROLE_AND_COLLECTION);
     let site = |body: &str| {
@@ -607,7 +607,7 @@ fn plans_say_how_to_get_what_is_missing() {
 }
 
 #[test]
-fn signatures_are_asked_for_where_there_is_a_keyring() {
+fn signatures_are_required_if_there_is_a_keyring() {
     if Command::new("gpg").arg("--version").output().is_err() {
         return crate::support::left_out("there is no gpg");
     }

@@ -287,7 +287,7 @@ fn anchor(heading: &str) -> String {
 }
 
 #[test]
-fn every_link_leads_somewhere() {
+fn every_link_resolves() {
     let mut wrong = Vec::new();
     for page in pages() {
         let text = std::fs::read_to_string(&page).unwrap();
@@ -313,7 +313,7 @@ fn every_link_leads_somewhere() {
 /// Paths in the contributor documentation must exist, relative to the part of the tree that is
 /// being described.
 #[test]
-fn maps_of_the_code_name_what_is_there() {
+fn code_maps_name_existing_files() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let path = regex::Regex::new("`((?:[a-z_]+/)+[a-z_]*(?:\\.rs)?|[a-z_]+\\.rs)`").unwrap();
     let (mut count, mut wrong) = (0, Vec::new());

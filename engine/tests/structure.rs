@@ -109,7 +109,7 @@ fn deprecated_paths_are_not_used() {
 }
 
 #[test]
-fn folders_import_only_from_those_below() {
+fn modules_have_no_import_cycles() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let (tests, visibility) = (
         regex::Regex::new(r"(?s)#\[cfg\(test\)\]\s*mod tests \{.*").unwrap(),

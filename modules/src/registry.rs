@@ -316,7 +316,7 @@ mod tests {
     use super::find;
 
     #[test]
-    fn modules_of_other_collections_are_others() {
+    fn modules_of_other_collections_are_distinct() {
         for (name, found) in [
             ("file", true),
             ("ansible.legacy.file", true),

@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 
 /// A file that its parent module does not declare would never be compiled.
 #[test]
-fn every_file_has_its_line() {
+fn every_test_file_is_declared() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests");
     assert_eq!(undeclared_files(&root, include_str!("main.rs")), Vec::<PathBuf>::new());
 }

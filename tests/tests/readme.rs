@@ -18,7 +18,7 @@ fn statuses(sandbox: &Sandbox, ports: &[u16]) -> Vec<Value> {
 }
 
 #[test]
-fn every_command_is_run_by_a_case() {
+fn every_command_is_run_by_a_test() {
     for command in commands() {
         let elsewhere =
             ["tests/run", "tests/bench", "(cd vagrant && vagrant up)", "vagrant/try loom"];
@@ -44,7 +44,7 @@ fn every_command_is_run_by_a_case() {
 }
 
 #[test]
-fn the_plan_of_the_first_screen_is_what_two_hosts_answer() {
+fn first_plan_matches_two_real_hosts() {
     let Some(hosts) = Hosts::for_case(2, &[]) else { return };
     let desk = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| {
@@ -91,7 +91,7 @@ fn documented(readme: &str) -> BTreeSet<String> {
 }
 
 #[test]
-fn playbooks_tell_of_all_their_variables() {
+fn playbooks_document_all_their_variables() {
     for playbook in std::fs::read_dir(repository().join("playbooks"))
         .unwrap()
         .flatten()

@@ -4,7 +4,7 @@
 use tests::program::repository;
 
 #[test]
-fn cases_that_take_turns_exist_and_the_most_important_do_not() {
+fn rotating_tests_exist_and_exclude_the_most_important() {
     let read = |name: &str| {
         std::fs::read_to_string(repository().join("tests").join(name))
             .unwrap_or_else(|e| panic!("{name}: {e}"))

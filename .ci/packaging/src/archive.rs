@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn folders_come_once_and_before_their_files() {
+    fn directories_are_listed_once_before_their_files() {
         let item = |path: &str| Item { path: path.into(), mode: 0o644, bytes: b"x".to_vec() };
         let packed = tree("usr", &[item("bin/a"), item("bin/b"), item("share/c")], 7).unwrap();
         let mut archive = tar::Archive::new(&packed[..]);

@@ -89,7 +89,7 @@ mod tests {
     use crate::VERSION;
 
     #[test]
-    fn only_what_becomes_part_of_the_program() {
+    fn lists_only_dependencies_linked_into_the_binary() {
         let package = |name: &str| json!({"id": name, "name": name, "version": VERSION, "source": null, "license": "MIT/Apache-2.0"});
         let dependency =
             |name: &str, kind: Value| json!({"pkg": name, "dep_kinds": [{"kind": kind}]});

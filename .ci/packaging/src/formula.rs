@@ -47,7 +47,7 @@ pub(crate) fn write(folder: &Path, address: &str) -> Result<()> {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn only_archives_that_are_there() {
+    fn lists_only_existing_archives() {
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(
             folder.path().join(format!("engine-{}-aarch64-apple-darwin.tar.gz", crate::VERSION)),

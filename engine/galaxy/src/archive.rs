@@ -525,7 +525,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_gets_out_of_the_folder() {
+    fn entries_cannot_escape_the_directory() {
         for (members, why) in [
             (&[("../x", "")][..], "leads out of the archive"),
             (&[("/etc/x", "")], "leads out of the archive"),
@@ -550,7 +550,7 @@ mod tests {
     }
 
     #[test]
-    fn what_stays_inside_is_unpacked() {
+    fn entries_inside_the_directory_are_unpacked() {
         let folder = unpacked(&[
             ("./a/x", "one"),
             ("a/l", "-> x"),
@@ -565,7 +565,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_packed_has_the_digest_of_its_folder() {
+    fn archive_has_the_digest_of_its_directory() {
         let folder = unpacked(&[("a/x", "one"), ("a/l", "-> x"), ("y", "two")]).unwrap();
         let files = files_below(folder.path(), &|_| false).unwrap();
         let packed = pack(&files, &[]).unwrap();
@@ -581,7 +581,7 @@ mod tests {
     }
 
     #[test]
-    fn much_out_of_little_is_refused() {
+    fn decompression_bombs_are_refused() {
         let mut bounded = SizeLimitedReader { from: io::repeat(0), left: 10 };
         assert!(
             io::copy(&mut bounded, &mut io::sink())

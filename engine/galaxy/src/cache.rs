@@ -97,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_kept_comes_back_under_each_key() {
+    fn cached_entries_are_found_by_each_key() {
         let folder = tempfile::tempdir().unwrap();
         let cache = Cache::at(folder.path().join("new"));
         let digest = format!("sha256:{}", "a".repeat(64));

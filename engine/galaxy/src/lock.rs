@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lock_covers_what_it_has_with_its_dependencies() {
+    fn lock_covers_its_entries_and_their_dependencies() {
         let lock = lock();
         let covered = |kind: Kind, word: &str| {
             let names = lock.covers(&[of_word(kind, word).unwrap()], false);
@@ -312,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_is_read() {
+    fn lock_file_round_trips() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("requirements.lock");
         assert_eq!(Lock::read(&path).unwrap(), None);

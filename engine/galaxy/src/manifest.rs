@@ -420,7 +420,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_built_is_what_is_checked() {
+    fn built_manifest_passes_verification() {
         let folder = sources();
         let info = source(folder.path()).unwrap().unwrap();
         let bytes = build(folder.path(), &info).unwrap();
@@ -450,7 +450,7 @@ mod tests {
     }
 
     #[test]
-    fn files_that_the_manifest_does_not_know_are_no_part_of_it() {
+    fn unlisted_files_are_excluded() {
         let folder = sources();
         let built = build(folder.path(), &source(folder.path()).unwrap().unwrap()).unwrap();
         let unpacked = tempfile::tempdir().unwrap();

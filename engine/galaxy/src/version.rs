@@ -151,7 +151,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ranges_take_what_ansible_takes() {
+    fn ranges_match_as_in_ansible() {
         for (range, version, allowed) in [
             ("*", "1.0.0", true),
             ("", "1.0.0", true),
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn tags_of_roles_have_an_order() {
+    fn role_tags_are_ordered() {
         let ordered =
             ["0.9", "1.0-beta", "1.0-rc1", "1.0-rc2", "v1.0", "1.0.1", "1.2", "v1.10.0", "2.0"];
         for pair in ordered.windows(2) {

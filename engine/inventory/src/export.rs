@@ -201,7 +201,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn hosts_for_other_programs() {
+    fn exports_hosts_for_other_programs() {
         let folder = tempfile::tempdir().unwrap();
         let text = "all:\n  vars: {ip: 10.0.0.9}\n  hosts:\n    me: {ansible_connection: local}\n    'w*': {}\nweb:\n  hosts:\n    \
                     a 1: {ansible_host: '{{ ip }}', ansible_user: ann, ansible_port: 2222, prometheus_port: 9}\n    b: {ansible_host: 'fe80::1'}\n";

@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn wrong_names_are_refused() {
+    fn invalid_names_are_refused() {
         for written in [
             "h:",
             "h:x",

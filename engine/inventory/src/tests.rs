@@ -206,7 +206,7 @@ zz=all
 }
 
 #[test]
-fn files_without_an_ending_are_yaml_or_ini() {
+fn files_without_an_extension_are_yaml_or_ini() {
     assert_eq!(one("hosts", "all: {hosts: {a: }}").hosts_of("all"), ["a"]);
     assert_eq!(one("hosts", "---\n").hosts_of("all"), Vec::<String>::new());
     assert_eq!(one("hosts", "h1\nh2 x=1\n").hosts_of("all"), ["h1", "h2"]);
@@ -218,7 +218,7 @@ fn files_without_an_ending_are_yaml_or_ini() {
 }
 
 #[test]
-fn folders_are_read_in_order_without_what_is_no_inventory() {
+fn directories_are_read_in_order_skipping_other_files() {
     let files = [
         ("01-hosts", "a1"),
         ("02.ini", "b1 x=1"),
@@ -303,7 +303,7 @@ fn variables_are_layered() {
 }
 
 #[test]
-fn depth_then_priority_then_name_decide_among_groups() {
+fn group_precedence_is_depth_then_priority_then_name() {
     let inventory = one(
         "e.yml",
         "all:\n  hosts: {a: , b: }\n  children:\n    p1: {hosts: {a: }, vars: {v: p1, ansible_group_priority: 2}}\n    \
@@ -377,7 +377,7 @@ fn lists_of_hosts() {
 }
 
 #[test]
-fn mistakes_are_shown_with_their_place() {
+fn errors_show_their_location() {
     let table = [
         (
             "x.yml",
@@ -605,7 +605,7 @@ fn ten_thousand_hosts_are_read_linearly() {
 
 /// Tests `hash_behaviour = merge`.
 #[test]
-fn dictionaries_of_several_sources_are_one() {
+fn dictionaries_from_several_sources_are_merged() {
     let folder = tempfile::tempdir().unwrap();
     let sources: Vec<String> = ["d: {a: 1, deep: {x: 1}}", "d: {b: 2, deep: {y: 2}}"]
         .iter()

@@ -210,7 +210,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_steers_or_hides_is_shown() {
+    fn control_and_invisible_characters_are_escaped() {
         for (text, shown) in [
             ("plain: ü, 漢字, ⚙️ 👩‍🚀\n\tand more", "plain: ü, 漢字, ⚙️ 👩‍🚀\n\tand more"),
             ("a\rb\u{1b}[2J\0\u{7f}\u{9b}1A", "a\\u{d}b\\u{1b}[2J\\u{0}\\u{7f}\\u{9b}1A"),

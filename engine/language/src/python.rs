@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_current_folder_has_no_modules() {
+    fn modules_are_not_imported_from_the_working_directory() {
         let folder = tempfile::tempdir().expect("a folder");
         for name in ["json.py", "runpy.py", "antigravity.py"] {
             std::fs::write(folder.path().join(name), "print('theirs')").expect("written");
@@ -62,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn empty_entries_go() {
+    fn empty_entries_are_removed() {
         assert_eq!(without_empty_entries(OsStr::new("/a::/b:")), Some("/a:/b".into()));
         assert_eq!(without_empty_entries(OsStr::new("/a:/b")), None);
     }

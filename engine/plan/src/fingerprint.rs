@@ -151,7 +151,7 @@ mod tests {
     use protocol::change::Action;
 
     #[test]
-    fn values_are_recognised_and_not_told() {
+    fn values_are_recognised_but_not_revealed() {
         let sealer = Fingerprinter::new("key");
         let change = |after: Value| {
             [Change::new(Action::Update, "file", "/x").field("content", "old", after)]

@@ -220,7 +220,7 @@ mod tests {
     use crate::unified_diff::unified;
 
     #[test]
-    fn only_values_that_were_not_known_may_be_anything() {
+    fn only_unknown_values_may_differ() {
         for (shown, text, expected) in [
             ("a = 1", "a = 1", true),
             ("a = 1", "a = 12", false),
@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_is_as_shown_around_its_values() {
+    fn known_text_around_gaps_must_match() {
         let old = "1\n2\n3\n4\n5\n6\n7\n8\n9\n";
         let planned =
             unified(old, &old.replace('5', "five = (known after apply)").replace('7', "seven"));
@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn an_edit_brings_the_lines_that_are_shown_and_no_more() {
+    fn edit_adds_only_the_planned_lines() {
         let shown = "+Port 22\n+Match (known after apply)\n";
         for (old, new, expected) in [
             ("Port 2\n", "Port 22\n", true),

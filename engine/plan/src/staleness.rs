@@ -143,7 +143,7 @@ mod tests {
     use crate::unified_diff::unified;
 
     #[test]
-    fn only_what_changed_since_is_told() {
+    fn only_later_changes_are_reported() {
         let text =
             |lines: &[&str]| lines.iter().map(|line| format!("{line}\n")).collect::<String>();
         let long: Vec<String> = (0..40).map(|n| format!("line {n}")).collect();

@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn as_diff_writes_them() {
+    fn output_matches_diff() {
         for (before, after) in [
             ("a\nb\n", "a\nc\n"),
             ("", "a\r\nb"),

@@ -379,7 +379,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn files_of_a_collection_know_which() {
+    fn files_are_attributed_to_their_collection() {
         for (path, expected) in [
             ("/x/ansible_collections/acme/tools/playbooks/site.yml", Some("acme.tools")),
             ("/x/ansible_collections/acme/tools/site.yml", Some("acme.tools")),

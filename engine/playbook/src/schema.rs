@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn every_reference_leads_somewhere() {
+    fn every_reference_resolves() {
         for schema in [playbook(), tasks(), inventory()] {
             let mut found = Vec::new();
             references(&schema, &mut found);
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn modules_and_keywords_come_with_their_arguments() {
+    fn modules_and_keywords_include_their_arguments() {
         let schema = playbook();
         let task = &schema["$defs"]["task"]["properties"];
         let file = &task["ansible.builtin.file"]["anyOf"][0]["properties"];

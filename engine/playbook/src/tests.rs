@@ -222,7 +222,7 @@ fn parsed(text: &str, is_option: impl Fn(&str) -> bool) -> String {
 }
 
 #[test]
-fn what_stays_open_is_named() {
+fn unclosed_delimiters_are_reported() {
     for (text, open) in [
         ("a=\"b", "\""),
         ("a=it's b=c", "'"),
@@ -253,7 +253,7 @@ fn options_are_words_too() {
 }
 
 #[test]
-fn words_have_places() {
+fn words_have_locations() {
     let items = tasks("- debug: msg=hi\n    verbosity=2\n- raw: >\n    ls /x\n    chdir=/tmp\n- debug: \"msg=a verbosity=3\"\n").unwrap();
     let places: Vec<String> = items
         .iter()
@@ -272,7 +272,7 @@ fn words_have_places() {
 }
 
 #[test]
-fn modules_that_only_look_like_others_may_belong_to_tasks_that_never_run() {
+fn lookalike_modules_are_allowed_in_tasks_that_never_run() {
     for module in ["snap", "pkgng", "zypper_repository", "at", "dnf5"] {
         assert_eq!(
             tasks(&format!("- {module}: {{name: x}}")).map(|items| items.len()),
@@ -283,7 +283,7 @@ fn modules_that_only_look_like_others_may_belong_to_tasks_that_never_run() {
 }
 
 #[test]
-fn mistakes_in_tasks() {
+fn task_errors() {
     for (text, expected) in [
         (
             "- debug: msg=a\n  assert: that=b",
@@ -378,7 +378,7 @@ fn mistakes_in_tasks() {
 }
 
 #[test]
-fn mistakes_in_playbooks() {
+fn playbook_errors() {
     for (text, expected) in [
         (
             "hosts: all",

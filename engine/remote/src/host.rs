@@ -673,7 +673,7 @@ mod tests {
     use protocol::value::{Map, Value};
 
     #[test]
-    fn whose_agents_end_before_an_account_goes() {
+    fn agents_stop_before_their_account_is_removed() {
         let request = |module: &str, live, args: &[(&str, &str)]| Request {
             id: 1,
             module: module.into(),

@@ -95,7 +95,7 @@ exit 1
 "#;
 
     #[tokio::test]
-    async fn passwords_are_given_when_asked_for() {
+    async fn passwords_are_sent_when_prompted() {
         let dir = tempfile::tempdir().unwrap();
         let sudo = dir.path().join("fake sudo");
         std::fs::write(&sudo, SUDO).unwrap();
@@ -126,7 +126,7 @@ exit 1
     }
 
     #[tokio::test]
-    async fn output_is_whole() {
+    async fn output_is_complete() {
         let out = run(
             "web",
             &Transport::Local,

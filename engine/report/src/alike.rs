@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_whole_names_are_the_hosts_own() {
+    fn only_whole_words_match_the_host_name() {
         for (text, host, expected) in [
             ("/srv/web-1/x", "web-1", Some("/srv/{{ inventory_hostname }}/x")),
             (

@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn results_read_as_users_know_them() {
+    fn results_are_formatted_as_in_ansible() {
         let ping =
             || map(&[("ping", "pong".into()), ("changed", false.into()), ("failed", false.into())]);
         assert_eq!(

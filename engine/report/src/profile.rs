@@ -376,7 +376,7 @@ mod tests {
     }
 
     #[test]
-    fn time_is_told_by_host_and_task() {
+    fn time_is_reported_by_host_and_task() {
         insta::assert_snapshot!(two_hosts().text(Paint { colour: false }), @r"
 
         profile: 1.00s in all, 0.050s until the first play
@@ -397,7 +397,7 @@ mod tests {
     }
 
     #[test]
-    fn the_path_follows_what_ended_last() {
+    fn critical_path_follows_the_last_task_to_finish() {
         let profile = two_hosts();
         let path: Vec<_> = profile
             .critical_path()
@@ -426,7 +426,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_heard_is_no_error() {
+    fn empty_profile_is_not_an_error() {
         let profile = Profiler::new(Instant::now()).profile(&[]);
         assert!(profile.critical_path().is_empty());
         assert!(profile.text(Paint { colour: false }).contains("0 steps"));

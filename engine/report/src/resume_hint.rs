@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn hosts_with_the_same_left_stand_together() {
+    fn hosts_with_the_same_remaining_tasks_are_grouped() {
         let unfinished =
             |host: &str, tasks, first: Option<&str>, handlers: &[&str]| UnfinishedHost {
                 host: host.into(),

@@ -214,7 +214,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_of_refusals() {
+    fn error_response_messages() {
         assert_eq!(error_message(br#"{"error": {"code": 403, "message": "No."}}"#), "No.");
         assert_eq!(error_message(br#"{"id": "x", "message": "Unable"}"#), "Unable");
         assert_eq!(error_message(b" <html> "), "<html>");

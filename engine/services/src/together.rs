@@ -53,7 +53,7 @@ mod tests {
     use crate::Failure;
 
     #[test]
-    fn answers_keep_the_order_of_the_questions() {
+    fn results_keep_the_request_order() {
         let items: Vec<u64> = (0..40).collect();
         let ask = |n: &u64| {
             std::thread::sleep(std::time::Duration::from_millis(n % 3));

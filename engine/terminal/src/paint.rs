@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_decides_about_colours() {
+    fn colour_setting_precedence() {
         for (terminal, variables, expected) in [
             (true, &[][..], true),
             (false, &[], false),

@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn colours_take_no_room() {
+    fn colours_have_no_width() {
         let label = Paint { colour: true }.red("error");
         let wrapped = wrap(&format!("{label}: one two three four"), 20);
         assert_eq!(wrapped, format!("{label}: one two three\n       four"));

@@ -41,7 +41,7 @@ fn engine(args: &[&str]) -> String {
 }
 
 #[test]
-fn hosts_that_come_to_the_same_share_lines() {
+fn hosts_with_the_same_result_share_lines() {
     insta::assert_snapshot!("crowd_plan", engine(&["plan"]));
     insta::assert_snapshot!("crowd_apply", engine(&["apply", "--yes"]));
 }

@@ -58,12 +58,12 @@ fn run(settings: &[(&str, &str)], args: &[&str]) -> String {
 }
 
 #[test]
-fn as_users_know_it() {
+fn output_matches_ansible() {
     insta::assert_snapshot!(run(&[], &[]));
 }
 
 #[test]
-fn little_is_shown_where_little_is_wanted() {
+fn minimal_output_on_request() {
     let less = [
         ("ANSIBLE_DISPLAY_OK_HOSTS", "no"),
         ("ANSIBLE_DISPLAY_SKIPPED_HOSTS", "no"),
@@ -83,7 +83,7 @@ fn results_in_yaml_with_a_log() {
 }
 
 #[test]
-fn settings_are_told_as_ansible_config_does() {
+fn settings_are_listed_as_by_ansible_config() {
     let folder = tempfile::tempdir().unwrap();
     let program = folder.path().join("ansible-config");
     let text = "[defaults]\nforks = 20\nroles_path = roles:/x\nhost_key_checking = no\n";
@@ -127,7 +127,7 @@ fn settings_are_told_as_ansible_config_does() {
 /// Parses the output as ansible-runner does: it finds the event markers and reads a file for each
 /// one.
 #[test]
-fn events_are_there_for_who_starts_it_by_ansible_runner() {
+fn events_are_emitted_for_ansible_runner() {
     let folder = tempfile::tempdir().unwrap();
     let program = folder.path().join("ansible-playbook");
     let site = "- hosts: all\n  gather_facts: false\n  tasks:\n    - name: Say\n      debug: {msg: hi}\n    - name: Fail\n      command: 'false'\n\

@@ -70,7 +70,7 @@ impl Site {
 }
 
 #[test]
-fn what_differs_from_what_was_declared_is_told() {
+fn drift_is_reported() {
     let site = Site::new();
     let said = site.engine(0, &["drift"]);
     assert!(
@@ -150,7 +150,7 @@ fn what_differs_from_what_was_declared_is_told() {
 }
 
 #[test]
-fn runs_are_remembered() {
+fn runs_are_recorded() {
     let site = Site::new();
     assert!(site.engine(0, &["history"]).contains("nothing was applied"));
     site.apply("one");

@@ -18,7 +18,7 @@ fn engine(folder: &Path, args: &[&str]) -> String {
 }
 
 #[test]
-fn time_is_told_as_text_and_as_a_trace() {
+fn timings_are_reported_as_text_and_as_a_trace() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
     std::fs::write(folder.join("hosts"), "web ansible_connection=local\n").unwrap();

@@ -70,7 +70,7 @@ impl Site {
 /// Version 0.1.0 wrote `tests/released/ledger.json` after creating three files from a clone in the
 /// directory `shop`.
 #[test]
-fn released_ledgers_are_taken_over() {
+fn released_ledgers_are_migrated() {
     let site = Site::new();
     let ledger = std::fs::read_to_string(
         Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/ledger.json"),
@@ -120,7 +120,7 @@ fn released_ledgers_are_taken_over() {
 }
 
 #[test]
-fn repositories_in_folders_of_one_name_leave_each_other_alone() {
+fn repositories_with_the_same_directory_name_are_separate() {
     for addresses in [["https://example.org/team/shop", "https://example.org/team/mail"], ["", ""]]
     {
         let site = Site::new();
@@ -135,7 +135,7 @@ fn repositories_in_folders_of_one_name_leave_each_other_alone() {
 }
 
 #[test]
-fn hosts_are_told_of_new_names() {
+fn hosts_record_project_renames() {
     let site = Site::new();
     site.clone("job-1", "", SITE);
     site.engine(0, &["apply", "--yes", "job-1/site.yaml"]);
@@ -155,7 +155,7 @@ fn hosts_are_told_of_new_names() {
 }
 
 #[test]
-fn applies_tell_of_other_names_and_of_what_stays() {
+fn applies_report_other_project_names_and_leftovers() {
     let site = Site::new();
     let shorter = &SITE[..SITE.find("    - name: Page").unwrap()];
     site.clone("job-1", "", SITE);

@@ -159,7 +159,7 @@ fn write_large_report(folder: &Path, hosts: usize, changes: usize) {
 }
 
 #[test]
-fn a_large_page_is_drawn_in_parts() {
+fn large_page_is_rendered_incrementally() {
     let Some(browser) = Browser::start() else { return };
     let folder = tempfile::tempdir().unwrap();
     write_large_report(folder.path(), 500, 200);

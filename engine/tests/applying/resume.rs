@@ -113,7 +113,7 @@ const SITE: &str = r#"
 "#;
 
 #[test]
-fn after_a_failure_the_rest_is_done_and_nothing_twice() {
+fn resume_after_a_failure_repeats_nothing() {
     let site = Site::new(SITE);
     site.engine(1, &["apply", "--yes", "--resume"]);
     let said = site.engine(3, &["apply", "--yes"]);
@@ -147,7 +147,7 @@ fn after_a_failure_the_rest_is_done_and_nothing_twice() {
 }
 
 #[test]
-fn what_changed_since_is_done_again_and_a_changed_playbook_is_heeded() {
+fn resume_redoes_changed_resources_and_honours_playbook_edits() {
     let site = Site::new(SITE);
     site.engine(3, &["apply", "--yes", "-l", "a"]);
     site.write("out/a.conf", "somebody's\n");
@@ -188,7 +188,7 @@ const SLOW: &str = r#"
 "#;
 
 #[test]
-fn an_interrupted_run_ends_what_runs_and_is_resumed() {
+fn interrupted_run_stops_its_programs_and_resumes() {
     let site = Site::new(SLOW);
     site.write("hosts", "a ansible_connection=local pin=c4nary\n");
     let run = site.begin("out/waits");
@@ -209,7 +209,7 @@ fn an_interrupted_run_ends_what_runs_and_is_resumed() {
 }
 
 #[test]
-fn what_a_host_has_read_ahead_of_an_interrupted_task_is_read_again() {
+fn reads_ahead_of_an_interrupted_task_are_repeated() {
     let site = Site::new(
         r#"
 - hosts: all
@@ -231,7 +231,7 @@ fn what_a_host_has_read_ahead_of_an_interrupted_task_is_read_again() {
 }
 
 #[test]
-fn a_second_interruption_ends_at_once_and_a_killed_run_is_resumed() {
+fn second_interrupt_exits_immediately_and_killed_run_resumes() {
     let site = Site::new(&SLOW.replace("sleep 2", "sleep 60"));
     site.write("hosts", "a ansible_connection=local pin=1\n");
     let run = site.begin("out/waits");
@@ -258,7 +258,7 @@ fn a_second_interruption_ends_at_once_and_a_killed_run_is_resumed() {
 }
 
 #[test]
-fn jobs_and_tries_are_taken_up() {
+fn async_jobs_and_retries_are_resumed() {
     let site = Site::new(
         r#"
 - hosts: a
@@ -289,7 +289,7 @@ fn jobs_and_tries_are_taken_up() {
 }
 
 #[test]
-fn handlers_survive_steps_that_are_done_anew() {
+fn handlers_survive_repeated_steps() {
     let site = Site::new(SITE);
     site.engine(3, &["apply", "--yes", "-l", "a"]);
     // Every task after the edited one runs again and finds the settings already correct.
@@ -316,7 +316,7 @@ const HANDLERS: &str = r#"
 "#;
 
 #[test]
-fn handlers_run_once_where_the_run_broke_off_among_them() {
+fn handlers_run_once_if_interrupted_among_them() {
     let site = Site::new(HANDLERS);
     site.engine(3, &["apply", "--yes", "-l", "a"]);
     site.write("open", "");

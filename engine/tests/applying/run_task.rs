@@ -4,7 +4,7 @@ use crate::support::launcher;
 use std::process::Stdio;
 
 #[test]
-fn runs_lines_commands_and_modules_at_once() {
+fn runs_commands_and_modules_immediately() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(
         dir.path().join("hosts"),

@@ -66,7 +66,7 @@ fn can_sudo_to_nobody() -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn raw_lines_run_and_the_master_is_found_again() {
+async fn raw_commands_run_and_the_master_is_reused() {
     let Some(server) = Server::start() else { return };
     let connection = server.good();
     let remotes_one = remotes();
@@ -91,7 +91,7 @@ async fn raw_lines_run_and_the_master_is_found_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn refusals_say_why() {
+async fn refusals_state_the_cause() {
     let Some(server) = Server::start() else { return };
     let remotes = remotes();
     let closed = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
@@ -183,7 +183,7 @@ async fn hosts_share_the_connection_to_their_jump_host() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn agents_are_sent_once_and_answer() {
+async fn agents_are_sent_once_and_respond() {
     let Some(server) = Server::start() else { return };
     let (connection, remotes) = (server.good(), remotes());
     let asked = (0..20).map(|_| remotes.run(&connection, None, ping(true)));
@@ -236,7 +236,7 @@ async fn users_have_agents_of_their_own_and_share_the_plan() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_killed_connection_is_told_and_made_anew() {
+async fn killed_connection_is_reported_and_reopened() {
     let Some(server) = Server::start() else { return };
     let (connection, remotes) = (server.good(), remotes());
     remotes.run(&connection, None, ping(true)).await.unwrap();
@@ -259,7 +259,7 @@ async fn a_killed_connection_is_told_and_made_anew() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn this_machine_needs_no_ssh() {
+async fn localhost_needs_no_ssh() {
     let (connection, remotes) =
         (Connection { host: "localhost".into(), kind: ConnectionKind::Local }, remotes());
     let response = remotes.run(&connection, None, ping(true)).await.unwrap();

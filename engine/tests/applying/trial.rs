@@ -19,7 +19,7 @@ const SITE: &str = r#"
 "#;
 
 #[test]
-fn promises_are_tried() {
+fn test_command_checks_its_guarantees() {
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name);
     let write = |name: &str, text: &str| std::fs::write(path(name), text).unwrap();

@@ -69,7 +69,7 @@ fn play(place: &Place, settings: &[(&str, &str)]) -> (String, String, i32) {
 }
 
 #[test]
-fn plugins_beside_a_playbook_hear_what_happens() {
+fn playbook_adjacent_plugins_receive_events() {
     let place = Place::new(&[("site.yml", SITE), ("callback_plugins/notes.py", NOTES_PLUGIN)]);
     let (said, errors, code) = play(&place, &[("NOTES_FILE", "written")]);
     assert!(
@@ -140,7 +140,7 @@ fn programs_read_a_whole_run() {
 }
 
 #[test]
-fn usual_callbacks_need_no_collection() {
+fn common_callbacks_need_no_collection() {
     let place = Place::new(&[
         ("site.yml", SITE),
         (
@@ -161,7 +161,7 @@ fn usual_callbacks_need_no_collection() {
 }
 
 #[test]
-fn the_end_of_a_run_is_told() {
+fn end_of_a_run_is_notified() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}/hook", listener.local_addr().unwrap());
     let server = std::thread::spawn(move || {
@@ -207,7 +207,7 @@ fn the_end_of_a_run_is_told() {
 }
 
 #[test]
-fn results_alone_where_little_is_wanted() {
+fn minimal_output_shows_only_results() {
     let place = Place::new(&[("site.yml", SITE)]);
     let (said, _, code) = play(&place, &[("ANSIBLE_STDOUT_CALLBACK", "minimal")]);
     assert!(
@@ -247,7 +247,7 @@ fn results_go_into_files() {
 }
 
 #[test]
-fn each_task_is_asked_about() {
+fn step_mode_prompts_for_each_task() {
     let place = Place::new(&[("site.yml", SITE)]);
     let step = |answers: &str| {
         place
@@ -290,7 +290,7 @@ class CallbackModule(CallbackBase):
 ";
 
 #[test]
-fn plugins_hear_of_all_that_ansible_tells() {
+fn plugins_receive_all_ansible_events() {
     let site = "- hosts: all\n  gather_facts: false\n  vars_prompt: {name: colour, default: green}\n  handlers:\n    - {name: told, debug: {msg: now}}\n  tasks:\n\
         \x20   - {command: 'true', notify: told}\n    - include_tasks: more.yml\n    - {command: 'true', async: 5, poll: 1}\n\
         - hosts: nobody\n- hosts: all\n  gather_facts: false\n  max_fail_percentage: 0\n  tasks:\n    - include_role: {name: missing}\n";

@@ -32,7 +32,7 @@ fn json(place: &Place, args: &[&str]) -> Json {
 }
 
 #[test]
-fn programs_read_what_modules_take() {
+fn module_arguments_are_machine_readable() {
     let place = place();
     let gate = &json(&place, &["-j", "my.own.gate"])["my.own.gate"];
     assert_eq!(
@@ -78,7 +78,7 @@ fn lists_and_searches() {
 }
 
 #[test]
-fn people_read_pages_and_snippets() {
+fn prints_pages_and_snippets() {
     let place = place();
     let (page, _, _) = place.run("ansible-doc", &["my.own.gate"], &[], "");
     assert!(
@@ -101,7 +101,7 @@ fn people_read_pages_and_snippets() {
 }
 
 #[test]
-fn roles_tell_their_arguments() {
+fn roles_document_their_arguments() {
     let place = place();
     let web = &json(&place, &["-t", "role", "-j", "web"])["web"];
     assert_eq!(

@@ -40,7 +40,7 @@ fn commit(place: &Place) {
 }
 
 #[test]
-fn playbooks_are_fetched_and_applied_here() {
+fn playbooks_are_fetched_and_applied_locally() {
     let place = repository();
     let url = format!("file://{}", place.path().join("playbooks").display());
     let pull = |more: &[&str]| {
@@ -76,7 +76,7 @@ fn playbooks_are_fetched_and_applied_here() {
 }
 
 #[test]
-fn nothing_is_applied_that_nobody_signed_or_that_is_not_there() {
+fn unsigned_or_missing_playbooks_are_not_applied() {
     let place = repository();
     let url = format!("file://{}", place.path().join("playbooks").display());
     let pull = |args: &[&str]| {
@@ -115,7 +115,7 @@ fn a_console_keeps_hosts_and_settings_between_lines() {
 }
 
 #[test]
-fn galaxy_is_asked_for_roles() {
+fn roles_are_fetched_from_galaxy() {
     let mut site = Site::default();
     site.token = Some("secret".into());
     let galaxy = site.role("me.web", "1.0", &[]).role("me.db", "2.0", &[]).start();

@@ -59,7 +59,7 @@ fn table(situations: &[PathBuf]) -> String {
 }
 
 #[test]
-fn plans_of_what_check_mode_cannot_foresee() {
+fn plans_predict_what_check_mode_cannot() {
     let mut situations: Vec<PathBuf> = std::fs::read_dir(folder())
         .unwrap()
         .map(|e| e.unwrap().path())

@@ -41,7 +41,7 @@ fn engine(folder: &Path, pin: &str, code: i32, args: &[&str]) -> String {
 }
 
 #[test]
-fn only_secrets_are_covered() {
+fn only_secrets_are_redacted() {
     let folder = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
     write("site.yaml", SITE);

@@ -213,7 +213,7 @@ fn visible_text(text: &str) -> String {
 }
 
 #[test]
-fn plans_show_everything_and_nothing_acts() {
+fn plans_escape_control_characters() {
     for seed in seeds(500) {
         let mut dice = Dice(seed);
         // Short enough not to be truncated.
@@ -313,7 +313,7 @@ fn said(folder: &Path, program: &Path, args: &[&str]) -> String {
 }
 
 #[test]
-fn no_command_lets_anything_act() {
+fn no_command_prints_control_characters() {
     let engine = Path::new(launcher::ENGINE);
     for seed in seeds(3) {
         let mut dice = Dice(seed);

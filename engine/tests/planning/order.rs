@@ -78,7 +78,7 @@ impl Site {
 }
 
 #[test]
-fn whoever_is_missing_keeps_no_other_from_what_was_reviewed() {
+fn missing_host_does_not_block_reviewed_changes_on_others() {
     let all = ["a", "b", "c"];
     for (planned, applied, fails, code, made) in [
         (&all[..], &["c", "b", "a"][..], "", 0, [5, 5, 5]),

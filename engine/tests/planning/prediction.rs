@@ -207,7 +207,7 @@ fn a_background_job_is_planned_and_awaited() {
 }
 
 #[test]
-fn what_the_plan_itself_changes_does_not_make_it_stale() {
+fn changes_made_by_the_plan_itself_do_not_make_it_stale() {
     let project = Project::with_tasks(
         "\n    - {file: {path: work, state: directory}, check_mode: false}\n    - copy: {dest: work/a, content: text}",
     );
@@ -215,7 +215,7 @@ fn what_the_plan_itself_changes_does_not_make_it_stale() {
 }
 
 #[test]
-fn only_a_related_command_casts_doubt_on_a_file() {
+fn only_a_related_command_makes_a_file_uncertain() {
     let project = Project::with_tasks(
         "
     - command: logger shop started
@@ -245,7 +245,7 @@ fn a_file_with_hidden_content_applies() {
 }
 
 #[test]
-fn removing_an_unknown_path_casts_no_doubt_on_new_files() {
+fn removing_an_unknown_path_keeps_new_files_certain() {
     let project = Project::with_tasks(
         "
     - {command: echo old, register: stale}

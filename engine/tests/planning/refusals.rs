@@ -139,7 +139,7 @@ fn the_apply_of_a_failed_plan_ends_where_the_plan_did() {
 }
 
 #[test]
-fn a_plan_that_reached_no_host_says_so() {
+fn plan_that_reached_no_host_reports_it() {
     let project = Project::new(&[
         ("site.yaml", "- hosts: all\n  tasks: [ping: ]"),
         ("hosts", "web ansible_host=127.0.0.1 ansible_port=1"),

@@ -72,7 +72,7 @@ const SSHD: &str = r#"
 "#;
 
 #[test]
-fn what_was_edited_is_refused_before_anything_changes() {
+fn edited_plan_is_refused_before_any_change() {
     let site = Site::new(SSHD);
     site.write("out", "a\nb\nc\nd\ne\nPermitRootLogin yes\n");
     let before = site.read("out");
@@ -147,7 +147,7 @@ fn released_plans_are_applied() {
 }
 
 #[test]
-fn files_of_others_decide_nothing_by_themselves() {
+fn files_of_other_users_are_not_trusted() {
     if !is_root("a file of another user") {
         return;
     }
@@ -197,7 +197,7 @@ fn files_of_others_decide_nothing_by_themselves() {
 }
 
 #[test]
-fn lost_output_ends_no_apply_and_is_told_of_results() {
+fn lost_output_does_not_stop_an_apply_and_is_reported() {
     let site = Site::new(
         "- hosts: all\n  gather_facts: false\n  tasks: [{command: sleep 0.3}, {command: 'touch {{ playbook_dir }}/ran'}]\n",
     );
@@ -235,7 +235,7 @@ fn lost_output_ends_no_apply_and_is_told_of_results() {
 }
 
 #[test]
-fn a_closed_terminal_ends_no_apply() {
+fn closed_terminal_does_not_stop_an_apply() {
     let site = Site::new(
         r#"
 - hosts: all
@@ -253,7 +253,7 @@ fn a_closed_terminal_ends_no_apply() {
 }
 
 #[test]
-fn a_person_is_asked_wherever_output_goes() {
+fn user_is_prompted_even_if_output_is_redirected() {
     let site = Site::new(
         "- hosts: all\n  gather_facts: false\n  tasks: [{command: 'touch {{ playbook_dir }}/ran'}]\n",
     );
@@ -277,7 +277,7 @@ fn a_person_is_asked_wherever_output_goes() {
 }
 
 #[test]
-fn what_is_typed_at_a_pause_without_echo_is_not_shown() {
+fn pause_input_without_echo_is_not_shown() {
     let site = Site::new(
         r#"
 - hosts: all
@@ -325,7 +325,7 @@ fn tasks_that_undo_each_other_are_named_and_are_no_drift() {
 }
 
 #[test]
-fn plans_tell_what_the_playbook_forgives() {
+fn plans_show_tolerated_failures() {
     let site = Site::new(
         r#"
 - hosts: all
@@ -353,7 +353,7 @@ fn plans_tell_what_the_playbook_forgives() {
 }
 
 #[test]
-fn what_an_ignored_failure_leaves_changed_is_planned() {
+fn changes_left_by_an_ignored_failure_are_planned() {
     let site = Site::new(
         r#"
 - hosts: all
@@ -372,7 +372,7 @@ fn what_an_ignored_failure_leaves_changed_is_planned() {
 }
 
 #[test]
-fn what_failed_counts_only_for_what_it_left() {
+fn failed_task_counts_only_for_its_changes() {
     if !is_root("mount") {
         return;
     }

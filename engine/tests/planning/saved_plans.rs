@@ -87,7 +87,7 @@ fn mask_times(said: &str) -> String {
 }
 
 #[test]
-fn what_was_reviewed_is_applied_once() {
+fn reviewed_plan_is_applied_once() {
     let site = Site::new();
     let planned = site.engine(&["plan", "-i", "hosts", "--out", "plan.json"]);
     let planned =
@@ -110,7 +110,7 @@ fn what_was_reviewed_is_applied_once() {
 }
 
 #[test]
-fn a_copy_of_an_applied_plan_is_used_up_too() {
+fn copy_of_an_applied_plan_is_also_spent() {
     let site = Site::new();
     site.write("pay.yaml", "- hosts: all\n  gather_facts: false\n  tasks:\n    - shell: echo paid >>{{ playbook_dir }}/payments\n");
     site.engine(&["plan", "-i", "hosts", "pay.yaml", "--out", "plan.json"]);
@@ -129,7 +129,7 @@ fn a_copy_of_an_applied_plan_is_used_up_too() {
 }
 
 #[test]
-fn a_job_that_runs_again_is_told_that_all_is_done() {
+fn rerun_job_reports_that_the_plan_is_already_applied() {
     let site = Site::new();
     site.engine(&["plan", "-i", "hosts", "--out", "plan.json"]);
     std::fs::copy(site.path().join("plan.json"), site.path().join("copy.json")).unwrap();
@@ -143,7 +143,7 @@ fn a_job_that_runs_again_is_told_that_all_is_done() {
 }
 
 #[test]
-fn a_plan_that_broke_off_is_not_done() {
+fn interrupted_plan_is_not_marked_done() {
     let site = Site::new();
     site.write(
         "pay.yaml",
@@ -180,7 +180,7 @@ fn a_plan_that_broke_off_is_not_done() {
 }
 
 #[test]
-fn a_host_that_is_not_as_reviewed_is_left_alone() {
+fn host_that_differs_from_the_plan_is_left_unchanged() {
     let site = Site::new();
     site.engine(&["plan", "-i", "hosts", "--out", "plan.json"]);
     std::fs::create_dir(site.path().join("out/a")).unwrap();
@@ -198,7 +198,7 @@ fn a_host_that_is_not_as_reviewed_is_left_alone() {
 }
 
 #[test]
-fn what_is_known_of_a_loop_is_held_to() {
+fn known_loop_items_are_enforced() {
     let site = Site::new();
     site.write(
         "site.yaml",
@@ -232,7 +232,7 @@ fn what_is_known_of_a_loop_is_held_to() {
 }
 
 #[test]
-fn changed_inputs_are_refused_before_anything() {
+fn changed_inputs_are_refused_before_any_change() {
     let site = Site::new();
     site.engine(&["plan", "-i", "hosts", "--out", "plan.json"]);
     site.write("words", "two\n");
@@ -264,7 +264,7 @@ fn changed_inputs_are_refused_before_anything() {
 }
 
 #[test]
-fn what_stands_on_the_command_line_is_not_kept() {
+fn command_line_values_are_not_stored() {
     let site = Site::new();
     site.write("more.yaml", "extra: more\n");
     site.engine(&[
@@ -380,7 +380,7 @@ const LISTED: &str = r#"
 "#;
 
 #[test]
-fn templates_are_shown_but_for_what_depends_on_the_unknown() {
+fn templates_are_shown_except_for_unknown_parts() {
     let site = Site::new();
     site.write("listed.yaml", LISTED);
     let list = "name = shop\n{% for line in looked.stdout_lines %}\nserver {{ line }}\n{% endfor %}\n{% if looked.rc == 1 %}\nbroken\n\
@@ -440,7 +440,7 @@ fn later_tasks_read_a_large_file_that_the_plan_copies_to_this_machine() {
 }
 
 #[test]
-fn a_search_that_is_tried_again_finds_what_comes_meanwhile() {
+fn retried_search_finds_new_files() {
     let site = Site::new();
     // The first evaluation of the condition creates the file, as a concurrent process might.
     let tasks = r#"

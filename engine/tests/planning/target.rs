@@ -31,7 +31,7 @@ const SITE: &str = r#"
 "#;
 
 #[test]
-fn only_what_is_asked_for_is_planned_and_done() {
+fn only_targeted_resources_are_planned_and_applied() {
     let site = tempfile::tempdir().unwrap();
     let path = |name: &str| site.path().join(name);
     std::fs::write(path("site.yaml"), SITE).unwrap();

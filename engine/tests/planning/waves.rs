@@ -19,7 +19,7 @@ const SITE: &str = r#"
 "#;
 
 #[test]
-fn a_rollout_is_shown_and_ends_where_too_many_are_lost() {
+fn rollout_is_shown_and_stops_after_too_many_failures() {
     let folder = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
     write("site.yaml", SITE);

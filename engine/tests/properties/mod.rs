@@ -269,7 +269,7 @@ fn assert_same_after_resume(
 }
 
 #[test]
-fn random_playbooks_keep_all_promises() {
+fn random_playbooks_keep_all_guarantees() {
     let number = |name: &str| std::env::var(name).ok().map(|text| text.parse::<u64>().unwrap());
     if let Some(seed) = number("ENGINE_SEED") {
         return check_seed(seed);

@@ -131,7 +131,7 @@ fn duplicate_key() {
 }
 
 #[test]
-fn files_that_are_no_text() {
+fn binary_files() {
     let mut page = Page::default();
     page.add(
         "latin1",
@@ -307,7 +307,7 @@ fn files_that_are_missing() {
 }
 
 #[test]
-fn circles() {
+fn cycles() {
     let mut page = Page::default();
     let folder = Folder::with("site.yaml", "- import_playbook: other.yaml\n");
     folder.file("other.yaml", "- import_playbook: site.yaml\n");

@@ -61,7 +61,7 @@ const ROLE: &[(&str, &str)] = &[
 ];
 
 #[test]
-fn what_is_right_gives_no_finding() {
+fn valid_project_has_no_findings() {
     let folder = folder(ROLE);
     assert_snapshot!(check(folder.path(), &["roles/shop"]), @r"
     exit 0
@@ -77,7 +77,7 @@ fn what_is_right_gives_no_finding() {
 }
 
 #[test]
-fn every_mistake_is_told_at_once() {
+fn all_errors_are_reported_together() {
     let mut files = ROLE.to_vec();
     files.extend([
         ("hosts", "web1\n"),
@@ -109,7 +109,7 @@ fn every_mistake_is_told_at_once() {
 }
 
 #[test]
-fn names_that_nothing_defines_are_errors_only_where_the_inventory_is_known() {
+fn undefined_names_are_errors_only_with_a_known_inventory() {
     let files = [
         ("site.yaml", "- hosts: all\n  tasks:\n    - debug: {msg: \"{{ port }} {{ colour }}\"}\n"),
         ("hosts", "web1 port=80\n"),
@@ -156,7 +156,7 @@ fn names_that_nothing_defines_are_errors_only_where_the_inventory_is_known() {
 }
 
 #[test]
-fn modules_of_others_are_no_findings_where_they_are_found() {
+fn installed_external_modules_are_no_findings() {
     let tasks = "- wave: {hand: left}\n- my.own.mine: {}\n- my.own.act: {}\n- merge: {}\n- raw: echo\n  args: {creates: /x}\n- import_role: {name: my.own.b}\n- nowhere: {}\n";
     let folder = folder(&[
         ("galaxy.yml", "namespace: my\nname: own\nversion: 1.0.0\n"),
@@ -187,7 +187,7 @@ fn modules_of_others_are_no_findings_where_they_are_found() {
 }
 
 #[test]
-fn a_role_alone_may_lean_on_the_plays_that_use_it() {
+fn standalone_role_may_rely_on_its_plays() {
     let tasks = "- template: {src: roles/b/templates/x.j2, dest: /x}\n  notify: later\n- fetch: {src: /x, dest: x, mode: '0600'}\n";
     let folder = folder(&[
         (
@@ -247,7 +247,7 @@ fn filters_and_tests_must_exist() {
 }
 
 #[test]
-fn files_that_tasks_take_from_here_are_looked_for() {
+fn controller_files_used_by_tasks_must_exist() {
     let folder = folder(&[
         (
             "site.yaml",
@@ -282,7 +282,7 @@ fn files_that_tasks_take_from_here_are_looked_for() {
 }
 
 #[test]
-fn roles_named_by_known_folders_are_checked_and_others_are_told() {
+fn roles_at_known_paths_are_checked_and_others_reported() {
     let folder = folder(&[
         (
             "site.yaml",
@@ -299,7 +299,7 @@ fn roles_named_by_known_folders_are_checked_and_others_are_told() {
 }
 
 #[test]
-fn a_default_covers_what_a_value_was_made_of() {
+fn default_covers_the_inputs_of_a_value() {
     let files = |uses: &'static str| {
         folder(&[
             ("hosts", "web1\n"),
@@ -320,7 +320,7 @@ fn a_default_covers_what_a_value_was_made_of() {
 }
 
 #[test]
-fn what_ansible_would_take_and_nobody_means_is_told() {
+fn valid_but_unintended_constructs_are_reported() {
     let folder = folder(&[
         ("hosts", "[web]\nweb1\n"),
         (

@@ -29,7 +29,7 @@ pub(crate) fn host<'a>(inventory: &'a Value, name: &str) -> &'a Value {
 }
 
 #[test]
-fn instances_of_google() {
+fn google_instances() {
     let network = |of: &str| {
         format!("https://www.googleapis.com/compute/v1/projects/p/regions/eu/subnetworks/{of}")
     };
@@ -82,7 +82,7 @@ fn instances_of_google() {
 }
 
 #[test]
-fn databases_of_amazon_are_asked_for_where_the_chosen_profile_says() {
+fn aws_databases_use_the_selected_profile() {
     let (url, asked) = serve(|_, _| (200, "<DescribeDBInstancesResponse/>".into()));
     let config = tempfile::NamedTempFile::new().unwrap();
     let keys = "aws_access_key_id = A\naws_secret_access_key = B";
@@ -98,7 +98,7 @@ fn databases_of_amazon_are_asked_for_where_the_chosen_profile_says() {
 }
 
 #[test]
-fn machines_of_azure() {
+fn azure_machines() {
     let (url, asked) = serve_with_headers(|own, target, body| {
         let group = "/subscriptions/s/resourceGroups/RG/providers";
         let machine = |name: &str, system: &str| {
@@ -192,7 +192,7 @@ fn machines_of_azure() {
 }
 
 #[test]
-fn droplets_of_digitalocean() {
+fn digitalocean_droplets() {
     let (url, _) = serve(|target, _| {
         let droplet = |id: u32, tag: &str| json!({"id": id, "name": format!("d{id}"), "tags": [tag], "region": {"slug": "fra1"}, "disk": 25});
         let body = match target {
@@ -228,7 +228,7 @@ fn droplets_of_digitalocean() {
 }
 
 #[test]
-fn guests_of_proxmox() {
+fn proxmox_guests() {
     let (url, asked) = serve(|target, body| {
         let data = match target {
             "/api2/json/access/ticket" if body == "username=me%40pve&password=p%26w" => {
@@ -289,7 +289,7 @@ fn guests_of_proxmox() {
 }
 
 #[test]
-fn instances_of_vultr_and_linode() {
+fn vultr_and_linode_instances() {
     let (url, _) = serve(|target, _| {
         let body = match target {
             "/vu/instances?per_page=100" => {
@@ -335,7 +335,7 @@ fn instances_of_vultr_and_linode() {
 
 /// The secret is used in a variable name, because it is not visible anywhere else.
 #[test]
-fn secrets_of_google() {
+fn google_secrets() {
     let (url, asked) = serve(|target, _| match target {
         "/v1/projects/p/secrets/word/versions/latest:access" => {
             (200, json!({"payload": {"data": "c2VjcmV0Xw=="}}).to_string())

@@ -195,7 +195,7 @@ fn read_stdout(dir: &Path) -> String {
 }
 
 #[test]
-fn playbooks_give_what_ansible_gives() {
+fn playbook_results_match_ansible() {
     let only = std::env::var("CASE").ok();
     let mut ways = Vec::new();
     for path in files("case") {

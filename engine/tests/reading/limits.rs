@@ -23,7 +23,7 @@ fn run(dir: &Path, args: &[&str]) -> (String, Option<i32>) {
 }
 
 #[test]
-fn templates_that_make_too_much_are_refused_by_name() {
+fn oversized_template_results_are_refused_by_name() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("hosts"), "a ansible_connection=local\n").unwrap();
     let (text, list) = ("longer than 128 MiB", "more than 10000000 items");
@@ -60,7 +60,7 @@ fn templates_that_make_too_much_are_refused_by_name() {
 }
 
 #[test]
-fn huge_numbers_that_make_little_are_worked_out() {
+fn huge_numbers_with_small_results_are_evaluated() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("hosts"), "here ansible_connection=local\n").unwrap();
     let that = [

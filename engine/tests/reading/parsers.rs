@@ -247,7 +247,7 @@ fn fuzz_once(target: &Target, seed: u64, folder: &Path) {
 }
 
 #[test]
-fn parsers_survive_what_people_type() {
+fn parsers_survive_malformed_input() {
     let folder = tempfile::tempdir().unwrap();
     let seconds = std::env::var("ENGINE_FUZZ_SECONDS")
         .ok()

@@ -7,7 +7,7 @@ use serde_json::json;
 use services::test_support::{serve, serve_with_headers};
 
 #[test]
-fn devices_of_netbox() {
+fn netbox_devices() {
     let (url, asked) = serve(|target, _| {
         let nested =
             |id: u32, slug: &str| json!({"id": id, "name": slug.to_uppercase(), "slug": slug});
@@ -76,7 +76,7 @@ fn devices_of_netbox() {
 }
 
 #[test]
-fn nodes_of_consul() {
+fn consul_nodes() {
     let (url, _) = serve(|target, _| {
         let node = json!({"Node": "n1", "Address": "10.0.0.1", "Datacenter": "dc1", "Meta": {"rack": "a"}});
         let body = match target {
@@ -107,7 +107,7 @@ fn nodes_of_consul() {
 }
 
 #[test]
-fn servers_of_openstack() {
+fn openstack_servers() {
     let (url, asked) = serve_with_headers(|own, target, body| {
         let server = |id: &str, name: &str, kind: &str| {
             let addresses = json!({"net": [{"version": 4, "addr": format!("10.0.0.{id}"), "OS-EXT-IPS:type": kind}]});
@@ -173,7 +173,7 @@ fn servers_of_openstack() {
 }
 
 #[test]
-fn hosts_of_ssh() {
+fn ssh_config_hosts() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("my config");
     std::fs::write(
@@ -193,7 +193,7 @@ fn hosts_of_ssh() {
 }
 
 #[test]
-fn outputs_of_terraform() {
+fn terraform_outputs() {
     let folder = tempfile::tempdir().unwrap();
     let state = json!({"version": 4, "outputs": {"vpc": {"value": "vpc-1", "type": "string"}, "key": {"value": "hidden", "sensitive": true}}, "resources": [
         {"mode": "managed", "type": "aws_instance", "name": "web", "provider": "provider[\"registry.terraform.io/hashicorp/aws\"]", "instances": [{"attributes": {}}]}]});

@@ -46,7 +46,7 @@ fn apply(folder: &Path, args: &[&str], settings: &[(&str, &str)]) -> (String, Op
 }
 
 #[test]
-fn results_are_hidden_where_the_configuration_says_so() {
+fn results_are_hidden_if_configured() {
     let folder = site();
     assert!(
         apply(folder.path(), &[], &[]).0.contains("\"stdout\": \"c4nary\""),
@@ -73,7 +73,7 @@ fn tags_come_from_the_configuration_unless_given() {
 }
 
 #[test]
-fn a_failure_is_everybodys_where_the_configuration_says_so() {
+fn any_error_is_fatal_if_configured() {
     let folder = site();
     let on = |said: &str| {
         said.lines().filter(|line| line.contains("Go on") && line.contains("changed")).count()
@@ -86,7 +86,7 @@ fn a_failure_is_everybodys_where_the_configuration_says_so() {
 }
 
 #[test]
-fn variables_of_roles_are_their_own_where_the_configuration_says_so() {
+fn role_variables_are_private_if_configured() {
     let folder = site();
     for role in ["a", "b", "c"] {
         for (kind, text) in [
@@ -141,7 +141,7 @@ fn an_installed_ansible_runs_inventory_plugins() {
 }
 
 #[test]
-fn patterns_without_hosts_are_judged_as_the_configuration_says() {
+fn unmatched_patterns_follow_the_configuration() {
     let folder = site();
     let with = |judgement: &str| {
         apply(folder.path(), &["-l", "a,nobody"], &[("ANSIBLE_HOST_PATTERN_MISMATCH", judgement)])
@@ -212,7 +212,7 @@ fn files_beside_inventories_are_left_out_by_name() {
 }
 
 #[test]
-fn groups_and_scripts_of_inventories_are_as_the_configuration_says() {
+fn inventory_groups_and_scripts_follow_the_configuration() {
     use std::os::unix::fs::PermissionsExt;
     let folder = site();
     let script = folder.path().join("script");
@@ -235,7 +235,7 @@ fn groups_and_scripts_of_inventories_are_as_the_configuration_says() {
 }
 
 #[test]
-fn what_has_no_effect_is_told_where_something_is_missing() {
+fn ineffective_settings_are_reported_on_errors() {
     let folder = site();
     let told = |setting: (&str, &str)| {
         apply(folder.path(), &[], &[setting]).0.contains("has no effect here")
@@ -260,7 +260,7 @@ fn facts_are_gathered_by_configured_modules() {
 }
 
 #[test]
-fn variables_show_who_logs_in() {
+fn variables_show_the_login_user() {
     let folder = site();
     let shown = "{{ ansible_user | default('nobody') }} by {{ ansible_ssh_private_key_file | default('no key') }}";
     let playbook =

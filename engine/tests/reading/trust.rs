@@ -74,7 +74,7 @@ const FACTS: &str = r#"{"ansible_connection": "ssh", "ansible_host": "127.0.0.1"
     "omit": "theirs", "groups": {"all": ["theirs"]}, "ansible_ssh_host_key_rsa_public": "AAAA", "ansible_kernel": "theirs"}"#;
 
 #[test]
-fn facts_do_not_lead_tasks_away() {
+fn facts_cannot_redirect_tasks() {
     let site = "- hosts: web
   gather_facts: false
   tasks:
@@ -115,7 +115,7 @@ fn facts_do_not_lead_tasks_away() {
 }
 
 #[test]
-fn nor_do_facts_out_of_a_cache() {
+fn cached_facts_cannot_redirect_tasks() {
     let payload = serde_json::json!({"__payload__": FACTS.replace('\n', "")}).to_string();
     let site = "- hosts: web\n  gather_facts: false\n  tasks: [{command: echo still here}, {debug: {msg: '{{ ansible_kernel }}'}}]\n";
     let config = "[defaults]\nfact_caching = jsonfile\nfact_caching_connection = facts\n";
@@ -132,7 +132,7 @@ fn nor_do_facts_out_of_a_cache() {
 
 /// Neither a host-supplied path nor a symlink can escape the destination directory of `fetch`.
 #[test]
-fn a_host_does_not_choose_files_of_this_machine() {
+fn host_cannot_choose_controller_files() {
     let site = "- hosts: web
   gather_facts: false
   tasks:
@@ -159,7 +159,7 @@ fn a_host_does_not_choose_files_of_this_machine() {
 
 /// Python plugins do not import modules from the current directory.
 #[test]
-fn the_current_folder_has_no_python_modules() {
+fn python_modules_are_not_imported_from_the_working_directory() {
     let plugin = "class FilterModule:\n    def filters(self):\n        return {'mine': lambda text: text + '!'}\n";
     let site =
         "- hosts: web\n  gather_facts: false\n  tasks: [{debug: {msg: \"{{ 'a' | mine }}\"}}]\n";
@@ -179,7 +179,7 @@ fn the_current_folder_has_no_python_modules() {
 
 /// `no_log` is evaluated for each loop item, with the item's variables in scope.
 #[test]
-fn what_an_item_hides_is_shown_nowhere() {
+fn hidden_loop_item_is_never_shown() {
     let site = "- hosts: web
   gather_facts: false
   vars: {users: [{name: ann, word: hush-4711, secret: true}, {name: joe, word: open-4711}]}
@@ -258,7 +258,7 @@ fn what_an_item_hides_is_shown_nowhere() {
 
 /// A `no_log` condition that cannot be evaluated hides the result and prints a warning.
 #[test]
-fn a_condition_that_is_wrong_hides() {
+fn invalid_no_log_condition_hides_output() {
     let site = "- hosts: web
   gather_facts: false
   tasks:
@@ -280,7 +280,7 @@ fn a_condition_that_is_wrong_hides() {
 
 /// Inside a string, `omit` is empty, however the string is used.
 #[test]
-fn omit_leaves_no_mark() {
+fn omit_leaves_no_placeholder() {
     let site = "- hosts: web
   gather_facts: false
   vars: {gone: '{{ missing | default(omit) }}', made: 'v{{ gone }}'}
@@ -351,7 +351,7 @@ fn items_notify_handlers() {
 /// With `keep_encrypted`, vaulted strings stay encrypted in YAML output, however they reach the
 /// filter.
 #[test]
-fn encrypted_texts_stay_encrypted() {
+fn encrypted_strings_stay_encrypted() {
     let site = "- hosts: web
   gather_facts: false
   vars_files: [vars.yml]

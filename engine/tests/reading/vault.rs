@@ -79,7 +79,7 @@ fn mode(path: &Path) -> u32 {
 }
 
 #[test]
-fn files_go_there_and_back() {
+fn files_round_trip() {
     let folder = Folder::new();
     folder.put("a.yml", "a: 1\n");
     folder.put("b.yml", "b: 2\n");
@@ -144,7 +144,7 @@ fn files_go_there_and_back() {
 }
 
 #[test]
-fn passwords_are_asked_for_and_configured() {
+fn passwords_are_prompted_and_configured() {
     let folder = Folder::new();
     folder.put("a", "secret\n");
     let ask = |args: &[&str], answers: &str| {

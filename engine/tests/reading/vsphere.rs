@@ -117,7 +117,7 @@ fn answer(target: &str, body: &str) -> (u16, String, String) {
 }
 
 #[test]
-fn machines_come_page_by_page_with_folders_and_tags() {
+fn machines_are_paginated_with_folders_and_tags() {
     let (url, asked) = serve_with_headers(|_, target, body| answer(target, body));
     let text = format!(
         "plugin: vmware.vmware.vms\nhostname: {url}\nusername: me@vsphere.local\npassword: p<w\n"
@@ -179,7 +179,7 @@ fn the_older_plugin_has_its_own_names() {
 }
 
 #[test]
-fn refusals_of_vsphere_are_explained() {
+fn vsphere_errors_are_explained() {
     let (url, _) = serve_with_headers(|_, target, body| answer(target, body));
     let text = format!("plugin: vmware.vmware.vms\nhostname: {url}\nusername: me@vsphere.local\n");
     let (_, words) = inventory("a.vms.yml", &format!("{text}password: x\n"), &[]);

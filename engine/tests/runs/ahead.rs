@@ -39,7 +39,7 @@ const SITE: &str = r#"
 "#;
 
 #[test]
-fn nothing_runs_behind_a_failure() {
+fn nothing_runs_after_a_failure() {
     let folder = Folder::new(
         "[nodes]\nweb",
         &[("site.yaml", SITE), ("more.yaml", "- shell: echo never >> log\n")],

@@ -33,7 +33,7 @@ fn site() -> Folder {
 }
 
 #[test]
-fn a_package_manager_comes_to_its_end_whatever_ends_the_run() {
+fn package_manager_finishes_however_the_run_ends() {
     for signal in ["-TERM", "-KILL", "agent"] {
         let folder = site();
         let run = folder.start(&["apply", "--yes"]);
@@ -76,7 +76,7 @@ fn a_package_manager_comes_to_its_end_whatever_ends_the_run() {
 }
 
 #[test]
-fn a_run_that_is_to_outlive_its_terminal_does() {
+fn detached_run_outlives_its_terminal() {
     let folder = site();
     let mut run = std::process::Command::new("nohup");
     run.arg(launcher::ENGINE).args(["apply", "--yes", "-i", "hosts"]).current_dir(folder.path(""));
@@ -95,7 +95,7 @@ fn a_run_that_is_to_outlive_its_terminal_does() {
 }
 
 #[test]
-fn handlers_of_a_run_that_still_goes_on_are_its_own() {
+fn handlers_of_a_live_run_are_not_taken_over() {
     let tasks = "    - copy: {dest: '{{ playbook_dir }}/conf', content: x}\n      notify: Reload\n    - command: sleep 1.5\n      changed_when: \
                  false\n  handlers:\n    - name: Reload\n      shell: echo reloaded >>{{ playbook_dir }}/log\n";
     let folder = Folder::new(
@@ -113,7 +113,7 @@ fn handlers_of_a_run_that_still_goes_on_are_its_own() {
 }
 
 #[test]
-fn what_a_killed_run_left_beside_files_goes() {
+fn temporary_files_of_a_killed_run_are_removed() {
     let tasks = "    - lineinfile: {path: '{{ playbook_dir }}/conf.d/long', line: last}\n    - copy: {dest: '{{ playbook_dir }}/x', content: x}\n";
     let folder = Folder::new(
         "web",
@@ -147,7 +147,7 @@ fn what_a_killed_run_left_beside_files_goes() {
 }
 
 #[test]
-fn a_host_that_is_down_is_not_one_where_nothing_broke_off() {
+fn unreachable_host_is_not_assumed_complete() {
     let site = "- hosts: all\n  gather_facts: false\n  tasks:\n    - shell: echo once >>$HOME/log\n    - shell: test -e $HOME/open\n";
     let folder = Folder::new("web", &[("site.yaml", site)]);
     folder.engine(3, &["apply", "--yes"]);

@@ -136,7 +136,7 @@ fn a_handler_name_may_use_the_variables_of_its_include() {
 }
 
 #[test]
-fn a_notification_that_was_taken_back_is_not_an_earlier_runs() {
+fn cancelled_notification_is_not_inherited_from_an_earlier_run() {
     let tasks = "
   - {MARK(task), failed_when: true, ignore_errors: true, notify: restart, when: inventory_hostname == 'a'}
   - MARK(next)

@@ -95,7 +95,7 @@ fn a_ledger_that_cannot_be_read_is_not_an_empty_one() {
 }
 
 #[test]
-fn what_is_owed_and_how_far_a_run_came_is_not_forgotten_silently() {
+fn pending_handlers_and_progress_are_not_lost_silently() {
     let folder = site();
     folder.engine(3, &["apply", "--yes"]);
     folder.write("open", "");

@@ -139,7 +139,7 @@ fn large_files_are_fetched_in_pieces() {
 }
 
 #[test]
-fn a_plan_waits_a_little_where_an_apply_would_wait() {
+fn plan_waits_briefly_if_an_apply_would_wait() {
     let until = "    - stat: {path: '{{ playbook_dir }}/there'}\n      register: seen\n      until: seen.stat.exists\n      retries: 60\n      \
                  delay: 1\n      failed_when: not seen.stat.exists\n";
     let change = "    - copy: {content: x, dest: '{{ playbook_dir }}/new'}\n";

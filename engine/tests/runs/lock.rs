@@ -53,7 +53,7 @@ fn a_second_run_waits_for_the_first() {
 }
 
 #[test]
-fn what_a_killed_run_held_is_free() {
+fn lock_of_a_killed_run_is_released() {
     let folder = &site();
     let mut first = start_blocked_run(folder);
     // Stop the controller first, so that it does not move on to the next host when its agent dies.

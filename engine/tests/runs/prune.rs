@@ -37,7 +37,7 @@ fn args<'a>(command: &[&'a str], playbook: &'a str) -> Vec<&'a str> {
 }
 
 #[test]
-fn what_is_no_longer_declared_goes_and_what_was_touched_stays() {
+fn undeclared_resources_are_removed_and_modified_ones_kept() {
     let site = site();
     site.engine(0, &args(&["apply", "--yes"], "site.yaml"));
     site.write("other.yaml", &play(&[ALL[7]]));
@@ -150,7 +150,7 @@ fn a_saved_plan_removes_what_was_reviewed() {
 }
 
 #[test]
-fn much_at_once_has_to_be_meant() {
+fn mass_removal_needs_confirmation() {
     let many: Vec<String> =
         (0..12).map(|n| format!("copy: {{dest: \"{{{{ root }}}}/f{n}\", content: x}}")).collect();
     let many: Vec<&str> = many.iter().map(String::as_str).chain([KEPT]).collect();
@@ -170,7 +170,7 @@ fn much_at_once_has_to_be_meant() {
 }
 
 #[test]
-fn what_a_plan_cannot_know_is_declared_is_not_removed() {
+fn possibly_declared_resources_are_not_removed() {
     let unknown = [
         "command: echo x\n      register: said",
         "copy: {dest: \"{{ root }}/{{ said.stdout }}\", content: x}",
@@ -191,7 +191,7 @@ fn what_a_plan_cannot_know_is_declared_is_not_removed() {
 }
 
 #[test]
-fn what_a_condition_a_tag_or_a_failure_keeps_from_running_is_still_declared() {
+fn skipped_tasks_still_declare_their_resources() {
     let tasks = |then: &str| {
         play(&[
             KEPT,
@@ -226,7 +226,7 @@ fn what_a_condition_a_tag_or_a_failure_keeps_from_running_is_still_declared() {
 }
 
 #[test]
-fn a_connection_that_is_reset_in_the_middle_changes_nothing_of_what_is_declared() {
+fn connection_reset_does_not_change_declarations() {
     let mark = "shell: echo once >> {{ root }}/log";
     let tasks = [
         KEPT,

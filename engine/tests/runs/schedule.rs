@@ -21,7 +21,7 @@ fn folder() -> Folder {
 }
 
 #[test]
-fn approved_plans_are_applied_once_and_drift_is_told() {
+fn approved_plans_are_applied_once_and_drift_is_reported() {
     let folder = folder();
     folder.write("wanted", "two");
     folder.engine(0, &["plan", "--out", "approved/a.json"]);
@@ -46,7 +46,7 @@ fn approved_plans_are_applied_once_and_drift_is_told() {
 }
 
 #[test]
-fn figures_are_told_until_the_program_is_told_to_end() {
+fn metrics_are_served_until_shutdown() {
     let folder = folder();
     folder.write("out", "by hand\n");
     let mut server = folder.start(&["serve", "--listen", "127.0.0.1:0"]);
@@ -84,7 +84,7 @@ fn figures_are_told_until_the_program_is_told_to_end() {
 }
 
 #[test]
-fn what_runs_comes_to_its_end_before_the_program_does() {
+fn running_jobs_finish_before_shutdown() {
     let folder = folder();
     folder.write("slow.yaml", &SITE.replace("    - copy:", "    - command: sleep 2\n    - copy:"));
     folder.write(

@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn aes_comes_first_where_ssh_has_it() {
+    fn aes_is_preferred_if_ssh_supports_it() {
         let all = "3des-cbc\naes128-ctr\naes256-ctr\naes128-gcm@openssh.com\nchacha20-poly1305@openssh.com\n";
         assert_eq!(
             ordered_ciphers(all).as_deref(),
@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_user_configured_stands() {
+    fn user_configuration_takes_precedence() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("config");
         let says = |text: &str| {

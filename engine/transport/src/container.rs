@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn only_some_ask_who_runs_a_line() {
+    fn only_some_runtimes_take_a_user() {
         for (kind, name, user) in [
             ("docker", "web", Some("joe")),
             ("kubectl", "web", None),
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_of_each_kind() {
+    fn command_lines_for_each_runtime() {
         for (kind, name, options, expected) in [
             (
                 "docker",

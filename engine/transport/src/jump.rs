@@ -227,7 +227,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ways_through_a_jump_host_are_told() {
+    fn jump_host_routes_are_detected() {
         let found = |line: &str| {
             let args = super::super::split_args(line).unwrap();
             Jump::find(&args, "ssh").map(|jump| {

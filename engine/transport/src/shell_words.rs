@@ -29,7 +29,7 @@ mod tests {
     }
 
     #[test]
-    fn quoted_words_come_back() {
+    fn quoted_words_round_trip() {
         for word in ["", "plain", "a b", "it's", "$HOME", "a\"b", "back\\slash", "new\nline", "ünï"]
         {
             assert_eq!(split_args(&quote(word)).unwrap(), [word]);

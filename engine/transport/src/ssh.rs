@@ -559,7 +559,7 @@ mod tests {
     }
 
     #[test]
-    fn sockets_are_told_apart() {
+    fn sockets_are_distinct() {
         let name = |host: &str, ssh: &Ssh| super::name(host, ssh, "ssh");
         let base = name("web", &ssh());
         assert_eq!(base, name("web", &ssh()));
@@ -574,7 +574,7 @@ mod tests {
     }
 
     #[test]
-    fn the_folder_is_private() {
+    fn socket_directory_is_private() {
         let dir = tempfile::tempdir().unwrap();
         let own = rustix::process::getuid().as_raw();
         let folder = dir.path().join("a/b");

@@ -323,7 +323,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_of_hosts_stay_as_they_are() {
+    fn host_names_are_not_altered() {
         let ssh = Ssh {
             address: "HOST-1".into(),
             port: None,
@@ -345,7 +345,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_that_others_may_read_is_named() {
+    fn key_readable_by_others_is_reported() {
         use std::os::unix::fs::PermissionsExt;
         let folder = tempfile::tempdir().unwrap();
         let key = folder.path().join("id");
@@ -369,7 +369,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_with_a_passphrase_are_known() {
+    fn encrypted_keys_are_detected() {
         let key = |first: &str| {
             format!(
                 "-----BEGIN OPENSSH PRIVATE KEY-----\n{first}AAAA\n-----END OPENSSH PRIVATE KEY-----\n"
@@ -382,7 +382,7 @@ mod tests {
     }
 
     #[test]
-    fn causes_are_told() {
+    fn causes_are_reported() {
         let ssh = Ssh {
             address: "10.0.0.1".into(),
             port: Some(2222),

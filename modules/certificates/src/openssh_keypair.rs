@@ -349,7 +349,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn pairs_stay_as_long_as_they_fit() {
+    fn matching_key_pairs_are_kept() {
         let mut bench = Bench::new();
         let key = |more: serde_json::Value| {
             merged(json!({"path": "/scratch/id", "type": "ed25519"}), &more)
@@ -402,7 +402,7 @@ mod tests {
     }
 
     #[test]
-    fn passphrases_open_what_they_closed() {
+    fn passphrases_round_trip() {
         let mut bench = Bench::new();
         let key = |passphrase: &str| json!({"path": "/scratch/id", "type": "ed25519", "passphrase": passphrase});
         bench.assert_converges(&MODULE, key("it's secret"));

@@ -384,7 +384,7 @@ esac
 "#;
 
     #[test]
-    fn users_are_made_changed_and_removed() {
+    fn users_are_created_changed_and_removed() {
         let mut bench = Bench::new();
         bench.program("bin/mongosh", SHELL);
         let path = format!("{}:/usr/bin:/bin", bench.path("bin").display());
@@ -438,7 +438,7 @@ esac
     }
 
     #[test]
-    fn addresses_and_logins() {
+    fn urls_and_logins() {
         let args = |more: Json| {
             let given = merged(json!({"database": "shop", "name": "app"}), &more);
             Args::parse("mongodb_user", Value::from_json(&given).as_map().unwrap()).unwrap()

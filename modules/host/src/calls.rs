@@ -20,7 +20,7 @@ mod tests {
     /// The guarantees that callers rely on hold on every platform, with or without the
     /// Linux-specific system calls.
     #[test]
-    fn what_callers_rely_on() {
+    fn guarantees_for_callers() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("file");
         std::fs::write(&path, "x").unwrap();

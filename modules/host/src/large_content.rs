@@ -196,7 +196,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn much_is_as_little_is() {
+    fn large_and_small_content_behave_alike() {
         for length in [0, 1, MAX_IN_MEMORY_BYTES, MAX_IN_MEMORY_BYTES + 1, 3 * MAX_IN_MEMORY_BYTES]
         {
             let bytes: Vec<u8> = (0..length).map(|at| at as u8).collect();

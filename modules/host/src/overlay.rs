@@ -415,7 +415,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_removed_hides_what_is_below() {
+    fn removed_directory_hides_its_content() {
         let mut overlay = Overlay::default();
         overlay.put("/a/b/c".into(), node(NodeKind::File("x".into())));
         assert!(matches!(overlay.lookup(Path::new("/a/b")), OverlayEntry::Nothing));
@@ -429,7 +429,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_are_no_text_reach_another_agent() {
+    fn non_utf8_names_reach_another_agent() {
         use std::os::unix::ffi::OsStrExt;
         let name = Path::new(OsStr::from_bytes(b"/a/caf\xe9"));
         let mut overlay = Overlay::default();
@@ -467,7 +467,7 @@ mod tests {
     }
 
     #[test]
-    fn the_one_that_is_known_to_make_a_thing_is_told() {
+    fn known_creator_is_reported() {
         let mut overlay = Overlay::default();
         overlay.add_possible_creator("fetch all", PossibleEffects::Anything);
         overlay
@@ -492,7 +492,7 @@ mod tests {
     }
 
     #[test]
-    fn users_may_come_from_the_plan_or_from_what_it_does_not_predict() {
+    fn users_may_come_from_the_plan_or_unpredicted_actions() {
         let mut overlay = Overlay::default();
         assert!(!overlay.may_have_user("app"));
         overlay.set_state("user", "app", Value::map([("home", Value::str("/srv/app"))]));

@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn paths_are_as_they_were() {
+    fn paths_are_restored() {
         let mut bench = TestHost::new();
         bench.write("a file", "before\n");
         bench.write("gone/deep/x", "x");
@@ -304,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn names_and_commands_of_users_stay_as_they_are() {
+    fn user_supplied_names_and_commands_are_not_altered() {
         let mut bench = TestHost::new();
         bench.write("it's {folder}", "before\n");
         let (kept, mut puts) = (tempfile::tempdir().unwrap(), Vec::new());
@@ -323,7 +323,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_put_back_is_refused() {
+    fn irreversible_changes_are_refused() {
         let mut bench = TestHost::new();
         let guard = RollbackTimer { id: "x".into(), seconds: 9, again: false };
         let mut told = |module: &str, kind: &str, again| {

@@ -458,7 +458,7 @@ mod tests {
     }
 
     #[test]
-    fn null_is_given_where_an_argument_has_to_be() {
+    fn null_satisfies_a_required_argument() {
         crate::arguments! { struct Needy { names ["name"]: Vec<String>, key: Nullable } }
         let args = Needy::parse("x", &map(&[("name", Value::Null), ("key", Value::Null)]))
             .expect("both are named");
@@ -481,7 +481,7 @@ mod tests {
     }
 
     #[test]
-    fn names_mistakes() {
+    fn reports_errors() {
         let wrong = |pairs: &[(&str, Value)]| Args::parse("x", &map(pairs)).expect_err("invalid");
         assert_eq!(
             wrong(&[("path", "/a".into()), ("stat", "absent".into())]).hint.as_deref(),

@@ -110,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bytes_that_are_no_text_survive() {
+    fn non_utf8_bytes_survive() {
         for bytes in [
             &b"a\xe9b\n"[..],
             b"\xff\xfe",

@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn what_happens_does_not_last() {
+    fn events_are_not_persistent() {
         let restart =
             Change::new(Action::Update, "unit", "x.service").field("state", "active", "restarted");
         let start =

@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn a_damaged_listing_is_no_endless_one() {
+    fn damaged_listing_terminates() {
         for text in ["x", "f644\0a\0", "q644\0a\0", "F644 1 ab\0%\0", "é\0a\0"] {
             let listing = Listing(text.into());
             let read: Vec<_> = listing.entries().collect();

@@ -475,14 +475,14 @@ mod tests {
     }
 
     #[test]
-    fn shows_as_python_does() {
+    fn displays_as_in_python() {
         let v =
             Value::list([Value::str("it's"), Value::Null, Value::Bool(true), Value::Float(1e20)]);
         assert_eq!(v.to_string(), r#"["it's", None, True, 1e+20]"#);
     }
 
     #[test]
-    fn unknown_and_secret_travel() {
+    fn unknown_and_secret_values_round_trip() {
         let v = Value::list([Value::unknown("r.stdout"), Value::str("x").into_secret()]);
         let bytes = rmp_serde::to_vec_named(&v).expect("encodes");
         let back: Value = rmp_serde::from_slice(&bytes).expect("decodes");

@@ -426,7 +426,7 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_next_is_fetched_along() {
+    fn upcoming_content_is_prefetched() {
         let texts: Vec<String> = (0..3000).map(|at| format!("text {at}")).collect();
         let (several, single) = count_requests(&texts, |_| true, Some(700));
         assert!((5..20).contains(&several) && single == 1, "{several} {single}");
@@ -436,7 +436,7 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_contents_make_room() {
+    fn oldest_content_is_evicted() {
         let (mut kept, content) =
             (ContentCache::default(), LargeContent::from(vec![0; CACHE_BYTES / 4]));
         for name in ["a", "b", "c", "d", "a"] {

@@ -56,7 +56,7 @@ mod tests {
     use crate::registry;
 
     #[test]
-    fn other_modules_and_downloads_take_the_full_agent() {
+    fn other_modules_and_downloads_need_the_full_agent() {
         for (module, argument, expected) in [
             ("apt", "/srv/a.deb", true),
             ("systemd_service", "a", true),

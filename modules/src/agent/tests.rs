@@ -168,7 +168,7 @@ impl Engine {
 }
 
 #[test]
-fn answers_that_follow_each_other_leave_in_one_write() {
+fn consecutive_responses_share_one_write() {
     struct Writes(Vec<Vec<u8>>);
     impl Write for Writes {
         fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
@@ -202,7 +202,7 @@ fn answers_that_follow_each_other_leave_in_one_write() {
 }
 
 #[test]
-fn no_answer_waits_that_tells_of_a_change_or_comes_before_a_program() {
+fn responses_are_flushed_on_changes_and_before_programs() {
     let next = |module: &str, live| {
         ToAgent::Run(Box::new(Request { module: module.into(), live, ..Request::default() }))
     };
@@ -225,7 +225,7 @@ fn no_answer_waits_that_tells_of_a_change_or_comes_before_a_program() {
 }
 
 #[test]
-fn an_answer_does_not_wait_for_a_slow_task_behind_it() {
+fn response_does_not_wait_for_a_slow_later_task() {
     let folder = tempfile::tempdir().expect("a folder");
     let [sent, heard] = ["sent", "heard"].map(|name| folder.path().join(name));
     let awaiting = |file: &Path| format!("until [ -e {} ]; do sleep 0.01; done", file.display());
@@ -244,7 +244,7 @@ fn an_answer_does_not_wait_for_a_slow_task_behind_it() {
 }
 
 #[test]
-fn answers_in_order_what_was_sent_ahead() {
+fn pipelined_requests_are_answered_in_order() {
     let mut engine = Engine::start();
     for word in ["a", "b", "c"] {
         engine.ask("echo", &[("word", word)], false, 0);
@@ -257,7 +257,7 @@ fn answers_in_order_what_was_sent_ahead() {
 }
 
 #[test]
-fn what_was_asked_ahead_is_refused_after_a_failure() {
+fn pipelined_requests_are_refused_after_a_failure() {
     let mut engine = Engine::start();
     let mut ask = |module: &str, number, failures, ahead| {
         let args = [(Value::str("word"), Value::str("a"))].into_iter().collect();
@@ -307,7 +307,7 @@ fn runs_live_and_planned() {
 }
 
 #[test]
-fn failures_of_every_kind_are_answers() {
+fn every_failure_produces_a_response() {
     let mut engine = Engine::start();
     for (module, live, expected) in [
         ("no-such", true, "the agent has no module `no-such`"),
@@ -325,7 +325,7 @@ fn failures_of_every_kind_are_answers() {
 }
 
 #[test]
-fn a_panic_that_ends_the_agent_fails_the_task_at_work() {
+fn fatal_panic_fails_the_running_task() {
     let mut engine = Engine::start_with(true);
     engine.ask("break", &[], true, 0);
     engine.ask("echo", &[], true, 0);
@@ -342,7 +342,7 @@ fn a_panic_that_ends_the_agent_fails_the_task_at_work() {
 }
 
 #[test]
-fn what_fails_aside_may_succeed_after_what_is_planned() {
+fn task_that_fails_live_may_succeed_after_planned_changes() {
     let mut engine = Engine::start();
     engine.ask_aside("break", &[]);
     assert!(engine.failure().contains("crashed"), "nothing is planned yet");
@@ -358,7 +358,7 @@ fn what_fails_aside_may_succeed_after_what_is_planned() {
 }
 
 #[test]
-fn content_is_asked_for_once_checked_and_kept() {
+fn content_is_requested_once_verified_and_cached() {
     let dir = tempfile::tempdir().expect("a directory");
     let at = |name: &str| dir.path().join(name).display().to_string();
     let mut engine = Engine::start();
@@ -383,7 +383,7 @@ fn content_is_asked_for_once_checked_and_kept() {
 }
 
 #[test]
-fn what_packages_hold_is_told_in_the_middle_of_a_task() {
+fn package_file_lists_are_delivered_during_a_task() {
     let mut engine = Engine::start();
     engine.ask("sh", &[("line", "sleep 60")], true, 1);
     engine.tell(&ToAgent::FindPackageFiles(vec!["no-such-package".into()]));
@@ -393,7 +393,7 @@ fn what_packages_hold_is_told_in_the_middle_of_a_task() {
 }
 
 #[test]
-fn a_plan_goes_on_in_another_agent() {
+fn plan_continues_in_another_agent() {
     let dir = tempfile::tempdir().expect("a directory");
     let path = dir.path().join("f").display().to_string();
     let (mut one, mut two) = (Engine::start(), Engine::start());
@@ -427,7 +427,7 @@ fn a_plan_goes_on_in_another_agent() {
 }
 
 #[test]
-fn ends_programs_at_the_time_limit_and_goes_on() {
+fn kills_programs_on_timeout_and_continues() {
     let mut engine = Engine::start();
     engine.ask("sh", &[("line", "sleep 60")], true, 1);
     assert!(engine.failure().contains("was ended after 1 s"));
@@ -470,7 +470,7 @@ fn names_are_looked_up_after_pinning() {
 }
 
 #[test]
-fn very_many_changes_of_a_plan_are_told_early() {
+fn large_plans_stream_their_changes() {
     for (live, doubts) in [(false, false), (false, true), (true, false)] {
         let mut engine = Engine::start();
         engine.ask("many", if doubts { &[("doubts", "yes")] } else { &[] }, live, 0);

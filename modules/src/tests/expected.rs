@@ -35,7 +35,7 @@ fn planned(bench: &mut Bench, module: &Module, args: serde_json::Value) -> Vec<S
 }
 
 #[test]
-fn what_a_task_declares_is_shown_whatever_a_package_brings() {
+fn declared_state_is_shown_regardless_of_package_files() {
     let mut bench = bench();
     let site = json!({"dest": "/scratch/etc/conf.d/site.conf", "content": "a\n", "mode": "0640", "owner": "0", "group": "0"});
     let [change] = planned(&mut bench, &system::files::copy::MODULE, site.clone())
@@ -73,7 +73,7 @@ fn what_a_task_declares_is_shown_whatever_a_package_brings() {
 }
 
 #[test]
-fn of_a_file_to_come_the_lines_are_shown_that_will_be_there() {
+fn known_lines_of_a_future_file_are_shown() {
     let mut bench = bench();
     let mut edit = |more: serde_json::Value| {
         let args = contract::test_support::merged(json!({"path": "/scratch/etc/shop.conf"}), &more);
@@ -121,7 +121,7 @@ fn of_a_file_to_come_the_lines_are_shown_that_will_be_there() {
 
 /// A plan must not fail on paths under a directory that an earlier task fills with unknown content.
 #[test]
-fn below_what_a_task_brings_nothing_fails_the_plan() {
+fn paths_below_a_future_directory_do_not_fail_the_plan() {
     let here = std::path::Path::new(env!("CARGO_MANIFEST_DIR"))
         .parent()
         .expect("the repository")
@@ -229,7 +229,7 @@ fn below_what_a_task_brings_nothing_fails_the_plan() {
 
 /// Mounting over a directory hides its previous content.
 #[test]
-fn what_is_mounted_hides_what_was_there() {
+fn mount_hides_existing_content() {
     let mut bench = Bench::new();
     bench.write("new/old.conf", "a\n");
     let copy = |name: &str| json!({"dest": format!("/scratch/new/{name}"), "content": "a\n"});

@@ -80,7 +80,7 @@ fn examples_are_accepted_and_unknown_arguments_refused() {
 }
 
 #[test]
-fn null_names_one_of_the_arguments_that_a_task_needs() {
+fn null_satisfies_one_of_the_required_arguments() {
     let mut bench = Bench::new();
     bench.program("apk", "#!/bin/sh\n");
     bench.program("pacman", "#!/bin/sh\n");
@@ -178,7 +178,7 @@ const NEED_INPUT_FILES: [&str; 11] = [
 ];
 
 #[test]
-fn the_plan_is_what_happens_and_happens_once() {
+fn apply_matches_the_plan_and_is_idempotent() {
     let mut run = 0;
     for (module, text) in examples().filter(|(module, text)| can_run(module, text)) {
         let given: serde_json::Value = serde_json::from_str(text).expect("checked above");
@@ -218,7 +218,7 @@ fn the_plan_is_what_happens_and_happens_once() {
 }
 
 #[test]
-fn plans_of_local_modules_do_not_break_off() {
+fn plans_of_local_modules_complete() {
     for (module, text) in examples().filter(|(module, _)| module.effects == Effects::Local) {
         let mut bench = Bench::new();
         let untouched = bench.tree();

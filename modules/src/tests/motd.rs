@@ -36,7 +36,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn the_text_ends_with_its_line() {
+    fn text_ends_with_a_newline() {
         let mut bench = Bench::new();
         bench.assert_converges(&MODULE, json!({"text": "Welcome", "path": "/scratch/motd"}));
         assert_eq!(bench.read("motd").as_deref(), Some("Welcome\n"));

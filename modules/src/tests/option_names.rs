@@ -11,7 +11,7 @@ fn refused(module: &str, args: serde_json::Value) -> Option<String> {
 }
 
 #[test]
-fn names_are_no_options() {
+fn names_are_not_parsed_as_options() {
     let git =
         |name: &str, value: &str| refused("git", json!({"repo": "r", "dest": "/d", name: value}));
     for name in ["refspec", "remote", "version", "reference"] {
@@ -32,7 +32,7 @@ fn names_are_no_options() {
 
 /// Catches a guard that was dropped, and an argument that was renamed without updating its guard.
 #[test]
-fn all_of_them_are_there() {
+fn list_is_complete() {
     macro_rules! row {
         ($($path:ident)::+, $expected:expr) => {
             (&$($path)::+::MODULE, <$($path)::+::Args as Arguments>::NO_LEADING_DASH, $expected)

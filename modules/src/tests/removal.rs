@@ -6,7 +6,7 @@ use serde_json::json;
 use std::os::unix::ffi::OsStrExt;
 
 #[test]
-fn a_tree_goes_whatever_its_names_are() {
+fn tree_is_removed_regardless_of_file_names() {
     let mut bench = Bench::new();
     bench.write("other/kept", "x");
     bench.write("d/a/b/c", "x");
@@ -39,7 +39,7 @@ fn enter_mount_namespace() -> bool {
 }
 
 #[test]
-fn what_is_mounted_below_stays_with_all_it_holds() {
+fn nested_mounts_are_preserved() {
     if !enter_mount_namespace() {
         return;
     }
@@ -69,7 +69,7 @@ fn what_is_mounted_below_stays_with_all_it_holds() {
 }
 
 #[test]
-fn what_cannot_exist_is_absent() {
+fn impossible_paths_are_absent() {
     let mut bench = contract::test_support::Bench::new();
     bench.write("file", "a=1\n");
     for (module, mut args) in [

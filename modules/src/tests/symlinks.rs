@@ -19,7 +19,7 @@ fn bench(mode: u32, owner: u32) -> Bench {
 }
 
 #[test]
-fn where_anybody_may_place_links_only_ones_own_are_followed() {
+fn only_own_links_are_followed_in_world_writable_directories() {
     if !rustix::process::geteuid().is_root() {
         return;
     }
@@ -38,7 +38,7 @@ fn where_anybody_may_place_links_only_ones_own_are_followed() {
 }
 
 #[test]
-fn who_leads_to_what_is_not_theirs_is_told_or_refused() {
+fn unsafe_links_are_reported_or_refused() {
     if !rustix::process::geteuid().is_root() {
         return;
     }
@@ -69,7 +69,7 @@ fn who_leads_to_what_is_not_theirs_is_told_or_refused() {
 }
 
 #[test]
-fn nobody_is_given_what_their_links_lead_to() {
+fn link_targets_are_not_given_to_the_link_owner() {
     if !rustix::process::geteuid().is_root() {
         return;
     }

@@ -279,7 +279,7 @@ fn the_rest_of_a_file_stays_byte_by_byte() {
 }
 
 #[test]
-fn only_what_matches_is_replaced() {
+fn only_matches_are_replaced() {
     let mut chance = SeededRandom(3);
     for _ in 0..20 {
         let mut bench = Bench::new();
@@ -331,7 +331,7 @@ fn no_value_adds_a_line() {
 }
 
 #[test]
-fn text_in_utf_16_gets_no_lines_in_utf_8() {
+fn utf_16_files_get_no_utf_8_lines() {
     let utf16 = |text: &str| {
         [0xfeff]
             .into_iter()

@@ -288,7 +288,7 @@ fn thread_cpu_time() -> Duration {
 }
 
 #[test]
-fn readers_survive_what_others_send() {
+fn parsers_survive_untrusted_input() {
     let seconds = std::env::var("ENGINE_FUZZ_SECONDS")
         .ok()
         .and_then(|s| s.parse().ok())

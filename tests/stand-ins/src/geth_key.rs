@@ -110,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_survives_its_file_and_proves_itself() {
+    fn key_round_trips_and_signs() {
         let (key, other) = (Key::generate().unwrap(), Key::generate().unwrap());
         let again = Key::parse(&format!("{}\n", key.private())).unwrap();
         assert_eq!((key.id(), key.id().len()), (again.id(), 128));

@@ -168,7 +168,7 @@ impl Cluster {
 }
 
 #[test]
-fn four_hosts_become_a_cluster_and_are_mended() {
+fn four_hosts_become_a_cluster_and_are_repaired() {
     let Some(cluster) = Cluster::new(5) else { return };
     cluster.write_inventory(4);
     (0..5).for_each(|index| cluster.close_ports(index));

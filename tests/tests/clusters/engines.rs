@@ -14,7 +14,7 @@ fn said(bench: &Bench, port: u16) -> String {
 }
 
 #[test]
-fn containers_and_services_come_change_and_go() {
+fn containers_and_services_are_created_changed_and_removed() {
     let Some(bench) = Bench::new(&SERVICES) else { return };
     bench.sh(include_str!("swarm/image.sh"));
     let container = |word: &str| {
@@ -201,7 +201,7 @@ fn an_engine_is_reached_with_certificates() {
 }
 
 #[test]
-fn databases_let_in_whom_they_should() {
+fn databases_admit_the_declared_users() {
     let Some(bench) = Bench::new(&SERVICES) else { return };
     let tasks = |password: &str, privileges: &str| {
         format!(

@@ -313,7 +313,7 @@ const PLAYBOOK_WITH_SECRET: &str = "- hosts: here
 ";
 
 #[test]
-fn secrets_are_not_written_down_and_drift_asks_the_server() {
+fn secrets_are_not_stored_and_drift_queries_the_server() {
     let all = Environments::new();
     let (home, root) = (all.checkout.home(), all.checkout.root());
     std::fs::create_dir_all(all.checkout.path("own")).unwrap();

@@ -11,7 +11,7 @@ const LIST_LEFTOVERS: &str = "rpm -q docker-ce glusterfs-server postgresql15-ser
     ls -d /mnt/shared /var/lib/shared /var/lib/glusterd /var/lib/pgsql/15 /etc/pgpool-II /etc/yum.repos.d/own.repo 2>/dev/null; true";
 
 #[test]
-fn a_swarm_cluster_comes_up_from_packages_of_red_hat_and_goes() {
+fn swarm_cluster_is_installed_from_red_hat_packages_and_removed() {
     let Some(system) =
         System::new("swarm", 3, &[&SERVICES[..], &["dnf", "rpm", "createrepo-c"]].concat())
     else {

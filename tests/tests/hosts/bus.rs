@@ -17,7 +17,7 @@ const OUTBOUND_INVENTORY: &str =
     "all:\n  hosts:\n    edge:\n      ansible_connection: bus\n      ansible_user: root\n";
 
 #[test]
-fn a_host_that_connects_outward_is_applied_to_and_nobody_reads_along() {
+fn outbound_host_is_applied_to_and_traffic_is_private() {
     let Some(bus) = Bus::new() else { return };
     bus.trust(&["edge"]);
     let edge = bus.work("edge", &["agent"]);
@@ -54,7 +54,7 @@ fn a_host_that_connects_outward_is_applied_to_and_nobody_reads_along() {
 }
 
 #[test]
-fn a_run_outlives_a_broker_that_starts_anew() {
+fn run_survives_a_broker_restart() {
     let Some(bus) = Bus::new() else { return };
     bus.trust(&["edge"]);
     let _edge = bus.work("edge", &["agent"]);
@@ -80,7 +80,7 @@ fn a_run_outlives_a_broker_that_starts_anew() {
 }
 
 #[test]
-fn a_run_whose_controller_dies_goes_on_elsewhere() {
+fn run_continues_elsewhere_if_its_controller_dies() {
     let Some(bus) = Bus::guarded(&["edge"]) else { return };
     bus.introduce(&["desk", "spare"], &["edge"]);
     let _edge = bus.work("edge", &["agent"]);
@@ -171,7 +171,7 @@ fn a_run_whose_controller_dies_goes_on_elsewhere() {
 }
 
 #[test]
-fn what_ends_a_host_that_connects_outward_is_not_done_again_by_itself() {
+fn task_that_kills_an_outbound_host_is_not_repeated() {
     let Some(bus) = Bus::new() else { return };
     bus.trust(&["edge"]);
     let edge = bus.work("edge", &["agent"]);

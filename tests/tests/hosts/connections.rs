@@ -118,7 +118,7 @@ fn a_host_behind_another_is_reached_and_a_second_run_reuses_the_connection() {
 }
 
 #[test]
-fn what_goes_wrong_is_said() {
+fn errors_are_reported() {
     let Some(case) = Case::new(1) else { return };
     let good = case.hosts.inventory("root");
     let mut settings = insta::Settings::clone_current();
@@ -174,7 +174,7 @@ fn what_goes_wrong_is_said() {
 }
 
 #[test]
-fn the_others_go_on_when_an_agent_or_a_connection_dies() {
+fn other_hosts_continue_if_an_agent_or_connection_dies() {
     let Some(case) = Case::new(2) else { return };
     let inventory = case.hosts.inventory("ubuntu");
     let slow = "    - shell: sleep 8\n    - copy: {dest: ~/after, content: after}\n";
@@ -209,7 +209,7 @@ fn the_others_go_on_when_an_agent_or_a_connection_dies() {
 }
 
 #[test]
-fn a_file_tree_and_a_container_are_hosts_too() {
+fn chroots_and_containers_are_hosts_too() {
     let Some(case) = Case::new(1) else { return };
     // The fake `docker` enters the same tree and logs its arguments.
     let root = case.hosts.root(0).display();
@@ -253,7 +253,7 @@ printf '[Service]\\nExecStart=/srv/engine agent\\nStandardInput=socket\\nStandar
 systemctl daemon-reload && systemctl start agent.socket";
 
 #[test]
-fn an_agent_answers_at_a_socket() {
+fn agent_serves_a_socket() {
     let Some(case) = Case::new(1) else { return };
     let root = case.hosts.root(0).to_path_buf();
     std::fs::copy(tests::program::built("engine"), root.join("srv/engine")).unwrap();
@@ -299,7 +299,7 @@ const TWO_USERS: &str = r#"
 "#;
 
 #[test]
-fn a_plan_goes_on_over_the_connections_of_other_users() {
+fn plan_continues_across_connections_of_other_users() {
     let Some(case) = Case::new(1) else { return };
     // An `ansible_user` in the inventory would override `remote_user` in every play.
     std::fs::write(
@@ -354,7 +354,7 @@ const OTHER_WAYS: &str = r#"
 "#;
 
 #[test]
-fn a_plan_goes_on_where_it_opens_the_way_itself() {
+fn plan_continues_if_it_creates_the_access_itself() {
     let Some(case) = Case::new(1) else { return };
     std::fs::write(
         case.path("hosts.yaml"),

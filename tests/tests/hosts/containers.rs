@@ -70,7 +70,7 @@ fn a_container_stays_until_its_successor_runs() {
 }
 
 #[test]
-fn what_a_container_holds_goes_over_to_the_new_one() {
+fn container_data_is_carried_over_to_its_replacement() {
     let Some(bench) = Bench::new(&SERVICES) else { return };
     bench.sh(IMAGES);
     bench.sh("docker run -d --name db box:1; docker exec db sh -c 'echo precious >/data/table'");
@@ -97,7 +97,7 @@ fn what_a_container_holds_goes_over_to_the_new_one() {
 }
 
 #[test]
-fn who_shares_with_a_container_changes_with_it() {
+fn dependent_containers_are_recreated_too() {
     let Some(bench) = Bench::new(&SERVICES) else { return };
     bench.sh(IMAGES);
     bench.sh("docker run -d --name main --ipc shareable box:1");

@@ -3,7 +3,7 @@
 use tests::tasks::Bench;
 
 #[test]
-fn a_password_for_root_locks_nobody_out_of_mariadb() {
+fn root_password_does_not_lock_users_out_of_mariadb() {
     let Some(bench) = Bench::new(&["mariadb-server"]) else { return };
     bench.sh("systemctl start mariadb");
     let task = |more: &str| {
@@ -70,7 +70,7 @@ fn a_password_for_root_locks_nobody_out_of_mariadb() {
 }
 
 #[test]
-fn postgresql_restores_all_or_nothing() {
+fn postgresql_restores_are_atomic() {
     let Some(bench) = Bench::new(&tests::hosts::SERVICES) else { return };
     let psql =
         |sql: &str| bench.sh(&format!("cd /; su postgres -c \"psql -Atqc \\\"{sql}\\\" shop\""));

@@ -14,7 +14,7 @@ fn assert_refused(bench: &Bench, tasks: &str, words: &str) {
 }
 
 #[test]
-fn devices_with_data_are_taken_only_by_force() {
+fn devices_with_data_are_used_only_with_force() {
     let Some(bench) = Bench::new(&["lvm2", "parted", "e2fsprogs"]) else { return };
     // Loop devices are shared with this machine, so an interrupted test may have left one attached.
     bench.sh("losetup -d /dev/loop7 2>/dev/null || true");
@@ -69,7 +69,7 @@ fn devices_with_data_are_taken_only_by_force() {
 }
 
 #[test]
-fn what_is_mounted_is_what_was_declared() {
+fn mounts_match_their_declarations() {
     let Some(bench) = Bench::new(&["e2fsprogs"]) else { return };
     bench.sh("mkdir -p /mnt/data /srv/old /srv/new/in; touch /srv/old/old /srv/new/new");
     let data = |source: &str| {
@@ -100,7 +100,7 @@ fn what_is_mounted_is_what_was_declared() {
 }
 
 #[test]
-fn trees_go_without_what_is_mounted_in_them() {
+fn trees_are_removed_without_their_nested_mounts() {
     let Some(bench) = Bench::new(&["rsync"]) else { return };
     bench.sh("mkdir -p /srv/app/releases/1/uploads /srv/share /srv/from; echo precious >/srv/share/photo; useradd -m dora");
     bench.sh("mkdir -p /home/dora/share; chown dora: /home/dora/share");

@@ -28,7 +28,7 @@ const SITE: &str = r#"
 "#;
 
 #[test]
-fn what_shuts_ssh_out_is_put_back() {
+fn changes_that_block_ssh_are_rolled_back() {
     let Some(hosts) = Hosts::for_case(1, &["iptables"]) else { return };
     let folder = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
@@ -129,7 +129,7 @@ const FIREWALLS: &str = r#"
 "#;
 
 #[test]
-fn every_firewall_lets_in_again_whom_it_shut_out() {
+fn every_firewall_rolls_back_a_lockout() {
     let Some(hosts) = Hosts::for_case(1, &["firewalld", "ufw"]) else { return };
     let folder = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();

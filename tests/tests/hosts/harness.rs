@@ -6,7 +6,7 @@ use tests::hosts::CAROLS_PASSWORD;
 use tests::tree::State;
 
 #[test]
-fn hosts_are_what_they_promise() {
+fn hosts_match_their_specification() {
     let Some(hosts) = Hosts::for_case(2, &[]) else { return };
     assert_eq!(hosts.sh(0, "systemctl is-system-running").trim(), "running");
     assert_eq!(hosts.sh(1, "hostname").trim(), "node-1");
@@ -47,7 +47,7 @@ fn hosts_are_what_they_promise() {
 }
 
 #[test]
-fn a_state_differs_only_by_what_was_done() {
+fn state_diff_shows_only_actual_changes() {
     let Some(hosts) = Hosts::for_case(1, &[]) else { return };
     let before = State::of(&hosts, 0, &[]);
     hosts.sh(0, "cat /etc/passwd; systemctl list-units");
@@ -65,7 +65,7 @@ fn a_state_differs_only_by_what_was_done() {
 }
 
 #[test]
-fn sets_do_not_meet_and_leave_nothing() {
+fn host_sets_are_isolated_and_cleaned_up() {
     let Some(first) = Hosts::for_case(1, &[]) else { return };
     let second = Hosts::for_case(1, &[]).unwrap();
     assert_ne!(first.address(0), second.address(0));

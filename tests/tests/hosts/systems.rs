@@ -283,7 +283,7 @@ fn a_masked_unit_is_disabled_and_mount_options_are_restored() {
 }
 
 #[test]
-fn what_goes_on_alone_survives_a_lost_connection() {
+fn detached_work_survives_a_lost_connection() {
     let Some(bench) = Bench::new(&[]) else { return };
     let start = r#"
 - shell: sleep 6; echo done >/root/late
@@ -310,7 +310,7 @@ fn what_goes_on_alone_survives_a_lost_connection() {
 }
 
 #[test]
-fn questions_are_asked_at_a_terminal() {
+fn prompts_work_at_a_terminal() {
     let folder = tempfile::tempdir().unwrap();
     let site = "- hosts: localhost\n  connection: local\n  gather_facts: false\n  vars_prompt:\n    - {name: word, prompt: Which word, private: false}\n\
                 \x20   - {name: secret, prompt: And the secret, private: true}\n  tasks:\n    - copy: {dest: \"{{ playbook_dir }}/said\", content: \"{{ word }} {{ secret }}\"}\n";

@@ -202,7 +202,7 @@ fn selected_moments() -> Vec<usize> {
 }
 
 #[test]
-fn whatever_fails_on_the_way_each_task_is_done_once() {
+fn each_task_runs_once_despite_bus_faults() {
     let Some(mut fleet) = Fleet::new() else { return };
     let moments = selected_moments();
     eprintln!("moments (ENGINE_FAULTS): {moments:?}");

@@ -69,7 +69,7 @@ const SEARCHED_PATHS: &str =
     "/var/lib/engine /var/log /run /tmp /var/tmp /root/.cache plan.json done.html";
 
 #[test]
-fn secrets_are_shown_to_nobody() {
+fn secrets_are_never_shown() {
     let (part, of) = tests::part();
     // Split the modules between two hosts to halve the run time.
     let count = if of == 1 { 2 } else { 1 };

@@ -84,7 +84,7 @@ const TASKS: &str = r#"
 "#;
 
 #[test]
-fn the_full_agent_goes_on_with_plans_and_runs_where_the_core_agent_stopped() {
+fn full_agent_continues_plans_and_runs_of_the_core_agent() {
     let Some(desk) = Fixture::new() else { return };
     desk.begin("\n    - stat: {path: /srv}");
     for _ in 0..2 {
@@ -148,7 +148,7 @@ fn a_run_that_fails_before_and_after_a_handover_is_resumed() {
 }
 
 #[test]
-fn tasks_may_spoil_the_folder_of_the_agent_but_a_damaged_one_is_not_started() {
+fn damaged_agent_is_not_started_after_tasks_alter_its_directory() {
     let Some(desk) = Fixture::new() else { return };
     for spoils in [
         "rm -r .cache/engine",
@@ -169,7 +169,7 @@ fn tasks_may_spoil_the_folder_of_the_agent_but_a_damaged_one_is_not_started() {
 }
 
 #[test]
-fn the_lock_and_the_way_back_in_outlast_a_handover() {
+fn lock_and_lockout_rollback_survive_a_handover() {
     let Some(desk) = Fixture::new() else { return };
     desk.begin(
         "

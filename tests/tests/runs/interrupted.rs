@@ -258,7 +258,7 @@ impl Disturbed<'_> {
 }
 
 #[test]
-fn whatever_breaks_an_apply_off_the_next_one_ends_as_if_nothing_had() {
+fn apply_converges_after_any_interruption() {
     let moments = selected_moments();
     let count = HOSTS.min(moments.len());
     let Some(hosts) = Hosts::for_case(count, &["cron"]) else { return };

@@ -259,7 +259,7 @@ fn a_pin_that_one_task_installs_applies_to_the_next() {
 }
 
 #[test]
-fn apt_installs_whatever_becomes_of_its_hook() {
+fn apt_installs_even_if_its_hook_fails() {
     let Some(hosts) = Hosts::for_case(1, &[]) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
@@ -298,7 +298,7 @@ echo 'deb [trusted=yes] file:/srv/repository ./' >/etc/apt/sources.list.d/own.li
 apt-get -qq -o Dir::Etc::sourcelist=sources.list.d/own.list -o Dir::Etc::sourceparts=- -o APT::Get::List-Cleanup=0 update"#;
 
 #[test]
-fn a_host_that_has_a_package_tells_what_it_will_bring_to_a_new_one() {
+fn host_with_a_package_provides_its_file_list_to_a_new_host() {
     let Some(hosts) = Hosts::for_case(2, &[]) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
@@ -430,7 +430,7 @@ fn tasks_for(module: &str, names: &[&str], singly: bool) -> String {
 }
 
 #[test]
-fn a_plan_asks_dnf_for_all_packages_at_once_and_tells_each_task_its_own() {
+fn plan_resolves_all_dnf_packages_once_and_attributes_them_to_tasks() {
     let Some(hosts) = Hosts::for_case(1, &RPM) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();

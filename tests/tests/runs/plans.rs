@@ -117,7 +117,7 @@ const SERVICE: &str = r#"
 "#;
 
 #[test]
-fn a_service_that_is_no_longer_declared_goes() {
+fn undeclared_service_is_removed() {
     let Some(hosts) = Hosts::for_case(2, &[]) else { return };
     let folder = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();

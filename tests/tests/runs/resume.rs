@@ -135,7 +135,7 @@ const SLOW: &str = r#"
 "#;
 
 #[test]
-fn a_run_that_goes_on_is_not_resumed() {
+fn live_run_is_not_resumed() {
     let Some(hosts) = Hosts::for_case(1, &[]) else { return };
     let folder = folder(&hosts.inventory("ubuntu"), SLOW);
     let apply = |more: &[&str]| {

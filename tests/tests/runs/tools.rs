@@ -111,7 +111,7 @@ fn molecule_tests_a_role() {
 }
 
 #[test]
-fn ansible_runner_hears_of_every_event() {
+fn ansible_runner_receives_every_event() {
     if std::env::var("ENGINE_TESTS").is_ok_and(|wish| wish == "local") {
         return;
     }
@@ -148,7 +148,7 @@ fn ansible_runner_hears_of_every_event() {
 }
 
 #[test]
-fn testinfra_looks_at_hosts() {
+fn testinfra_inspects_hosts() {
     if std::env::var("ENGINE_TESTS").is_ok_and(|wish| wish == "local") {
         return;
     }

@@ -305,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn names_with_numbers_are_families() {
+    fn numbered_names_form_groups() {
         for (name, group) in [
             ("web-1", Some("web")),
             ("web2", Some("web")),
@@ -318,13 +318,13 @@ mod tests {
     }
 
     #[test]
-    fn machines_that_do_not_run_are_named() {
+    fn stopped_machines_are_reported() {
         let text = "1,a,metadata,provider,libvirt\n1,a,state,running\n1,b,state,poweroff\n1,b,state-human-short,poweroff\n2,c,state,not_created\n";
         assert_eq!(stopped_machines(text), [("b", "poweroff"), ("c", "not_created")]);
     }
 
     #[test]
-    fn the_private_address_is_not_the_way_out() {
+    fn private_address_is_not_the_nat_address() {
         let answer = "bridge docker0\ndefault via 10.0.2.2 dev eth0 proto dhcp src 10.0.2.15 metric 100\n\
             2: eth0    inet 10.0.2.15/24 brd 10.0.2.255 scope global dynamic eth0\\       valid_lft 86282sec\n\
             3: docker0    inet 172.17.0.1/16 scope global docker0\\       valid_lft forever\n\

@@ -29,7 +29,7 @@ fn page(number: u32, next: &str) -> String {
 }
 
 #[test]
-fn instances_come_page_by_page() {
+fn instances_are_paginated() {
     let folder = tempfile::tempdir().unwrap();
     let (url, asked) =
         serve(|_, body| match (body.contains("NextToken=two"), body.contains("Value.1=i-9")) {
@@ -65,7 +65,7 @@ fn instances_come_page_by_page() {
 }
 
 #[test]
-fn a_service_that_refuses_says_why() {
+fn service_errors_are_reported() {
     let folder = tempfile::tempdir().unwrap();
     let refusal = |code: &str| {
         let body = format!(
@@ -98,7 +98,7 @@ fn a_service_that_refuses_says_why() {
 }
 
 #[test]
-fn a_busy_service_is_asked_again() {
+fn busy_service_is_retried() {
     let folder = tempfile::tempdir().unwrap();
     let tries = Mutex::new(0);
     let (url, asked) = serve(move |_, _| {
@@ -114,7 +114,7 @@ fn a_busy_service_is_asked_again() {
 }
 
 #[test]
-fn answers_are_kept_where_the_file_asks_for_it() {
+fn responses_are_cached_if_configured() {
     let folder = tempfile::tempdir().unwrap();
     let kept = folder.path().join("cache");
     let (url, asked) = serve(|_, _| (200, page(1, "")));
@@ -139,7 +139,7 @@ fn answers_are_kept_where_the_file_asks_for_it() {
 }
 
 #[test]
-fn files_have_the_names_that_their_plugin_wants() {
+fn file_names_must_match_their_plugin() {
     let folder = tempfile::tempdir().unwrap();
     let (url, asked) = serve(|_, _| (200, page(1, "")));
     let path = folder.path().join("aws.yml");
@@ -165,7 +165,7 @@ const STATE: &str = r#"{"version": 4, "terraform_version": "1.11.4", "serial": 3
    "instances": [{"attributes": {"name": "all_shops", "children": ["shop"], "variables": {"tax": "7"}}}]}]}"#;
 
 #[test]
-fn machines_of_a_state() {
+fn hosts_from_terraform_state() {
     let folder = folder(&[("terraform.tfstate", STATE)]);
     let read = |name: &str, text: String| {
         fs::write(folder.path().join(name), text).unwrap();
@@ -220,7 +220,7 @@ fn machines_of_a_state() {
 }
 
 #[test]
-fn states_come_over_http_and_from_buckets() {
+fn state_is_read_over_http_and_from_buckets() {
     let folder = tempfile::tempdir().unwrap();
     let (url, asked) = serve(|target, _| match target {
         "/states/prod.tfstate" | "/state" => (200, STATE.into()),
@@ -252,7 +252,7 @@ fn states_come_over_http_and_from_buckets() {
 
 /// The responses follow the Docker Engine API 1.50 documentation.
 #[test]
-fn containers_of_an_engine() {
+fn docker_containers() {
     let folder = tempfile::tempdir().unwrap();
     let (url, _) = serve(|target, _| {
         let one = |id: &str, name: &str, running: bool| {
@@ -297,7 +297,7 @@ fn containers_of_an_engine() {
 
 /// The responses follow <https://docs.hetzner.cloud>.
 #[test]
-fn servers_of_hetzner() {
+fn hetzner_servers() {
     let folder = tempfile::tempdir().unwrap();
     let (url, asked) = serve(|target, _| {
         let server = |id: u32, status: &str| {
@@ -357,7 +357,7 @@ fn servers_of_hetzner() {
 }
 
 #[test]
-fn databases_of_amazon() {
+fn aws_databases() {
     let folder = tempfile::tempdir().unwrap();
     let (url, _) = serve(|_, body| {
         let one = |name: &str, status: &str| {

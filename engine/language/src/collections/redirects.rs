@@ -124,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn follows_what_collections_say() {
+    fn follows_collection_redirects() {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let folder = dir.path().join("collections/ansible_collections/its/own/meta");
         std::fs::create_dir_all(&folder).expect("made");

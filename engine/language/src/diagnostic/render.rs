@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn colours_are_only_added() {
+    fn colours_do_not_change_the_text() {
         let error =
             Diagnostic::input("bad").at(&place("a: b", 1, 4, 1)).label("here").hint("fix it");
         let coloured = error.render(true);
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn odd_places_do_not_break_it() {
+    fn unusual_locations_are_rendered() {
         let drawn = |text: &str, line, column, length| {
             let lines = Diagnostic::input("x")
                 .at(&place(text, line, column, length))
@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn several_errors_are_parted_and_repeated_ones_shown_once() {
+    fn errors_are_separated_and_deduplicated() {
         let error = Diagnostic::input("one");
         let other = Diagnostic::input("two\u{7}").label("why").note("");
         insta::assert_snapshot!(render_all(&[error.clone(), other, error], false), @r"

@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_folder_itself_is_meant() {
+    fn matches_only_the_directory_itself() {
         let text = "cp /src/a /usr/src/b /src2 '/src' //src x=/src:/src/src /src.d";
         assert_eq!(
             moved(text, "/src", "/b/1"),

@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn texts_are_read_as_people_save_them() {
+    fn decodes_common_text_encodings() {
         let wide = |mark: &[u8], unit: fn(u16) -> [u8; 2]| -> Vec<u8> {
             mark.iter().copied().chain("a: ä🦀\n".encode_utf16().flat_map(unit)).collect()
         };
@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_text_is_told_apart() {
+    fn binary_content_is_detected() {
         assert_eq!(decode_text(b"ok\xe4".to_vec()), Err(DecodeError::Utf8(b"ok\xe4".to_vec(), 2)));
         assert_eq!(
             decode_text(b"\xff\xfea".to_vec()),

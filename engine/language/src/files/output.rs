@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn a_program_that_never_stops_printing_is_ended() {
+    fn program_with_endless_output_is_killed() {
         assert!(shell("yes").unwrap_err().to_string().contains("128 MiB"));
         assert!(shell("yes & wait").unwrap_err().to_string().contains("128 MiB"));
     }

@@ -300,7 +300,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn files_are_as_the_plan_leaves_them() {
+    fn files_reflect_planned_changes() {
         let folder = tempfile::tempdir().unwrap();
         let at = |name: &str| folder.path().join(name);
         std::fs::write(at("old"), "old").unwrap();

@@ -215,7 +215,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_repository_has_one_address() {
+    fn repository_urls_are_normalised() {
         for url in [
             "https://github.com/org/shop",
             "https://github.com/org/shop.git",
@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn a_checkout_knows_its_commit() {
+    fn reads_the_commit_of_a_checkout() {
         let dir = tempfile::tempdir().unwrap();
         let git = |words: &[&str]| {
             let mut line = std::process::Command::new("git");
@@ -270,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_does_not_depend_on_the_folder() {
+    fn name_does_not_depend_on_the_directory() {
         let dir = tempfile::tempdir().unwrap();
         let clone = |folder: &str, config: &str| {
             let root = dir.path().join(folder);
@@ -305,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn worktrees_are_their_repository() {
+    fn worktrees_belong_to_their_repository() {
         let dir = tempfile::tempdir().unwrap();
         let at = |name: &str| dir.path().join(name);
         std::fs::create_dir_all(at("main/.git/worktrees/side")).unwrap();

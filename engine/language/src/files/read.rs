@@ -128,7 +128,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reading_says_what_is_wrong() {
+    fn read_errors_state_the_cause() {
         let folder = tempfile::tempdir().unwrap();
         let at = |name: &str| folder.path().join(name);
         fs::write(at("site.yaml"), "\u{feff}a: 1\nä: 2").unwrap();

@@ -15,7 +15,7 @@ fn call(kind: Kind, name: &str, args: &[Value], answers: &mut Answers<'_>) -> Re
 }
 
 #[test]
-fn finds_and_runs_them() {
+fn plugins_are_found_and_run() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let filters = "import os\nprint('noise')\nos.system('echo noise')\n\
         class FilterModule:\n  def filters(self):\n    return {'twice': lambda x: x * 2, 'win_splitdrive': lambda x: {1: (x, {2}), 'n': None}, 'boom': self.boom}\n\

@@ -151,7 +151,7 @@ fn unknowns() -> Arc<dyn Scope> {
 }
 
 #[test]
-fn what_depends_on_the_unknown_is_unknown() {
+fn unknown_values_propagate() {
     let unknown = [
         "{{ u|upper }}",
         "a{{ r }}",
@@ -185,7 +185,7 @@ fn what_depends_on_the_unknown_is_unknown() {
 }
 
 #[test]
-fn what_does_not_stays_known() {
+fn independent_values_stay_known() {
     let known = [
         ("{{ k }}", "known"),
         ("{{ r.rc }}", "0"),
@@ -208,7 +208,7 @@ fn what_does_not_stays_known() {
 }
 
 #[test]
-fn unknown_goes_no_higher_than_it_must() {
+fn unknown_values_affect_only_their_own_part() {
     let node = yaml("{a: '{{ u }}', b: ['{{ k }}', 'x{{ u }}'], c: '{{ r }}'}");
     let got = Templates::new().value(&node, &unknowns()).unwrap();
     assert_eq!(
@@ -218,7 +218,7 @@ fn unknown_goes_no_higher_than_it_must() {
 }
 
 #[test]
-fn variables_of_unknowns_are_unknown_each_time() {
+fn variables_derived_from_unknowns_stay_unknown() {
     let mut names: IndexMap<String, Binding> =
         [("u".to_owned(), Binding::Value(Value::unknown("u")))].into();
     names.insert("v".into(), Binding::Source(written("x{{ u }}")));
@@ -253,7 +253,7 @@ fn secrets_taint_what_they_touch() {
 }
 
 #[test]
-fn what_was_decrypted_is_known_to_have_been() {
+fn decrypted_values_are_recorded() {
     let sealed = "$ANSIBLE_VAULT;1.1;AES256\n61";
     let scope = data([
         ("s", Value::str("pw").into_sealed(sealed.into())),
@@ -317,7 +317,7 @@ fn variables_render_on_use_and_keep_their_type() {
 }
 
 #[test]
-fn what_is_not_defined_is_neither_selected_nor_rejected() {
+fn undefined_items_are_neither_selected_nor_rejected() {
     let scope = scope("{rows: [{n: a}, {n: b, lit: true}], late: [{n: a, lit: '{{ missing }}'}]}");
     for text in [
         "rows|selectattr('lit')",
@@ -476,7 +476,7 @@ fn a_missing_variable_of_another_host_names_the_host() {
 }
 
 #[test]
-fn places_are_exact() {
+fn error_locations_are_exact() {
     let text = "a: \"x {{ ok }} {{ gone }}\"\nb: >-\n  {{ ok }}\n  and {{ ok }}{{ gone }}\nc: |\n  {% for x in ok %}\n  {{ x.gone }} {{ x | uper }}\n  {% endfor %}\nd: ok == 1 and gone\n";
     let scope = scope("{ok: [{a: 1}]}");
     let node = yaml(text);
@@ -494,7 +494,7 @@ fn places_are_exact() {
 }
 
 #[test]
-fn plugins_of_users_keep_what_is_secret_or_unknown() {
+fn user_plugins_preserve_secret_and_unknown_values() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     std::fs::create_dir(dir.path().join("filter_plugins")).expect("made");
     let text = "class FilterModule:\n  def filters(self):\n    return {'twice': lambda x: x * 2}\n";
@@ -515,7 +515,7 @@ fn plugins_of_users_keep_what_is_secret_or_unknown() {
 }
 
 #[test]
-fn what_is_not_known_leaves_gaps_in_texts() {
+fn unknown_values_leave_gaps_in_strings() {
     let sketch = |text: &str| Templates::new().sketch(&written(text), &unknowns());
     for (text, wanted) in [
         ("port={{ u }}\nhost={{ k }}\n", Some("port=(known after apply)\nhost=known\n")),

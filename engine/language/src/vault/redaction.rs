@@ -151,7 +151,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn short_secrets_are_covered_where_they_are_whole_values() {
+    fn short_secrets_are_redacted_only_as_whole_values() {
         let cover = Redaction::of([&Value::str("abc").into_secret()], &Vault::default());
         assert!(cover.repeats("abc") && !cover.repeats("abcd"));
         assert_eq!(cover.text("abc"), "abc");
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_is_covered_however_it_is_quoted() {
+    fn secret_is_redacted_in_any_quoting() {
         let secret = "it's \"so\" \\ é";
         let cover = Redaction::of([&Value::str(secret).into_secret()], &Vault::default());
         for said in [

@@ -138,7 +138,7 @@ mod tests {
     use protocol::value::Map;
 
     #[test]
-    fn ways_into_a_file() {
+    fn paths_into_a_file() {
         let file = Value::map([("a", Value::list([Value::Int(1), Value::str("x")]))]);
         assert_eq!(value_at(&file, "[\"a\"][1]"), Some(Value::str("x")));
         assert_eq!(

@@ -36,7 +36,7 @@ fn nowhere() -> Place {
 }
 
 #[test]
-fn opens_what_ansible_vault_made() {
+fn decrypts_ansible_vault_output() {
     let vault = Vault::new(vec![secret("default", "geheim"), secret("prod", "anders")]);
     for (text, plain) in [(PLAIN_ID, "hello secret\n"), (PROD, "hello secret\n"), (EMPTY, "")] {
         assert_eq!(&*vault.text(text, &nowhere()).unwrap(), plain);
@@ -76,7 +76,7 @@ fn writes_what_ansible_vault_writes() {
 }
 
 #[test]
-fn says_why_it_does_not_open() {
+fn decryption_errors_state_the_cause() {
     let wrong = Vault::new(vec![secret("dev", "falsch")]);
     let error = wrong.open(PROD, &nowhere()).unwrap_err();
     assert_eq!(error.summary, "none of the vault passwords can decrypt this");
@@ -110,7 +110,7 @@ fn says_why_it_does_not_open() {
 }
 
 #[test]
-fn passwords_come_from_files_scripts_and_questions() {
+fn passwords_come_from_files_scripts_and_prompts() {
     use std::os::unix::fs::PermissionsExt;
     let folder = tempfile::tempdir().unwrap();
     let file = |name: &str, text: &str, mode: u32| {

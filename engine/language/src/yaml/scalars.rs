@@ -111,7 +111,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn scalars_mean_what_pyyaml_says() {
+    fn scalars_resolve_as_in_pyyaml() {
         let table = [
             ("", "Null"),
             ("~", "Null"),

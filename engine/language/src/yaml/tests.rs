@@ -10,7 +10,7 @@ fn shown(text: &str) -> String {
 }
 
 #[test]
-fn values_are_those_of_ansible() {
+fn values_match_ansible() {
     let table = [
         ("", ""),
         ("# only a comment\n", ""),
@@ -77,7 +77,7 @@ fn marks_survive() {
 }
 
 #[test]
-fn places_count_characters_from_one() {
+fn columns_count_characters_from_one() {
     let documents = read("ä: x\nb:\n  - 'ö' # c\n  - k: v\n");
     let node = &documents.nodes[0];
     let at = |n: &Node| (n.place().line, n.place().column, n.place().length);
@@ -118,7 +118,7 @@ fn failure(text: &str) -> Box<crate::diagnostic::Diagnostic> {
 }
 
 #[test]
-fn errors_say_where_and_what_to_do() {
+fn errors_have_a_location_and_a_hint() {
     let table = [
         (
             "a: 1\nb: {{ x }}\n",
@@ -181,7 +181,7 @@ fn errors_say_where_and_what_to_do() {
 }
 
 #[test]
-fn a_text_may_be_broken_before_a_tag_that_the_parser_cannot_take() {
+fn syntax_error_before_an_unsupported_tag_is_reported() {
     for text in ["{a: [{{1, 2]}}!va, 2]}\n", "{\"a\": {\"b\": [{{1, 2]}}!va, 2]}}!vault |\n"] {
         let error = failure(text);
         assert_eq!(

@@ -352,7 +352,7 @@ mod tests {
     use super::parses_as_non_string;
 
     #[test]
-    fn text_that_would_be_read_as_another_type_is_known() {
+    fn ambiguous_strings_are_detected() {
         for text in [
             "no",
             "1_000",

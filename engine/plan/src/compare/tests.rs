@@ -70,7 +70,7 @@ fn told(saved: Vec<Row>, found: Vec<Row>) -> Vec<String> {
 }
 
 #[test]
-fn the_same_is_no_deviation_and_the_unknown_may_become_known() {
+fn identical_or_newly_known_values_are_no_deviation() {
     assert!(
         told(
             vec![row(vec![field("mode", "1", Some("2"))])],
@@ -108,7 +108,7 @@ fn the_same_is_no_deviation_and_the_unknown_may_become_known() {
 }
 
 #[test]
-fn where_lists_are_fetched_first_a_newer_version_is_as_planned() {
+fn newer_version_is_accepted_after_a_list_update() {
     let package = |name: &str, action, version: &str| {
         let after = Some(version).filter(|version| !version.ends_with(" or newer"));
         let fields = vec![PlannedField { after: version.into(), ..field("version", "0.9", after) }];
@@ -152,7 +152,7 @@ fn where_lists_are_fetched_first_a_newer_version_is_as_planned() {
 }
 
 #[test]
-fn every_difference_is_told() {
+fn every_difference_is_reported() {
     let saved = || vec![row(vec![field("mode", "1", Some("2"))])];
     assert_eq!(
         told(saved(), vec![row(vec![field("mode", "9", Some("2"))])]),
@@ -199,7 +199,7 @@ fn change(
 }
 
 #[test]
-fn a_command_runs_unless_what_it_makes_is_there() {
+fn command_runs_unless_its_output_exists() {
     let command = |name: &str| Row {
         changes: vec![PlannedChange {
             brought_by: Some("`init`".into()),
@@ -216,7 +216,7 @@ fn a_command_runs_unless_what_it_makes_is_there() {
 }
 
 #[test]
-fn what_something_else_was_to_bring_may_be_there_and_nothing_else() {
+fn only_predicted_side_effects_are_accepted() {
     use Action::{Create, Delete, Update};
     let found = |planned: &[PlannedChange], now: &[PlannedChange]| {
         let row =
@@ -253,7 +253,7 @@ fn what_something_else_was_to_bring_may_be_there_and_nothing_else() {
 }
 
 #[test]
-fn tasks_of_an_unknown_include_are_nothing_new() {
+fn tasks_of_an_unknown_include_are_no_deviation() {
     let unknown = Row {
         status: Status::Unknown,
         changed: Changed::Unknown,

@@ -37,14 +37,14 @@ mod tests {
     }
 
     #[test]
-    fn files_are_the_roles_before_the_neighbours() {
+    fn role_files_take_precedence_over_sibling_files() {
         let dirs = [PathBuf::from("/p"), PathBuf::from("/r/tasks")];
         let found = folders("files", [Path::new("/r")], &dirs, Some(Path::new("/p")));
         assert_eq!(written(&found), "/r/files /r /r/tasks/files /r/tasks /p/files /p");
     }
 
     #[test]
-    fn tasks_are_the_neighbours_before_the_roles() {
+    fn sibling_tasks_take_precedence_over_role_tasks() {
         let dirs = [PathBuf::from("/p"), PathBuf::from("/r/tasks/deep")];
         let found = task_folders(Some(Path::new("/r")), &dirs, Path::new("/p"));
         assert_eq!(written(&found), "/r/tasks/deep /r/tasks /r /p/tasks /p");

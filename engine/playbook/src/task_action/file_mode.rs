@@ -54,7 +54,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mode_without_its_zero_is_told() {
+    fn mode_without_leading_zero_warns() {
         let told = |written, mode| {
             Some(format!(
                 "`mode: {written}` is a decimal number, so the mode is {mode} write `mode: \"{written:0>4}\"`"

@@ -81,7 +81,7 @@ async fn an_agent_of_another_version_is_refused() {
 }
 
 #[tokio::test]
-async fn answers_find_their_requests() {
+async fn responses_are_matched_to_requests() {
     let (agent, mut far) = pair(Contents::default(), 0).await;
     assert_eq!(agent.user, "app");
     // Use the same ID twice, since each caller picks its own IDs.
@@ -103,7 +103,7 @@ async fn answers_find_their_requests() {
 }
 
 #[tokio::test]
-async fn changes_that_are_told_early_come_first() {
+async fn streamed_changes_come_first() {
     let (agent, mut far) = pair(Contents::default(), 0).await;
     let answer = agent.ask(request(3)).await.unwrap();
     let ToAgent::Run(request) = far.hear().await else { panic!("no request") };
@@ -123,7 +123,7 @@ async fn changes_that_are_told_early_come_first() {
 }
 
 #[tokio::test]
-async fn small_contents_come_together() {
+async fn small_blobs_are_batched() {
     let contents = Contents::default();
     let known = ["a", "b"].map(|text| contents.keep(text.into()));
     let large = contents.keep(vec![0; messages::MAX_BATCHED_BLOB_BYTES as usize + 1]);
@@ -141,7 +141,7 @@ async fn small_contents_come_together() {
 }
 
 #[tokio::test]
-async fn content_goes_in_pieces() {
+async fn content_is_sent_in_chunks() {
     let contents = Contents::default();
     let sizes =
         [0, 1, MAX_CONTENT_CHUNK_BYTES, MAX_CONTENT_CHUNK_BYTES + 1, 2 * MAX_CONTENT_CHUNK_BYTES];
@@ -165,7 +165,7 @@ async fn content_goes_in_pieces() {
 }
 
 #[tokio::test]
-async fn a_lost_connection_is_told_to_all_who_wait() {
+async fn lost_connection_fails_all_waiters() {
     for (code, summary) in [
         (255, "connection to web lost"),
         (137, "the agent on web was killed"),
@@ -187,7 +187,7 @@ async fn a_lost_connection_is_told_to_all_who_wait() {
 }
 
 #[tokio::test]
-async fn what_an_agent_that_breaks_off_has_not_begun_can_be_asked_again() {
+async fn unstarted_requests_of_a_dead_agent_can_be_retried() {
     let (agent, mut far) = pair(Contents::default(), 1).await;
     let (one, two) = (agent.ask(request(7)).await.unwrap(), agent.ask(request(8)).await.unwrap());
     let ToAgent::Run(at_work) = far.hear().await else { panic!("no request") };
@@ -201,7 +201,7 @@ async fn what_an_agent_that_breaks_off_has_not_begun_can_be_asked_again() {
 }
 
 #[tokio::test]
-async fn a_stop_kills_what_still_runs() {
+async fn stop_kills_running_programs() {
     let (agent, mut far) = pair(Contents::default(), 0).await;
     let _answer = agent.ask(request(1)).await.unwrap();
     far.hear().await;
@@ -213,7 +213,7 @@ async fn a_stop_kills_what_still_runs() {
 }
 
 #[tokio::test]
-async fn a_dropped_agent_sees_its_end() {
+async fn dropped_agent_receives_end_of_input() {
     let (agent, mut far) = pair(Contents::default(), 0).await;
     drop(agent);
     assert_eq!(far.from.read(&mut [0]).await.unwrap(), 0);

@@ -145,7 +145,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn facts_are_those_of_the_user_to_come() {
+    fn facts_describe_the_planned_user() {
         let text = |text: &str| Value::str(text);
         let facts = || {
             [

@@ -330,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn lines() {
+    fn command_lines() {
         let line = |user: &Become| Escalation::new("web", user).unwrap().wrap("echo 'x'");
         let sudo = line(&become_user("sudo", None));
         assert!(sudo.ends_with(r#"; exec sudo -H -S -n -S -p '[engine asks for the sudo password]' -u app -- sh -c "$b""#), "{sudo}");
@@ -396,7 +396,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_the_user_runs_the_script_at_once() {
+    fn no_escalation_if_already_the_target_user() {
         let own = std::process::Command::new("id").arg("-un").output().unwrap();
         let user = Become {
             user: String::from_utf8(own.stdout).unwrap().trim().into(),
@@ -409,7 +409,7 @@ mod tests {
     }
 
     #[test]
-    fn refusals_are_told() {
+    fn refusals_are_reported() {
         let table = [
             ("sudo: a password is required\n", 1, "sudo needs a password for `app` on web"),
             (

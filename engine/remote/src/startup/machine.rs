@@ -80,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn this_machine_is_known_by_its_name() {
+    fn local_machine_is_identified_by_name() {
         let uname = rustix::system::uname();
         let name =
             format!("{} {}", uname.sysname().to_string_lossy(), uname.machine().to_string_lossy());

@@ -214,7 +214,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn folders_are_no_commands() {
+    fn directories_are_not_commands() {
         let program = Program::at(Path::new("/engine"));
         for (given, kept) in [
             ("/opt/tmp", Some("/opt/tmp")),
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn an_agent_at_hand_goes_in_place_of_the_program_unless_it_is_older() {
+    fn available_agent_is_preferred_unless_older() {
         let dir = tempfile::tempdir().unwrap();
         let (program, agent) = (
             dir.path().join("engine"),
@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn agents_for_other_machines_lie_beside_the_program() {
+    async fn agents_for_other_platforms_are_found_beside_the_program() {
         let dir = tempfile::tempdir().unwrap();
         let program = Program::at(&dir.path().join("engine"));
         std::fs::write(&program.path, "own").unwrap();

@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn less_is_sent_where_the_link_is_slow() {
+    fn slow_links_use_more_compression() {
         let (link, size) = (Arc::new(Link::new(false)), frame().len());
         let sent = || Compression::new(link.clone()).frame(frame()).len();
         assert!(sent() < size / 10, "nobody knows yet");
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn what_does_not_shrink_is_left_alone_for_a_while() {
+    fn incompressible_data_pauses_compression() {
         let mut compression = Compression::new(Arc::new(Link::new(false)));
         let noise = (0..MAX_CONTENT_CHUNK_BYTES as u64 / 8)
             .flat_map(|n| n.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_pow(3).to_le_bytes());

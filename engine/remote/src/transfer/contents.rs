@@ -160,7 +160,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn content_comes_back_by_its_hash() {
+    fn content_is_retrieved_by_hash() {
         let contents = Contents::default();
         let hash = contents.keep(b"abc".to_vec());
         assert_eq!(hash, "6437b3ac38465133ffb63b75273a8db548c558465d79db03fd359c6cd5bd9d85");
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn the_same_content_is_found_wherever_it_is_left() {
+    fn identical_content_is_found_at_any_path() {
         let dir = tempfile::tempdir().unwrap();
         let [one, other] = ["one", "other"].map(|name| dir.path().join(name));
         [&one, &other].into_iter().for_each(|path| std::fs::write(path, "same").unwrap());

@@ -90,7 +90,7 @@ mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 
     #[tokio::test]
-    async fn made_once_and_again_after_an_error() {
+    async fn computed_once_and_retried_after_an_error() {
         static MADE: AtomicUsize = AtomicUsize::new(0);
         let make = || async {
             tokio::task::yield_now().await;

@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_log_has_what_was_said() {
+    fn log_contains_the_output() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let console = Console { user: "me".into(), ..Console::logging(file.path()).unwrap() };
         console.append_to_log("INFO", "\n\x1b[32mok: [h]\x1b[0m\n");

@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn some_actions_tell_all() {
+    fn some_actions_print_their_full_result() {
         let holds = result(
             Status::Ok,
             Value::map([("msg", Value::str("it holds")), ("changed", false.into())]),
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn results_are_laid_out_as_wanted() {
+    fn results_use_the_configured_layout() {
         let map = || {
             Map::from_iter([(
                 "a".into(),
@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn json_reads_as_users_know_it() {
+    fn json_is_formatted_as_in_ansible() {
         let json = serde_json::json!({"b": [1, true], "a": "x\"y"});
         assert_eq!(to_one_line_json(&json), r#"{"a": "x\"y", "b": [1, true]}"#);
         assert_eq!(

@@ -106,7 +106,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn marks_are_as_ansible_runner_reads_them() {
+    fn markers_are_compatible_with_ansible_runner() {
         assert_eq!(encode_marker(&json!({})), "\x1b[Ke30=\x1b[4D\x1b[K");
         let long = encode_marker(&json!({"uuid": "x".repeat(80)}));
         assert!(

@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn results_stand_below_their_tasks() {
+    fn results_are_nested_under_their_tasks() {
         let output = JsonOutput::default();
         let send_event = |name: &str, data: Json| {
             let Json::Object(data) = data else { return };

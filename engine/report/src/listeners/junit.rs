@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn each_task_is_a_case() {
+    fn each_task_is_a_test_case() {
         insta::assert_snapshot!(report_with(JunitOptions::default()));
         let strict = JunitOptions {
             task_class: true,

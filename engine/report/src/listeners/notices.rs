@@ -160,7 +160,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_stayed_broken_is_named() {
+    fn only_unrecovered_failures_are_listed() {
         let notices = Notices {
             when: When::Failure,
             webhook: None,

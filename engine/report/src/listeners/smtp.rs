@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn letters_are_handed_over() {
+    fn emails_are_delivered() {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let port = listener.local_addr().expect("an address").port();
         let server = std::thread::spawn(move || {

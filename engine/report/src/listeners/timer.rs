@@ -28,7 +28,7 @@ impl Listener for Timer {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn time_is_told_in_parts() {
+    fn duration_is_split_into_units() {
         assert_eq!(
             super::format_run_time(93_784),
             "Playbook run took 1 days, 2 hours, 3 minutes, 4 seconds"

@@ -206,7 +206,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn logs_tell_whom_a_run_waits_for() {
+    fn logs_name_the_hosts_being_waited_for() {
         let (mut progress, mut tally) = (Progress::new(false), Tally::default());
         progress.set_host_count(2);
         for (host, task) in [("a", "Install"), ("b", "Install"), ("c", "Copy")] {

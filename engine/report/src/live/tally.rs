@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn hosts_that_came_to_the_same_share_a_line() {
+    fn hosts_with_the_same_result_share_a_line() {
         let mut tally = Tally::default();
         assert_eq!(tally.begin(&hosts(5)), Vec::<String>::new());
         for host in ["h5", "h1", "h3", "h2"] {
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn a_task_that_a_host_does_not_take_part_in_waits_for_nobody() {
+    fn task_does_not_wait_for_hosts_that_skip_it() {
         let mut tally = Tally::default();
         tally.begin(&hosts(2));
         assert_eq!(
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn one_host_is_told_at_once() {
+    fn single_host_is_printed_immediately() {
         let mut tally = Tally::default();
         tally.begin(&hosts(1));
         assert_eq!(

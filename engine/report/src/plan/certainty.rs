@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn the_tasks_that_leave_others_open_are_counted() {
+    fn tasks_that_cause_unknowns_are_counted() {
         let unknown = |name, register, reason| task(name, register, Status::Unknown, reason, &[]);
         let tasks = vec![
             task("Ask", Some("answer"), Status::Ok, "", &[(Action::Run, "command", "curl `x`")]),

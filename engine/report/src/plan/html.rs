@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_that_comes_from_hosts_can_run() {
+    fn host_data_cannot_run_scripts() {
         let plan = plan();
         let page =
             Page { plan: &plan, about: HOSTILE.into(), graph: None, timeline: None }.render();
@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn the_page_names_no_address() {
+    fn page_has_no_external_urls() {
         let own = format!("{PAGE}{STYLE}{}", SCRIPT.replace("http://www.w3.org/2000/svg", ""));
         for word in [
             "http:",

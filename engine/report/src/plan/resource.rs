@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_that_change_are_told_with_their_place() {
+    fn changed_lines_are_shown_with_their_position() {
         for (text, place, lines) in [
             ("@@ -1,2 +1,3 @@\n a\n b\n+c\n", Some("adds line 3 \"c\""), ""),
             ("@@ -4,3 +4,3 @@\n a\n-b\n+c\n d\n", Some("line 5"), "-b\n+c\n"),

@@ -65,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_was_marked_and_found_done_is_named() {
+    fn only_tentative_changes_that_proved_unnecessary_are_listed() {
         let planned = plan(&[("1", true), ("2", true), ("3", false)]);
         let done = plan(&[("1", false), ("2", true), ("3", false)]);
         assert_eq!(

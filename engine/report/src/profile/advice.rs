@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_done_one_by_one_is_told_where_it_takes_the_most() {
+    fn unbatched_calls_are_reported_by_cost() {
         let slow = |host: &str, each: u64| {
             (0..5)
                 .map(|at| span(host, "ansible.builtin.apt", 0, at * each, (at + 1) * each))
@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_said_of_little() {
+    fn small_savings_are_not_reported() {
         let quick = (0..20).map(|at| span("a", "apt", 0, at * 10, at * 10 + 10));
         assert!(
             advice_for(

@@ -351,7 +351,7 @@ mod tests {
     }
 
     #[test]
-    fn words_stand_between_braces() {
+    fn words_are_extracted_from_braces() {
         assert_eq!(
             words("include hostvars {{ a.b['c'] | d(1) }} x {% for h in groups %}{{ h }}"),
             ["a", "b", "c", "d", "for", "groups", "h", "in"]
@@ -360,7 +360,7 @@ mod tests {
     }
 
     #[test]
-    fn variables_lead_on() {
+    fn variables_are_followed_transitively() {
         let mut outlook = Dependencies::default();
         outlook.words.insert("peers".into(), ["all".into()].into());
         outlook.words.insert("all".into(), ["hostvars".into(), "peers".into()].into());

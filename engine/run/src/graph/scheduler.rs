@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn what_grows_stands_between_a_node_and_what_waits_for_it() {
+    fn added_nodes_run_before_dependent_nodes() {
         let mut dag = StableDiGraph::new();
         let [a, b, c] = ["a", "b", "c"].map(|n| dag.add_node(n));
         dag.add_edge(a, b, ());
@@ -278,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_makes_way_is_not_waited_for() {
+    fn yielding_node_is_not_waited_for() {
         let mut dag = StableDiGraph::new();
         let [a, b] = ["a", "b"].map(|n| dag.add_node(n));
         dag.add_edge(a, b, ());

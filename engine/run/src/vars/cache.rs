@@ -100,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn facts_are_kept_and_read_as_ansible_writes_them() {
+    fn cache_format_is_compatible_with_ansible() {
         let folder = tempfile::tempdir().unwrap();
         let cache =
             FactCache { folder: folder.path().to_path_buf(), prefix: "p_".into(), timeout: None };

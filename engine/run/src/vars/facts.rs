@@ -135,7 +135,7 @@ mod tests {
     use transport::container::{ContainerConnection, ContainerVariables};
 
     #[test]
-    fn hosts_do_not_say_how_they_are_reached() {
+    fn facts_cannot_set_connection_variables() {
         let connection_names = "connection host ssh_host user ssh_user port password ssh_pass private_key_file ssh_common_args ssh_executable become \
                    become_exe become_password sudo_pass python_interpreter host_key_checking ssh_host_key_checking timeout remote_tmp \
                    sftp_extra_args scp_executable control_path_dir private_key sshpass_prompt winrm_host doas_exe shell_executable \
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn nor_how_containers_are() {
+    fn facts_cannot_set_container_variables() {
         for kind in container::KINDS {
             let mut asked = Vec::new();
             let mut option = |ending: &str| {

@@ -184,7 +184,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_a_host_may_report_waits_for_its_facts() {
+    fn only_reportable_variables_wait_for_facts() {
         let waits = |name: &str| {
             let view = PendingView::new(
                 vec![Arc::new(ExpectedEffects {

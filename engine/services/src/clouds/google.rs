@@ -228,7 +228,7 @@ mod tests {
     use crate::test_support::serve;
 
     #[test]
-    fn credentials_come_from_where_google_documents_them() {
+    fn credentials_are_found_in_documented_locations() {
         let folder = std::env::temp_dir().join(format!("engine-google-{}", std::process::id()));
         std::fs::create_dir_all(folder.join(".config/gcloud")).unwrap();
         let (url, asked) = serve(|target, _| match target {

@@ -186,7 +186,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn logins_of_all_kinds() {
+    fn all_authentication_methods() {
         let said = |auth: Json| token_request_body(&auth).unwrap()["auth"].take();
         let password = said(
             json!({"username": "u", "password": "p", "project_name": "q", "user_domain_name": "D", "project_domain_id": "e"}),

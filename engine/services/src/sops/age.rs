@@ -40,7 +40,7 @@ ZPy5S3OyRsnzCvJGjeHNkPcqiwXK5dHuVkKTX+0=
 -----END AGE ENCRYPTED FILE-----\n";
 
     #[test]
-    fn opens_what_age_has_written() {
+    fn decrypts_age_output() {
         let plain = decrypt_age_message(MESSAGE, &Identity::all(KEY)).unwrap();
         assert_eq!(plain, b"the text of a message");
         let other = "AGE-SECRET-KEY-1PWK4SCZNUUFAWVGVX6MFL0FU5DWHQTF46PXVV0DDGX5MJFJC4L0Q000000";

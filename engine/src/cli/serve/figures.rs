@@ -168,7 +168,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn figures_as_prometheus_reads_them() {
+    fn metrics_use_the_prometheus_format() {
         let mut metrics = Metrics::default();
         metrics.record_start("a \"b\"");
         metrics.record_finish(

@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_job_is_refused() {
+    fn invalid_jobs_are_refused() {
         for (text, why) in [
             ("", "lists no jobs"),
             ("job: []", "unknown top-level key `job`"),

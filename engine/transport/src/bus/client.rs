@@ -133,7 +133,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn addresses_hold_names_and_passwords_and_are_shown_without() {
+    fn url_credentials_are_parsed_and_hidden() {
         let address =
             |servers: &str| BusAddress { servers: servers.into(), folder: BusFolder::new(None) };
         let shown = |servers: &str| address(servers).urls_without_credentials();

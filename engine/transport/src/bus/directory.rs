@@ -188,7 +188,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn hosts_are_spread_evenly_and_mostly_stay() {
+    fn host_assignment_is_even_and_stable() {
         let place = |workers: &[&str]| {
             let mut served = HashMap::new();
             let placed: Vec<String> = (0..100)

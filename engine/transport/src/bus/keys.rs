@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_are_read_as_people_save_them() {
+    fn key_lists_are_read_in_common_encodings() {
         let dir = tempfile::tempdir().unwrap();
         let folder = BusFolder::new(Some(dir.path().to_owned()));
         let key = BASE64.encode(&[7; 32]);

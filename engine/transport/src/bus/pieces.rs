@@ -78,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn both_sides_remember_the_same() {
+    fn both_sides_keep_the_same_cache() {
         let (mut sent, mut received) = (SentChunks::default(), ReceivedChunks::default());
         let mut again = 0;
         // Repeat some chunks soon, some after eviction, and some immediately.

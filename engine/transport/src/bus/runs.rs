@@ -336,7 +336,7 @@ mod tests {
     }
 
     #[test]
-    fn only_peers_read_and_write_what_a_run_does() {
+    fn only_peers_can_access_run_state() {
         let [desk, spare, other, stranger] = [(); 4].map(|()| pair());
         let record = RunRecord {
             run: "20260101T000000Z-0001".into(),

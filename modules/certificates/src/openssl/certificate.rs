@@ -503,7 +503,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_compared() {
+    fn compared_fields() {
         let text = "Certificate:\n    Data:\n        Serial Number:\n            4a:bb\n        Signature Algorithm: x\n            Not Before: a\n        Subject: CN=a\n    Signature Algorithm: x\n    Signature Value:\n        aa\n";
         assert_eq!(
             normalize(text, true),

@@ -541,7 +541,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_list_says_openssl_reads() {
+    fn openssl_reads_the_generated_crl() {
         let mut bench = bench();
         let day = "20190331202428Z";
         let all = json!([
@@ -593,7 +593,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_grow_and_keep_their_dates() {
+    fn crls_grow_and_keep_their_dates() {
         let mut bench = bench();
         let dated = |all: Json, mode: &str| {
             list(
@@ -645,7 +645,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_list() {
+    fn invalid_crls() {
         let mut bench = bench();
         for (more, why) in [
             (json!({"next_update": null}), "missing: next_update"),

@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn what_files_hold_can_be_given_itself() {
+    fn content_can_replace_file_arguments() {
         let mut bench = Bench::new();
         let mut text = |module, args: serde_json::Value, what: &str| {
             let mut args = args;
@@ -340,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn the_order_of_purposes_says_nothing() {
+    fn order_of_key_usages_is_ignored() {
         let text = |purposes: &str| {
             super::sort_extension_values(&format!(
                 "Subject: CN=b, CN=a\n  X509v3 Extended Key Usage: \n    {purposes}\n"
@@ -351,7 +351,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_in_the_forms_of_others() {
+    fn keys_in_other_formats() {
         let mut bench = Bench::new();
         let run = |command: &str| {
             String::from_utf8(
@@ -400,7 +400,7 @@ mod tests {
     }
 
     #[test]
-    fn certificates_are_valid_when_the_task_says() {
+    fn certificates_have_the_requested_validity() {
         let mut bench = Bench::new();
         bench.apply(
             &super::key::MODULE,
@@ -428,7 +428,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_that_are_other_ones() {
+    fn mismatched_keys() {
         let mut bench = Bench::new();
         let key = |more: serde_json::Value| {
             merged(json!({"path": "/scratch/k", "type": "ECC", "curve": "secp256r1"}), &more)

@@ -122,7 +122,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn what_a_key_signs_its_certificate_confirms() {
+    fn certificate_verifies_signatures_of_its_key() {
         let mut bench = Bench::new();
         bench.write("file", "content");
         bench.write("other", "else");

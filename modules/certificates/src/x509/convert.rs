@@ -85,7 +85,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn there_and_back() {
+    fn conversion_round_trips() {
         let mut bench = Bench::new();
         let text = include_str!("samples/ec.crt");
         bench.write("a.crt", text);

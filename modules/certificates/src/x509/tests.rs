@@ -9,7 +9,7 @@ use serde_json::{Value as Json, json};
 const EXPECTED: &str = include_str!("samples/said.json");
 
 #[test]
-fn samples_say_what_they_say_to_others() {
+fn samples_match_reference_output() {
     let said: Json = serde_json::from_str(EXPECTED).unwrap();
     let all = [
         ("all.crt", certificate::describe(include_bytes!("samples/all.crt"))),
@@ -28,7 +28,7 @@ fn samples_say_what_they_say_to_others() {
 }
 
 #[test]
-fn broken_ones_are_refused_and_harm_nothing() {
+fn malformed_input_is_refused_safely() {
     let sample = include_bytes!("samples/all.crt");
     assert_eq!(
         csr::describe(sample).unwrap_err().to_string(),
@@ -100,7 +100,7 @@ fn validity_and_private_keys() {
 }
 
 #[test]
-fn domains_in_the_letters_asked_for() {
+fn domains_use_the_requested_encoding() {
     use crate::x509::asn1::names::Encoding;
     let names = |all: &[&str]| Value::list(all.iter().map(Value::str));
     let told = [

@@ -107,7 +107,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn strictly_or_with_more() {
+    fn strict_and_allow_more_comparisons() {
         use Shape::*;
         use Strictness::*;
         for (shape, wanted, existing, strictly, loosely) in [

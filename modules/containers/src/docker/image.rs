@@ -666,7 +666,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn builds_as_the_engine_takes_them() {
+    fn build_requests() {
         let of =
             |json: Json| query(Value::from_json(&json).as_map().unwrap(), "app:1").map_err(|_| ());
         assert_eq!(of(json!({"path": "/x"})).unwrap(), "t=app%3A1&rm=true&nocache=false");
@@ -680,7 +680,7 @@ mod tests {
     }
 
     #[test]
-    fn what_an_archive_holds() {
+    fn reads_archive_contents() {
         let manifest = r#"[{"Config":"blobs/sha256/abc","RepoTags":["app:1"]},{"Config":"def.json","RepoTags":null}]"#;
         let tar = contract::test_support::tarball(&[
             ("other", "x", 0o644),

@@ -218,7 +218,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn logins_that_are_kept() {
+    fn stored_logins() {
         let config = json!({"auths": {"https://index.docker.io/v1/": {"auth": STANDARD.encode("me:pass:word")}, "ghcr.io": {}}});
         let me = Some(("me".to_string(), "pass:word".to_string()));
         assert_eq!(stored_login(&config, "https://index.docker.io/v1/"), me);

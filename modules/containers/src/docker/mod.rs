@@ -257,7 +257,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sizes_and_times() {
+    fn sizes_and_durations() {
         for (text, size) in [
             ("512", 512),
             ("1K", 1024),
@@ -285,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn an_engine_by_the_name_of_its_context() {
+    fn engine_is_selected_by_context_name() {
         let mut bench = contract::test_support::Bench::new();
         let id = host::formats::digest::hex("sha256", b"far").unwrap();
         bench.write(

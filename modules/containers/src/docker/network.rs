@@ -403,7 +403,7 @@ mod tests {
     }
 
     #[test]
-    fn what_differs() {
+    fn differences() {
         let existing = json!({"Driver": "bridge", "Options": {"a": "1", "b": "2"}, "Internal": false, "EnableIPv6": false, "Labels": {},
             "IPAM": {"Driver": "default", "Config": [{"Subnet": "10.0.0.0/24", "Gateway": "10.0.0.1"}]}});
         let of = |json: Json| {

@@ -223,7 +223,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn what_only_a_spare_container_has_goes_with_it() {
+    fn resources_used_only_by_a_pruned_container_are_pruned() {
         let containers = r#"[{"Id": "c1", "Names": ["/nightly"], "State": "exited", "ImageID": "i1", "Image": "box:1", "Mounts": [{"Name": "sales"}]},
             {"Id": "c2", "Names": ["/web"], "State": "running", "ImageID": "i2", "Image": "box:2", "Mounts": [{"Name": "pages"}]}]"#;
         let usage = r#"{"Volumes": [{"Name": "sales", "UsageData": {"Size": 2500000}}]}"#;

@@ -189,7 +189,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_differs() {
+    fn differences() {
         let existing = json!({"Driver": "local", "Options": {"type": "tmpfs"}, "Labels": null});
         let names = |body: Json| {
             differing_options(&body, &existing).iter().map(|d| d.0).collect::<Vec<_>>()
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn a_volume_stays_where_there_can_be_no_other() {
+    fn volume_is_kept_if_it_cannot_be_recreated() {
         let server = contract::test_support::Server::start(&[
             ("/volumes/keep", "200 OK", r#"{"Name": "keep", "Driver": "local"}"#),
             ("/volumes/create", "404 Not Found", r#"{"message": "plugin \"far\" not found"}"#),

@@ -455,7 +455,7 @@ esac
     }
 
     #[test]
-    fn releases_are_installed_and_upgraded_as_the_task_says() {
+    fn installs_and_upgrades_use_the_task_options() {
         let mut bench = Bench::new();
         bench.program("helm", HELM);
         let mut line = |more: serde_json::Value, before: &Value| {
@@ -504,7 +504,7 @@ esac
     }
 
     #[test]
-    fn helm_is_told_which_cluster() {
+    fn helm_receives_the_cluster_options() {
         let mut bench = Bench::new();
         // Log the mutating commands, with the settings passed in the environment.
         let notes = "case \"$*\" in *--dry-run*|list*|get*) ;; *) echo \"$HELM_KUBETOKEN $HELM_KUBEINSECURE_SKIP_TLS_VERIFY $*\" >>\"$0.said\" ;; esac\n";

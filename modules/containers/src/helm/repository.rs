@@ -163,7 +163,7 @@ esac
     }
 
     #[test]
-    fn a_repository_that_asks_for_a_login() {
+    fn repository_with_authentication() {
         let mut bench = Bench::new();
         bench.program(
             "helm",

@@ -240,7 +240,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn what_differs() {
+    fn differences() {
         let old = json!({"kind": "Deployment", "metadata": {"generation": 1, "labels": {"a": "1"}}, "status": {"replicas": 1},
             "spec": {"replicas": 1, "containers": [{"name": "web", "image": "a:1", "ports": [1]}]}});
         let mut new = old.clone();
@@ -300,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_ready() {
+    fn readiness() {
         let deployment = |status: Json| json!({"kind": "Deployment", "metadata": {"generation": 2}, "spec": {"replicas": 2}, "status": status});
         let done = json!({"observedGeneration": 2, "replicas": 2, "updatedReplicas": 2, "availableReplicas": 2});
         let mut old = done.clone();

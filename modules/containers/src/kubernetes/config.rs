@@ -450,7 +450,7 @@ mod tests {
     }
 
     #[test]
-    fn all_that_a_context_says_counts() {
+    fn all_context_settings_apply() {
         let user = |fields: &str| given(&CONFIG.replace("{token: t0k}", fields), None);
         let cluster =
             |fields: &str| given(&CONFIG.replace("server:", &format!("{fields}, server:")), None);
@@ -534,7 +534,7 @@ mod tests {
     }
 
     #[test]
-    fn the_cluster_and_the_login_that_were_named() {
+    fn selects_the_named_cluster_and_user() {
         let several = ("KUBECONFIG", "/scratch/one:/scratch/none:/scratch/folder/two");
         for (variables, expected) in [
             (&[][..], "https://home:6443 /scratch/.kube/admin.crt"),

@@ -172,7 +172,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_change_after_another() {
+    fn successive_changes() {
         let live_object = json!({"spec": {"replicas": 1, "containers": [{"name": "web", "image": "a", "ports": [1]}]}, "data": {"a": "1", "b": "2"}});
         let mut planned = live_object.clone();
         planned["spec"]["replicas"] = json!(3);

@@ -87,7 +87,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn what_a_secret_holds_is_one() {
+    fn secret_data_is_marked_secret() {
         let secret = json!({"kind": "Secret", "metadata": {"name": "s"}, "stringData": {"password": "hunter2"}});
         let text = "kind: ConfigMap\ndata: {a: open}\n---\nkind: Secret\nmetadata: {name: s}\ndata: {a: hunter2}\n";
         for given in [

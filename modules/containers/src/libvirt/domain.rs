@@ -474,7 +474,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn definitions_say_more_than_was_asked_for() {
+    fn definitions_may_contain_extra_elements() {
         let there = read("<domain type='kvm'><name>a</name><uuid>1</uuid><memory unit='KiB'>65536</memory><devices><disk type='file'><target dev='vda' bus='virtio'/></disk><input type='mouse'/></devices></domain>").unwrap();
         for (xml, fits) in [
             (

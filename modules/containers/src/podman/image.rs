@@ -442,7 +442,7 @@ esac
 "#;
 
     #[test]
-    fn images_come_and_go() {
+    fn images_are_added_and_removed() {
         let mut bench = Bench::new();
         bench.program("podman", PODMAN);
         let with = |more: serde_json::Value| {
@@ -467,7 +467,7 @@ esac
     }
 
     #[test]
-    fn podman_is_told_what_the_task_says() {
+    fn podman_receives_the_task_options() {
         let mut bench = Bench::new();
         bench.program("podman", PODMAN);
         bench.write("site/Containerfile", "FROM scratch");

@@ -388,7 +388,7 @@ esac
 "#;
 
     #[test]
-    fn pods_are_made_started_changed_and_removed() {
+    fn pods_are_created_started_changed_and_removed() {
         let mut bench = Bench::new();
         bench.program("podman", PODMAN);
         let mut fields = |mut args: serde_json::Value| {
@@ -410,7 +410,7 @@ esac
     }
 
     #[test]
-    fn newer_options_are_written_as_podman_has_them() {
+    fn newer_options_use_podman_syntax() {
         let mut bench = Bench::new();
         bench.program("podman", PODMAN);
         let args = json!({"name": "shop", "gpus": "all", "ip6": "fd00::5", "shm_size_systemd": "1m", "subgidname": "groups", "subuidname": "users", "debug": true});

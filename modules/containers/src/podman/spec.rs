@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn the_same_in_other_words_is_the_same() {
+    fn equivalent_values_compare_equal() {
         let long = "podman container create --name=web --tty=true --publish=80:80 --publish=81:81 --volume=/a:/b --env=A box:1 sleep 5";
         for other in [
             "podman run -d --name web -t -p 81:81 -p80:80 -v /a:/b -e A=1 box:1 sleep 5",

@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn reads_and_leaves_what_is_right() {
+    fn correct_values_are_left_unchanged() {
         let server = Server::start(&[
             ("/v1/kv/web/port", "200 OK", ONE),
             ("/v1/kv/web/port?dc=b", "403 Forbidden", "ACL not found"),
@@ -309,7 +309,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_that_is_not_there_is_not_removed() {
+    fn removing_a_missing_key_changes_nothing() {
         let server = Server::start(&[]);
         let mut bench = Bench::new();
         let (_, changes) = bench.assert_converges(

@@ -237,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn wrong_input() {
+    fn invalid_input() {
         let mut bench = Bench::new();
         for (args, said) in [
             (json!({"hosts": "a:1", "name": "/a"}), "one of the following is required"),

@@ -404,7 +404,7 @@ mod tests {
     }
 
     #[test]
-    fn grants_that_are_there_and_asked_for() {
+    fn existing_and_requested_grants() {
         let lines = [
             "GRANT USAGE ON *.* TO `u`@`%` IDENTIFIED BY PASSWORD '*7B' REQUIRE SSL WITH MAX_QUERIES_PER_HOUR 5",
             "GRANT ALL PRIVILEGES ON `t1`.* TO `u`@`%`",

@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn statements_that_only_ask() {
+    fn read_only_statements() {
         for (query, asks) in [
             ("SELECT 1", true),
             ("  (select 1)", true),

@@ -543,7 +543,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn what_a_replica_is_told() {
+    fn replica_settings() {
         let given = json!({"primary_host": "a", "primary_user": "u", "primary_password": "p", "primary_log_file": "l.2", "primary_log_pos": 4});
         let status = |runs: &str, host: &str, user: &str, place: i64| {
             let status = json!({"Slave_IO_Running": runs, "Master_Host": host, "Master_User": user, "Master_Log_File": "l.2", "Read_Master_Log_Pos": place});

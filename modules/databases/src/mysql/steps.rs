@@ -360,7 +360,7 @@ mod tests {
     }
 
     #[test]
-    fn a_password_does_not_end_the_login_by_the_socket() {
+    fn password_keeps_socket_authentication() {
         let hash = "*7B9EBEED26AA52ED10C0F549FA863F13C39E0209";
         let given = json!({"name": "u", "password": "p"});
         for (created, clause) in [
@@ -443,7 +443,7 @@ mod tests {
     }
 
     #[test]
-    fn what_connections_need_and_may_use() {
+    fn tls_requirements_and_resource_limits() {
         let existing = Account::default();
         assert_eq!(
             sql(json!({"name": "u", "tls_requires": {"SSL": null}}), Some(&existing), "8"),

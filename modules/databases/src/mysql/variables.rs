@@ -110,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_that_mean_the_same() {
+    fn equivalent_values() {
         assert!(
             is_equivalent("ON", "1")
                 && is_equivalent("OFF", "off")

@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_the_client_writes() {
+    fn parses_client_output() {
         let text = "<?xml version=\"1.0\"?>\n\n<resultset statement=\"select 1 as a, &apos;\" xmlns:xsi=\"x\">\n  <row>\n\t<field name=\"a\">1</field>\n\t<field name=\"b\">x&lt;y &amp;lt;</field>\n\t<field name=\"c\" xsi:nil=\"true\" />\n\t<field name=\"d\"></field>\n  </row>\n</resultset>\n<?xml version=\"1.0\"?>\n<resultset statement=\"show x\" xmlns:xsi=\"x\"></resultset>\n";
         let found = tables(text);
         assert_eq!(found.len(), 2);

@@ -485,7 +485,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn restorations_do_all_or_nothing_unless_told_otherwise() {
+    fn restores_are_atomic_by_default() {
         let of = |program: &str, options: &str| {
             atomic_restore_options(
                 program,

@@ -370,7 +370,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_of_statements() {
+    fn statement_keywords() {
         assert_eq!(literal(r"it's \"), r"'it''s \'");
         assert_eq!(identifier("a\"b"), "\"a\"\"b\"");
         assert_eq!((role("public").as_str(), role("app").as_str()), ("PUBLIC", "\"app\""));

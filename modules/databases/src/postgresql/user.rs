@@ -513,7 +513,7 @@ mod tests {
     }
 
     #[test]
-    fn passwords_that_are_kept() {
+    fn stored_passwords() {
         // The hash that PostgreSQL 15 stores for the password `secret`.
         let scram = "SCRAM-SHA-256$4096:x5iQqKDnIwqK+P/zPziSCA==$DWcsR/QrPaNQjUjq47iKiDNNyOeOLshHLIqzcBmE/M4=:hHIwTtRmgsWCKc3E52pDIXDoxIoLyl0Tbnb05SizrL4=";
         assert!(

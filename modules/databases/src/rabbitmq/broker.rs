@@ -431,7 +431,7 @@ mod tests {
     use contract::test_support::{Bench, Server, merged};
 
     #[test]
-    fn users_by_the_management_interface() {
+    fn users_via_the_management_api() {
         let hash = STANDARD
             .encode([&[1, 2, 3, 4][..], &Sha256::digest(b"\x01\x02\x03\x04secret")].concat());
         let joe = json!({"name": "joe", "password_hash": hash, "hashing_algorithm": "rabbit_password_hashing_sha256", "tags": ["management"]});
@@ -480,7 +480,7 @@ mod tests {
     }
 
     #[test]
-    fn who_changes_the_own_password_goes_on_with_the_new_one() {
+    fn changing_the_own_password_switches_to_the_new_one() {
         let joe = r#"{"name": "joe", "password_hash": "", "tags": ["administrator"]}"#;
         let rights = r#"[{"user":"joe","vhost":"/","configure":"^$","write":"^$","read":"^$"}]"#;
         let server = Server::start(&[

@@ -124,7 +124,7 @@ done
 "#;
 
     #[test]
-    fn plugins_besides_others_or_instead_of_them() {
+    fn plugins_are_added_or_replace_others() {
         let mut bench = Bench::new();
         bench.program("sbin/rabbitmq-plugins", PLUGINS);
         bench.write("sbin/enabled", "old\n");

@@ -132,7 +132,7 @@ mod tests {
     use crate::test_support::TestHost;
 
     #[test]
-    fn a_passphrase_is_told_to_who_asks_for_it() {
+    fn passphrase_is_given_when_prompted() {
         let mut bench = TestHost::new();
         let file = bench.path("key");
         let (uid, gid) = (rustix::process::getuid().as_raw(), rustix::process::getgid().as_raw());

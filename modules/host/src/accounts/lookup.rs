@@ -314,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn asks_getent_only_where_plugins_are() {
+    fn uses_getent_only_with_nss_plugins() {
         let text =
             "# passwd: ldap\npasswd:  files systemd # sss\ngroup: files [!UNAVAIL=return] sss\n";
         assert!(!has_plugin_sources(text, "passwd"));
@@ -322,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn finds_root_and_numbers_and_refuses_strangers() {
+    fn resolves_root_and_ids_and_refuses_unknown_names() {
         let mut host = Host::new(Box::new(Nothing));
         for live in [false, true] {
             host.begin(live, Vec::new());
@@ -340,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn knows_the_accounts_of_the_plan() {
+    fn resolves_planned_accounts() {
         let mut host = Host::new(Box::new(Nothing));
         host.overlay().set_state("user", "new", Value::map([("home", Value::str("/home/new"))]));
         host.overlay().set_state("group", "known", Value::map([("gid", Value::Int(4711))]));
@@ -363,7 +363,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stranger_may_come_from_what_ran() {
+    fn unknown_account_may_come_from_an_earlier_command() {
         let mut host = Host::new(Box::new(Nothing));
         host.execute(&Command::new(["sh", "-c", "install-it"])).expect("planned");
         assert!(matches!(host.names().owner("no-such-user"), Err(ModuleError::Unknown(_))));

@@ -168,7 +168,7 @@ mod tests {
     const PROGRAM: &str = r#"cat; echo before; sh -c "$0" && echo after; true"#;
 
     #[test]
-    fn a_program_goes_on_only_if_it_is_let_through() {
+    fn program_continues_only_if_the_gate_opens() {
         let report = Some("1\n2\n\n".to_string());
         assert_eq!(
             run_gated(PROGRAM, "seq 2", |_| true),

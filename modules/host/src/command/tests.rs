@@ -26,7 +26,7 @@ fn failure(result: Result<Output, ModuleError>) -> String {
 }
 
 #[test]
-fn says_how_it_ended() {
+fn reports_exit_status() {
     for (script, code, stdout, stderr) in [
         ("echo a; echo b >&2; exit 3", 3, "a\n", "b\n"),
         ("kill -9 $$", 137, "", ""),
@@ -67,7 +67,7 @@ fn takes_input_environment_and_directory() {
 }
 
 #[test]
-fn carries_much_both_ways_without_deadlock() {
+fn transfers_large_input_and_output_without_deadlock() {
     let much = vec![b'x'; 3 << 20];
     let command = Command { stdin: Some(much.clone()), ..sh("cat; head -c 1000000 /dev/zero >&2") };
     let output = run_command(&command).expect("runs");
@@ -78,13 +78,13 @@ fn carries_much_both_ways_without_deadlock() {
 }
 
 #[test]
-fn keeps_the_beginning_of_too_much() {
+fn excess_output_is_truncated() {
     let output = run_command(&sh("head -c 67108870 /dev/zero")).expect("runs");
     assert_eq!((output.stdout.len(), output.cut), (MAX_OUTPUT_BYTES, true));
 }
 
 #[test]
-fn ends_the_whole_group_in_time() {
+fn timeout_kills_the_process_group() {
     let started = Instant::now();
     let command =
         Command { timeout: Some(Duration::from_millis(200)), ..sh("echo begun; sleep 60 & wait") };
@@ -94,7 +94,7 @@ fn ends_the_whole_group_in_time() {
 }
 
 #[test]
-fn kills_what_does_not_listen() {
+fn kills_a_program_that_ignores_sigterm() {
     let command = Command {
         timeout: Some(Duration::from_millis(100)),
         ..sh("trap '' TERM; while :; do sleep 0.1; done")
@@ -115,7 +115,7 @@ fn does_not_wait_for_a_daemon_left_behind() {
 }
 
 #[test]
-fn another_thread_can_end_it_for_good() {
+fn another_thread_can_kill_it() {
     let children = Arc::new(Children::default());
     let other = Arc::clone(&children);
     let ender = std::thread::spawn(move || {
@@ -129,7 +129,7 @@ fn another_thread_can_end_it_for_good() {
 }
 
 #[test]
-fn looks_where_administrators_programs_are() {
+fn searches_sbin_directories() {
     let all = "/usr/local/bin:/usr/bin:/bin:/usr/local/sbin:/usr/sbin:/sbin";
     for (own, expected) in [
         ("", all),
@@ -143,7 +143,7 @@ fn looks_where_administrators_programs_are() {
 }
 
 #[test]
-fn dies_with_whoever_started_it() {
+fn dies_with_its_parent() {
     // The parent-death signal is sent when the spawning thread exits, just as when the whole
     // process does.
     let start = || {
@@ -160,7 +160,7 @@ fn dies_with_whoever_started_it() {
 }
 
 #[test]
-fn names_what_cannot_be_started() {
+fn start_failures_name_the_program() {
     let cases = [
         (Command::new(["no-such-program"]), "cannot run `no-such-program`: not found on this host"),
         (Command::new(["/no/such"]), "cannot run `/no/such`: not found: there is no such file"),

@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn what_it_says_is_kept() {
+    fn output_is_captured() {
         for (script, code, stdout, stderr) in [
             ("cat; echo b >&2; exit 3", 3, "in", "b\n"),
             ("echo a; (sleep 60) & echo b", 0, "a\nb\n", ""),
@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_ends_it_but_itself() {
+    fn cannot_be_interrupted() {
         let folder = tempfile::tempdir().expect("a folder");
         let file = folder.path().join("done");
         let script = format!("sleep 0.6; touch {}", file.display());

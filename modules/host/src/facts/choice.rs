@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_and_how_they_combine() {
+    fn subset_names_and_combinations() {
         const FACTS: [(Subset, &str); 9] = [
             (Subset::Min, "date_time"),
             (Subset::Min, "distribution"),

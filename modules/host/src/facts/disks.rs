@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn a_disk_with_its_partitions_and_what_is_built_on_them() {
+    fn disk_with_partitions_and_holders() {
         let folder = tempfile::tempdir().unwrap();
         for (file, text) in [
             ("sda/size", "4096\n"),

@@ -320,7 +320,7 @@ mod tests {
     }
 
     #[test]
-    fn single_parts_of_the_least() {
+    fn individual_parts_of_the_min_subset() {
         let parts = |names: &[&str]| {
             Subset::parts(&names.iter().map(|n| n.to_string()).collect::<Vec<_>>())
                 .map(|parts| parts.join(" "))

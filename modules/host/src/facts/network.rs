@@ -381,7 +381,7 @@ mod tests {
     }
 
     #[test]
-    fn the_loopback_is_there() {
+    fn loopback_exists() {
         assert!(addresses().unwrap().iter().any(|a| a.address.is_loopback()));
     }
 }

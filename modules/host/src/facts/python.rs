@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn what_it_said_holds_until_it_is_another() {
+    fn result_is_cached_until_the_interpreter_changes() {
         let folder = tempfile::tempdir().unwrap();
         let ssl = folder.path().join("_ssl.so");
         std::fs::write(&ssl, "").unwrap();

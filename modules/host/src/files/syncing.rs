@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_many_new_files_wait_and_none_after_the_module_run() {
+    fn only_large_batches_defer_syncing() {
         let folder = tempfile::tempdir().unwrap();
         let there = folder.path().join("there");
         fs::write(&there, "x").unwrap();

@@ -102,7 +102,7 @@ fn tree(dir: &Path) -> Vec<String> {
 }
 
 #[test]
-fn a_file_comes_changes_and_goes() {
+fn file_is_created_changed_and_removed() {
     let dir = scratch();
     let path = dir.path().join("f");
     let made = plan_and_apply(&path, &Desired { mode: Some(Mode::Bits(0o640)), ..file("one\n") });
@@ -195,7 +195,7 @@ fn secret_and_binary_content_show_as_digests() {
 }
 
 #[test]
-fn what_held_a_secret_stays_hidden() {
+fn former_secret_content_stays_hidden() {
     let dir = scratch();
     let path = dir.path().join("f");
     for live in [false, true] {
@@ -214,7 +214,7 @@ fn what_held_a_secret_stays_hidden() {
 }
 
 #[test]
-fn directories_come_with_their_parents() {
+fn directories_are_created_with_parents() {
     let dir = scratch();
     let path = dir.path().join("a/b/c");
     let desired =
@@ -253,7 +253,7 @@ fn a_directory_with_the_setgid_bit_gives_its_group() {
 }
 
 #[test]
-fn links_are_made_turned_and_followed() {
+fn links_are_created_retargeted_and_followed() {
     let dir = scratch();
     let (real, link) = (dir.path().join("real"), dir.path().join("link"));
     fs::write(&real, "x").expect("written");
@@ -338,7 +338,7 @@ fn a_plan_sees_what_it_wrote() {
 }
 
 #[test]
-fn after_a_program_ran_what_is_missing_is_unknown() {
+fn missing_paths_are_unknown_after_a_command() {
     let dir = scratch();
     let (there, missing) = (dir.path().join("there"), dir.path().join("missing"));
     fs::write(&there, "x").expect("written");
@@ -354,7 +354,7 @@ fn after_a_program_ran_what_is_missing_is_unknown() {
 }
 
 #[test]
-fn says_why_it_cannot() {
+fn errors_state_the_cause() {
     let dir = scratch();
     fs::create_dir(dir.path().join("d")).expect("made");
     fs::write(dir.path().join("f"), "x").expect("written");
@@ -458,7 +458,7 @@ fn a_write_killed_at_any_moment_leaves_old_or_new() {
 }
 
 #[test]
-fn what_a_kill_leaves_behind_is_in_nobodys_way() {
+fn leftovers_of_a_killed_write_do_not_interfere() {
     let dir = scratch();
     let path = dir.path().join("f");
     fs::write(&path, "old").expect("written");
@@ -493,7 +493,7 @@ fn backs_up_and_validates() -> io::Result<()> {
 }
 
 #[test]
-fn what_takes_a_files_place_is_newer() {
+fn replacement_file_is_newer() {
     let dir = scratch();
     let path = dir.path().join("f");
     let mut host = host(true);

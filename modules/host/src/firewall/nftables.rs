@@ -342,7 +342,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn silence_is_no_answer() {
+    fn empty_output_is_not_a_result() {
         let output =
             |code, text: &str| Output { code, stdout: text.into(), stderr: Vec::new(), cut: false };
         let mut answers = vec![output(0, "{}"), output(0, ""), output(0, "")];

@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ports_that_lead_to_containers() {
+    fn published_container_ports() {
         let text = "-P PREROUTING ACCEPT\n-A PREROUTING -m addrtype --dst-type LOCAL -j DOCKER\n\
             -A DOCKER -i docker0 -j RETURN\n\
             -A DOCKER ! -i docker0 -p tcp -m tcp --dport 8088 -j DNAT --to-destination 172.17.0.2:80\n\

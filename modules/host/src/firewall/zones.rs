@@ -112,7 +112,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_firewalld_has_until_its_next_start() {
+    fn firewalld_runtime_configuration() {
         let now = "dmz\n  target: default\n  services: ssh\n  ports: \n\npublic (active)\n  interfaces: eth0\n  services: dhcpv6-client ssh\n  \
                    ports: 2222/tcp 80/tcp\n  masquerade: no\n  rich rules: \n\trule family=\"ipv4\" source address=\"10.0.0.0/8\" accept\n";
         let kept = "dmz\n  services: ssh\n  ports: \n\npublic\n  services: dhcpv6-client ssh http\n  ports: 80/tcp\n  rich rules: \n";

@@ -193,7 +193,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn refuses_what_is_no_key() {
+    fn refuses_invalid_keys() {
         for content in
             [&b"xx"[..], b"", b"-----BEGIN PGP PUBLIC KEY BLOCK-----\n\n!!!\n-----END", b"<html>"]
         {

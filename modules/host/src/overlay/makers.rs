@@ -233,7 +233,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_makes_certain_paths_makes_nothing_else() {
+    fn known_outputs_exclude_other_paths() {
         let makes = PossibleEffects::Paths(BTreeSet::from([
             "/opt/shop/bin/shop".into(),
             "/etc/systemd/system/shop@.service".into(),
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn the_list_of_a_package_tells_more_than_its_name() {
+    fn package_file_list_overrides_name_heuristics() {
         let shop = HostObject::Path(Path::new("/srv/shop/settings"));
         let may = |homemade, files: &[&str]| {
             let files = OnceLock::from(files.iter().map(PathBuf::from).collect::<BTreeSet<_>>());

@@ -405,7 +405,7 @@ mod tests {
     }
 
     #[test]
-    fn packages_leave_to_users_what_is_theirs() {
+    fn packages_do_not_create_user_files() {
         for path in [
             "/matrix/postgres/data",
             "/etc/shop.conf",
@@ -437,7 +437,7 @@ mod tests {
     }
 
     #[test]
-    fn libraries_and_modules_of_languages_bring_no_settings_of_others() {
+    fn language_libraries_do_not_provide_unrelated_configuration() {
         for (package, path) in [
             ("libcrypt-dev", "/etc/letsencrypt/cli.conf"),
             ("liblocale-gettext-perl", "/etc/locale.gen"),
@@ -457,7 +457,7 @@ mod tests {
     }
 
     #[test]
-    fn packages_bring_what_bears_their_name_or_a_known_other_one() {
+    fn packages_provide_paths_with_their_name_or_a_known_alias() {
         for (package, path) in [
             ("nginx-light", "/etc/nginx/conf.d/site.conf"),
             ("nginx-common", "/var/www/html/index.html"),
@@ -477,7 +477,7 @@ mod tests {
     }
 
     #[test]
-    fn units_users_and_programs_likewise() {
+    fn packages_provide_units_users_and_programs_by_name() {
         let pairs = [
             ("docker.io", "docker"),
             ("postgresql-15", "postgres"),
@@ -507,7 +507,7 @@ mod tests {
     const DEBIAN: &str = include_str!("package_names/debian-12.txt");
 
     #[test]
-    fn names_tell_whose_a_file_is_nearly_always() {
+    fn names_nearly_always_identify_the_owning_package() {
         let (mut all, mut wrong) = (0, Vec::new());
         for line in DEBIAN.lines() {
             let mut words = line.split(' ');

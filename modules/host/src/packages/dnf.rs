@@ -676,7 +676,7 @@ mod tests {
     }
 
     #[test]
-    fn options_stand_where_every_dnf_takes_them() {
+    fn option_order_works_with_every_dnf() {
         let options = DnfOptions {
             flags: vec!["--enablerepo=x".into(), "--allowerasing".into(), "--best".into()],
             ..DnfOptions::default()

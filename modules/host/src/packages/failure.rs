@@ -139,7 +139,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn which_package_and_what_its_script_said() {
+    fn reports_the_package_and_its_script_output() {
         let said = "Setting up good (1) ...\nall is well\nSetting up case-db (1) ...\ncannot reach the database db1\r\ndpkg: error processing \
                     package case-db (--configure):\n installed case-db package post-installation script subprocess returned error exit \
                     status 1\nPreparing to unpack /srv/no.deb ...\ndpkg: error processing archive /srv/no.deb (--unpack):\n trying to \

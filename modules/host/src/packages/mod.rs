@@ -356,7 +356,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_reviewed_packages_come_and_go() {
+    fn only_reviewed_packages_are_installed_or_removed() {
         let mut bench = crate::test_support::TestHost::new();
         let step = |name: &str, after: Option<&str>| Step {
             name: name.into(),
@@ -388,7 +388,7 @@ mod tests {
     }
 
     #[test]
-    fn versions_are_open_where_apply_fetches_lists_first() {
+    fn versions_are_unknown_if_apply_updates_lists_first() {
         let mut bench = crate::test_support::TestHost::new();
         let steps = |name: &str| {
             [Step {
@@ -424,7 +424,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_new_package_brings_is_unknown_and_what_an_update_brings_is_not() {
+    fn new_package_files_are_unknown_but_upgraded_ones_are_not() {
         let step = |name: &str, before: Option<&str>, after: Option<&str>| Step {
             name: name.into(),
             before: before.map(Into::into),

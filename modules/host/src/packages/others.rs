@@ -523,7 +523,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_dry_run_of_zypper_tells() {
+    fn parses_zypper_dry_run() {
         let said = r#"<?xml version='1.0'?>
 <stream>
 <install-summary download-size="9" space-usage-diff="1" packages-to-change="4">

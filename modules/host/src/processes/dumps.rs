@@ -98,7 +98,7 @@ mod tests {
     use crate::test_support::TestHost;
 
     #[test]
-    fn what_broke_off_is_told_from_what_is_whole() {
+    fn truncated_dumps_are_detected() {
         let mut bench = TestHost::new();
         let rows = "INSERT INTO t VALUES (1);\n".repeat(1000);
         let dump = |end: &str| format!("--\n-- PostgreSQL database dump\n--\n{rows}{end}");

@@ -407,7 +407,7 @@ mod tests {
     }
 
     #[test]
-    fn some_only_look() {
+    fn read_only_commands() {
         for line in [
             "systemctl is-active nginx",
             "systemctl --quiet is-active nginx",
@@ -429,7 +429,7 @@ mod tests {
     }
 
     #[test]
-    fn some_write_what_they_are_told() {
+    fn commands_that_write_their_arguments() {
         for (line, paths) in [
             ("touch made", "/srv/made"),
             ("mkdir -p /opt/loom/{bin,etc}", "/opt/loom"),
@@ -453,7 +453,7 @@ mod tests {
     }
 
     #[test]
-    fn others_may_make_anything() {
+    fn other_commands_may_create_anything() {
         for line in [
             "loom init",
             "loom --version now",

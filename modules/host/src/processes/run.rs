@@ -227,7 +227,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_plan_asks_once_and_an_apply_each_time() {
+    fn plan_queries_once_and_apply_each_time() {
         let mut bench = crate::test_support::TestHost::new();
         let counter = bench.path("counter").display().to_string();
         let command = Command::new(["sh", "-c", "echo x >>\"$0\"; grep -c x \"$0\"", &counter]);

@@ -330,7 +330,7 @@ mod tests {
     use protocol::value::Value;
 
     #[test]
-    fn what_decides_who_gets_in() {
+    fn paths_that_control_login_access() {
         let change = |action, kind: &str, name: &str| Change::new(action, kind, name);
         for (change, told) in [
             (change(Action::Update, "file", "/etc/ssh/sshd_config"), true),

@@ -335,7 +335,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn listeners_are_found_however_they_are_asked_for() {
+    fn listeners_are_found_in_any_configuration() {
         for address in ["127.0.0.1:0", "[::1]:0"] {
             let Ok(listener) = std::net::TcpListener::bind(address) else { continue };
             let port = listener.local_addr().unwrap().port();

@@ -191,7 +191,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_killed_processes_left_goes_and_nothing_else() {
+    fn only_leftovers_of_killed_processes_are_removed() {
         let dir = tempfile::tempdir().expect("a folder");
         let (links, file) = (dir.path().join("temporary"), |name: &str| dir.path().join(name));
         fs::create_dir(&links).expect("made");

@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_owed_stays_until_it_is_settled() {
+    fn pending_handlers_stay_until_settled() {
         let dir = tempfile::tempdir().expect("a folder");
         let file = dir.path().join("engine/handlers.json");
         settle(&file, &[owed("none")]).expect("nothing to do");

@@ -374,7 +374,7 @@ mod tests {
     }
 
     #[test]
-    fn one_run_has_the_lock_and_what_is_gone_holds_nothing() {
+    fn lock_is_exclusive_and_dead_runs_hold_nothing() {
         let dir = tempfile::tempdir().expect("a folder");
         let file = dir.path().join("engine/lock.json");
         assert_eq!(acquire_in(&file, &claim("one")), Ok(None));
@@ -426,7 +426,7 @@ mod tests {
     }
 
     #[test]
-    fn runs_see_one_another_where_nothing_tells_of_processes() {
+    fn runs_detect_each_other_without_process_information() {
         let dir = tempfile::tempdir().expect("a folder");
         let file = dir.path().join("engine/lock.json");
         let nothing = Processes(dir.path());

@@ -231,7 +231,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_cannot_be_read_is_told_and_kept() {
+    fn unreadable_file_is_reported_and_kept() {
         let dir = tempfile::tempdir().expect("a folder");
         let file = dir.path().join("names.json");
         assert_eq!(read::<Vec<String>>(&file), Ok(Vec::new()), "missing is nothing");
@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_can_be_changed_while_its_neighbour_is() {
+    fn neighbouring_files_can_be_updated_concurrently() {
         let dir = tempfile::tempdir().expect("a directory");
         let (outer, inner) = (dir.path().join("outer.json"), dir.path().join("inner.json"));
         let change_both = |numbers: &mut Vec<u8>| {

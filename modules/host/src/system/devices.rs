@@ -446,7 +446,7 @@ mod tests {
     use crate::test_support::TestHost;
 
     #[test]
-    fn what_wipefs_lists() {
+    fn parses_wipefs_output() {
         // The formats of util-linux 2.38 and 2.23.
         assert_eq!(
             parse_signatures("0x438,a66f,,ext4\n0x1fe,,,dos\n0x200,,,dos\n"),
@@ -475,7 +475,7 @@ mod tests {
     }
 
     #[test]
-    fn devices_that_a_plan_makes() {
+    fn planned_devices() {
         let mut bench = TestHost::new();
         bench.host.begin(false, Vec::new());
         bench.host.set_planned_state("logical volume", "data/my-home size", Value::from(1_i64));

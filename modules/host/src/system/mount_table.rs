@@ -131,7 +131,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn places_are_bytes() {
+    fn mount_points_are_bytes() {
         let table =
             b"36 35 7:3 /old /mnt/caf\xe9\\040x rw,noatime master:1 - ext4 /dev/loop3 rw\n25 1 0:5 / /dev rw - devtmpfs udev rw\nx\n";
         let points = parse(table);

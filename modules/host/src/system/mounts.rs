@@ -524,7 +524,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_reads_the_same() {
+    fn entries_round_trip() {
         let mut chance = SeededRandom(1);
         let pieces = [
             " ",
@@ -561,7 +561,7 @@ mod tests {
     }
 
     #[test]
-    fn swap_is_told_by_its_source() {
+    fn swap_is_identified_by_source() {
         let two = "/a none swap sw 0 0\n/b none swap sw 0 0\n";
         let wanted =
             |source: &str| Line { fstype: "auto".into(), ..line(source, "none", "defaults") };
@@ -570,7 +570,7 @@ mod tests {
     }
 
     #[test]
-    fn types_by_other_names() {
+    fn file_system_type_aliases() {
         for (mounted, wanted) in [
             ("fuse.glusterfs", "glusterfs"),
             ("fuse.sshfs", "fuse.sshfs"),

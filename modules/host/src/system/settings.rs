@@ -216,7 +216,7 @@ mod tests {
     use crate::test_support::TestHost;
 
     #[test]
-    fn plans_remember_and_settings_that_resist_are_named() {
+    fn plans_remember_settings_and_failures_to_converge_are_reported() {
         let mut bench = TestHost::new();
         let setting = Setting { kind: "thing", name: "x", field: "state" };
         let observe = |_: &mut Host| Ok(Value::str("off"));

@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_in_options_are_named() {
+    fn option_errors_are_reported() {
         for (given, message, hint) in [
             (
                 json!({"port": 1, "nams": 1}),

@@ -60,7 +60,7 @@ mod tests {
     use std::path::{Path, PathBuf};
 
     #[test]
-    fn paths_name_what_the_task_knows() {
+    fn paths_expand_task_variables() {
         let pairs = |pairs: &[(&str, &str)]| {
             pairs.iter().map(|(name, value)| ((*name).to_string(), (*value).to_string())).collect()
         };

@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn counting_letters_rules_out_no_name_that_is_near() {
+    fn letter_count_filter_keeps_all_near_names() {
         let words = [
             "", "apt", "atp", "apk", "Apt", "äpt", "copy", "cpoy", "coppy", "template", "tempalte",
             "get_url", "geturl", "lru_teg",

@@ -57,7 +57,7 @@ fn summarize(ledger: &Ledger) -> Vec<String> {
 }
 
 #[test]
-fn what_is_declared_is_kept_with_its_runs() {
+fn declarations_are_stored_with_their_runs() {
     let mut ledger = Ledger::default();
     ledger.close(run("1", true), vec![seen("a", &["/a"], true), seen("b", &["/b"], true)]);
     assert_eq!(summarize(&ledger), ["/a 1/1", "/b 1/1"]);
@@ -81,7 +81,7 @@ fn what_is_declared_is_kept_with_its_runs() {
 }
 
 #[test]
-fn a_task_that_tells_its_resources_only_when_it_changes_them_keeps_them() {
+fn task_that_reports_only_changes_keeps_its_resources() {
     let mut ledger = Ledger::default();
     ledger.close(run("1", true), vec![seen("a", &["/a"], true)]);
     ledger.close(run("2", true), vec![seen("a", &[], false), seen("looks only", &[], false)]);
@@ -93,7 +93,7 @@ fn a_task_that_tells_its_resources_only_when_it_changes_them_keeps_them() {
 }
 
 #[test]
-fn other_arguments_of_a_task_that_tells_nothing_give_nothing_up() {
+fn silent_task_with_new_arguments_keeps_its_resources() {
     let mut ledger = Ledger::default();
     ledger.close(run("1", true), vec![seen("a", &["/a"], true), seen("b", &["/b"], true)]);
     ledger.close(
@@ -108,7 +108,7 @@ fn other_arguments_of_a_task_that_tells_nothing_give_nothing_up() {
 }
 
 #[test]
-fn what_the_last_task_left_is_kept() {
+fn state_after_the_last_task_is_stored() {
     let gone = |identity: &str, name: &str| {
         let mut seen = seen(identity, &[name], true);
         seen.resources[0].absent = true;
@@ -145,7 +145,7 @@ fn other_projects_and_hosts_are_left_alone() {
 }
 
 #[test]
-fn what_is_declared_no_longer_is_told_before_it_is_written_down() {
+fn undeclared_resources_are_reported_before_recording() {
     let mut ledger = Ledger::default();
     ledger.close(
         run("1", true),
@@ -175,7 +175,7 @@ fn what_is_declared_no_longer_is_told_before_it_is_written_down() {
 }
 
 #[test]
-fn what_was_made_stays_made_whatever_task_declares_it() {
+fn created_flag_survives_a_change_of_task() {
     let mut ledger = Ledger::default();
     ledger.close(run("1", true), vec![seen("a", &["/a"], true)]);
     let mut other = seen("other words", &["/a"], false);
@@ -185,14 +185,14 @@ fn what_was_made_stays_made_whatever_task_declares_it() {
 }
 
 #[test]
-fn secrets_are_not_written_down() {
+fn secrets_are_not_stored() {
     let mut ledger = Ledger::default();
     ledger.close(run("1", true), vec![seen("secret", &["/a"], true)]);
     assert_eq!(ledger.tasks[0].args, None);
 }
 
 #[test]
-fn what_happens_is_no_resource() {
+fn events_are_not_resources() {
     assert_eq!(Resource::of(&Change::new(Action::Run, "command", "true")), None);
     assert!(Resource::of(&Change::new(Action::Delete, "file", "/a")).is_some_and(|r| r.absent));
 }

@@ -115,7 +115,7 @@ mod tests {
     use crate::value::Value;
 
     #[test]
-    fn messages_travel() {
+    fn messages_round_trip() {
         let mut frames = Vec::new();
         let data: Vec<u8> = (0..=255).collect();
         write_frame(
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_travel_compressed_where_that_saves() {
+    fn messages_are_compressed_if_smaller() {
         let blob = |data: Vec<u8>| {
             encode(&ToAgent::Blob { hash: "h".into(), data, last: true }).expect("encoded")
         };
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn a_newer_side_may_say_more() {
+    fn unknown_fields_from_a_newer_peer_are_ignored() {
         let newer = Value::map([
             ("id", Value::Int(1)),
             ("module", Value::str("m")),

@@ -78,7 +78,7 @@ mod tests {
     use super::quote_big_integers;
 
     #[test]
-    fn only_numbers_without_a_place_are_quoted() {
+    fn only_unrepresentable_numbers_are_quoted() {
         for (text, wanted) in [
             (
                 r#"{"a": 12345678901234567890123, "b": [-9223372036854775808]}"#,

@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_reads_the_same() {
+    fn keys_round_trip() {
         let mut rng = contract::test_support::SeededRandom(3);
         let pieces = [
             "ssh-rsa", "sk-ssh-x", " ", "\t", "\"", "\\", "from=", ",", "AAAA", "#", "\u{e9}",
@@ -273,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_holds_the_keys_stays_as_it_is() {
+    fn file_with_the_keys_is_unchanged() {
         let mut bench = contract::test_support::Bench::new();
         bench.write("k", "ssh-rsa AAA me\n");
         bench.write("other.pub", "ssh-rsa CCC they\n");
@@ -317,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn no_list_without_keys_locks_everybody_out() {
+    fn empty_key_list_cannot_lock_out_users() {
         let mut bench = contract::test_support::Bench::new();
         bench.write("k", "ssh-rsa AAA me\n");
         bench.write("none.pub", "# nobody\n\n");

@@ -369,7 +369,7 @@ mod tests {
     }
 
     #[test]
-    fn rules_come_beside_others() {
+    fn rules_are_inserted_next_to_others() {
         let mut bench = Bench::new();
         bench.write("f", FILE);
         let of = |state: &str, module: &str| {

@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn arguments_of_commands_end_no_rule() {
+    fn command_arguments_cannot_end_a_rule() {
         for (given, written) in [
             ("/bin/x a#b, c", r"/bin/x a\#b\, c"),
             ("/bin/x --at=a:1 : ALL = ALL", r"/bin/x --at=a\:1 \: ALL = ALL"),
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn visudo_has_its_say_unless_it_is_not_asked() {
+    fn visudo_validates_unless_disabled() {
         let mut bench = Bench::new();
         bench.program("visudo", "#!/bin/sh\nexit 1\n");
         let args = |validation: &str| json!({"name": "rule", "user": "bob", "commands": "ls", "sudoers_path": "/scratch", "validation": validation});

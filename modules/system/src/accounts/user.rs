@@ -304,7 +304,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn knows_hashes() {
+    fn recognises_hashes() {
         for (password, is) in [
             ("plaintextpassword", false),
             ("!", true),
@@ -322,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn local_programs_know_no_ranges_and_no_umask() {
+    fn local_tools_support_no_ranges_or_umask() {
         let mut bench = Bench::new();
         for argument in ["umask", "uid_min", "uid_max"] {
             let message = bench
@@ -332,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn an_own_plan_is_remembered() {
+    fn planned_user_is_remembered() {
         let mut bench = Bench::new();
         let args = json!({"name": "engine-no-such-user", "password_expire_max": 9, "password_lock": true, "expires": 0, "append": true});
         let ran = bench.run(false, &MODULE, args.clone());
@@ -349,7 +349,7 @@ mod tests {
     }
 
     #[test]
-    fn no_field_of_an_account_holds_another() {
+    fn fields_cannot_inject_other_fields() {
         let mut bench = contract::test_support::Bench::new();
         for (argument, value) in [
             ("password", "$6$a$b\nroot:$6$a$b"),

@@ -393,7 +393,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn arguments_of_old_are_told_of() {
+    fn removed_arguments_are_reported() {
         let mut bench = contract::test_support::Bench::new();
         for module in [&MODULE, &crate::commands::shell::MODULE] {
             bench.apply(module, serde_json::json!({"cmd": "true", "warn": false}));

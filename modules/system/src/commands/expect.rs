@@ -118,7 +118,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn asks_and_is_answered() {
+    fn prompts_are_answered() {
         let mut bench = Bench::new();
         let line = |script: &str, more: serde_json::Value| {
             merged(
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn ends_and_refuses() {
+    fn exits_and_failures() {
         let mut bench = Bench::new();
         for (args, message) in [
             (json!({"command": "sh -c 'exit 3'", "responses": {}}), "non-zero return code"),

@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn what_follows_a_result_is_told() {
+    fn output_after_the_result_is_reported() {
         let mut bench = Bench::new();
         let noisy_module =
             bench.blob(b"#!/bin/sh\necho first; echo '{\"changed\": false}'; echo last\n");
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn tells_failures() {
+    fn reports_failures() {
         let mut bench = Bench::new();
         let fails = bench
             .blob(b"#!/bin/sh\necho '{\"failed\": true, \"msg\": \"no\", \"rc\": 3}'; exit 1\n");
@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn what_skips_check_mode_would_run() {
+    fn modules_without_check_mode_are_planned_to_run() {
         // Use a fresh host each time: once a command would run, later state is uncertain.
         let run = |plans: bool| {
             let mut bench = Bench::new();
@@ -288,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn a_plan_runs_what_knows_of_plans() {
+    fn plan_runs_modules_that_support_check_mode() {
         let mut bench = Bench::new();
         let blob =
             bench.blob(b"#!/bin/sh\n# WANT_JSON check_mode\necho '{\"changed\": true, \"diff\": {\"before\": \"a\", \"after\": \"b\"}}'\n");

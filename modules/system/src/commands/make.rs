@@ -99,7 +99,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn writes_the_line() {
+    fn builds_the_command_line() {
         let given = Value::from_json(
             &json!({"chdir": "/x", "targets": ["a", "b"], "params": {"V": 1, "Q": null}, "jobs": 2, "file": "M"}),
         );
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn makes_what_is_not_up_to_date() {
+    fn builds_outdated_targets() {
         let mut bench = Bench::new();
         // A fake `make`, which test machines may lack: the target `made` is up to date once it
         // exists.

@@ -33,7 +33,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn answers() {
+    fn returns_pong() {
         let mut bench = Bench::new();
         assert_eq!(returned(&bench.assert_converges(&MODULE, json!({})).0, "ping"), "pong");
         assert_eq!(returned(&bench.assert_converges(&MODULE, json!({"data": 5})).0, "ping"), "5");

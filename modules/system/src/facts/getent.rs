@@ -216,7 +216,7 @@ mod tests {
         assert_eq!(found.to_string(), "{'10.0.0.1': ['a', 'b']}");
     }
     #[test]
-    fn nothing_separates_no_fields() {
+    fn empty_separator_does_not_split_fields() {
         let message = Bench::new().failure(&MODULE, json!({"database": "group", "split": ""}));
         assert_eq!(message, "Invalid split value. The value must be a non-empty string");
     }

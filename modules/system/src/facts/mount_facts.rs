@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_mount_at_a_place_counts() {
+    fn first_mount_at_a_path_wins() {
         let mut bench = Bench::new();
         bench.write("fstab", TABLE);
         let (all, warnings) = facts(

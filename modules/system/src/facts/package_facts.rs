@@ -213,7 +213,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_managers_print() {
+    fn parses_package_manager_output() {
         let shown =
             |parsed: Option<(String, Value)>| parsed.map(|(name, value)| format!("{name} {value}"));
         assert_eq!(

@@ -238,7 +238,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_init_systems_print() {
+    fn parses_init_system_output() {
         let units = "cron.service loaded active running Regular jobs\n● bad.service loaded failed failed Bad\n  x.service not-found inactive dead x\nonce.service loaded active exited Once\n";
         let files = "cron.service enabled enabled\nbad.service disabled enabled\nlater.service static -\ngetty@.service enabled enabled\n";
         let found = Value::from(parse_systemd(units, files));

@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_what_the_task_is_about() {
+    fn lists_the_requested_entries() {
         let given = Value::from_json(
             &json!({"path": "/x", "default": true, "recursive": true, "follow": false}),
         );

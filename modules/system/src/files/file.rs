@@ -555,7 +555,7 @@ mod tests {
     }
 
     #[test]
-    fn makes_directories_with_parents() {
+    fn creates_directories_with_parents() {
         let mut bench = Bench::new();
         let (outcome, changes) = bench.assert_converges(
             &MODULE,
@@ -603,7 +603,7 @@ mod tests {
     }
 
     #[test]
-    fn only_touch_makes_files() {
+    fn only_touch_creates_files() {
         let mut bench = Bench::new();
         assert!(
             bench

@@ -244,7 +244,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn sizes_in_words() {
+    fn sizes_with_units() {
         for (text, size) in [
             ("512", Ok(2_097_152)),
             ("440B", Ok(440)),
@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn files_grow_and_shrink_where_they_are() {
+    fn files_are_resized_in_place() {
         let mut bench = Bench::new();
         let length =
             |bench: &Bench| std::fs::metadata(bench.path("f")).map(|file| file.len()).unwrap_or(0);

@@ -369,7 +369,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_are_no_text_lead_back() {
+    fn non_utf8_names_round_trip() {
         use std::os::unix::ffi::OsStrExt;
         let mut bench = Bench::new();
         let name = bench.path("").join(std::ffi::OsStr::from_bytes(b"caf\xe9"));

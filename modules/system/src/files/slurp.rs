@@ -149,7 +149,7 @@ mod tests {
         );
     }
     #[test]
-    fn only_what_shrinks_comes_compressed() {
+    fn only_compressible_content_is_compressed() {
         let mut bench = Bench::new();
         let noise: Vec<u8> = (0..1000_u64)
             .flat_map(|n| n.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_pow(3).to_le_bytes())

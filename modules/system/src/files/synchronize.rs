@@ -374,7 +374,7 @@ mod tests {
     }
 
     #[test]
-    fn what_lines_tell() {
+    fn parses_itemized_output() {
         let of = |line: &str| {
             let change = parse_itemized_change(line, "/srv/www");
             let fields: Vec<String> = change.fields.iter().map(|f| f.name.clone()).collect();
@@ -394,7 +394,7 @@ mod tests {
     }
 
     #[test]
-    fn folders_become_alike() {
+    fn directories_are_synchronised() {
         let mut bench = contract::test_support::Bench::new();
         if !bench.host.has_program("rsync") {
             return;

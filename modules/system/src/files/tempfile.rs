@@ -49,7 +49,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn makes_private_ones_with_own_names() {
+    fn creates_private_unique_paths() {
         let mut bench = Bench::new();
         let args = json!({"path": "/scratch", "suffix": ".x"});
         let planned = bench.run(false, &MODULE, args.clone());

@@ -476,7 +476,7 @@ mod tests {
     }
 
     #[test]
-    fn long_texts_come_in_parts() {
+    fn long_txt_values_are_split() {
         let long = "v=DKIM1; p=".to_string() + &"A".repeat(400);
         let existing = json!({"id": "r", "type": "TXT", "content": format!("\"{}\" \"{}\"", &long[..255], &long[255..]), "ttl": 1});
         let list = format!(r#"{{"success": true, "result": [{existing}]}}"#);
@@ -513,7 +513,7 @@ mod tests {
     }
 
     #[test]
-    fn refusals_are_told() {
+    fn api_errors_are_reported() {
         let server = Server::start(&[(
             "/zones?name=example.net",
             "403 Forbidden",

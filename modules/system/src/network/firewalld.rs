@@ -337,7 +337,7 @@ mod tests {
     }
 
     #[test]
-    fn words_of_items() {
+    fn item_syntax() {
         for (given, expected) in [
             (json!({"service": "https", "state": "enabled"}), "service https"),
             (json!({"masquerade": true, "state": "enabled"}), "masquerade "),
@@ -392,7 +392,7 @@ esac
 "#;
 
     #[test]
-    fn ports_are_open_for_a_while_or_while_firewalld_rests() {
+    fn ports_are_opened_temporarily_or_offline() {
         let mut bench = Bench::new();
         bench.program("firewall-cmd", FIREWALL);
         bench.program("firewall-offline-cmd", FIREWALL);
@@ -429,7 +429,7 @@ esac
 "#;
 
     #[test]
-    fn zones_are_brought_into_force() {
+    fn zones_are_activated() {
         let mut bench = Bench::new();
         bench.program("firewall-cmd", RELOADS);
         bench.apply(&MODULE, json!({"zone": "office", "service": "http", "state": "enabled"}));

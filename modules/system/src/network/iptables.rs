@@ -534,7 +534,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn rules_in_words() {
+    fn rule_descriptions() {
         for (given, expected) in [
             (
                 json!({"chain": "INPUT", "protocol": "tcp", "destination_port": 80, "jump": "ACCEPT"}),
@@ -574,7 +574,7 @@ mod tests {
     }
 
     #[test]
-    fn tells_which_rules_are_for_every_packet() {
+    fn detects_rules_that_match_every_packet() {
         for (given, expected) in [
             (
                 json!({"chain": "INPUT", "protocol": "tcp", "destination_ports": [], "jump": "ACCEPT"}),
@@ -599,7 +599,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rule_that_iptables_cannot_read_never_will_be() {
+    fn unparsable_rule_fails_immediately() {
         for (words, is) in [
             ("iptables v1.8.9 (nf_tables): host/network `' not found", true),
             ("iptables v1.8.9 (nf_tables): invalid port/service `x' specified", true),
@@ -624,7 +624,7 @@ mod tests {
     }
 
     #[test]
-    fn refuses_what_cannot_be() {
+    fn refuses_invalid_rules() {
         let mut bench = contract::test_support::Bench::new();
         assert_eq!(
             bench.failure(&MODULE, json!({"jump": "DROP"})),

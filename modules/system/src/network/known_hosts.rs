@@ -258,7 +258,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn only_the_name_leaves_any_line() {
+    fn only_the_name_is_removed_from_a_line() {
         let mut rng = SeededRandom(4);
         for _ in 0..5000 {
             let text = rng.text(
@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn who_shares_a_line_keeps_it() {
+    fn other_hosts_on_a_line_are_kept() {
         let shared = "@cert-authority a,b ssh-rsa CCCC x\nb,a,c ssh-rsa AAAA b,a\r\n";
         for (args, after) in [
             (
@@ -315,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn all_that_ssh_keyscan_prints_is_taken() {
+    fn accepts_all_ssh_keyscan_output() {
         let mut bench = Bench::new();
         let key = "# a:22 SSH-2.0\na ssh-rsa AAAA\na ssh-ed25519 BBBB\n";
         bench.assert_converges(&MODULE, json!({"path": "/scratch/kh", "name": "a", "key": key}));

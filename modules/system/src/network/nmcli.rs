@@ -569,7 +569,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_the_same_in_other_words() {
+    fn equivalent_values_compare_equal() {
         for (property, one, other) in [
             ("ipv4.addresses", "10.1.1.1/24, 10.1.1.2/32", "10.1.1.1/24,10.1.1.2"),
             ("ipv6.addresses", "ABBE:0::CAFE/64", "abbe::cafe/64"),
@@ -597,7 +597,7 @@ mod tests {
     }
 
     #[test]
-    fn wrong_arguments_are_named() {
+    fn invalid_arguments_are_reported() {
         let failure = Bench::new()
             .failure(&MODULE, json!({"conn_name": "x", "state": "present", "ipv4": "10.0.0.1"}));
         assert!(failure.contains("no argument `ipv4`"), "{failure}");

@@ -387,7 +387,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn places_count_from_where_the_task_says() {
+    fn insert_positions_are_relative_as_requested() {
         let text = "Status: active\n\n     To   Action  From\n[ 1] 22  DENY IN  Anywhere\n[ 2] 23  DENY IN  Anywhere\n[ 3] 22 (v6)  DENY IN  Anywhere (v6)\n[ 4] 23 (v6) DENY IN  Anywhere (v6)\n";
         for (insert, relative, wanted) in [
             (0, Relative::FirstIpv4, Some(1)),
@@ -407,7 +407,7 @@ mod tests {
     }
 
     #[test]
-    fn rules_in_words() {
+    fn rule_descriptions() {
         for (given, expected) in [
             (
                 json!({"rule": "allow", "port": 80, "proto": "tcp"}),

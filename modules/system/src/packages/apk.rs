@@ -134,7 +134,7 @@ esac
     }
 
     #[test]
-    fn a_plan_knows_what_new_lists_offer_and_leaves_the_old_ones() {
+    fn plan_uses_new_lists_without_replacing_the_old() {
         let managers = [
             (
                 &MODULE,
@@ -178,7 +178,7 @@ esac
     }
 
     #[test]
-    fn packages_are_wanted_for_their_own_sake() {
+    fn packages_are_marked_explicit() {
         let mut bench = contract::test_support::Bench::new();
         // `dep` is installed as a dependency. Added packages are appended to the world file.
         let apk = r#"#!/bin/sh
@@ -215,7 +215,7 @@ esac
     }
 
     #[test]
-    fn refuses_what_does_not_go_together() {
+    fn refuses_conflicting_arguments() {
         let mut bench = contract::test_support::Bench::new();
         assert_eq!(
             bench.failure(&MODULE, json!({"name": "x", "upgrade": true})),

@@ -236,7 +236,7 @@ mod tests {
     use super::extract_summary;
 
     #[test]
-    fn what_is_about_to_happen() {
+    fn planned_actions() {
         let stdout = "Reading state information...\nThe following NEW packages will be installed:\n  foo\n0 upgraded, 1 newly installed, 0 to remove \
                     and 0 not upgraded.\nSetting up foo (1.0) ...\n";
         let expected = "The following NEW packages will be installed:\n  foo\n0 upgraded, 1 newly installed, 0 to remove and 0 not upgraded.";

@@ -337,7 +337,7 @@ mod tests {
     }
 
     #[test]
-    fn asks_the_installed_program_first() {
+    fn checks_the_installed_version_first() {
         let script =
             |version: &str| format!("#!/bin/sh\necho tool version v{version} built today\n");
         let new = script("1.10.0");
@@ -365,7 +365,7 @@ mod tests {
     }
 
     #[test]
-    fn versions_in_a_programs_own_words() {
+    fn parses_version_output() {
         let script = |version: &str| {
             format!("#!/bin/sh\n[ \"$1\" = about ] && echo release {version} of 2020.1\n")
         };

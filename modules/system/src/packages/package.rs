@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn it_may_only_fetch_lists() {
+    fn may_only_update_lists() {
         let given = |json: serde_json::Value| {
             protocol::value::Value::from_json(&json).as_map().cloned().unwrap()
         };
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn the_own_module_refuses_what_it_does_not_know() {
+    fn backend_module_refuses_unknown_arguments() {
         let mut bench = Bench::new();
         let message = bench.failure(
             &MODULE,

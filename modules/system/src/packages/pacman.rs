@@ -149,7 +149,7 @@ esac
 "#;
 
     #[test]
-    fn packages_come_for_a_reason_and_go() {
+    fn packages_are_installed_with_a_reason_and_removed() {
         let mut bench = Bench::new();
         bench.program("other/pacman", PACMAN);
         bench.write("other/there", "old explicit\n");

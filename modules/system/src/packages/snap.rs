@@ -241,7 +241,7 @@ code         5c3e652f   152    latest/stable    vscode✓     classic
 ";
 
     #[test]
-    fn what_is_told_to_snap() {
+    fn snap_command_lines() {
         for (given, expected) in [
             (json!({"name": "hello-world"}), ""),
             (

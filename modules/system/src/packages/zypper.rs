@@ -156,7 +156,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn options_stand_where_zypper_reads_them() {
+    fn options_are_placed_where_zypper_expects_them() {
         let line = |json: serde_json::Value| {
             subcommand_options(
                 &Args::parse("zypper", protocol::value::Value::from_json(&json).as_map().unwrap())
@@ -199,7 +199,7 @@ esac
 "#;
 
     #[test]
-    fn what_is_no_failure_and_how_repositories_are_followed() {
+    fn non_fatal_exit_codes_and_repository_refresh() {
         let mut bench = Bench::new();
         bench.program(
             "rpm",

@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn the_mode_now_and_after_a_boot() {
+    fn current_and_persistent_mode() {
         let mut bench = Bench::new();
         bench.program("getenforce", "#!/bin/sh\ncat $(dirname $0)/mode\n");
         bench.program("setenforce", "#!/bin/sh\n[ $1 = 1 ] && echo Enforcing >$(dirname $0)/mode || echo Permissive >$(dirname $0)/mode\n");

@@ -138,7 +138,7 @@ esac
 "#;
 
     #[test]
-    fn switches_now_and_after_a_boot() {
+    fn current_and_persistent_booleans() {
         let mut bench = Bench::new();
         for (name, script) in
             [("getsebool", GETSEBOOL), ("setsebool", SETSEBOOL), ("semanage", SEMANAGE)]

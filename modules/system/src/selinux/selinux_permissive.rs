@@ -83,7 +83,7 @@ esac
 "#;
 
     #[test]
-    fn domains_come_and_go() {
+    fn domains_are_added_and_removed() {
         let mut bench = Bench::new();
         bench.program("semanage", SEMANAGE);
         bench.write("domains", "ftpd_t\n");

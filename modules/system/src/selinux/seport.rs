@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_port_is_refused() {
+    fn invalid_ports_are_refused() {
         let mut bench = Bench::new();
         for wrong in ["http", "0", "70000", "20-10", "10-l"] {
             let message = bench.failure(
@@ -182,7 +182,7 @@ esac
 "#;
 
     #[test]
-    fn what_the_policy_brings_counts_only_without_local() {
+    fn policy_ports_count_only_without_local() {
         let mut bench = Bench::new();
         bench.program("semanage", SEMANAGE);
         bench.program("selinuxenabled", "#!/bin/sh\nexit 1\n");

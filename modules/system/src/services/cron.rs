@@ -272,7 +272,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn jobs_come_last_and_change_in_place() {
+    fn jobs_are_appended_and_changed_in_place() {
         let mut bench = Bench::new();
         let file = "/scratch/x";
         let (outcome, _) = bench.assert_converges(
@@ -300,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn variables_come_first_or_beside_others() {
+    fn variables_are_prepended_or_inserted() {
         let mut bench = Bench::new();
         let file = "/scratch/x";
         bench.write("x", "#Ansible: j\n* * * * * root l\n");
@@ -339,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cron_would_refuse_leaves_the_file_alone() {
+    fn invalid_entries_leave_the_file_unchanged() {
         let mut bench = Bench::new();
         let existing = "* * * * * root /usr/bin/backup\n";
         bench.write("x", existing);

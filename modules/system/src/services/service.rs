@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn systemd_reads_its_files_again_without_a_name() {
+    fn daemon_reload_needs_no_name() {
         let reload = Value::from_json(&json!({"daemon_reload": true}));
         assert_eq!((MODULE.check)(reload.as_map().unwrap()), Ok(()));
         assert!((MODULE.check)(&Map::default()).is_err());
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn scripts_that_are_not_there_are_named() {
+    fn missing_scripts_are_reported() {
         let message = Bench::new().failure(
             &MODULE,
             json!({"name": "engine-nothing", "use": "sysvinit", "state": "started"}),

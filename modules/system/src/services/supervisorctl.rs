@@ -227,7 +227,7 @@ mod tests {
     use contract::test_support::{Bench, merged};
 
     #[test]
-    fn a_password_is_no_argument() {
+    fn password_is_not_passed_as_an_argument() {
         let mut bench = Bench::new();
         let call_log = bench.path("said").display().to_string();
         let ask = "cat >> SAID; echo \"$@ $SUPERVISOR_PASSWORD\" >> SAID; echo 'x RUNNING pid 1'"
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn programs_are_signalled_and_stopped_before_they_go() {
+    fn programs_are_signalled_and_stopped_before_removal() {
         let mut bench = Bench::new();
         let ctl = r#"#!/bin/sh
 [ "$3" = status ] || echo "$@" >>"$0.said"
@@ -270,14 +270,14 @@ mod tests {
     }
 
     #[test]
-    fn the_address_is_that_of_its_section() {
+    fn address_is_read_from_its_section() {
         let text = "[supervisord]\nserverurl=no\n[supervisorctl]\nserverurl = unix:///run/s.sock ; where\n";
         assert_eq!(parse_server_url(text).as_deref(), Some("unix:///run/s.sock"));
         assert_eq!(parse_server_url("[supervisord]\nserverurl=no"), None);
     }
 
     #[test]
-    fn what_status_prints() {
+    fn parses_status_output() {
         let found = parse_status(
             "web:a   RUNNING   pid 1, uptime 0:01\nweb:b   STOPPED   Not started\njob   FATAL   Exited\nunix:///x no such file\n",
         );

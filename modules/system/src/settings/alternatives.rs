@@ -355,7 +355,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn what_display_prints_of_red_hats_family() {
+    fn parses_red_hat_display_output() {
         let text = "java - status is manual.\n link currently points to /jvm/17/java\n/jvm/11/java - family java-11 priority 1110\n slave jre: /jvm/11\n/jvm/17/java - priority 1\n slave jre: /jvm/17\nCurrent `best' version is /jvm/11/java.\n";
         let group = LinkGroup::parse_display(
             text,
@@ -395,7 +395,7 @@ mod tests {
     }
 
     #[test]
-    fn what_query_prints() {
+    fn parses_query_output() {
         let text = "Name: editor\nLink: /usr/bin/editor\nSlaves:\n editor.1.gz /usr/share/man/man1/editor.1.gz\nStatus: auto\nBest: /bin/nano\nValue: /bin/nano\n\nAlternative: /bin/nano\nPriority: 40\nSlaves:\n editor.1.gz /x\n\nAlternative: /usr/bin/vim\nPriority: 30\n";
         let group = LinkGroup::parse(text);
         assert_eq!(
@@ -415,7 +415,7 @@ mod tests {
     }
 
     #[test]
-    fn links_that_go_with_it_and_families() {
+    fn subcommands_and_families() {
         let args = json!({"name": "java", "path": "/jvm/java", "priority": 5, "family": "java-17",
             "subcommands": [{"name": "jre", "path": "/jvm", "link": "/usr/lib/jre"}]});
         let args = Args::parse("alternatives", Value::from_json(&args).as_map().unwrap()).unwrap();

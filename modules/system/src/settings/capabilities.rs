@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn one_goes_and_others_stay() {
+    fn removing_one_capability_keeps_others() {
         let mut bench = Bench::new();
         bench.program("getcap", "#!/bin/sh\necho \"$1 $(cat \"${0%/*}/all\")\"\n");
         bench.program(

@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn truth_values_are_numbers() {
+    fn booleans_become_numbers() {
         assert_eq!(
             ["True", "no", " 4096  1 ", "1"].map(normalize_value),
             ["1", "0", "4096 1", "1"]
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn the_usual_file_is_read_at_boot() {
+    fn default_file_is_read_at_boot() {
         let mut bench = contract::test_support::Bench::new();
         bench.write("sysctl.conf", "a.b=1\n");
         bench.write("sysctl.d/10-other.conf", "");

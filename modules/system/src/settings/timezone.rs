@@ -123,7 +123,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn names_are_looked_at_first() {
+    fn names_are_validated_first() {
         let mut bench = Bench::new();
         assert_eq!(
             bench.failure(&MODULE, json!({"name": "../../etc/shadow"})),

@@ -216,7 +216,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_release_becomes_the_current_one_and_old_ones_go() {
+    fn release_becomes_current_and_old_ones_are_removed() {
         let mut bench = Bench::new();
         let (outcome, _) =
             bench.assert_converges(&MODULE, json!({"path": "/scratch/shop", "release": "4"}));

@@ -302,7 +302,7 @@ esac
     }
 
     #[test]
-    fn names_with_an_at_are_no_revisions() {
+    fn names_with_an_at_sign_are_not_revisions() {
         assert_eq!(
             ["/srv/a@b", "/srv/a@b/c", "/srv/a"].map(escape_peg_revision),
             ["/srv/a@b@", "/srv/a@b/c", "/srv/a"]
@@ -310,7 +310,7 @@ esac
     }
 
     #[test]
-    fn passwords_are_no_words_of_the_line() {
+    fn passwords_are_not_on_the_command_line() {
         let given = Value::from_json(
             &json!({"repo": "u", "username": "me", "password": "secret", "validate_certs": true}),
         );

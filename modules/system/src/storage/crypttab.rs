@@ -191,7 +191,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn lines_and_options_come_and_go() {
+    fn lines_and_options_are_added_and_removed() {
         for (given, message, line) in [
             (
                 json!({"name": "home", "state": "present", "opts": "luks"}),

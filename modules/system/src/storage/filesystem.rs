@@ -286,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn an_image_is_written_over_only_by_force() {
+    fn image_is_overwritten_only_with_force() {
         let mut bench = contract::test_support::Bench::new();
         if !["mkfs.ext4", "wipefs", "mkswap"].iter().all(|program| bench.host.has_program(program))
         {
@@ -322,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn programs_that_make_them() {
+    fn mkfs_commands() {
         let line = |json: serde_json::Value, kind: &str, replace: bool| {
             let args =
                 Args::parse("filesystem", Value::from_json(&json).as_map().unwrap()).unwrap();

@@ -525,7 +525,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_parted_prints() {
+    fn parses_parted_output() {
         // Output of parted 3.5.
         let text = "BYT;\n/tmp/img:104857600B:file:512:512:gpt::;\n1:1048576B:52428799B:51380224B:ext4:da:ta:boot, esp;\n2:52428800B:104840191B:52411392B::two words:;\n";
         let disk = Disk::parse(text).unwrap();
@@ -549,7 +549,7 @@ mod tests {
     }
 
     #[test]
-    fn places_on_a_disk() {
+    fn disk_positions() {
         for (text, unit, wanted) in [
             ("50%", Unit::Kib, Some(500_000)),
             ("100%", Unit::Kib, Some(1_000_000)),

@@ -229,7 +229,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn sizes_in_other_words() {
+    fn equivalent_sizes() {
         for (one, other) in [
             ("10M", "10485760"),
             ("1.5G", "1610612736"),
@@ -254,7 +254,7 @@ esac
 "#;
 
     #[test]
-    fn datasets_come_change_and_go() {
+    fn datasets_are_created_changed_and_removed() {
         let mut bench = Bench::new();
         bench.program("bin/zfs", ZFS);
         for (given, fields) in [
@@ -286,7 +286,7 @@ esac
     }
 
     #[test]
-    fn a_plan_has_the_folder_of_a_new_one() {
+    fn plan_includes_the_mount_point_of_a_new_dataset() {
         let mut bench = Bench::new();
         bench.program("bin/zfs", ZFS);
         let place = bench.path("data");
@@ -301,7 +301,7 @@ esac
     }
 
     #[test]
-    fn a_copy_of_a_snapshot() {
+    fn snapshot_clone() {
         let args =
             Value::from_json(&json!({"name": "tank/b", "state": "present", "origin": "tank/a@1"}));
         let args =

@@ -440,7 +440,7 @@ mod tests {
     }
 
     #[test]
-    fn the_older_form_of_a_checksum_counts_too() {
+    fn legacy_checksum_argument_is_honoured() {
         let mut bench = Bench::new();
         bench.write("src", "x");
         let of = |sum: &str| json!({"url": "file:///scratch/src", "dest": "/scratch/f", "sha256sum": sum});

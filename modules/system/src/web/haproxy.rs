@@ -342,7 +342,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tables_are_read_by_their_head() {
+    fn tables_are_parsed_by_header() {
         let text = "# pxname,svname,scur,status,weight,\nwww,web1,3,MAINT (via a/b),10,\nwww,BACKEND,0,UP,10,\n\n";
         let servers = parse(text);
         assert_eq!(
@@ -357,7 +357,7 @@ mod tests {
     }
 
     #[test]
-    fn states_tell_which_checks_are_on() {
+    fn states_show_which_checks_are_enabled() {
         let table = "1\n# be_id be_name srv_id srv_name srv_check_state srv_agent_state\n3 www 1 web1 6 18\n3 www 2 web2 0 0\n";
         let of = |name: &str, column: &str| is_check_enabled(table, name, column);
         assert_eq!(
@@ -371,7 +371,7 @@ mod tests {
     }
 
     #[test]
-    fn shares_of_weights_are_numbers() {
+    fn percentage_weights_are_numbers() {
         let known = "10 (initial 10)\n\n";
         assert_eq!(
             (absolute_weight("50%", known).unwrap(), absolute_weight("7", known).unwrap()),

@@ -495,7 +495,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn asks_and_reads_json() {
+    fn requests_and_parses_json() {
         let server = Server::start(&[(
             "/j",
             "200 OK\r\nContent-Type: application/json\r\nX-My: 1\r\nSet-Cookie: a=b; Path=/",
@@ -531,7 +531,7 @@ mod tests {
     }
 
     #[test]
-    fn only_apply_sends_what_may_change() {
+    fn only_apply_sends_modifying_requests() {
         let server = Server::start(&[("/p", "201 Created", "")]);
         let mut bench = Bench::new();
         let args = json!({"url": format!("{}/p", server.url), "method": "post", "body": {"a": 1}, "body_format": "json", "status_code": [201]});
@@ -559,7 +559,7 @@ mod tests {
     }
 
     #[test]
-    fn writes_forms_of_parts() {
+    fn writes_multipart_forms() {
         let server = Server::start(&[("/p", "200 OK", "")]);
         let mut bench = Bench::new();
         let (blob, address) = (bench.blob(b"a\nb\n"), format!("{}/p", server.url));

@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn the_list_says_what_is_expected() {
+    fn list_declares_expected_results() {
         let listed = listed("# c\na\nb  fails: why: so\n\nc.d.e+f+g  left out: net\n");
         let of = |name: &str, packages: &[&str], expected| Target {
             name: name.into(),

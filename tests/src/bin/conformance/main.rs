@@ -452,7 +452,7 @@ mod checks {
     }
 
     #[test]
-    fn what_is_ignored_is_no_failure() {
+    fn ignored_failures_do_not_count() {
         let lines = [
             "TASK [a] ***",
             "fatal: [h]: FAILED! => {",

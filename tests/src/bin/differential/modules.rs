@@ -304,7 +304,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn values_are_compared_by_path_without_what_is_random() {
+    fn values_are_compared_by_path_ignoring_random_parts() {
         let flat = |value: Value| {
             let mut values = BTreeMap::new();
             flatten("first", &value, &mut values);

@@ -126,7 +126,7 @@ mod tests {
     use super::plans_nothing;
 
     #[test]
-    fn what_plans_leave_to_do() {
+    fn changes_remaining_in_plans() {
         assert!(
             plans_nothing("    | Plan: 1 host, no changes.\n")
                 && plans_nothing("    | Plan: 1 host, 3 known after apply.\n")

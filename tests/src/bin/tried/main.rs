@@ -285,7 +285,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_not_tried_has_a_reason() {
+    fn untested_options_have_a_reason() {
         let reasons = std::fs::read_to_string(repository().join("tests/untried.yaml")).unwrap();
         let reasons: BTreeMap<String, String> = serde_yaml::from_str(&reasons).unwrap();
         let modules = modules().unwrap();
@@ -320,7 +320,7 @@ mod tests {
     }
 
     #[test]
-    fn what_tasks_give() {
+    fn task_arguments() {
         let text = "- name: x\n  copy:\n    dest: /a\n\n    mode: 1\n  when: y\n- ansible.builtin.file: {path: /a}\n- command: ls chdir=/\n";
         let mut found = BTreeMap::new();
         in_tasks(text, |module, names| {

@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn how_cases_try_modules() {
+    fn how_tests_exercise_modules() {
         let text = "before: ln -s f l; ln -sfn d /ld\ncases:\n- {path: /srv/m/l}\n- {_module: a.b.copy, dest: /ld/x}\n- {_module: file, path: /srv/m/f}\n\
                     - {_module: find, paths: [/srv/m/own], _before: ln -s /ld own, _task: {become_user: carol}}\n- {_module: stat, _task: {become_user: root}}\n";
         let mut ways = Ways::new();

@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn fields_belong_to_who_applies_them() {
+    fn fields_belong_to_their_applier() {
         let mut object = json!({"kind": "StatefulSet", "metadata": {"name": "n"}});
         assert_eq!(apply(&mut object, &set("1", true), "ours", false), Vec::<String>::new());
         assert_eq!(object["spec"], set("1", true)["spec"]);
@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_changed_by_hand_belongs_to_the_hand() {
+    fn manual_edits_take_field_ownership() {
         let mut object = json!({"metadata": {"name": "n"}});
         apply(&mut object, &set("1", false), "ours", false);
         let mut changed = object.clone();

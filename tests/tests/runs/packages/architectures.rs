@@ -61,7 +61,7 @@ fn prune(site: &Site) {
 }
 
 #[test]
-fn apt_tells_architectures_apart() {
+fn apt_distinguishes_architectures() {
     let Some(site) = with_debs() else { return };
     let tasks = ["x-one:i386", "x-two", "x-game", "x-game", "x-three:native"].map(install);
     assert_eq!(
@@ -91,7 +91,7 @@ fn apt_tells_architectures_apart() {
 }
 
 #[test]
-fn a_ledger_without_architectures_does_not_cost_the_host_its_own_packages() {
+fn ledger_without_architectures_keeps_existing_packages() {
     let Some(site) = with_debs() else { return };
     site.hosts.sh(0, "apt-get -qq install x-three >/dev/null");
     plan_and_apply(&site, &["x-one:i386", "x-game"].map(install));
@@ -123,7 +123,7 @@ fn a_ledger_without_architectures_does_not_cost_the_host_its_own_packages() {
 }
 
 #[test]
-fn dnf_tells_architectures_apart() {
+fn dnf_distinguishes_architectures() {
     let Some(hosts) = Hosts::for_case(1, &RPM).filter(|_| cfg!(target_arch = "x86_64")) else {
         return;
     };

@@ -76,7 +76,7 @@ pub(super) fn install(name: &str) -> Value {
 }
 
 #[test]
-fn a_plan_goes_on_from_the_packages_of_its_earlier_tasks() {
+fn plan_builds_on_packages_of_earlier_tasks() {
     let Some(site) = Site::new() else { return };
     let state = || {
         site.hosts
@@ -153,7 +153,7 @@ fn with(mut task: Value, keyword: &str, value: Value) -> Value {
 }
 
 #[test]
-fn a_plan_asks_apt_once_for_the_packages_of_all_its_plays() {
+fn plan_queries_apt_once_for_all_plays() {
     let Some(site) = Site::new() else { return };
     let looped = with(install("x-{{ letter }}"), "with_items", json!("{{ letters }}"));
     let first = without_pipelining(&[
@@ -187,7 +187,7 @@ fn a_plan_asks_apt_once_for_the_packages_of_all_its_plays() {
 }
 
 #[test]
-fn a_plan_asks_dnf_for_the_packages_of_all_its_tasks_too() {
+fn plan_queries_dnf_once_for_all_tasks() {
     let Some(hosts) = Hosts::for_case(1, &RPM) else { return };
     hosts.sh(0, &format!("{RPMS}{MORE_RPMS}"));
     let site = Site::on(hosts, "dnf");
@@ -238,7 +238,7 @@ fn packages_of_tasks_that_never_run_change_nothing_in_a_plan() {
 }
 
 #[test]
-fn a_guess_at_later_packages_runs_nothing_and_tells_no_secret() {
+fn package_lookahead_runs_nothing_and_leaks_no_secret() {
     let Some(site) = Site::new() else { return };
     let trace = site.folder.path().join("trace");
     std::fs::write(site.folder.path().join("name"), "x-d").unwrap();

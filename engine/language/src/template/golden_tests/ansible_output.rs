@@ -22,7 +22,7 @@ pub(crate) fn print_as_seen(cases: &[(&str, &str)]) {
 }
 
 #[test]
-fn macros_take_more_than_they_name() {
+fn macros_accept_extra_arguments() {
     print_as_seen(&[
         (
             "{% macro m(a) %}{{ a }}{{ varargs | length }}{{ kwargs.k | default('-') }}{% endmacro %}{{ m(1) }} {{ m(1, 2, k=3) }}",
@@ -213,7 +213,7 @@ fn passwords_and_seeded_choices() {
 }
 
 #[test]
-fn kept_passwords_stay() {
+fn stored_passwords_are_reused() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("pw");
     let asked = |options: &str| {

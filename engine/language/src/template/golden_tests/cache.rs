@@ -94,7 +94,7 @@ fn assert_renders(text: &str, port: [i64; 2], wanted: [&str; 2], times: u32) {
 }
 
 #[test]
-fn what_sees_the_same_is_rendered_once() {
+fn identical_inputs_are_rendered_once() {
     assert_renders("port {{ port }}", [1, 1], ["port 1", "port 1"], 1);
     assert_renders("port {{ port }}", [1, 2], ["port 1", "port 2"], 2);
     assert_renders("{{ inventory_hostname }}", [1, 1], ["first", "second"], 2);
@@ -112,7 +112,7 @@ fn what_sees_the_same_is_rendered_once() {
 }
 
 #[test]
-fn what_others_know_may_change() {
+fn variables_of_other_hosts_may_change() {
     let ([first, second], age) = hosts([1, 2]);
     let (memo, text) = (RenderCache::default(), "{{ hostvars['third'].address }}");
     assert_eq!(render_on_hosts(&memo, text, &[first.clone(), second.clone()]).1, 1);
@@ -121,7 +121,7 @@ fn what_others_know_may_change() {
 }
 
 #[test]
-fn what_is_outside_is_asked_each_time() {
+fn external_data_is_not_cached() {
     let ([first, second], _) = hosts([1, 1]);
     for text in [
         "{{ 1000 | random }}",

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn what_hangs_on_something_undefined_is_undefined_until_it_is_used() {
+fn undefined_values_propagate_until_used() {
     let scope = scope("{d: {a: 1}, names: [x], made: '{{ d.b.c }}'}");
     for template in [
         "false | ternary(d.b.c, 5)",
@@ -81,7 +81,7 @@ fn imports_see_variables_only_with_context() {
 }
 
 #[test]
-fn kinds_of_regular_expressions_are_named_rightly() {
+fn regular_expression_types_are_named_correctly() {
     let none = data([]);
     prints(
         "{{ 'abc' is regex('b') }}{{ 'abc' is regex('b', match_type='match') }}",
@@ -97,7 +97,7 @@ fn kinds_of_regular_expressions_are_named_rightly() {
 }
 
 #[test]
-fn dates_and_large_numbers_of_yaml_are_no_text() {
+fn yaml_dates_and_large_numbers_are_not_strings() {
     let scope = scope(
         "{day: 2026-01-02, at: 2026-01-02T03:04:05Z, east: 2026-1-2 03:04:05.5 +01:30, big: 12345678901234567890, said: '2026-01-02'}",
     );

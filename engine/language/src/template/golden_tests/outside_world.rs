@@ -33,7 +33,7 @@ impl Scope for Speculative {
 }
 
 #[test]
-fn what_earlier_tasks_can_change_is_not_read_ahead() {
+fn data_that_earlier_tasks_can_change_is_not_read_ahead() {
     for (expression, must_wait) in [
         ("'%s' | strftime", true),
         ("now()", true),

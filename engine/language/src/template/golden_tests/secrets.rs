@@ -42,7 +42,7 @@ fn vault(target: &str, body: &str) -> (u16, String) {
 }
 
 #[test]
-fn a_vault_is_asked_once_and_its_answers_are_secret() {
+fn vault_is_queried_once_and_its_values_are_secret() {
     let (url, asked) = serve(vault);
     let scope =
         scope(&format!("{{ansible_hashi_vault_url: '{url}', ansible_hashi_vault_token: tok}}"));
@@ -79,7 +79,7 @@ fn a_vault_is_asked_once_and_its_answers_are_secret() {
 }
 
 #[test]
-fn a_login_is_done_once() {
+fn login_happens_once() {
     let (url, asked) = serve(vault);
     let scope = scope(&format!(
         "{{ansible_hashi_vault_url: '{url}', ansible_hashi_vault_auth_method: approle, ansible_hashi_vault_role_id: r}}"
@@ -99,7 +99,7 @@ fn a_login_is_done_once() {
 }
 
 #[test]
-fn stores_of_aws() {
+fn aws_secret_stores() {
     let (url, asked) = serve(|_, body| {
         let body: serde_json::Value = serde_json::from_str(body).unwrap();
         let parameter =
@@ -167,7 +167,7 @@ fn stores_of_aws() {
 }
 
 #[test]
-fn files_of_sops() {
+fn sops_files() {
     let folder = tempfile::tempdir().unwrap();
     let sealed = include_str!("secrets.sops.yaml");
     std::fs::write(folder.path().join("shop.sops.yaml"), sealed).unwrap();
@@ -199,7 +199,7 @@ fn files_of_sops() {
 }
 
 #[test]
-fn secrets_of_azure() {
+fn azure_secrets() {
     let (url, _) = serve(|target, body| match target {
         "/t/oauth2/v2.0/token" if body.contains("client_secret=s") => {
             (200, json!({"access_token": "x"}).to_string())

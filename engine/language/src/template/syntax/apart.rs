@@ -137,7 +137,7 @@ mod tests {
     use minijinja::machinery::parse;
 
     #[test]
-    fn foreign_is_what_nothing_in_the_template_has_set_by_then() {
+    fn names_not_yet_set_by_the_template_are_external() {
         let text = "{% set a = a ~ b %}{{ a }}{% macro m(p, q=c) %}{{ p ~ q ~ late ~ d }}{{ n() }}{% endmacro %}{% macro n() %}{% endmacro %}\
                     {% set late = 1 %}{% for x in e if x.f %}{{ x ~ loop.index }}{% endfor %}{{ x | default(omit) }}{{ lookup('env', 'HOME') }}";
         let template = parse(text, "template", Default::default()).unwrap();

@@ -162,13 +162,13 @@ mod tests {
     }
 
     #[test]
-    fn what_a_template_sets_itself_is_not_read() {
+    fn variables_set_by_the_template_are_not_free() {
         let text = "{% set a = b %}{% for x, y in c if d %}{{ x.z }}{{ a }}{{ loop.index }}{% endfor %}{% macro m(p, q=r) %}{{ p }}{% endmacro %}";
         assert_eq!(read(text).0, ["b", "c", "d", "loop", "r"]);
     }
 
     #[test]
-    fn what_it_asks_for_first_may_be_undefined() {
+    fn variables_that_are_tested_first_may_be_undefined() {
         let (read, optional) = read(
             "{{ a.b['c'] | default(d) }}{% if e is defined and f is not undefined %}{{ e ~ g }}{% endif %}",
         );
@@ -177,14 +177,14 @@ mod tests {
     }
 
     #[test]
-    fn tells_what_only_a_condition_leads_to() {
+    fn reports_conditional_uses() {
         let text = "{% if a %}{{ b ~ c }}{% elif d %}{{ e }}{% endif %}{{ f if g else h }}{{ c }}";
         let names = names(text, &SyntaxConfig::default()).unwrap();
         assert_eq!(names.conditional.into_iter().collect::<Vec<_>>(), ["b", "d", "e", "f", "h"]);
     }
 
     #[test]
-    fn tells_what_is_called() {
+    fn reports_called_functions() {
         let names = names(
             "{{ a | x.y.z(b | upper) }}\n{% if c is odd %}{% endif %}",
             &SyntaxConfig::default(),
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn places_count_from_one() {
+    fn positions_are_one_based() {
         assert_eq!(
             names("a\n {{ b }}", &SyntaxConfig::default()).unwrap().read,
             [("b".to_owned(), 2, 5)]

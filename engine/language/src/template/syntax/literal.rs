@@ -82,7 +82,7 @@ fn escape_backslashes(expression: &str, out: &mut String) {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn backslashes_stand_for_themselves_in_expressions() {
+    fn backslashes_are_literal_in_expressions() {
         for (template, wanted) in [
             (r"a\n {{ 'x\n' ~ '\\' }} b\t", r"a\n {{ 'x\\n' ~ '\\\\' }} b\t"),
             (r#"{{ "it\"s" }}"#, r#"{{ "it\\\"s" }}"#),

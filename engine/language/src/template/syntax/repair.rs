@@ -161,7 +161,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn depth_is_what_stands_inside_not_beside() {
+    fn depth_counts_nesting_not_siblings() {
         let deep = |source: &str| is_too_deep(source, &SyntaxConfig::default());
         assert!(deep(&format!("{{{{ {} }}}}", "a + ".repeat(1001) + "a")));
         assert!(deep(&format!("{{{{ {}a{} }}}}", "(".repeat(1001), ")".repeat(1001))));

@@ -89,7 +89,7 @@ fn tag_keyword(tag: &str) -> Option<&str> {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn blanks_of_all_scripts_are_blanks() {
+    fn unicode_whitespace_is_whitespace() {
         for (template, wanted) in [
             (
                 "a\u{a0}{{\u{a0}x\u{2003}~ '\u{a0}\\'\u{a0}' }}",

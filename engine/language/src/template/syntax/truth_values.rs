@@ -269,7 +269,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn conditions_that_are_no_truth_values_are_mended() {
+    fn non_boolean_conditions_are_rewritten() {
         let variable = |name: &str| match name {
             "users" => Some(Kind::List),
             "enabled" => Some(Kind::Word),

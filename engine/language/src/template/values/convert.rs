@@ -331,7 +331,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_holds_the_same_twice_is_counted_twice() {
+    fn shared_values_are_counted_each_time() {
         let mut value = JinjaValue::from(1);
         for _ in 0..10 {
             value = JinjaValue::from(vec![value.clone(), value]);

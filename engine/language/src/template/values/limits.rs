@@ -148,7 +148,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn results_are_measured_before_they_are_made() {
+    fn result_size_is_checked_before_allocation() {
         assert_eq!(checked_replace("aXbX", "X", "12", None).unwrap(), "a12b12");
         assert_eq!(checked_replace("aXbX", "X", "12", Some(1)).unwrap(), "a12bX");
         assert_eq!(checked_join(&["a".into(), "b".into()], ", ").unwrap(), "a, b");

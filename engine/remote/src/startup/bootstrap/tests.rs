@@ -83,7 +83,7 @@ fn shells() -> Vec<Vec<&'static str>> {
 }
 
 #[test]
-fn every_login_shell_can_pass_it_on() {
+fn script_works_in_every_login_shell() {
     for place in [Place::Home, Place::Elsewhere, Place::Shared] {
         let agent = Executable::at("agent".as_ref(), "agent".as_ref(), Machine::own());
         let script = script(
@@ -98,7 +98,7 @@ fn every_login_shell_can_pass_it_on() {
 }
 
 #[tokio::test]
-async fn sent_once_then_found_then_sent_again_when_broken() {
+async fn agent_is_sent_once_and_resent_if_damaged() {
     for shell in shells() {
         for forms in (0..=Form::ALL.len()).map(|from| &Form::ALL[from..]) {
             let dir = tempfile::tempdir().unwrap();
@@ -136,7 +136,7 @@ async fn sent_once_then_found_then_sent_again_when_broken() {
 }
 
 #[tokio::test]
-async fn another_form_where_one_cannot_be_unpacked() {
+async fn falls_back_to_another_format_if_unpacking_fails() {
     let dir = tempfile::tempdir().unwrap();
     let program = program(dir.path(), 1);
     let wrong = "zstd() { cat; }; xz() { echo XZ Utils; }; gzip() { echo; };";
@@ -150,7 +150,7 @@ async fn another_form_where_one_cannot_be_unpacked() {
 }
 
 #[tokio::test]
-async fn large_agents_go_in_pieces() {
+async fn large_agents_are_sent_in_chunks() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("program");
     let mut bytes = b"#!/bin/sh\nwc -c < $0\nexit\n".to_vec();
@@ -174,7 +174,7 @@ async fn large_agents_go_in_pieces() {
 }
 
 #[tokio::test]
-async fn links_do_not_count_and_old_agents_go() {
+async fn links_are_ignored_and_old_agents_removed() {
     let dir = tempfile::tempdir().unwrap();
     for number in 1..=4 {
         let program = program(dir.path(), number);
@@ -207,7 +207,7 @@ async fn links_do_not_count_and_old_agents_go() {
 }
 
 #[tokio::test]
-async fn what_was_cut_off_goes_in_time() {
+async fn partial_uploads_are_cleaned_up() {
     let dir = tempfile::tempdir().unwrap();
     let folder = dir.path().join(".cache/engine");
     std::fs::create_dir_all(&folder).unwrap();
@@ -238,7 +238,7 @@ async fn each_machine_gets_its_own_agent() {
 }
 
 #[tokio::test]
-async fn a_named_folder_stands_for_the_home() {
+async fn configured_directory_replaces_the_home_directory() {
     let dir = tempfile::tempdir().unwrap();
     let (program, place) = (program(dir.path(), 1), dir.path().join("named"));
     program.place("web", &place.display().to_string());
@@ -252,7 +252,7 @@ async fn a_named_folder_stands_for_the_home() {
 }
 
 #[tokio::test]
-async fn hosts_that_cannot_are_told() {
+async fn unsupported_hosts_are_reported() {
     let dir = tempfile::tempdir().unwrap();
     let program = program(dir.path(), 1);
     let foreign = "uname() { echo Linux riscv64; };";

@@ -65,7 +65,7 @@ fn of_an_archive_only_new_files_without_text_are_counted() {
 }
 
 #[test]
-fn long_structures_are_told_as_yaml() {
+fn long_structures_are_shown_as_yaml() {
     let ports = |last: i64| {
         Value::list(
             (1..last).map(|port| Value::map([("port", Value::Int(port)), ("name", "a: b".into())])),
@@ -87,7 +87,7 @@ fn long_structures_are_told_as_yaml() {
 }
 
 #[test]
-fn packages_that_come_together_are_one_entry() {
+fn packages_installed_together_are_one_entry() {
     let package = |action, name: &str, before: Value, after: &str| {
         change(action, "package", name, &[("version", before, after.into())])
     };
@@ -109,7 +109,7 @@ fn packages_that_come_together_are_one_entry() {
 }
 
 #[test]
-fn hosts_share_what_is_equal_and_keep_what_is_their_own() {
+fn hosts_share_equal_changes_and_keep_their_own() {
     let all = Sections::of([
         ("a", vec!["x", "own", "x", "y"]),
         ("b", vec!["x", "x", "y"]),
@@ -132,7 +132,7 @@ fn hosts_share_what_is_equal_and_keep_what_is_their_own() {
 }
 
 #[test]
-fn a_hosts_own_name_keeps_it_from_nobody() {
+fn host_name_does_not_prevent_grouping() {
     let source = TaskLabel { name: "Copy", place: "site.yaml:1" };
     let rendered = |text: &str| TaskSummary {
         group: Group::Play,
@@ -166,7 +166,7 @@ fn a_hosts_own_name_keeps_it_from_nobody() {
 }
 
 #[test]
-fn reasons_that_many_share_are_told_apart_from_what_they_are_about() {
+fn shared_reasons_are_split_from_their_subject() {
     for (reason, expected) in [
         ("/etc/x may be made by the package x", ("/etc/x", "may be made by the package x")),
         (
@@ -180,7 +180,7 @@ fn reasons_that_many_share_are_told_apart_from_what_they_are_about() {
 }
 
 #[test]
-fn absolute_places_are_told_from_the_project_on() {
+fn absolute_paths_are_shown_relative_to_the_project() {
     let plan = |places: &[&str]| {
         let task = |place: &&str| PlannedTask {
             name: String::new(),

@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn a_host_does_not_choose_where_files_go() {
+    fn host_cannot_choose_the_destination() {
         let folder = tempfile::tempdir().expect("a folder");
         let own = folder.path().join("got/web");
         for (path, expected) in [

@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_that_reboot() {
+    fn reboot_command_lines() {
         let base = parse_args(
             serde_json::json!({"msg": "it's time", "pre_reboot_delay": 150, "search_paths": ["/lib/molly-guard", "/sbin"]}),
         );
@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn each_try_to_connect_takes_as_long_as_the_task_allows() {
+    fn each_connection_attempt_uses_the_task_timeout() {
         let ssh = transport::Ssh {
             address: "web".into(),
             port: None,

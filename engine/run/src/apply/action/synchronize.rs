@@ -211,13 +211,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn slashes_stay() {
+    fn trailing_slashes_are_kept() {
         assert_eq!(keep_slash("a/", Path::new("/x/a")), "/x/a/");
         assert_eq!(keep_slash("a", Path::new("/x/a")), "/x/a");
     }
 
     #[test]
-    fn other_users_on_the_other_side() {
+    fn remote_user_differs() {
         let user = |method: &str| Become {
             method: method.into(),
             user: "www".into(),

@@ -321,7 +321,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tells_kinds_apart() {
+    fn module_kinds_are_distinguished() {
         for (source, expected) in [
             (
                 &b"#!/usr/bin/python\nfrom ansible.module_utils.basic import AnsibleModule\n"[..],

@@ -195,7 +195,7 @@ mod tests {
     /// The expected digest is that of `apt
     /// {"name":["a","(sensitive)"],"line":"\"é\n","force":true}`.
     #[test]
-    fn lists_and_escapes_keep_theirs() {
+    fn lists_and_escapes_keep_their_identity() {
         let names = Value::list([Value::str("a"), Value::str("x").into_secret()]);
         let args = Map::from_iter([
             ("name".into(), names),

@@ -168,7 +168,7 @@ mod tests {
     use crate::apply::module::revert_after::seconds;
 
     #[test]
-    fn times() {
+    fn durations() {
         for (text, expected) in [
             ("60s", Some(60)),
             ("45", Some(45)),

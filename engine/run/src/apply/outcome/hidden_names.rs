@@ -36,7 +36,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_hidden_line_is_told_nowhere() {
+    fn hidden_line_is_never_shown() {
         hide(&Change::new(Action::Run, "command", "/bin/sh -c 'echo unseen-word'"));
         assert_eq!(
             redact_hidden_names("may be made by `/bin/sh -c 'echo unseen-word'`"),

@@ -80,7 +80,7 @@ fn parse_step_answer(answer: &str) -> (bool, bool) {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn no_is_the_usual_answer() {
+    fn default_answer_is_no() {
         let all =
             ["y\n", "Yes", "c", "continue\r\n", "n", "", "maybe"].map(super::parse_step_answer);
         assert_eq!(

@@ -392,7 +392,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_waits_is_woken_in_whatever_order_steps_end() {
+    async fn waiters_wake_in_any_completion_order() {
         let (queues, host) = (Arc::new(HostQueues::default()), Arc::<str>::from("h"));
         let [first, second, third] = [(); 3].map(|()| queues.push(&host, None, None, 1));
         // Items of a loop wait for the same step.

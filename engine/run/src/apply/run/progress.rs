@@ -522,7 +522,7 @@ mod tests {
     }
 
     #[test]
-    fn rescue_takes_a_failure_up() {
+    fn rescue_handles_a_failure() {
         let p = Progress::default();
         let body = [section(1, Part::Body, true, true)];
         assert!(p.fail("h", &body, Map::default()));
@@ -534,7 +534,7 @@ mod tests {
     }
 
     #[test]
-    fn always_runs_and_the_failure_goes_on() {
+    fn always_runs_and_the_failure_propagates() {
         let p = Progress::default();
         let body = [section(1, Part::Body, false, true)];
         assert!(!p.fail("h", &body, Map::default()));
@@ -544,7 +544,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failing_rescue_fails_the_block_around() {
+    fn failing_rescue_fails_the_outer_block() {
         let p = Progress::default();
         let outer = section(1, Part::Body, true, false);
         p.fail("h", &[outer.clone(), section(2, Part::Body, true, false)], Map::default());
@@ -554,7 +554,7 @@ mod tests {
     }
 
     #[test]
-    fn without_blocks_the_host_is_out() {
+    fn failure_outside_a_block_removes_the_host() {
         let p = Progress::default();
         assert!(!p.fail("h", &[], Map::default()));
         assert_eq!(p.exit_reason("h"), Some(HostExit::Failed));

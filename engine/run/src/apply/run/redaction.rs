@@ -260,7 +260,7 @@ mod tests {
     use protocol::outcome::Failure;
 
     #[test]
-    fn what_a_task_was_given_does_not_come_back() {
+    fn task_secrets_are_redacted_in_its_result() {
         let vault = Vault::default();
         vault.remember("S3cret!".into());
         let line = Value::str("mysql -pS3cret! db").into_secret();
@@ -310,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_program_says_is_as_secret_as_its_line() {
+    fn output_of_a_secret_command_is_secret() {
         let args: Map = [("_raw_params".into(), Value::str("tr a-z A-Z <<< abc").into_secret())]
             .into_iter()
             .collect();

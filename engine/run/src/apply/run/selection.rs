@@ -98,7 +98,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn hosts_and_resources_are_told_apart() {
+    fn hosts_and_resources_are_distinguished() {
         let inventory = Inventory::read(&["web-1,web-2,::1,".to_string()]).unwrap();
         let filter = |text: &str| {
             let TargetFilter { hosts, resource, .. } =

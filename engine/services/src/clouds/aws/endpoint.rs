@@ -69,7 +69,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn addresses() {
+    fn endpoint_urls() {
         let asked = |service: &str, region: &str, pairs: &[(&str, &str)]| {
             endpoint(
                 service,

@@ -124,7 +124,7 @@ mod tests {
 
     /// Only checks the URLs; no request is sent.
     #[test]
-    fn addresses() {
+    fn metadata_urls() {
         let instance =
             |pairs: &[(&str, &str)]| instance_metadata_url(&Environment::of(pairs.iter().copied()));
         assert_eq!(instance(&[]).as_deref(), Some("http://169.254.169.254"));

@@ -59,7 +59,7 @@ mod tests {
     use super::object_url;
 
     #[test]
-    fn addresses_of_objects() {
+    fn object_urls() {
         let public = "https://s3.eu-west-1.amazonaws.com";
         assert_eq!(
             object_url(public, "states", "env:/prod/a b", false),

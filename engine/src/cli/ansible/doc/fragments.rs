@@ -89,7 +89,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn own_words_win() {
+    fn own_documentation_overrides_fragments() {
         let Json::Object(mut doc) =
             json!({"options": {"a": {"type": "str"}}, "notes": "One.", "description": "Own."})
         else {

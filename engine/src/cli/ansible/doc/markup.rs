@@ -35,7 +35,7 @@ mod tests {
     use super::strip_markup;
 
     #[test]
-    fn marks_become_plain() {
+    fn markup_becomes_plain_text() {
         let text = "Use C(a\\)b) or O(state=x), M(ansible.builtin.copy), P(a.b.c#lookup); L(the page,https://a/b), U(https://c), R(text,x), B(now), a(b).";
         let shown = "Use `a)b' or `state=x', [ansible.builtin.copy], [a.b.c]; the page <https://a/b>, https://c, text, *now*, a(b).";
         assert_eq!(strip_markup(text), shown);

@@ -123,7 +123,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn modules_read_as_those_of_ansible() {
+    fn modules_are_documented_as_in_ansible() {
         let copy = documentation(BuiltinModule::named("copy").expect("it is there"));
         assert_eq!(copy["doc"]["plugin_name"], json!("ansible.builtin.copy"));
         let option = |name: &str| copy["doc"]["options"][name].clone();

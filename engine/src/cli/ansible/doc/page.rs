@@ -178,7 +178,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn pages_tell_options_and_what_is_in_them() {
+    fn pages_show_options_and_suboptions() {
         let documented = json!({
             "doc": {"plugin_name": "a.b.c", "filename": "/x.py", "description": ["Does C(it)."], "notes": ["Once."], "author": "N",
                 "options": {"name": {"required": true, "type": "str", "description": "Who."},

@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn texts_are_found_as_python_reads_them() {
+    fn strings_are_parsed_as_in_python() {
         let source = "# DOCUMENTATION = 'no'\nprint(DOCUMENTATION == 'x')\nDOCUMENTATION = r'''\na: '\\d'\n'''\nEXAMPLES = \"\"\"- \\\n x: \\\"\\u00e4\\\"\\n\\d\"\"\"\n\nclass X:\n    FILES = ('short')\n";
         assert_eq!(string_constant(source, "DOCUMENTATION").as_deref(), Some("\na: '\\d'\n"));
         assert_eq!(string_constant(source, "EXAMPLES").as_deref(), Some("-  x: \"ä\"\n\\d"));

@@ -61,7 +61,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_certificate_that_says_the_same_comes_back() {
+    fn equivalent_certificate_is_returned_unchanged() {
         let mut bench = Bench::new();
         bench.apply(
             &crate::openssl::key::MODULE,

@@ -52,7 +52,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_request_that_says_the_same_comes_back() {
+    fn equivalent_request_is_returned_unchanged() {
         let mut bench = Bench::new();
         bench.apply(
             &crate::openssl::key::MODULE,

@@ -222,7 +222,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_openssl_tells() {
+    fn parses_openssl_output() {
         for (text, kind, size, curve) in [
             (
                 "Private-Key: (4096 bit, 2 primes)\nmodulus:\n    00:b\n",

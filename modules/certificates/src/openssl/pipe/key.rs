@@ -79,7 +79,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn keys_that_fit_stay() {
+    fn matching_keys_are_kept() {
         let mut bench = Bench::new();
         let mut key = |more: serde_json::Value| {
             let args =

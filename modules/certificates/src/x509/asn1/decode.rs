@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_cut_short_ends_the_row() {
+    fn truncated_input_ends_the_sequence() {
         assert!(DerReader(&[0x30, 5, 1]).next().is_none());
         assert!(DerReader(&[0x30, 0x85, 1, 1, 1, 1, 1]).next().is_none());
         assert!(DerReader(&[0x30]).next().is_none());

@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn names_come_back() {
+    fn names_round_trip() {
         for name in [
             "DNS:*.example.org",
             "IP:10.0.0.1",

@@ -389,7 +389,7 @@ mod tests {
     use protocol::arguments::Arguments;
 
     #[test]
-    fn older_words_for_comparisons() {
+    fn legacy_comparison_names() {
         let of = |given: Json| {
             let args = Args::parse("docker_container", Value::from_json(&given).as_map().unwrap())
                 .unwrap();
@@ -429,7 +429,7 @@ mod tests {
     }
 
     #[test]
-    fn hardware_addresses_stand_where_the_engine_reads_them() {
+    fn mac_addresses_are_set_where_the_engine_reads_them() {
         let own = json!({"mac_address": "02:42:ac:11:00:09"});
         let endpoint = |body: &Json, network: &str| {
             body["NetworkingConfig"]["EndpointsConfig"][network]["MacAddress"].clone()

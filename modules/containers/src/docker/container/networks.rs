@@ -252,7 +252,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn connections_that_are_as_wanted() {
+    fn matching_network_connections() {
         let existing = json!({"IPAMConfig": {"IPv4Address": "10.0.0.2"}, "Aliases": ["web", "abc"], "Links": null, "GlobalIPv6Address": "fd00::1"});
         for (wanted, met) in [
             (json!({}), true),

@@ -110,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn as_docker_run_writes_them() {
+    fn parses_docker_run_syntax() {
         let of = |text: &str| {
             bindings(&[text.to_string()], "0.0.0.0")
                 .map(|b| b.to_string())

@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn what_only_the_client_can_do_is_refused() {
+    fn client_only_features_are_refused() {
         let mut bench = Bench::new();
         for (more, message) in [
             (json!({"secrets": [{"id": "x"}]}), "`secrets` requires the BuildKit client"),

@@ -360,7 +360,7 @@ mod tests {
     }
 
     #[test]
-    fn platforms_that_suit() {
+    fn matching_platforms() {
         let image = json!({"Os": "linux", "Architecture": "arm64", "Variant": "v8"});
         for (platform, suit) in [
             ("linux/arm64", true),
@@ -384,7 +384,7 @@ mod tests {
     }
 
     #[test]
-    fn logins_go_along_as_the_engine_reads_them() {
+    fn credentials_use_the_engine_format() {
         let mut bench = contract::test_support::Bench::new();
         let auth = |login: &str| base64::engine::general_purpose::STANDARD.encode(login);
         let config = json!({"auths": {"registry:5000": {"auth": auth("ci:secret")}, "https://index.docker.io/v1/": {"auth": auth("<token>:abc")}}});

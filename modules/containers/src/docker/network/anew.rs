@@ -308,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_member_takes_along() {
+    fn member_settings_are_preserved() {
         let body = |subnet: &str| json!({"IPAM": {"Config": [{"Subnet": subnet}]}});
         let endpoint = json!({"IPAMConfig": {"IPv4Address": "10.0.0.9"}, "Aliases": ["db"]});
         let member = Member { id: "1".into(), name: "store".into(), endpoint: endpoint.clone() };

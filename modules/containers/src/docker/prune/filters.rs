@@ -135,7 +135,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn moments() {
+    fn timestamps() {
         for (text, seconds) in [
             ("1700000000", 1_700_000_000.0),
             ("1970-01-01", -3600.0),
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_meant() {
+    fn filter_matching() {
         let of = |json: Json| {
             Filters::read("x", Value::from_json(&json).as_map(), &["until", "label", "label!"], 0)
                 .map_err(|_| ())

@@ -308,7 +308,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sizes_in_older_and_newer_answers() {
+    fn sizes_in_old_and_new_api_responses() {
         let container = json!({"Id": "c", "Names": ["/c"], "SizeRw": 5, "Mounts": []});
         let image = json!({"Id": "i", "Size": 9, "SharedSize": 4});
         let volume = json!({"Name": "v", "UsageData": {"Size": 7, "RefCount": 0}});

@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_engine_keeps_is_what_was_sent() {
+    fn stored_spec_equals_the_sent_spec() {
         let (stack, sent) = service();
         assert_eq!(fields(&stack, update(sent)), []);
     }
@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_and_goes() {
+    fn additions_and_removals() {
         let (stack, sent) = service();
         let made = InterceptedRequest {
             method: "POST".into(),

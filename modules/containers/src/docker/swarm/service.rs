@@ -461,7 +461,7 @@ mod tests {
     use contract::test_support::{Bench, Server};
 
     #[test]
-    fn a_plan_goes_on_where_an_image_is_still_to_be_pushed() {
+    fn plan_continues_if_an_image_is_not_pushed_yet() {
         let found = r#"{"Descriptor": {"digest": "sha256:12"}}"#;
         let server = Server::start(&[
             ("/services?filters=%7B%22name%22%3A%5B%22web%22%5D%7D", "200 OK", "[]"),

@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn parts_are_told_as_options_are_written() {
+    fn parts_are_reported_as_options() {
         let parts = [
             part("image", json!("web:1")),
             part("limit_cpu", json!(500_000_000)),
@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_task_does_not_say_is_lost() {
+    fn omitted_options_are_reset() {
         let spec = json!({"Labels": {}, "EndpointSpec": {"Mode": "vip"}, "TaskTemplate": {"RestartPolicy": {"Condition": "any"},
             "ContainerSpec": {"Image": "web:1", "User": "5", "Env": ["A=1"], "StopGracePeriod": 10_000_000_000i64}}});
         let given = [part("image", json!("web:2")), part("env", json!(["A=1"]))];

@@ -330,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn the_program_is_told_what_the_task_says() {
+    fn cli_receives_the_task_options() {
         let bench = Bench::new();
         let line = |json: Json| {
             let args = args(json);
@@ -359,7 +359,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stack_is_awaited_to_be_gone() {
+    fn stack_removal_is_awaited() {
         let filter = "?filters=%7B%22label%22%3A%5B%22com.docker.stack.namespace%3Dapp%22%5D%7D";
         let (services, secrets, configs) = (
             format!("/services{filter}"),

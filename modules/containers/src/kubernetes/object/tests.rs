@@ -23,7 +23,7 @@ fn names(changes: &[Change]) -> Vec<&str> {
 }
 
 #[test]
-fn made_changed_and_removed() {
+fn created_changed_and_removed() {
     let (server, mut bench) = (Server::start(), Bench::new());
     let before = server.paths();
     bench.run(false, &MODULE, map(&server, json!({"a": "1"}))).result.unwrap();
@@ -82,7 +82,7 @@ fn yaml_of_many_objects_in_a_namespace_that_is_new() {
 }
 
 #[test]
-fn names_for_content_and_from_the_server() {
+fn hashed_and_generated_names() {
     for (definition, wanted) in [
         (json!({"data": {"b": "2", "a": "ü<\""}}), "k2b2d8chh2"),
         (json!({}), "m8g42c48g5"),
@@ -151,7 +151,7 @@ fn conflicts_and_invalid_objects_show_in_the_plan() {
 }
 
 #[test]
-fn pruning_takes_only_its_own() {
+fn pruning_removes_only_owned_objects() {
     let (server, mut bench) = (Server::start(), Bench::new());
     let one = |name: &str| json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, "labels": {"app": "shop"}}, "data": {}});
     let args = |names: &[&str]| json!({"host": server.url, "namespace": "shop", "definition": names.iter().map(|n| one(n)).collect::<Vec<_>>(), "prune": true, "label_selectors": ["app=shop"]});
@@ -173,7 +173,7 @@ fn pruning_takes_only_its_own() {
 }
 
 #[test]
-fn wrong_input() {
+fn invalid_input() {
     let (server, mut bench) = (Server::start(), Bench::new());
     for (args, said) in [
         (json!({"host": server.url}), "no object is defined"),
@@ -229,7 +229,7 @@ fn patches_and_replacements() {
 }
 
 #[test]
-fn patches_are_merged_as_the_kind_takes_them() {
+fn patches_use_the_merge_type_of_the_kind() {
     let (server, mut bench) = (Server::start(), Bench::new());
     let widget = "/apis/example.org/v1/namespaces/shop/widgets/web";
     server.put(widget, json!({"apiVersion": "example.org/v1", "kind": "Widget", "metadata": {"name": "web"}, "spec": {"a": 1}}));
@@ -254,7 +254,7 @@ fn patches_are_merged_as_the_kind_takes_them() {
 }
 
 #[test]
-fn the_server_is_told_who_asks() {
+fn impersonation_headers_are_sent() {
     let (server, mut bench) = (Server::start(), Bench::new());
     let args = map(&server, json!({"a": "1"}));
     let more = json!({
@@ -286,7 +286,7 @@ fn the_server_is_told_who_asks() {
 }
 
 #[test]
-fn objects_are_replaced_and_failures_told_at_the_end() {
+fn objects_are_replaced_and_failures_reported_at_the_end() {
     let (server, mut bench) = (Server::start(), Bench::new());
     bench.apply(&MODULE, map(&server, json!({"a": "1"})));
     let mut there = server.get(MAP).unwrap();
@@ -424,7 +424,7 @@ fn a_plan_changes_an_object_twice() {
 }
 
 #[test]
-fn what_goes_with_its_namespace_is_known_to_be_gone() {
+fn objects_are_removed_with_their_namespace() {
     let (server, mut bench) = (Server::start(), Bench::new());
     let space = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}});
     let map = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "web", "namespace": "shop"}, "data": {"a": "1"}});
@@ -441,7 +441,7 @@ fn what_goes_with_its_namespace_is_known_to_be_gone() {
 }
 
 #[test]
-fn a_kind_and_its_objects_at_once() {
+fn custom_resource_and_its_definition_in_one_task() {
     let (server, mut bench) = (Server::start(), Bench::new());
     let definition = json!({"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": {"name": "gadgets.example.net"},
             "spec": {"group": "example.net", "scope": "Namespaced", "names": {"plural": "gadgets", "singular": "gadget", "kind": "Gadget"}, "versions": [{"name": "v1", "served": true}]}});
@@ -461,7 +461,7 @@ fn a_kind_and_its_objects_at_once() {
 }
 
 #[test]
-fn what_is_being_removed_is_not_there_for_long() {
+fn terminating_objects_count_as_removed() {
     let (server, mut bench) = (Server::start(), Bench::new());
     let mut args = with(map(&server, json!({"a": "1"})), "wait_timeout", json!(1));
     args["wait_sleep"] = json!(1);
@@ -477,7 +477,7 @@ fn what_is_being_removed_is_not_there_for_long() {
 }
 
 #[test]
-fn what_a_secret_no_longer_declares_goes() {
+fn undeclared_secret_keys_are_removed() {
     let (server, mut bench) = (Server::start(), Bench::new());
     let secret = |data: Json| {
         let definition = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "sd"}, "stringData": data});
@@ -530,7 +530,7 @@ fn the_servers_warnings_and_lists_of_one_kind() {
 }
 
 #[test]
-fn what_there_is() {
+fn lists_existing_objects() {
     let (server, mut bench) = (Server::start(), Bench::new());
     bench.apply(&MODULE, map(&server, json!({"a": "1"})));
     let look = |more: Json| {

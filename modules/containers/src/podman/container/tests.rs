@@ -21,7 +21,7 @@ esac
 "#;
 
 #[test]
-fn containers_are_made_started_changed_and_removed() {
+fn containers_are_created_started_changed_and_removed() {
     let mut bench = Bench::new();
     bench.program("podman", PODMAN);
     let args = |port: &str, value: u8, state: &str| json!({"name": "web", "image": "nginx", "ports": [port], "env": {"A": value}, "state": state, "executable": "/scratch/podman"});
@@ -54,7 +54,7 @@ fn containers_are_made_started_changed_and_removed() {
 }
 
 #[test]
-fn newer_options_are_written_as_podman_has_them() {
+fn newer_options_use_podman_syntax() {
     let given = json!({
         "name": "web", "image": "/srv/root", "rootfs": true, "chrootdirs": "/a", "conmon_pidfile": "/run/c", "pid_file": "/run/p", "decryption_key": "/key",
         "gpus": "all", "group_entry": "g:x:5:", "health_startup_cmd": "test -e /up", "health_startup_interval": "2s", "health_startup_retries": 3,
@@ -74,7 +74,7 @@ fn newer_options_are_written_as_podman_has_them() {
 }
 
 #[test]
-fn a_container_has_time_to_end() {
+fn container_gets_time_to_stop() {
     let mut bench = Bench::new();
     bench.program("podman", PODMAN);
     let mut said = |args: serde_json::Value| {

@@ -93,7 +93,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn hashes_of_others() {
+    fn verifies_reference_hashes() {
         // Matches `openssl passwd -5`.
         assert_eq!(
             crypt(b"Hello world!", b"saltstring", 5000),

@@ -5,7 +5,7 @@ use protocol::arguments::Arguments;
 use serde_json::json;
 
 #[test]
-fn answers() {
+fn results() {
     let text = format!(
         "x\n{RESULT_SEPARATOR}\nColumn,Type\na,integer\nb,text\n{RESULT_SEPARATOR}\na,b\n1,\"x,\"\"y\"\"\nz\"\n2,{NULL_MARKER}\n{RESULT_SEPARATOR}\n{RESULT_SEPARATOR}\nINSERT 0 3\n{RESULT_SEPARATOR}\nCOMMIT\n"
     );

@@ -43,7 +43,7 @@ fn only_a_password_can_be_unlocked() {
 }
 
 #[test]
-fn groups_name_their_members_whatever_the_primary_one() {
+fn groups_list_members_regardless_of_primary_group() {
     let mut bench = crate::test_support::TestHost::new();
     let mut accounts = bench.host.accounts();
     let root = accounts.user("root").unwrap().unwrap();

@@ -148,7 +148,7 @@ mod tests {
     use crate::test_support::TestHost;
 
     #[test]
-    fn what_is_left_out() {
+    fn excluded_files() {
         let rules = parse_ignore_rules("# no\n*.log\n/target/\n**/tmp\n!keep.log\nsrc/?.c\n");
         for (path, out) in [
             ("a.log", true),

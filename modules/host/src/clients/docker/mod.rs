@@ -363,7 +363,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn answers_as_they_come() {
+    fn parses_responses() {
         let plain =
             parse(b"HTTP/1.1 409 Conflict\r\nContent-Length: 17\r\n\r\n{\"message\":\"no\"}")
                 .unwrap();
@@ -378,13 +378,13 @@ mod tests {
     }
 
     #[test]
-    fn both_streams_of_a_program() {
+    fn demultiplexes_stdout_and_stderr() {
         let raw = b"\x01\0\0\0\0\0\0\x03out\x02\0\0\0\0\0\0\x02no\x01\0\0\0\0\0\0\x01!";
         assert_eq!(streams(raw), (b"out!".to_vec(), b"no".to_vec()));
     }
 
     #[test]
-    fn words_in_addresses() {
+    fn escapes_url_components() {
         assert_eq!(escaped("a b/c:1"), "a%20b%2Fc%3A1");
     }
 }

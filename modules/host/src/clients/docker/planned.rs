@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_has_its_own_networks_and_nothing_else() {
+    fn planned_engine_has_only_default_networks() {
         assert_eq!(empty_engine_response("/containers/web/json").status, 404);
         assert_eq!(empty_engine_response("/networks/bridge").json()["Driver"], "bridge");
         assert_eq!(empty_engine_response("/networks/web").message(), "there is nothing yet");

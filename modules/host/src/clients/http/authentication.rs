@@ -117,7 +117,7 @@ mod tests {
 
     /// Uses the example from RFC 7616, section 3.9.1.
     #[test]
-    fn proves_as_in_the_standard() {
+    fn digest_matches_the_rfc_example() {
         let challenge = "realm=\"http-auth@example.org\", qop=\"auth, auth-int\", algorithm=ALGORITHM, \
                          nonce=\"7ypf/xlj9XXwfDPEoM4URrv/xwf94BcCAzFZH4GiTo0v\", opaque=\"FQhe/qaU925kfnzjCev0ciny7QMkPqMAFRtzCUYo5tdS\"";
         let cnonce = "f2/wE4q74E6zIJEtWaHKaf5wv/H5QzzpXusqGemxURZJ";
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn the_best_challenge_that_can_be_met_is() {
+    fn strongest_supported_challenge_is_chosen() {
         let login = ("me", "secret");
         let asked = |challenges: &[&str]| {
             answer_challenge(challenges, login, "GET", "/")

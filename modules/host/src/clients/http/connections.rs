@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn many_questions_need_one_connection() {
+    fn requests_share_one_connection() {
         for (most, wanted) in [(100, 1), (4, 5)] {
             let (url, connected) = serve(most);
             let connections = Some(Connections::default());

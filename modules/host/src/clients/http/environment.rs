@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn logins_of_machines() {
+    fn netrc_logins() {
         let text = "# mine\nmachine a.example login ann password x\nmachine b.example\n  login bob\n  account q\n  password y\ndefault login any password z\n";
         let login =
             |host: &str| login_for(text, host).map(|(user, password)| format!("{user}:{password}"));

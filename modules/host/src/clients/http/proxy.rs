@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn proxies_are_told_whole_addresses() {
+    fn proxies_receive_absolute_urls() {
         let lines = lines_sent_to_proxy("http://far.example:8080/a?b=c", "me:word@");
         assert_eq!(lines[0], "GET http://far.example:8080/a?b=c HTTP/1.1");
         let lines: Vec<String> = lines.iter().map(|line| line.to_lowercase()).collect();

@@ -92,7 +92,7 @@ mod tests {
     use super::parse_reason_phrase;
 
     #[test]
-    fn words_of_status_lines() {
+    fn reason_phrases() {
         for (input, heard) in [
             ("HTTP/1.1 404 Nothing here\r\nServer: x\r\n", Some("Nothing here")),
             ("HTTP/1.0 200\r\n", Some("")),

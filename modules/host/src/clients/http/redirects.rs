@@ -98,7 +98,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn references_lead_from_addresses() {
+    fn relative_references_are_resolved() {
         for (reference, expected) in [
             ("/x/1", "https://h:1/x/1"),
             ("y", "https://h:1/a/y"),
@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn requests_change_as_they_are_led_on() {
+    fn requests_are_adjusted_on_redirect() {
         let pairs = [("Authorization", "x"), ("Content-Type", "text/plain"), ("X-My", "1")];
         let headers: Vec<(String, String)> =
             pairs.map(|(n, v)| (n.to_owned(), v.to_owned())).into();

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn addresses_lose_their_passwords() {
+fn passwords_are_removed_from_urls() {
     assert_eq!(without_password("http://me:p%40ss@host:1/x@y"), "http://host:1/x@y");
     assert_eq!(without_password("http://host/x"), "http://host/x");
     assert_eq!(server_of("https://me:p@host:6443/api?x=//"), "https://host:6443");
@@ -13,7 +13,7 @@ fn addresses_lose_their_passwords() {
 }
 
 #[test]
-fn certificates_are_refused_in_known_words() {
+fn certificate_errors_use_openssl_wording() {
     let said = "io: invalid peer certificate: certificate not valid for name \"a.example\"; certificate is only valid for DnsName(\"b.example\")";
     let words = certificate_problem(said).unwrap();
     assert!(words.starts_with("certificate verify failed: Hostname mismatch, certificate is not valid for 'a.example' ("), "{words}");
@@ -54,7 +54,7 @@ fn serve(answers: &'static [&'static str]) -> (String, std::thread::JoinHandle<V
 }
 
 #[test]
-fn a_server_is_told_who_asks_in_its_own_way() {
+fn authentication_follows_the_server_challenge() {
     let login = Some(("me".to_owned(), "secret".to_owned()));
     let ask_as = |url: &str, eager_login| {
         ask(&Request { use_proxy: false, login: login.clone(), eager_login, ..Request::get(url) })
@@ -79,7 +79,7 @@ fn a_server_is_told_who_asks_in_its_own_way() {
 }
 
 #[test]
-fn a_service_that_has_too_much_to_do_is_asked_again() {
+fn overloaded_service_is_retried() {
     let ask = |method: &str, answers: &'static [&'static str]| {
         let (url, server) = serve(answers);
         let request = Request { method: method.into(), use_proxy: false, ..Request::get(&url) };
@@ -101,7 +101,7 @@ fn a_service_that_has_too_much_to_do_is_asked_again() {
 }
 
 #[test]
-fn an_answer_that_ends_early_is_no_answer() {
+fn truncated_response_is_an_error() {
     use std::io::{Read, Write};
     for answer in [
         "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\na\r\nhel",

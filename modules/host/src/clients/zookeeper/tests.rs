@@ -39,7 +39,7 @@ impl Stream for Forest {
 }
 
 #[test]
-fn a_removal_comes_to_an_end_whatever_the_server_says() {
+fn removal_terminates_for_any_server_response() {
     let Err(ModuleError::Failed(failure)) = Session::over(Forest::default()).remove("/a", true)
     else {
         panic!("removed")
@@ -121,7 +121,7 @@ fn repeating_server(says: &'static [u8], pause: Duration) -> u16 {
 }
 
 #[test]
-fn a_server_that_never_comes_to_the_point_is_left() {
+fn stalling_server_is_abandoned() {
     let began = Instant::now();
     let event = b"\0\0\0\x10\xff\xff\xff\xff\0\0\0\0\0\0\0\0\0\0\0\0";
     let mut session = Session::open("127.0.0.1", repeating_server(event, Duration::ZERO), None)

@@ -97,7 +97,7 @@ fn architectures() {
 }
 
 #[test]
-fn capabilities_in_words() {
+fn capability_names() {
     let said = |mask: &str| {
         let mut facts = Facts::default();
         capabilities(&mut facts, &format!("Name:\tx\nCapEff:\t{mask}\n"));

@@ -199,12 +199,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_attributes() {
+    fn attribute_names() {
         assert_eq!(names("iex"), ["immutable", "extents"]);
     }
 
     #[test]
-    fn signs_add_take_away_and_set() {
+    fn operators_add_remove_and_set() {
         for (given, before, after) in [
             ("+A", "de", "dAe"),
             ("-d", "de", "e"),

@@ -80,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn secrets_are_covered_and_the_rest_is_shown() {
+    fn secrets_are_redacted_and_the_rest_is_shown() {
         let covered = RedactedText("colour = red\ntoken = (sensitive)\n\nsize = 3\n".to_owned());
         let after = b"colour = red\ntoken = new\n\nsize = 3\n";
         let (before, now) =
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_that_is_a_secret_elsewhere_is_covered_everywhere() {
+    fn known_secret_is_redacted_everywhere() {
         let covered = RedactedText("green\n(sensitive)\n".to_owned());
         assert_eq!(
             covered.redacted_versions(b"green\n", b"green\ngreen\n").unwrap().0,
@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn covers_stand_for_any_text() {
+    fn placeholders_match_any_text() {
         for (line, covered, is) in [
             ("a b c", "a (sensitive) c", true),
             ("a", "(sensitive)", true),

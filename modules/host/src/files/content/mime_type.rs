@@ -120,7 +120,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tells_content_by_its_beginning() {
+    fn detects_type_from_leading_bytes() {
         for (bytes, mimetype, charset) in [
             (&b"hello world"[..], "text/plain", "us-ascii"),
             ("caf\u{e9}\n".as_bytes(), "text/plain", "utf-8"),

@@ -134,7 +134,7 @@ mod tests {
     use std::time::Duration;
 
     #[test]
-    fn files_are_read_anew_once_they_change() {
+    fn changed_files_are_reread() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("f");
         let mut seen = ReadCache::default();
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn there_is_room_for_so_much() {
+    fn cache_size_is_bounded() {
         let (mut seen, most) = (ReadCache::default(), vec![0; MAX_CACHED_FILE_BYTES as usize]);
         let stamp = |inode, size| Stamp { place: (0, inode), size, changed: (0, 0) };
         for inode in 1..=5 {
@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_kernel_makes_is_made_anew() {
+    fn kernel_files_are_not_cached() {
         let mut seen = ReadCache::default();
         for path in
             ["/proc/uptime", "/sys/kernel/mm/transparent_hugepage/enabled", "/sys/kernel/notes"]

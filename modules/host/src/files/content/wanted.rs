@@ -94,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn digests_are_told_from_texts() {
+    fn digests_are_distinguished_from_text() {
         let shown = |bytes: &[u8]| describe_by_digest(bytes, false).to_string();
         assert!(is_shown_digest(&shown(b"x")) && is_shown_digest(&shown(b"")));
         for text in
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_are_no_text_are_told_apart() {
+    fn non_utf8_names_are_distinguished() {
         let name = |bytes: &[u8]| shown_path(Path::new(std::ffi::OsStr::from_bytes(bytes)));
         assert_eq!(
             (name(b"/a/caf\xe9.txt").as_str(), name("/a/café".as_bytes()).as_str()),

@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_ends_as_the_others_do() {
+    fn new_lines_use_the_existing_line_ending() {
         let mut lines = Lines::of(b"a\xe9\r\nb\r\nc");
         lines.set(1, "B\n").unwrap();
         lines.push("d").unwrap();

@@ -102,7 +102,7 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
 
     #[test]
-    fn what_a_program_prints_becomes_a_file_whole_or_not_at_all() {
+    fn program_output_is_written_atomically() {
         let mut bench = TestHost::new();
         bench.write("f", "old");
         std::fs::set_permissions(bench.path("f"), PermissionsExt::from_mode(0o640)).unwrap();
@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_is_filled_whole_or_not_at_all() {
+    fn directory_is_filled_atomically() {
         let mut bench = TestHost::new();
         let (line, folder) = (into_folder("toc"), bench.path("dump"));
         let mut run = |program: &str| {

@@ -93,7 +93,7 @@ mod tests {
     use crate::test_support::TestHost;
 
     #[test]
-    fn a_plan_that_goes_through_files_sees_what_it_changes_itself() {
+    fn path_traversal_sees_planned_changes() {
         let mut bench = TestHost::new();
         let (folder, other) = (bench.path("folder"), bench.path("other"));
         std::fs::create_dir(&other).unwrap();
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn owners_are_called_as_the_plan_leaves_them() {
+    fn owner_names_reflect_the_plan() {
         let mut bench = TestHost::new();
         let folder = bench.path("etc");
         std::fs::create_dir(&folder).unwrap();

@@ -143,7 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn versions_are_bounded_as_the_policy_says() {
+    fn version_constraints_follow_debian_policy() {
         for (text, accepted) in [
             ("a", [true, true, true]),
             ("a (<< 2)", [true, false, false]),
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn a_package_meets_what_it_is_or_provides() {
+    fn package_satisfies_its_name_and_provides() {
         let post = Control::parse(
             "Package: post\nSource: mail (3)\nVersion: 3+b1\nprovides: mta,\n api (= 7)\nConflicts: mta\nSection: universe/metapackages\n",
         );

@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_hook_tells_what_a_simulation_would() {
+    fn hook_output_matches_a_simulation() {
         let there = |name: &str| {
             format!(
                 "Package: {name}\nStatus: install ok installed\nArchitecture: amd64\nVersion: 1\n\n"

@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_tell_what_a_simulation_would() {
+    fn lists_match_a_simulation() {
         let places = [("a-shop 2.0".into(), "localhost".into())].into();
         assert_eq!(
             Listing::parse(LISTED, &installed())
@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_that_do_not_add_up_are_of_no_use() {
+    fn inconsistent_lists_are_rejected() {
         for (what, other) in [
             ("1 upgraded", "2 upgraded"),
             ("installed, 2", "installed, 1 downgraded, 2"),

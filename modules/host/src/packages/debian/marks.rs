@@ -152,7 +152,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_came_with_others() {
+    fn automatically_installed_packages() {
         let states = "Package: a\nArchitecture: amd64\nAuto-Installed: 1\n\nPackage: b\nArchitecture: amd64\nAuto-Installed: 0\n\nPackage: c\nAuto-Installed: 1\n\nPackage: b\nArchitecture: i386\nAuto-Installed: 1\n";
         let installed = Installed::parse("Package: dpkg\nArchitecture: amd64\n");
         assert_eq!(

@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn planned_packages_take_the_place_of_those_of_their_architecture() {
+    fn planned_packages_replace_those_of_the_same_architecture() {
         let one = |name: &str, architecture: &str, version: u8, selection: &str| {
             format!(
                 "Package: {name}\nStatus: {selection} ok installed\nArchitecture: {architecture}\nVersion: {version}\n\n"

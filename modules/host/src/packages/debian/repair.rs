@@ -176,7 +176,7 @@ mod tests {
     use crate::test_support::TestHost;
 
     #[test]
-    fn services_do_not_start_meanwhile_and_the_old_policy_comes_back() {
+    fn services_do_not_start_during_repair_and_the_policy_is_restored() {
         let mut bench = TestHost::new();
         let policy = bench.path("policy-rc.d").display().to_string();
         let script = script_with_policy().replace(super::POLICY, &policy);

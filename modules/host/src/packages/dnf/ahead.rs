@@ -441,7 +441,7 @@ mod tests {
     }
 
     #[test]
-    fn each_task_has_what_its_packages_need() {
+    fn each_task_gets_its_own_dependencies() {
         let all = resolved(&[
             "web:; libweb.so.1()(64bit), /bin/sh",
             "libweb: libweb.so.1()(64bit); zlib >= 1",
@@ -458,7 +458,7 @@ mod tests {
     }
 
     #[test]
-    fn what_dnf_might_decide_otherwise_is_not_told() {
+    fn uncertain_results_are_not_reported() {
         let mut all = resolved(&[
             "blog:; smtp-server",
             "mail: smtp-server",
@@ -482,7 +482,7 @@ mod tests {
     }
 
     #[test]
-    fn a_package_that_nobody_names_spoils_the_answer() {
+    fn unexplained_package_invalidates_the_result() {
         let mut all =
             resolved(&["web:; (fonts(x86-64) or other)", "fonts: fonts(x86-64)", "web-langpack:"]);
         all.asked.insert("web".into());

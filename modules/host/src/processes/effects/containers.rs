@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn containers_write_into_what_they_are_given() {
+    fn containers_write_to_their_mounts() {
         for (line, paths) in [
             ("run --rm -v /data:/data:ro -v logs:/log x init", ""),
             ("run -v ./data:/data --mount type=bind,src=/etc/x,dst=/x x", "/etc/x /srv/data"),

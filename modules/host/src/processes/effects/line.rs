@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_that_only_look() {
+    fn read_only_lines() {
         for line in [
             "cat /etc/passwd | grep -c root",
             "docker ps -q 2>/dev/null || true",
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_that_may_make_anything() {
+    fn lines_that_may_create_anything() {
         for line in [
             "id; loom init",
             "echo $(loom init)",

@@ -91,7 +91,7 @@ mod tests {
     use super::is_alias;
 
     #[test]
-    fn aliases_are_told_by_files() {
+    fn aliases_are_read_from_files() {
         let text = "[Service]\nExecStart=/bin/true\n[Install]\nAlias=store.service shop.service\nAlias = other.service\n";
         assert!(is_alias(text, "shop.service") && is_alias(text, "other.service"));
         assert!(!is_alias(text, "op.service") && !is_alias("#Alias=shop.service", "shop.service"));

@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn properties_are_asked_one_by_one() {
+    fn properties_are_queried_individually() {
         let folder = tempfile::tempdir().unwrap();
         let private = folder.path().join("private");
         let mut list = vec![2, b'a', b's', 0];
@@ -317,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn the_bus_counts_only_if_it_tells_all() {
+    fn bus_is_used_only_if_it_returns_all_properties() {
         for (answers, expected) in [
             (vec![word(":1.7"), word("a"), word("b")], ["a", "b"]),
             (vec![word(":1.7"), word("a"), (ERROR, vec![])], ["A", "B"]),

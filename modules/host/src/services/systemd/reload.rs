@@ -330,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_that_was_set_is_not_believed() {
+    fn clock_changes_are_not_trusted() {
         let uptime = {
             let t = rustix::time::clock_gettime(rustix::time::ClockId::Monotonic);
             t.tv_sec as f64 + t.tv_nsec as f64 / 1e9

@@ -355,7 +355,7 @@ mod tests {
     use contract::test_support::{Bench, tarball};
 
     #[test]
-    fn tells_formats_by_their_beginning() {
+    fn detects_formats_by_magic_bytes() {
         let mut bench = Bench::new();
         let tar = tarball(&[("d/", "", 0o755), ("d/f", "text", 0o600)]);
         let packed = |level: &[u8]| zstd::stream::encode_all(level, 1).unwrap();
@@ -374,7 +374,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_leads_out() {
+    fn entries_cannot_escape() {
         for path in ["../x", "a/../../x"] {
             assert!(safe_relative_path(Path::new(path), "x").is_err());
         }

@@ -366,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn makes_folders_that_the_archive_does_not_list() {
+    fn creates_unlisted_directories() {
         let mut bench = Bench::new();
         let blob = bench.blob(&tarball(&[("a/b/c", "hi", 0o640)]));
         bench.assert_converges(&MODULE, json!({"src": "a.tar", "_blob": blob, "dest": "/scratch"}));
@@ -374,7 +374,7 @@ mod tests {
     }
 
     #[test]
-    fn folders_take_the_place_of_links() {
+    fn directories_replace_links() {
         let mut bench = Bench::new();
         let blob = bench.blob(&archive());
         bench.write("elsewhere/x", "");

@@ -21,7 +21,7 @@ fn writes_content_and_json() {
 }
 
 #[test]
-fn a_plan_does_without_what_is_much() {
+fn plan_does_not_load_large_content() {
     let mut bench = Bench::new();
     let much: Vec<u8> = (0..9 << 20).map(|at: u32| (at >> 8) as u8).collect();
     let blob = bench.blob(&much);
@@ -45,7 +45,7 @@ fn a_plan_does_without_what_is_much() {
 }
 
 #[test]
-fn much_takes_the_place_of_a_file_as_little_does() {
+fn large_content_replaces_a_file_like_small_content() {
     let mut bench = Bench::new();
     let much = vec![7; 9 << 20];
     let blob = bench.blob(&much);
@@ -91,7 +91,7 @@ fn copies_no_devices() {
 }
 
 #[test]
-fn goes_beneath_directories() {
+fn copies_into_directories() {
     let mut bench = Bench::new();
     let blob = bench.blob(b"text");
     let args = json!({"dest": "/scratch/d/e/", "_blob": blob, "_source_name": "f", "src": "f", "directory_mode": "0700"});
@@ -113,7 +113,7 @@ fn goes_beneath_directories() {
 }
 
 #[test]
-fn keeps_what_is_not_forced_and_checks_checksums() {
+fn keeps_files_without_force_and_verifies_checksums() {
     let mut bench = Bench::new();
     bench.write("a", "old");
     assert!(
@@ -168,7 +168,7 @@ fn copies_trees() {
 }
 
 #[test]
-fn of_very_many_files_most_are_told_by_their_digests() {
+fn large_trees_are_mostly_shown_by_digest() {
     let (mut bench, mut listing) = (Bench::new(), ListingBuilder::default());
     listing.add(&Listed { path: "d".into(), mode: 0o755, kind: ListedKind::Directory });
     bench.write("to/d/01500", "old\n");
@@ -235,7 +235,7 @@ fn keeps_links_of_the_host_unless_following() {
 }
 
 #[test]
-fn tells_the_path_of_what_stays() {
+fn returns_the_path_of_an_unchanged_file() {
     let mut bench = Bench::new();
     let given = json!({"dest": "/scratch/a", "content": "x"});
     assert!(!bench.apply(&MODULE, given.clone()).0.returns.contains_key("path"));

@@ -366,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn makes_files_only_if_asked() {
+    fn creates_files_only_on_request() {
         let mut bench = Bench::new();
         assert!(
             bench

@@ -390,7 +390,7 @@ mod tests {
     }
 
     #[test]
-    fn keeps_the_own_part_aside_once() {
+    fn backs_up_the_own_part_once() {
         let mut bench = Bench::new();
         let own = json!({"path": "/scratch/g", "state": "own"});
         assert!(
@@ -467,7 +467,7 @@ mod tests {
     }
 
     #[test]
-    fn sets_values_and_names_mistakes() {
+    fn sets_values_and_reports_errors() {
         let mut bench = Bench::new();
         let args = json!({"path": "/scratch/g", "parts": [part("a")], "set": {"params.block.max": 5, "chain_id": "x"}, "indent": 1, "mode": "0600"});
         bench.assert_converges(&MODULE, args);

@@ -605,7 +605,7 @@ mod tests {
     }
 
     #[test]
-    fn sections_are_told_by_what_they_have() {
+    fn sections_are_selected_by_their_values() {
         let peers = "[p]\nz = 3\nz = 4\n\n[p]\nz = 9\n\n\n[c]\nk=1\n";
         for (more, after) in [
             (

@@ -555,7 +555,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_that_are_no_text_stay() {
+    fn non_utf8_bytes_are_preserved() {
         let mut bench = Bench::new();
         bench.write("f", b"caf\xe9\n");
         bench.assert_converges(&MODULE, json!({"path": "/scratch/f", "line": "tea"}));
@@ -563,7 +563,7 @@ mod tests {
     }
 
     #[test]
-    fn makes_files_only_if_asked() {
+    fn creates_files_only_on_request() {
         let mut bench = Bench::new();
         assert!(
             bench

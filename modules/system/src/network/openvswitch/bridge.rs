@@ -134,7 +134,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_bridge_within_another_with_notes() {
+    fn nested_bridge_with_external_ids() {
         let mut bench = Bench::new();
         let switch = r#"#!/bin/sh
 here=$(dirname "$0")

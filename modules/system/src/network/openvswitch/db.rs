@@ -114,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_come_back() {
+    fn values_round_trip() {
         for text in ["1e", "50000", "a b", "x=1,y=2", "", "10.0.0.1:6640", "say \"hi\""] {
             assert_eq!(
                 plain(&quote_value(text)),

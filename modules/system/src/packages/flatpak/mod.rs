@@ -205,7 +205,7 @@ esac
 "#;
 
     #[test]
-    fn applications_come_are_renewed_and_go() {
+    fn applications_are_installed_updated_and_removed() {
         let mut bench = Bench::new();
         bench.program("flatpak", FLATPAK);
         bench.write("list", "org.a.Base\t23\n");

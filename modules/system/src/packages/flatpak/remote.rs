@@ -122,7 +122,7 @@ esac >"$here/remotes"
 "#;
 
     #[test]
-    fn remotes_come_rest_and_go() {
+    fn remotes_are_added_disabled_and_removed() {
         let mut bench = Bench::new();
         bench.program("flatpak", FLATPAK);
         bench.write("remotes", "");

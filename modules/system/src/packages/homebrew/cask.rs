@@ -83,7 +83,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn applications_come_are_renewed_and_go() {
+    fn applications_are_installed_updated_and_removed() {
         let mut bench = Bench::new();
         bench.program("brew", BREW);
         for (name, line) in [("firefox", "- 126 yes"), ("alfred", "4 5 yes")] {

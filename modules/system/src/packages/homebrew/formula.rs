@@ -92,7 +92,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn formulae_come_are_renewed_linked_and_go() {
+    fn formulae_are_installed_updated_linked_and_removed() {
         let mut bench = Bench::new();
         bench.program("brew", BREW);
         for (name, line) in [("jq", "- 1.7 no"), ("git", "2.40 2.44 yes"), ("old", "1 2 yes")] {

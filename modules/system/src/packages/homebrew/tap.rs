@@ -75,7 +75,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn taps_come_and_go() {
+    fn taps_are_added_and_removed() {
         let mut bench = Bench::new();
         bench.program("brew", BREW);
         bench.write("taps", "homebrew/core\n");

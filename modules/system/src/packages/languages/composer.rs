@@ -283,7 +283,7 @@ esac
 "#;
 
     #[test]
-    fn asks_composer_whether_there_is_anything_to_do() {
+    fn dry_run_detects_pending_changes() {
         let mut bench = Bench::new();
         bench.program("composer", COMPOSER);
         let args = json!({"working_dir": "/scratch", "composer_executable": "/scratch/composer"});
@@ -295,7 +295,7 @@ esac
     }
 
     #[test]
-    fn what_is_required_already_stays() {
+    fn existing_requirement_is_unchanged() {
         let mut bench = Bench::new();
         bench.program("composer", COMPOSER);
         bench.write("composer.json", r#"{"require": {"me/lib": "^1"}}"#);

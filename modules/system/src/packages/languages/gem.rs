@@ -227,7 +227,7 @@ mod tests {
                        install*) echo 'rake (2.0)' >\"$file\" ;;\n  uninstall*) rm \"$file\" ;;\nesac\n";
 
     #[test]
-    fn libraries_come_and_go() {
+    fn gems_are_installed_and_removed() {
         let mut bench = Bench::new();
         bench.program("gem", GEM);
         for (state, changes) in [("latest", 1), ("present", 0), ("absent", 1), ("absent", 0)] {

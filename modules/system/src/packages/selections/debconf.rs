@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn several_choices_are_all_text() {
+    fn multiselect_values_must_be_strings() {
         let list = |items: Vec<Value>| format_answer(Kind::Multiselect, &Value::list(items));
         assert_eq!(list(vec![Value::str("b"), Value::str("a")]).unwrap(), "b, a");
         let refused = list(vec![Value::str("b"), Value::from(1)]);

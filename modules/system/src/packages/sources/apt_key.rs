@@ -305,7 +305,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn keys_come_and_go_without_gpg() {
+    fn keys_are_added_and_removed_without_gpg() {
         let mut bench = Bench::new();
         let ring = "/scratch/ring.gpg";
         let (outcome, changes) =
@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn keyrings_keep_the_form_that_their_names_promise_and_what_they_hold() {
+    fn keyrings_keep_their_format_and_content() {
         let mut bench = Bench::new();
         bench.assert_converges(&MODULE, json!({"data": ARMORED, "keyring": "/scratch/ring.asc"}));
         assert_eq!(bench.read("ring.asc").as_deref().map(str::trim), Some(ARMORED.trim()));
@@ -336,7 +336,7 @@ mod tests {
     }
 
     #[test]
-    fn refuses_what_is_no_key_or_another() {
+    fn refuses_invalid_or_mismatched_keys() {
         let mut bench = Bench::new();
         let ring = "/scratch/ring.gpg";
         assert_eq!(

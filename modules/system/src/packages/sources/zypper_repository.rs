@@ -277,7 +277,7 @@ mod tests {
     const REPOS: &str = "<?xml version='1.0'?>\n<stream>\n<repo-list>\n<repo alias=\"repo-oss\" name=\"Main &amp; more\" type=\"rpm-md\" priority=\"99\" enabled=\"1\" autorefresh=\"1\" gpgcheck=\"1\" repo_gpgcheck=\"1\" pkg_gpgcheck=\"0\" raw_gpgcheck=\"1\">\n<url>http://download.opensuse.org/tumbleweed/repo/oss/</url>\n</repo>\n<repo alias=\"own\" name=\"own\" priority=\"50\" enabled=\"0\" autorefresh=\"0\" gpgcheck=\"0\">\n<url>http://x/own</url>\n</repo>\n</repo-list>\n</stream>\n";
 
     #[test]
-    fn what_zypper_prints() {
+    fn parses_zypper_output() {
         let known = parse_repos(REPOS).unwrap();
         assert_eq!(known.len(), 2);
         let oss = &known[0];
@@ -297,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn repositories_are_compared_by_what_is_asked_for_and_made_anew() {
+    fn repositories_are_compared_by_requested_fields_and_recreated() {
         let of = |given: serde_json::Value| {
             Args::parse("zypper_repository", Value::from_json(&given).as_map().unwrap()).unwrap()
         };
@@ -345,7 +345,7 @@ mod tests {
     }
 
     #[test]
-    fn several_repositories_make_way_for_one() {
+    fn one_repository_replaces_several() {
         let mut bench = Bench::new();
         bench.write("repos", REPOS);
         let script = "case \"$*\" in *repos) cat repos ;; *) echo \"$*\" >>said ;; esac";

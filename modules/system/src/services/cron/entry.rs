@@ -197,7 +197,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_that_cron_reads() {
+    fn valid_schedules() {
         let reads = |name: &str, text: &str| {
             TIME_FIELDS.iter().find(|field| field.0 == name).unwrap().is_valid(text)
         };

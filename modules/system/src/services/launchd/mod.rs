@@ -322,7 +322,7 @@ esac
     }
 
     #[test]
-    fn a_restart_reads_the_file_anew() {
+    fn restart_rereads_the_file() {
         let mut bench = Bench::new();
         bench.program("launchctl", LAUNCHCTL);
         bench.write("org.shop.plist", JOB);
@@ -343,7 +343,7 @@ esac
     }
 
     #[test]
-    fn mistakes_are_explained() {
+    fn errors_are_explained() {
         let mut bench = Bench::new();
         bench.program("launchctl", LAUNCHCTL);
         assert!(bench.failure(&MODULE, json!({"name": "org.shop"})).contains("state, enabled"));

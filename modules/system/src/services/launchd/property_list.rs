@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_outermost_dictionary_is_meant() {
+    fn only_the_top_level_dictionary_is_used() {
         let text = "<?xml version=\"1.0\"?>\n<!DOCTYPE plist>\n<plist version=\"1.0\">\n<dict>\n\t<!-- <key>RunAtLoad</key> -->\n\t<key>Env</key>\n\t\
                     <dict><key>RunAtLoad</key><true/></dict>\n\t<key>KeepAlive</key>\n\t<dict>\n\t\t<key>A</key><false/>\n\t</dict>\n</dict>\n</plist>\n";
         assert!(!is_enabled(text, "RunAtLoad") && is_enabled(text, "KeepAlive"));

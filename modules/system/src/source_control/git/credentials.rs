@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn the_server_gets_the_login_that_stood_in_the_address() {
+    fn server_receives_the_url_credentials() {
         let server = Server::start(&[(
             "/r/info/refs?service=git-upload-pack",
             "401 Unauthorized\r\nWWW-Authenticate: Basic realm=x",

@@ -71,7 +71,7 @@ mod tests {
     use super::is_signed_by;
 
     #[test]
-    fn keys_are_known_by_their_fingerprints() {
+    fn keys_are_identified_by_fingerprint() {
         let key = "A".repeat(40);
         let gpg_status = |name: &str| {
             format!(

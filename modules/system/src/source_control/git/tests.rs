@@ -101,7 +101,7 @@ fn next_version(bench: &Bench) -> std::path::PathBuf {
 }
 
 #[test]
-fn files_that_git_does_not_know_are_never_overwritten() {
+fn untracked_files_are_never_overwritten() {
     for (ignored, file) in [("", "settings.ini"), ("settings.ini", "settings.ini"), ("", "conf")] {
         let mut bench = Bench::new();
         next_version(&bench);
@@ -131,7 +131,7 @@ fn files_that_git_does_not_know_are_never_overwritten() {
 }
 
 #[test]
-fn files_that_hold_the_same_or_are_in_no_way_stay() {
+fn identical_or_unrelated_files_are_kept() {
     let mut bench = Bench::new();
     next_version(&bench);
     bench.apply(
@@ -151,7 +151,7 @@ fn files_that_hold_the_same_or_are_in_no_way_stay() {
 }
 
 #[test]
-fn commits_that_no_server_has_are_kept() {
+fn unpushed_commits_are_kept() {
     let mut bench = Bench::new();
     let origin = next_version(&bench);
     let args = json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "main"});
@@ -210,7 +210,7 @@ fn versions_are_compared_as_commits() {
 }
 
 #[test]
-fn a_repository_of_another_user_is_told_as_that() {
+fn repository_of_another_user_is_reported() {
     if !rustix::process::geteuid().is_root() {
         return;
     }

@@ -283,7 +283,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_differs_between_versions() {
+    fn differences_between_versions() {
         let (one, none) = ("1".repeat(40), "0".repeat(40));
         let raw = [
             format!(":000000 100644 {none} {one} A").as_bytes(),

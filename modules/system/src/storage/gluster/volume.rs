@@ -431,7 +431,7 @@ esac
 "#;
 
     #[test]
-    fn volumes_are_made_grown_and_limited_as_the_task_says() {
+    fn volumes_are_created_grown_and_limited_as_requested() {
         let mut bench = Bench::new();
         bench.program("gluster", GLUSTER);
         let mut run_task = |more: serde_json::Value, existing: &str| {

@@ -338,7 +338,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn steps_to_the_devices_wanted() {
+    fn steps_to_reach_the_requested_devices() {
         let given = json!({"vg": "data", "pvs": "x", "pesize": "32", "vg_options": "--shared", "pv_options": "-M2"});
         let args = Args::parse("lvg", Value::from_json(&given).as_map().unwrap()).unwrap();
         let names = |text: &str| text.split_whitespace().map(str::to_string).collect::<Vec<_>>();

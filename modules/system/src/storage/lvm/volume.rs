@@ -467,7 +467,7 @@ mod tests {
     }
 
     #[test]
-    fn commands_that_make_volumes() {
+    fn commands_that_create_volumes() {
         let line = |json: serde_json::Value, name: &str, thin: bool| {
             let args = Args::parse("lvol", Value::from_json(&json).as_map().unwrap()).unwrap();
             lvcreate_command(&args, name, (!thin).then_some(8 * MIB), thin).line()
@@ -495,7 +495,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_tools_report() {
+    fn parses_tool_reports() {
         // Output of `lvs` from LVM 2.03.16.
         let rows = super::super::parse_rows(
             "  lv1;54525952;-wi-XX----;\n  [pool_tmeta];4194304;ewi-ao----;\n\n",

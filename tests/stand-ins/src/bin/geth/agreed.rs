@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn ids_are_never_given_twice() {
+    fn ids_are_never_reused() {
         let mut agreed = Agreed::new(&[enode(1), enode(2)], "0x0").unwrap();
         for (n, expected) in [(3, 3), (4, 4), (3, 5)] {
             let change = agreed.checked(add(n)).unwrap();
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn what_makes_no_sense_is_refused() {
+    fn invalid_operations_are_refused() {
         let agreed = Agreed::new(&[enode(1)], "0x0").unwrap();
         let said = |change| agreed.checked(change).unwrap_err();
         assert_eq!(said(add(1)), "node with this enode has already been added to the cluster: 1");
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn a_chain_depends_on_all_before() {
+    fn chain_depends_on_all_earlier_entries() {
         let mut agreed = Agreed::new(&[enode(1)], "0xab").unwrap();
         agreed.apply(&Change::Block { transactions: vec!["0x1".into()], time: 5 });
         agreed.apply(&Change::Block { transactions: vec!["0x2".into()], time: 6 });

@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn programs_are_known_by_their_names() {
+    fn programs_are_identified_by_name() {
         assert_eq!(Kind::of("jubavisor"), Some(Kind::Visor));
         assert_eq!(Kind::of("jubaclassifier"), Some(Kind::Server("classifier".into())));
         assert_eq!(Kind::of("jubaclassifier_proxy"), Some(Kind::Proxy("classifier".into())));

@@ -177,7 +177,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn init_makes_a_node_once() {
+    fn init_creates_a_node_once() {
         let home = tempfile::tempdir().unwrap();
         init(home.path(), false).unwrap();
         let made = genesis(home.path()).unwrap();

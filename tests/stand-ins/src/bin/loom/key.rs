@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_survives_its_file_and_proves_itself() {
+    fn key_round_trips_and_signs() {
         let key = Key::generate().unwrap();
         let again = Key::from_private_json(&key.private_json()).unwrap();
         assert_eq!(key.id(), again.id());
@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_proof_is_none() {
+    fn invalid_proof_is_rejected() {
         let (key, other) = (Key::generate().unwrap(), Key::generate().unwrap());
         assert_eq!(signer(&key.public(), b"hello", &key.sign(b"other")), None);
         assert_eq!(signer(&key.public(), b"hello", &other.sign(b"hello")), None);

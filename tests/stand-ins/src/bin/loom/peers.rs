@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn a_peer_with_its_key_and_genesis_is_reached_and_missed_when_it_goes() {
+    fn matching_peer_is_reached_and_its_loss_detected() {
         let (a, b) = (node("g"), node("g"));
         let stream = dial(&serve(&b)).unwrap();
         let end = stream.try_clone().unwrap();

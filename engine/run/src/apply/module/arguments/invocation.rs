@@ -58,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tells_what_was_given_and_what_was_not() {
+    fn reports_given_and_default_arguments() {
         let reported = |module: &str, args: &[(&str, &str)]| {
             let args: Map = args.iter().map(|(k, v)| (Value::str(k), Value::str(v))).collect();
             invocation(modules::registry::find(module).unwrap(), &args)

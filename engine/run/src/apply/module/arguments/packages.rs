@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_task_names_is_asked_for() {
+    fn requested_package_names_are_extracted() {
         for (args, expected) in [
             (
                 Value::map([(

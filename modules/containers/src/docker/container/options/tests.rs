@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn words_of_options() {
+fn option_values() {
     assert_eq!(link_in_task_form("/db:/web/store"), "db:store");
     assert_eq!(normalize_bind("/a/:/b"), normalize_bind("/a:/b:rw"));
     assert_eq!(normalize_bind("/a:/b:z,ro"), normalize_bind("/a:/b:ro,z"));

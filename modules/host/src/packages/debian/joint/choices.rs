@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn a_share_is_not_certain_where_others_may_have_swayed_apt() {
+    fn share_is_uncertain_if_other_tasks_may_influence_apt() {
         assert!(!is_certain("Depends: gtk | qt", &[]), "`qt` came for the editor");
         assert!(!is_certain("Depends: mta", &["exim"]));
         assert!(!is_certain("Recommends: codec", &[]), "it may have been left out for a conflict");

@@ -49,7 +49,7 @@ fn share(joint: &BatchTransaction, own: &str, done: &[&str]) -> Option<String> {
 }
 
 #[test]
-fn each_task_brings_what_its_own_packages_need() {
+fn each_task_gets_its_own_dependencies() {
     let joint = of_new_packages();
     assert_eq!(share(&joint, "shop", &[]).as_deref(), Some("libx shop shop-doc"));
     assert_eq!(
@@ -64,7 +64,7 @@ fn each_task_brings_what_its_own_packages_need() {
 }
 
 #[test]
-fn each_task_is_told_what_apt_says_of_it() {
+fn each_task_gets_its_own_apt_output() {
     let joint = of_new_packages();
     assert_eq!(
         joint.simulation_output(
@@ -124,7 +124,7 @@ fn upgrades_and_removals_belong_to_the_task_that_causes_them() {
 }
 
 #[test]
-fn a_package_stays_if_another_takes_the_place_of_what_it_needs() {
+fn package_stays_if_its_dependency_is_replaced() {
     let said = "Remv a [1]\nRemv b [1]\nRemv tls [1]\nInst a64 (2 s [all])\nInst b64 (2 s [all])\nInst c (2 s [all])\nInst one (1 s [all])\n\
         Inst two (1 s [all])\n";
     let shown = "Package: tls\nVersion: 1\nDepends: b\n\nPackage: one\nVersion: 1\nDepends: c, a64\n\nPackage: c\nVersion: 2\nDepends: b64\n\n\
@@ -134,7 +134,7 @@ fn a_package_stays_if_another_takes_the_place_of_what_it_needs() {
 }
 
 #[test]
-fn nothing_is_shared_out_if_a_step_has_no_known_reason() {
+fn transaction_is_not_split_if_a_step_is_unexplained() {
     assert_eq!(
         changing("2.4.5").len(),
         0,
@@ -168,7 +168,7 @@ fn nothing_is_shared_out_if_a_step_has_no_known_reason() {
 }
 
 #[test]
-fn a_transaction_fits_as_long_as_only_parts_of_it_have_happened() {
+fn partially_applied_transaction_still_matches() {
     let joint = joint(
         "Remv clock [1]\nInst watch (1 s [all])\n",
         CHANGING_PARAGRAPHS,

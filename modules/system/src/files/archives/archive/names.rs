@@ -105,7 +105,7 @@ fn corrupt(bytes: &mut Vec<u8>, numbers: &mut Rng) {
 }
 
 #[test]
-fn readers_come_to_an_end_and_stay_inside() {
+fn readers_terminate_and_stay_inside() {
     let mut numbers = Rng(7);
     let good = tarball(&[("d/", "", 0o755), ("d/f", "text", 0o600)]);
     for round in 0..400 {

@@ -148,7 +148,7 @@ mod tests {
     use contract::test_support::SeededRandom;
 
     #[test]
-    fn whatever_a_file_holds_is_kept() {
+    fn arbitrary_content_is_preserved() {
         let mut rng = SeededRandom(2);
         for _ in 0..5000 {
             let text = rng.text(

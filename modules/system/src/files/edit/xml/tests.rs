@@ -21,7 +21,7 @@ fn after(before: &str, args: serde_json::Value) -> (String, Outcome) {
 }
 
 #[test]
-fn typographic_quotes_in_the_declaration_break_nothing_off() {
+fn typographic_quotes_in_the_declaration_are_tolerated() {
     let mut bench = Bench::new();
     bench.write("f", "<?xml version='1.0' encoding=“UTF-8”?><a/>");
     let message = bench.failure(&MODULE, json!({"path": "/scratch/f", "xpath": "/a", "value": 1}));
@@ -120,7 +120,7 @@ fn leaves_every_byte_where_nothing_changes() {
 }
 
 #[test]
-fn lays_out() {
+fn pretty_prints() {
     let (text, _) =
         after("<a><b>x</b> <c><d/></c>\n<e>t<f/> </e></a>", json!({"pretty_print": true}));
     assert_eq!(
@@ -140,7 +140,7 @@ fn lays_out() {
 }
 
 #[test]
-fn answers_questions() {
+fn answers_queries() {
     let (_, outcome) = after(BEERS, json!({"xpath": "//beer", "content": "text"}));
     assert_eq!(returned(&outcome, "matches"), "[{'beer': 'Rochefort 10'}, {'beer': 'Schlitz'}]");
     let (_, outcome) = after(BEERS, json!({"xpath": "//rating", "content": "attribute"}));
@@ -248,7 +248,7 @@ fn entities_of_the_document_stay() {
 }
 
 #[test]
-fn refuses_what_is_wrong() {
+fn refuses_invalid_input() {
     let mut bench = Bench::new();
     bench.write("f", BEERS);
     bench.write("bad", "<a><b></a>");
@@ -323,7 +323,7 @@ fn refuses_what_is_wrong() {
 }
 
 #[test]
-fn changes_where_a_link_leads_and_keeps_the_old() {
+fn edits_the_link_target_and_keeps_a_backup() {
     let mut bench = Bench::new();
     bench.write("f", "<?xml version='1.0' encoding='ISO-8859-1'?><a>1</a>");
     std::os::unix::fs::symlink("f", bench.path("l")).unwrap();
@@ -335,7 +335,7 @@ fn changes_where_a_link_leads_and_keeps_the_old() {
 }
 
 #[test]
-fn whatever_is_given_comes_to_an_end() {
+fn terminates_on_any_input() {
     let mut rng = contract::test_support::SeededRandom(5);
     let (markup, words) = (
         [

@@ -37,7 +37,7 @@ fn versions_that_satisfy() {
 }
 
 #[test]
-fn lists_split_at_commas_come_together_again() {
+fn lists_split_at_commas_are_rejoined() {
     let found = requested_specs(&args(json!({"name": "django>1.11.0,<1.12.0,bottle>0.10"})));
     let written: Vec<&str> = found.iter().map(|s| s.written.as_str()).collect();
     assert_eq!(written, ["django>1.11.0,<1.12.0", "bottle>0.10"]);
@@ -70,7 +70,7 @@ fn commands() {
 }
 
 #[test]
-fn newer_versions_are_looked_for_where_packages_come_from() {
+fn newer_versions_are_looked_up_in_the_configured_index() {
     let extra =
         ["--user", "--no-index", "-f", "/wheels", "--index-url=https://x", "--timeout", "3"]
             .map(String::from);

@@ -91,7 +91,7 @@ esac
 "#;
 
     #[test]
-    fn files_go_aside_and_come_back() {
+    fn files_are_diverted_and_restored() {
         let mut bench = Bench::new();
         bench.program("bin/dpkg-divert", DIVERT);
         bench.write("conf", "the package's");

@@ -27,7 +27,7 @@ fn names(bench: &mut Bench, file: &str) -> String {
 }
 
 #[test]
-fn packs_what_is_asked_for() {
+fn packs_the_requested_files() {
     for (args, file, holds, state) in [
         (
             json!({"path": "/scratch/d", "dest": "/scratch/o.tgz"}),
@@ -105,7 +105,7 @@ fn packs_what_is_asked_for() {
 }
 
 #[test]
-fn packs_anew_what_differs_and_keeps_the_rest() {
+fn repacks_changed_files_and_keeps_the_rest() {
     let mut bench = bench();
     let given = json!({"path": "/scratch/d", "dest": "/scratch/o.tgz", "mode": "0600"});
     bench.assert_converges(&MODULE, given.clone());
@@ -139,7 +139,7 @@ fn removes_what_it_packed() {
 }
 
 #[test]
-fn an_archive_of_an_earlier_run_is_no_part_of_the_next() {
+fn earlier_archive_is_not_included_in_the_next() {
     let mut bench = bench();
     let given = json!({"path": "/scratch/d/*", "dest": "/scratch/d/o.zip", "format": "zip", "remove": true});
     bench.assert_converges(&MODULE, given.clone());
@@ -151,7 +151,7 @@ fn an_archive_of_an_earlier_run_is_no_part_of_the_next() {
 }
 
 #[test]
-fn a_folder_is_packed_by_whatever_link_it_is_named() {
+fn directory_is_packed_through_any_link() {
     let mut bench = bench();
     std::os::unix::fs::symlink("d", bench.path("current")).unwrap();
     std::os::unix::fs::symlink("sub", bench.path("d/way")).unwrap();
@@ -229,7 +229,7 @@ fn names_are_bytes() {
 }
 
 #[test]
-fn refuses_what_is_wrong() {
+fn refuses_invalid_arguments() {
     let mut bench = bench();
     for (args, message) in [
         (json!({"path": "/scratch/d"}), "must specify \"dest\""),
