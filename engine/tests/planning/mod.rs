@@ -2,12 +2,14 @@
 
 mod barriers;
 mod checkmode;
+mod comment;
 mod covers;
 mod legible;
 mod order;
 mod prediction;
 mod refusals;
 mod reviewed;
+mod rules;
 mod saved_plans;
 mod target;
 mod waves;

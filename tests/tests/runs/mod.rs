@@ -11,4 +11,5 @@ mod packages;
 mod pipeline;
 mod plans;
 mod resume;
+mod rules;
 mod tools;

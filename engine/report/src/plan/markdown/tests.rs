@@ -1,9 +1,12 @@
 //! Tests of the pull request comment.
 
 use super::*;
+use crate::plan::text;
+use plan::annotations::{Annotations, Base};
 use plan::event::{Changed, Status};
 use plan::{PlannedField, PlannedPlay};
 use protocol::value::Value;
+use terminal::paint::Paint;
 
 fn plan(hosts: &[String], diff: &str) -> Plan {
     let field = PlannedField {
@@ -125,5 +128,75 @@ fn names_that_count() {
         (&["x", "y", "z"], "x, y, z"),
     ] {
         assert_eq!(format_host_ranges(hosts), expected);
+    }
+}
+
+/// Returns a plan in which each host changes `files` files, with contents of its own.
+fn large_plan(hosts: usize, files: usize) -> Plan {
+    let names: Vec<String> = (0..hosts).map(|number| format!("h{number}x")).collect();
+    let mut plan = plan(&names, "");
+    for (number, row) in plan.plays[0].tasks[0].hosts.values_mut().enumerate() {
+        let mut change = row.changes.remove(0);
+        change.fields[0].diff = Some(format!("+é {number}\n").repeat(200));
+        let named = |file: usize| PlannedChange { name: format!("/etc/{file}"), ..change.clone() };
+        row.changes.extend((0..files).map(named));
+    }
+    plan
+}
+
+#[test]
+fn contents_are_shortened_before_names_are_dropped() {
+    let text = render(&large_plan(10, 20), 30_000);
+    assert_eq!(text.matches("- **change** file").count(), 200, "{text}");
+    assert_eq!(text.matches("```diff").count(), 200, "each file gets its share: {text}");
+    assert!(text.contains("Shortened to fit") && !text.contains("left out here"), "{text}");
+}
+
+#[test]
+fn the_size_limit_holds_and_leaves_no_block_open() {
+    for (hosts, files) in [(1, 150), (150, 1), (12, 12)] {
+        let plan = large_plan(hosts, files);
+        for max_bytes in [100, 300, 1_000, 3_000, 7_000, 20_000] {
+            let text = render(&plan, max_bytes);
+            assert!(text.len() <= max_bytes, "{hosts} hosts in {max_bytes} bytes: {text}");
+            assert_eq!(text.matches("<details>").count(), text.matches("</details>").count());
+            assert_eq!(text.matches("```diff\n").count(), text.matches("```\n").count());
+        }
+    }
+}
+
+#[test]
+fn a_shared_change_is_shown_once_even_if_its_task_differs_between_hosts() {
+    let mut plan = plan(&["a1".to_owned(), "b1".to_owned()], "+shared\n");
+    let row = &mut plan.plays[0].tasks[0].hosts[1];
+    let other =
+        PlannedChange { name: "/etc/y".into(), fields: Vec::new(), ..row.changes[0].clone() };
+    row.changes.push(other);
+    let text = render(&plan, 65_000);
+    assert_eq!((text.matches("+shared").count(), text.matches("/etc/y").count()), (1, 1), "{text}");
+}
+
+#[test]
+fn drift_is_listed_apart_from_the_changes_of_the_commit() {
+    let mut plan = plan(&["a1".to_owned()], "+new\n");
+    let row = &mut plan.plays[0].tasks[0].hosts[0];
+    let mut removal = row.changes[0].clone();
+    (removal.action, removal.name, removal.fields) = (Action::Delete, "/stray".into(), Vec::new());
+    row.changes.push(removal);
+    let mut annotations = Annotations::default();
+    annotations.mark_drift(0, 0, "a1", Some(1));
+    annotations.base = Some(Base::new("main".into(), "0123456789abcdef".into()));
+    let mut overview = Overview::of_plan(&plan);
+    overview.annotations = &annotations;
+
+    let comment = render_overview(&overview, 65_000);
+    assert!(comment.contains("- **remove** file `/stray` on a1, as drift"), "{comment}");
+    let style = text::Style { paint: Paint { colour: false }, width: 100, all: false };
+    for report in [comment, text::render_overview(&overview, style)] {
+        let (_, parts) = report.split_once("Changes from this commit").unwrap();
+        let (own, drift) = parts.split_once("Drift that the apply will also correct").unwrap();
+        assert!(own.contains("/etc/x") && !own.contains("/stray"), "{report}");
+        assert!(drift.contains("/stray") && !drift.contains("/etc/x"), "{report}");
+        assert_eq!(report.matches("o changes: quiet\n").count(), 1, "{report}");
     }
 }
