@@ -23,6 +23,7 @@ mod unreadable;
 pub use export::Format;
 use files::VarsDirs;
 pub use formats::python_literal;
+pub use formats::stand_ins::StandIns;
 use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::{Diagnostic, Result};
 use language::source::Place;

@@ -7,6 +7,7 @@
 
 pub mod apply;
 mod compat;
+pub mod declarations;
 pub mod graph;
 pub mod rules;
 pub mod vars;

@@ -17,6 +17,9 @@ use std::process::{Command, Stdio};
 /// Fails if the script cannot be run, fails, or prints invalid output. The error includes its
 /// stderr.
 pub(crate) fn read(path: &Path, draft: &mut InventoryBuilder) -> Result<()> {
+    if language::confinement::is_active() {
+        return super::stand_ins::read(path, draft);
+    }
     // A bare file name would be looked up in `PATH`.
     let program = path.canonicalize().unwrap_or_else(|_| path.to_owned());
     listed(path, &|args| run(path, Command::new(&program).args(args)), draft)

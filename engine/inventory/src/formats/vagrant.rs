@@ -42,6 +42,9 @@ const BUSY_TIMEOUT: Duration = Duration::from_secs(60);
 /// # Errors
 /// Fails if Vagrant is not installed, has no machines here, or some machines are not running.
 pub(crate) fn read(vagrantfile: &Path, draft: &mut InventoryBuilder) -> Result<()> {
+    if language::confinement::is_active() {
+        return super::stand_ins::read(vagrantfile, draft);
+    }
     let folder = vars_dir_of(vagrantfile);
     let place = Place::nowhere(&vagrantfile.display().to_string());
     let ask = || vagrant(&folder, &["ssh-config"]).map_err(|error| Box::new(error.at(&place)));

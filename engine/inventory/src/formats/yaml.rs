@@ -26,6 +26,9 @@ pub(crate) fn read(root: &Node, draft: &mut InventoryBuilder) {
             "constructed" => super::constructed::constructed(root, draft),
             "machines" if named == short => super::machines::read(root, draft),
             "generator" => super::constructed::generator(root, draft),
+            _ if language::confinement::is_active() => {
+                super::stand_ins::read(root.place().source.path(), draft)
+            }
             _ => crate::plugins::read(root, named, draft)
                 .or_else(|| super::script::run_ansible_plugin(root.place().source.path(), draft))
                 .unwrap_or_else(|| Err(Box::new(unknown_plugin(&name, key.place())))),

@@ -42,7 +42,9 @@ impl Identity {
             found.iter().for_each(|identity| builder.identity(identity));
             return builder.finish();
         }
-        found.pop().unwrap_or_else(|| Identity::of_input(label, label.as_bytes()))
+        // `ansible_os_family` and `ansible_facts.os_family` are the same fact.
+        let content = label.trim_start_matches("ansible_").as_bytes();
+        found.pop().unwrap_or_else(|| Identity::of_input(label, content))
     }
 
     /// Returns this identity as a single input with this description.

@@ -10,6 +10,7 @@ pub(crate) mod pause;
 pub(crate) mod python;
 pub(crate) mod raw;
 pub(crate) mod reboot;
+pub(crate) mod recording;
 pub(crate) mod synchronize;
 mod variables;
 
@@ -59,6 +60,8 @@ pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
     let redactor = Arc::new(Redactor::of_task(&args, &[], ctx.run.templates.vault()));
     let may_be_unknown = !ctx.run.live || !ctx.run.settings.aims.is_empty();
     let subject_argument = may_be_unknown.then(|| subject::arguments(&args));
+    let query =
+        ctx.run.more.recorder.as_ref().and_then(|_| recording::query(ctx, scope, name, &args));
     let mut done = if ctx.run.reviewed_plan.get().is_some() {
         let subject = subject::of(ctx, scope, &args);
         Box::pin(ctx.run_reviewed(
@@ -78,10 +81,14 @@ pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
     done.iter_mut().for_each(|done| external::register_secrets(ctx, done));
     let is_read = ctx.task.register.is_some() || ctx.task.reads_own_results;
     let done = redactor.redact_result(done.map(|done| limit_output_lines(done, is_read)));
-    match ctx.run.host_secrets.of(ctx.host) {
+    let done = match ctx.run.host_secrets.of(ctx.host) {
         Some(earlier) => earlier.redact_result(done),
         None => done,
+    };
+    if let (Some(query), Ok(done)) = (query, &done) {
+        recording::record(ctx, query, done);
     }
+    done
 }
 
 /// Dispatches rendered arguments to the controller action, action plugin or module named `called`,

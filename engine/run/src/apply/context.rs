@@ -13,8 +13,10 @@ pub(crate) mod selection;
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
 use crate::apply::run::host_queue::{QueueSlot, Snapshot};
+use crate::declarations::Declaration;
 use crate::graph::{Context, Step};
 use crate::vars::HostScope;
+use language::confinement::Identity;
 use name::task_name;
 use plan::event::{Event, TaskName};
 use playbook::{Task, short_name};
@@ -67,6 +69,8 @@ pub(crate) struct TaskContext<'a> {
     pub(crate) was_refused: AtomicBool,
     /// The read-only requests that the task sent before its turn.
     pub(crate) probes: Probes,
+    /// In an offline run, what the task declares. It is collected once the task is committed.
+    pub(crate) declarations: std::sync::Mutex<Vec<Declaration>>,
 }
 
 /// The step was prepared too early. Its result is discarded, and nothing happened on the host.
@@ -85,6 +89,8 @@ pub(crate) struct UncertainInclude {
     pub(crate) key: String,
     /// The enclosing uncertain include.
     pub(crate) parent: Option<Arc<UncertainInclude>>,
+    /// In an offline run, the conditions of this include and of those around it.
+    pub(crate) conditions: Vec<Identity>,
 }
 
 /// Returns the variable scope of a step on a host.
@@ -136,6 +142,7 @@ impl<'a> TaskContext<'a> {
             items_run_singly: AtomicBool::new(false),
             was_refused: AtomicBool::new(false),
             probes: Probes::default(),
+            declarations: std::sync::Mutex::default(),
         }
     }
 }

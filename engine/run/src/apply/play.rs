@@ -13,6 +13,7 @@ use crate::apply::run::batch::handler_table::HandlerTable;
 use crate::apply::run::batch::instance::instance;
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::{Listing, PlayUse, Run, variables_of};
+use crate::apply::task::offline;
 use crate::graph::dag::{Dag, Strategy};
 use crate::graph::dependencies::Dependencies;
 use crate::graph::scheduler::{walk, walk_in_chains};
@@ -121,6 +122,7 @@ pub(crate) async fn run(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<()
     let SelectedPlay { name, pattern, vars, hosts, scope } = prepare(run, used, dir)?;
     run.package_tasks.begin_play();
     refuse_unmatched(run, &pattern, &used.play.hosts)?;
+    offline::begin_play(run, &name, &hosts, dir, &used.play.place);
     if hosts.is_empty() {
         run.warn(no_hosts_warning(run, &name, &pattern, &used.play.hosts));
         run.observer.observe(&Event::PlayEmpty { play: name, pattern });

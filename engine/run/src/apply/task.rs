@@ -6,6 +6,7 @@ pub(crate) mod failure;
 pub(crate) mod handlers;
 pub(crate) mod include;
 pub(crate) mod loops;
+pub(crate) mod offline;
 pub(crate) mod retries;
 pub(crate) mod statistics;
 pub(crate) mod unknown;
@@ -130,7 +131,7 @@ async fn perform_tracked(
         }
         return Err(RolledBack { depends_on_pending_hosts: snapshot.depends_on_pending_hosts() });
     }
-    let outcome = ctx.fail_if_unknown(outcome);
+    let outcome = offline::conclude(&ctx, ctx.fail_if_unknown(outcome));
     if outcome.is_failure() {
         // Other hosts can observe any failure, through `ansible_play_hosts`.
         slot.wait_for_turn().await;
@@ -319,6 +320,9 @@ impl TaskContext<'_> {
     /// Runs the task once, subject to its `when`, and redacts secrets in the outcome's messages. An
     /// unknown outcome counts as unchanged if the task is read-only or not selected by `--target`.
     async fn run_and_redact(&self, scope: &HostScope) -> TaskOutcome {
+        if let Some(outcome) = offline::evaluate(self, scope, true) {
+            return outcome;
+        }
         if let Some(error) = crate::graph::check::invalid_boolean_keyword(self.task)
             .or_else(|| empty_delegate(self, scope))
         {

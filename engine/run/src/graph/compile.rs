@@ -515,8 +515,9 @@ impl<'a> PlayExpander<'a> {
                 self.out.problems.push(super::check::stray_text(task));
             }
         }
-        // An unknown module cannot be rescued.
-        if context.when.is_empty() {
+        // An unknown module cannot be rescued. A confined process cannot look for the modules of an
+        // installed Ansible, and does not need them.
+        if context.when.is_empty() && !language::confinement::is_active() {
             let module = &task.action.module;
             let known = playbook::known_module(module) || module.contains("{{");
             if !known && !library::has_among(module, &task.path, &collections) {

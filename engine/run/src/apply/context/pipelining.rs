@@ -22,7 +22,7 @@ const BLOCKING_KEYWORDS: [&str; 5] =
 /// step must have no side effects before its request reaches the host, so that it can be prepared
 /// again.
 pub(crate) fn may_speculate(run: &Run, step: &Step) -> bool {
-    !has_observing_guard(run) && allows_pipelining(run, step)
+    run.more.offline.is_none() && !has_observing_guard(run) && allows_pipelining(run, step)
 }
 
 /// Returns true if the agent's response lists everything that the step changes, and the agent can

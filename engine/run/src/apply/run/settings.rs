@@ -4,6 +4,7 @@ use super::batch::prompts::Prompts;
 use super::confirmation::Confirmation;
 use super::destroy::Destroy;
 use super::selection::TargetFilter;
+use crate::declarations::{Collector, SnapshotRecorder};
 use plan::Plan;
 use std::collections::HashSet;
 use std::path::PathBuf;
@@ -119,6 +120,11 @@ pub struct MoreSettings {
     pub takes_over: Option<String>,
     /// The scope of `engine destroy`. [`Settings::prune`] must also be set.
     pub destroy: Option<Arc<Destroy>>,
+    /// Makes a plan offline: it contacts no host, and passes what tasks declare to this collector.
+    /// The process must be confined (see `language::confinement`).
+    pub offline: Option<Arc<Collector>>,
+    /// `--record`: receives the facts and the results of read-only tasks.
+    pub recorder: Option<Arc<SnapshotRecorder>>,
 }
 
 /// An `engine` command line and its working directory.

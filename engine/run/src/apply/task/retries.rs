@@ -175,7 +175,7 @@ impl TaskContext<'_> {
     }
 
     /// Applies `changed_when` and `failed_when`.
-    fn apply_result_conditions(
+    pub(super) fn apply_result_conditions(
         &self,
         scope: &HostScope,
         performed: ActionResult,

@@ -3,7 +3,7 @@
 //! an unknown value fails.
 
 use super::loops::Items;
-use super::{handlers, include};
+use super::{handlers, include, offline};
 use crate::apply::action::include_vars;
 use crate::apply::context::{TaskContext, UncertainInclude, scope_of};
 use crate::apply::module::arguments::arguments;
@@ -42,6 +42,9 @@ impl TaskContext<'_> {
     /// Returns the unknown outcome of a task that may run, and its arguments if it may change the
     /// host.
     fn describe_possible_run(&self, scope: &HostScope, why: String) -> (TaskOutcome, Option<Map>) {
+        if let Some(outcome) = offline::evaluate(self, scope, false) {
+            return (outcome, None);
+        }
         let mut outcome =
             TaskOutcome { runs: false, ..TaskOutcome::unknown(self.register_name(), why) };
         let module = short_name(&self.task.action.module);
@@ -257,11 +260,13 @@ impl TaskContext<'_> {
                 .collect();
             let _ = handlers::notify(self, known, false);
         }
-        if affects_later_tasks {
+        let may_set = if affects_later_tasks {
             self.leave_open(self.may_register().chain(may_set).collect())
         } else {
             Vec::new()
-        }
+        };
+        offline::commit(self);
+        may_set
     }
 
     /// Returns the scope of each loop item for which a task that may run would act, or the task's
@@ -295,6 +300,7 @@ impl TaskContext<'_> {
     /// The origin of the variables that the task may set, as a clause for messages.
     fn variable_origin(&self) -> String {
         match &self.uncertain_include {
+            _ if self.run.more.offline.is_some() => offline::result_label(self, 0),
             Some(inclusion) => format!("which {} may set", inclusion.name),
             None => format!("which the task `{}` may set", self.name.name),
         }

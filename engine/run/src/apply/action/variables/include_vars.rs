@@ -99,6 +99,14 @@ pub(crate) fn names(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Vec
     }
 }
 
+/// Returns the files that the task would read. Files that cannot be found or read are left out.
+pub(crate) fn files(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Vec<PathBuf> {
+    match read(ctx, scope, args) {
+        Ok(Ok((files, _))) => files,
+        _ => Vec::new(),
+    }
+}
+
 /// The files and their variables, or the failed result if they cannot be read.
 type Read = std::result::Result<(Vec<PathBuf>, Vars), Box<ActionResult>>;
 

@@ -158,7 +158,12 @@ fn mark_content_secret(name: &str, args: &mut Map) {
 
 /// Finds a file on the controller. As in Ansible, the role, task file and playbook directories are
 /// searched.
-fn find(ctx: &TaskContext<'_>, scope: &HostScope, kind: &str, name: &str) -> Result<PathBuf> {
+pub(crate) fn find(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    kind: &str,
+    name: &str,
+) -> Result<PathBuf> {
     let home = name
         .strip_prefix("~/")
         .and_then(|rest| std::env::var_os("HOME").map(|home| Path::new(&home).join(rest)));
@@ -375,7 +380,7 @@ fn template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<M
 /// Renders the template `source`, found at `path`, and removes the Jinja options from `args`.
 /// Returns the result and, if it is unknown or secret but may be shown in part, a version with
 /// placeholders and redactions.
-fn render(
+pub(crate) fn render(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     source: &str,

@@ -7,7 +7,7 @@ use crate::apply::module::arguments::arguments;
 use crate::apply::module::leave_open;
 use crate::apply::run::batch::includes::{IncludeRequest, IncludeTarget, expand};
 use crate::apply::task::loops::Items;
-use crate::apply::task::unknown;
+use crate::apply::task::{offline, unknown};
 use crate::graph::Step;
 use crate::vars::prediction::without_executing;
 use crate::vars::{HostScope, RoleInstance, UncertainNames};
@@ -38,6 +38,11 @@ pub(crate) async fn plan_uncertain_include(
 /// Marks all the host's variables and resources as unknown, for an include whose content is unknown
 /// at plan time. Returns that marker with its origin.
 async fn mark_all_unknown(ctx: &TaskContext<'_>) -> Vec<(UncertainNames, String)> {
+    if ctx.run.more.offline.is_some() {
+        offline::declare_unknown_include(ctx);
+        offline::commit(ctx);
+        return ctx.leave_open(vec![(UncertainNames::Any, "which an include may set".into())]);
+    }
     let what = format!("the task `{}`", ctx.name.name);
     leave_open(ctx, &ctx.scope, &Map::default(), &what).await;
     ctx.leave_open(vec![(UncertainNames::Any, format!("which {what} may set"))])
@@ -163,8 +168,9 @@ async fn expand_possible_include(
     };
     let mut may_set = Vec::new();
     // A role's variables are visible to the play. This role's are uncertain, so remove them again.
+    // An offline run keeps them, because it must notice changes to their values.
     write(roles).retain(|role| {
-        let is_included_role = is_included_role(role);
+        let is_included_role = is_included_role(role) && ctx.run.more.offline.is_none();
         if is_included_role {
             let names = |vars: &playbook::Vars| {
                 vars.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>()
@@ -185,6 +191,7 @@ async fn expand_possible_include(
         name,
         key: request.key.clone(),
         parent: ctx.uncertain_include.clone(),
+        conditions: offline::of_possible_include(ctx, request),
     });
     for step in &unfolded.steps {
         may_set.extend(unknown::plan_possibly_included_task(ctx, step, &inclusion).await);

@@ -1,0 +1,54 @@
+//! Stand-ins for the hosts of dynamic inventories, which a confined process cannot query.
+
+use crate::Var;
+use crate::builder::InventoryBuilder;
+use language::confinement::{self, Identity};
+use language::diagnostic::Result;
+use language::files::{inputs, unreadable};
+use std::path::Path;
+use std::sync::OnceLock;
+
+static STAND_INS: OnceLock<StandIns> = OnceLock::new();
+
+/// The hosts to use instead of those that a script or plugin would list.
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct StandIns {
+    /// The hosts that an earlier run found: name, file name of their source, and groups.
+    pub recorded: Vec<(String, String, Vec<String>)>,
+    /// The groups that each get one placeholder host if a source has no recorded hosts.
+    pub groups: Vec<String>,
+}
+
+impl StandIns {
+    /// Uses these hosts for the rest of the process. Later calls have no effect.
+    pub fn install(self) {
+        STAND_INS.get_or_init(|| self);
+    }
+}
+
+/// Adds the stand-ins for the dynamic source that the file at `path` defines. The variables that the
+/// source would provide are unknown.
+pub(crate) fn read(path: &Path, draft: &mut InventoryBuilder) -> Result<()> {
+    let content = inputs::read(path).map_err(|e| unreadable(path, &e))?;
+    let description = format!("the dynamic inventory {}", path.display());
+    let label = Identity::of_input(&description, &content).label();
+    let marker = confinement::marker_variable(path);
+    let StandIns { recorded, groups } = STAND_INS.get_or_init(StandIns::default);
+    let source = draft.source.as_deref().and_then(Path::file_name).unwrap_or_default();
+    let recorded = recorded.iter().filter(|(_, own, _)| source == own.as_str());
+    let mut hosts: Vec<(String, Vec<String>)> =
+        recorded.map(|(name, _, groups)| (name.clone(), groups.clone())).collect();
+    if hosts.is_empty() {
+        let placeholder =
+            |group: &String| (format!("unknown-host-in-{group}"), vec![group.clone()]);
+        hosts.push(("unknown-host".to_owned(), Vec::new()));
+        hosts.extend(groups.iter().map(placeholder));
+    }
+    for (name, groups) in hosts {
+        draft.host(&name, "ungrouped");
+        groups.iter().for_each(|group| draft.host(&name, group));
+        draft.host_var(&name, &marker, Var::Data(label.as_str().into()));
+    }
+    Ok(())
+}

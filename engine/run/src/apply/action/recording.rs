@@ -1,0 +1,61 @@
+//! Records the results of read-only tasks for a snapshot.
+
+use crate::apply::context::TaskContext;
+use crate::apply::module::target::delegate;
+use crate::apply::outcome::action_result::ActionResult;
+use crate::vars::HostScope;
+use language::confinement::IdentityBuilder;
+use plan::event::Status;
+use playbook::controller_actions::{self, Trait};
+use protocol::value::{Map, Value};
+
+/// Returns true if the module reports facts.
+pub(crate) fn reports_facts(module: &str) -> bool {
+    controller_actions::has(module, Trait::GathersFacts)
+        || modules::registry::find(module).is_some_and(|module| module.tells_facts)
+}
+
+/// Returns the module and the digest under which a snapshot holds the result of a task, or `None` if
+/// snapshots do not hold it.
+pub(crate) fn query<'m>(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    module: &'m str,
+    args: &Map,
+) -> Option<(&'m str, String)> {
+    let module =
+        if controller_actions::has(module, Trait::GathersFacts) { "setup" } else { module };
+    let is_used = ctx.task.registered_names().next().is_some() || reports_facts(module);
+    // A plan runs a command only with `check_mode: false`.
+    let is_observed = || {
+        module == "setup"
+            || modules::registry::only_reads(module)
+            || modules::registry::traits(module).runs_command
+                && ctx.inherited.nearest("check_mode").is_some()
+    };
+    let is_public = |value: &Value| !value.has_secret() && value.first_unknown().is_none();
+    if !is_used || !is_observed() || scope.hidden || !args.values().all(is_public) {
+        return None;
+    }
+    let mut builder = IdentityBuilder::default();
+    builder.text(module);
+    builder.text(&delegate(ctx, scope).ok()?.unwrap_or_default());
+    let mut args: Vec<(String, &Value)> =
+        args.iter().map(|(name, value)| (name.to_string(), value)).collect();
+    args.sort_by(|one, other| one.0.cmp(&other.0));
+    for (name, value) in args {
+        builder.text(&name);
+        builder.value(value);
+    }
+    Some((module, builder.finish().digest().to_owned()))
+}
+
+/// Records the result of a `query`, unless the plan has only predicted it.
+pub(super) fn record(ctx: &TaskContext<'_>, query: (&str, String), done: &ActionResult) {
+    let is_observed = matches!(done.status, Status::Ok | Status::Failed)
+        && !done.broken
+        && done.returns.get("rc").is_none_or(|code| code.first_unknown().is_none());
+    if let Some(recorder) = ctx.run.more.recorder.as_ref().filter(|_| is_observed) {
+        recorder.record(ctx.host, query, &ctx.name, done.status == Status::Failed, &done.returns);
+    }
+}

@@ -1,0 +1,255 @@
+//! Offline runs, which evaluate tasks without contacting hosts and collect what they declare.
+//!
+//! A task that acts on a host is never dispatched. Its result comes from a snapshot, or else is an
+//! unknown value that the task's declarations identify. No task fails its host, so that an error
+//! which both revisions share does not hide the changes after it.
+
+mod attributes;
+mod conditions;
+mod content;
+mod resources;
+mod variables;
+
+use crate::apply::action::recording::{query, reports_facts};
+use crate::apply::context::TaskContext;
+use crate::apply::module::arguments::arguments;
+use crate::apply::module::target::{facts_owner, with_delegated_vars};
+use crate::apply::outcome::TaskOutcome;
+use crate::apply::outcome::action_result::{ActionResult, FactOwner};
+use crate::apply::run::Run;
+use crate::apply::run::redaction::with_secrets_marked;
+use crate::declarations::{Collector, Declaration, Nature, Observation, Origin};
+use crate::vars::HostScope;
+use conditions::Conditions;
+pub(super) use conditions::of_possible_include;
+use language::confinement::{Identity, IdentityBuilder, without_identities};
+use language::diagnostic::{Diagnostic, Kind};
+use language::locks::lock;
+use language::source::Place;
+use language::template::Condition;
+use language::vault::{REDACTED, Redaction};
+use plan::event::{Changed, Status};
+use playbook::controller_actions::{self, Trait};
+use playbook::short_name;
+use protocol::value::{Map, Value};
+use std::path::Path;
+pub(super) use variables::declare_unknown_include;
+
+/// The actions that change no host, although a plan shows them or waits for them.
+const OTHER_CONTROLLER_ACTIONS: [&str; 3] = ["add_host", "group_by", "validate_argument_spec"];
+const WAITING_ACTIONS: [&str; 3] = ["async_status", "pause", "wait_for_connection"];
+
+/// In an offline run, evaluates a task for one loop item, or once if it has no loop. `is_reached` is
+/// false if the run only considers the task as a possibility. Returns `None` if the task is to run as
+/// in any plan: the run is not offline, or the task only affects the run itself.
+pub(super) fn evaluate(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    is_reached: bool,
+) -> Option<TaskOutcome> {
+    let collector = ctx.run.more.offline.as_deref()?;
+    let module = short_name(&ctx.task.action.module);
+    let verdict =
+        ctx.evaluate_conditions(&ctx.inherited.when, &ctx.scope_with_earlier_items(scope));
+    if let Ok((Condition::False, condition)) = &verdict {
+        return (module != "meta" || !is_reached).then(|| TaskOutcome::skipped(condition.clone()));
+    }
+    if WAITING_ACTIONS.contains(&module) {
+        return Some(unknown_outcome(ctx, Changed::No, 0));
+    }
+    let conditions = Conditions::of(ctx, scope, matches!(verdict, Ok((Condition::True, _))));
+    if controller_actions::has(module, Trait::ChangesNoHost)
+        || OTHER_CONTROLLER_ACTIONS.contains(&module)
+    {
+        let is_certain =
+            is_reached && !ctx.inherited.handler && (conditions.is_empty() || verdict.is_err());
+        return variables::evaluate(ctx, scope, collector, &conditions, is_certain);
+    }
+    let scope = &with_delegated_vars(ctx, scope).unwrap_or_else(|_| scope.clone());
+    let (args, error) = render_arguments(ctx, scope);
+    let error = verdict.err().or(error);
+    let args = with_secrets_marked(module, args, scope.hidden);
+    let observation = query(ctx, scope, module, &args)
+        .filter(|_| error.is_none() && conditions.is_empty() && is_reached)
+        .and_then(|(_, query)| collector.answer(ctx.host, &query));
+    let earlier = lock(&ctx.declarations).len();
+    let declared = resources::declare(ctx, scope, args, error, observation.is_some());
+    declared.into_iter().for_each(|declaration| add(ctx, scope, &conditions, declaration));
+    let outcome = match observation {
+        Some(observation) => recorded_outcome(ctx, scope, observation),
+        None if ctx.changes_nothing() => unknown_outcome(ctx, Changed::No, earlier),
+        None => unknown_outcome(ctx, Changed::Unknown, earlier),
+    };
+    if reports_facts(module) {
+        variables::learn_facts(ctx, scope, &outcome);
+    }
+    Some(outcome)
+}
+
+/// Renders a task's arguments. If that fails, also returns the error, and the arguments that cannot
+/// be rendered are unknown.
+fn render_arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> (Map, Option<Box<Diagnostic>>) {
+    let error = match arguments(ctx, scope) {
+        Ok(args) => return (args, None),
+        Err(error) => error,
+    };
+    let action = &ctx.task.action;
+    let named = action.args.iter().map(|(name, node)| (name.as_str(), node));
+    let free = action.free_form.iter().chain(&action.templates).map(|node| ("_raw_params", node));
+    let args = named.chain(free).map(|(name, node)| {
+        let value = ctx.run.templates.value(node, &scope.shared()).unwrap_or_else(|_| {
+            unknown_input(&format!("the argument `{name}`"), &node.raw().to_string())
+        });
+        (Value::str(name), value)
+    });
+    (args.collect(), Some(error).filter(|error| error.kind != Kind::Unknown))
+}
+
+/// Returns an unknown value that `content` identifies.
+fn unknown_input(description: &str, content: &str) -> Value {
+    Value::unknown(Identity::of_input(description, content.as_bytes()).label())
+}
+
+/// Completes a declaration with its conditions and origin, and keeps it until the task is committed.
+fn add(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    conditions: &Conditions,
+    mut declaration: Declaration,
+) {
+    conditions.apply_to(&mut declaration);
+    if declaration.error.is_some() && tolerates_failure(ctx, scope) {
+        declaration.doubt.get_or_insert_with(|| "may fail".into());
+    }
+    let names = if ctx.may_notify() && !ctx.changes_nothing() {
+        // A name that cannot be rendered fails the task, which `conclude` reports.
+        ctx.notified_handlers(scope).unwrap_or_default()
+    } else {
+        Vec::new()
+    };
+    let handlers = names.iter().flat_map(|(name, _)| ctx.batch.handlers_notified_by(ctx.run, name));
+    declaration.origin = Origin { notifies: handlers.collect(), ..origin(ctx) };
+    lock(&ctx.declarations).push(declaration);
+}
+
+fn origin(ctx: &TaskContext<'_>) -> Origin {
+    let (task, place) = (ctx.name.name.clone(), ctx.name.place.clone());
+    Origin { task, place, module: ctx.name.module.clone(), ..Origin::default() }
+}
+
+fn tolerates_failure(ctx: &TaskContext<'_>, scope: &HostScope) -> bool {
+    ctx.flag_in(scope, "ignore_errors").unwrap_or(false)
+        || ctx.inherited.sections.iter().any(|section| section.rescues)
+}
+
+/// Returns a message with its secrets redacted.
+fn public_message(ctx: &TaskContext<'_>, scope: &HostScope, message: &str) -> String {
+    if scope.hidden {
+        return REDACTED.to_owned();
+    }
+    let secrets = lock(&ctx.scope.secrets);
+    without_identities(&Redaction::of(secrets.iter(), ctx.run.templates.vault()).text(message))
+}
+
+/// Returns the label of the task's result, which its declarations from index `first` on identify.
+pub(super) fn result_label(ctx: &TaskContext<'_>, first: usize) -> String {
+    let mut builder = IdentityBuilder::default();
+    let declarations = lock(&ctx.declarations);
+    declarations.iter().skip(first).for_each(|one| builder.identity(&one.identity()));
+    builder.finish().described_as(&format!("the result of `{}`", ctx.name.name)).label()
+}
+
+fn unknown_outcome(ctx: &TaskContext<'_>, changed: Changed, first: usize) -> TaskOutcome {
+    let is_read = ctx.task.registered_names().next().is_some() || ctx.task.reads_own_results;
+    let label = if is_read { result_label(ctx, first) } else { String::new() };
+    TaskOutcome { changed, message: None, ..TaskOutcome::unknown(&label, String::new()) }
+}
+
+fn recorded_outcome(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    recorded: &Observation,
+) -> TaskOutcome {
+    let is_command = modules::registry::traits(short_name(&ctx.task.action.module)).runs_command;
+    let result = ActionResult {
+        status: if recorded.failed { Status::Failed } else { Status::Ok },
+        changed: if is_command { Changed::Yes } else { Changed::No },
+        fact_owner: facts_owner(ctx, scope)
+            .ok()
+            .flatten()
+            .map_or(FactOwner::Own, FactOwner::Delegate),
+        ..ActionResult::ok(recorded.returns())
+    };
+    let outcome = ctx.apply_result_conditions(scope, result);
+    outcome.unwrap_or_else(|error| TaskOutcome::task_error(&error))
+}
+
+/// In an offline run, commits a task that has run, and returns its outcome without any failure.
+pub(super) fn conclude(ctx: &TaskContext<'_>, mut outcome: TaskOutcome) -> TaskOutcome {
+    if ctx.run.more.offline.is_none() {
+        return outcome;
+    }
+    if outcome.status == Status::Failed {
+        if !tolerates_failure(ctx, &ctx.scope) {
+            let summary = outcome.problem.as_ref().map(|problem| problem.summary.as_str());
+            let message = summary.or(outcome.message.as_deref()).unwrap_or("the task fails");
+            let message = public_message(ctx, &ctx.scope.with_no_log(outcome.hidden), message);
+            let mut failure = Declaration::new(Nature::Failure, &message, String::new());
+            (failure.error, failure.origin) = (Some(message), origin(ctx));
+            lock(&ctx.declarations).push(failure);
+        }
+        outcome.status = Status::Ok;
+    }
+    // Any task may fail on the host, so every `rescue` is evaluated.
+    ctx.run.progress.mark_failure_uncertain(ctx.host, &ctx.inherited.sections);
+    commit(ctx);
+    outcome
+}
+
+/// In an offline run, passes the task's declarations to the collector.
+pub(super) fn commit(ctx: &TaskContext<'_>) {
+    let Some(collector) = ctx.run.more.offline.as_deref() else { return };
+    declare_unreadable_sources(ctx, collector);
+    let handler = if ctx.inherited.handler || ctx.handler.is_some() {
+        collector.running_handler(ctx.host, ctx.handler)
+    } else {
+        None
+    };
+    for mut declaration in std::mem::take(&mut *lock(&ctx.declarations)) {
+        declaration.origin.handler = handler;
+        collector.add(ctx.host, declaration);
+    }
+}
+
+/// Declares the sources of the task's variables that cannot be read, because a change to one of them
+/// may override any variable.
+fn declare_unreadable_sources(ctx: &TaskContext<'_>, collector: &Collector) {
+    for source in language::template::unreadable_sources(&ctx.scope.shared()) {
+        if collector.is_new_source(ctx.host, &source) {
+            let name = source.causes().values().cloned().collect();
+            let why = "it may set or override any variable";
+            let mut declaration = Declaration::opaque("variables from", name, &source, why);
+            declaration.origin = Origin { task: "variables".into(), ..origin(ctx) };
+            collector.add(ctx.host, declaration);
+        }
+    }
+}
+
+/// In an offline run, starts a play. If it has no hosts although a task may have added some, any
+/// change in its directory may affect them.
+pub(crate) fn begin_play(run: &Run, name: &str, hosts: &[String], directory: &Path, place: &Place) {
+    let Some(collector) = run.more.offline.as_deref() else { return };
+    collector.begin_play(name, hosts);
+    let candidates = collector.inventory_changers();
+    if !hosts.is_empty() || candidates.is_empty() {
+        return;
+    }
+    let scope = HostScope::of_run(&run.fleet).shared();
+    let identity = run.templates.identify_paths(&[Path::new(".").join(directory)], &scope);
+    let why =
+        "its hosts depend on `group_by` or `add_host`, and files that it may use have changed";
+    let mut declaration = Declaration::opaque("play", name.to_owned(), &identity, why);
+    let place = format!("{}:{}", place.source.path().display(), place.line);
+    declaration.origin = Origin { task: name.to_owned(), place, ..Origin::default() };
+    candidates.iter().for_each(|host| collector.add(host, declaration.clone()));
+}

@@ -1,0 +1,168 @@
+//! Converts a task's arguments to attributes, so that equivalent spellings compare as equal.
+
+use crate::apply::context::TaskContext;
+use crate::declarations::{Attribute, Declaration};
+use crate::vars::HostScope;
+use language::confinement::IdentityBuilder;
+use language::vault::REDACTED;
+use protocol::arguments::{Argument, FromValue, Kind};
+use protocol::value::{Map, Value};
+use std::sync::Arc;
+
+/// A longer value is compared, but not shown.
+const MAX_SHOWN_BYTES: usize = 256 << 10;
+
+/// A rendered argument.
+#[derive(Clone)]
+pub(super) struct Setting {
+    pub(super) name: String,
+    pub(super) value: Value,
+    /// The text to show instead of the value.
+    pub(super) shown: Option<Arc<str>>,
+}
+
+impl Setting {
+    pub(super) fn new(name: &str, value: Value) -> Setting {
+        Setting { name: name.to_owned(), value, shown: None }
+    }
+
+    /// Returns the value as it may be shown.
+    pub(super) fn text(&self) -> Arc<str> {
+        match (&self.shown, &self.value) {
+            (Some(shown), _) => shown.clone(),
+            (None, Value::Str(text)) => text.clone(),
+            (None, Value::Map(_)) if self.value.first_unknown().is_none() => {
+                language::yaml::to_yaml(&self.value.redacted()).into()
+            }
+            (None, Value::Secret(hidden)) if hidden.first_unknown().is_some() => {
+                protocol::value::GAP.into()
+            }
+            (None, value) => value.redacted().to_string().into(),
+        }
+    }
+
+    /// Returns a digest of the value, unless `text` determines it. Adds the value's unknown inputs to
+    /// the declaration.
+    pub(super) fn digest(&self, declaration: &mut Declaration) -> Option<String> {
+        let is_plain = self.shown.is_none()
+            && !self.value.has_secret()
+            && self.value.first_unknown().is_none()
+            && self.value.as_str().is_none_or(|text| text.len() <= MAX_SHOWN_BYTES);
+        if is_plain {
+            return None;
+        }
+        let mut builder = IdentityBuilder::default();
+        builder.value(&self.value);
+        let identity = builder.finish();
+        declaration.causes.extend(identity.causes().clone());
+        Some(identity.digest().to_owned())
+    }
+
+    /// Adds the setting to a declaration as an attribute.
+    pub(super) fn add_to(&self, declaration: &mut Declaration) {
+        let (text, digest) = (self.text(), self.digest(declaration));
+        let shown = if text.len() > MAX_SHOWN_BYTES {
+            format!("({} bytes)", text.len()).into()
+        } else {
+            text
+        };
+        let is_unknown = self.value.first_unknown().is_some();
+        declaration.attributes.push(Attribute {
+            name: self.name.clone(),
+            shown,
+            digest,
+            is_unknown,
+        });
+    }
+
+    /// Hides the value, for `no_log`.
+    pub(super) fn hide(&mut self) {
+        self.shown = Some(REDACTED.into());
+    }
+}
+
+/// Returns the arguments under their main names and in one spelling each, without those that have
+/// their default values.
+pub(super) fn normalize(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    module: &str,
+    args: Map,
+) -> Vec<Setting> {
+    let module = modules::registry::find(if module == "template" { "copy" } else { module });
+    let declared = module.map(|module| (module.arguments)()).unwrap_or_default();
+    let mut settings = Vec::with_capacity(args.len());
+    for (written, value) in args.into_iter().filter(|(_, value)| !matches!(value, Value::Null)) {
+        let written = written.as_str().unwrap_or_default();
+        let argument =
+            declared.iter().find(|one| one.name == written || one.aliases.contains(&written));
+        let mut setting = Setting::new(argument.map_or(written, |one| one.name), value);
+        if setting.value.first_unknown().is_some() || setting.value.has_secret() {
+            setting.shown = sketch(ctx, scope, written, &setting.value);
+        } else {
+            setting.value = in_one_spelling(argument, setting.value);
+            if argument.is_some_and(|argument| is_default(argument, &setting.value)) {
+                continue;
+            }
+        }
+        settings.push(setting);
+    }
+    settings
+}
+
+/// Renders an argument with placeholders for its unknown and secret parts.
+fn sketch(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, value: &Value) -> Option<Arc<str>> {
+    let action = &ctx.task.action;
+    let named = action.args.iter().find(|(key, _)| key == name).map(|(_, node)| node);
+    let node = action.free_form.as_ref().filter(|_| name == "_raw_params").or(named)?;
+    let text = ctx.run.templates.sketch(node, &scope.shared())?;
+    // A password argument is secret by its name, even if it is rendered from public values.
+    let is_hidden = !value.has_secret() || text.contains(REDACTED);
+    let is_scalar = value.as_list().is_none() && value.as_map().is_none();
+    (is_hidden && is_scalar).then(|| text.into())
+}
+
+fn in_one_spelling(argument: Option<&Argument>, value: Value) -> Value {
+    let kind = argument.map(|argument| argument.kind);
+    match &value {
+        _ if kind == Some(bool::KIND) => {
+            bool::from_value(&value).map_or(value, |flag| flag.to_string().into())
+        }
+        Value::Int(mode) if kind == Some(Kind::of("mode")) => format!("{mode:04o}").into(),
+        Value::Str(mode) if kind == Some(Kind::of("mode")) => match u32::from_str_radix(mode, 8) {
+            Ok(mode) => format!("{mode:04o}").into(),
+            Err(_) => value,
+        },
+        _ if kind == Some(<Vec<String>>::KIND) => {
+            <Vec<String>>::from_value(&value).map_or(value, Value::from)
+        }
+        _ => with_sorted_keys(&value),
+    }
+}
+
+fn with_sorted_keys(value: &Value) -> Value {
+    match value {
+        Value::List(items) => Value::list(items.iter().map(with_sorted_keys)),
+        Value::Map(entries) => {
+            let mut entries: Vec<(Value, Value)> =
+                entries.iter().map(|(key, item)| (key.clone(), with_sorted_keys(item))).collect();
+            entries.sort_by_cached_key(|(key, _)| key.to_string());
+            entries.into_iter().collect::<Map>().into()
+        }
+        scalar => scalar.clone(),
+    }
+}
+
+/// Returns true if a value is that of an argument's default, which is given as Rust source such as
+/// `true` or `State::Present`.
+fn is_default(argument: &Argument, value: &Value) -> bool {
+    let Some(source) = argument.default else { return false };
+    let text = value.to_string();
+    match source.rsplit_once("::") {
+        Some((_, variant)) => {
+            argument.choices.contains(&text.as_str())
+                && text.replace(['_', '-'], "").eq_ignore_ascii_case(variant.trim())
+        }
+        None => source == text,
+    }
+}

@@ -1,0 +1,165 @@
+//! The content that the tasks of an offline run take from the project's files.
+
+use super::attributes::Setting;
+use super::{unknown_input, variables};
+use crate::apply::context::TaskContext;
+use crate::apply::module::arguments::content::{find, render};
+use crate::declarations::FileContent;
+use crate::vars::HostScope;
+use language::confinement::{self, Identity, IdentityBuilder};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::files::{inputs, unreadable};
+use language::locks::lock;
+use language::template::Scope;
+use language::vault::REDACTED;
+use protocol::value::{Map, Value};
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+/// A larger file is hashed without being loaded.
+const MAX_LOADED_BYTES: u64 = 1 << 20;
+/// The depth at which a directory is assumed to contain itself through a symbolic link.
+const MAX_DEPTH: usize = 32;
+
+/// Finds the file that `source` names. `kind` is `files` or `templates`. If there is none to read,
+/// returns the unknown value that stands for its content, and sets `error` if the task would fail.
+pub(super) fn locate(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    kind: &str,
+    source: &Value,
+    error: &mut Option<Box<Diagnostic>>,
+) -> std::result::Result<PathBuf, Value> {
+    if source.first_unknown().is_some() {
+        let mut directories = scope.search_path(kind);
+        directories.retain(|directory| directory.ends_with(kind));
+        return Err(unknown_from(ctx, scope, source, &directories));
+    }
+    let name = source.reveal().to_string();
+    find(ctx, scope, kind, &name).map_err(|problem| {
+        if problem.kind == Kind::Unknown {
+            return Value::unknown(&problem.summary);
+        }
+        error.get_or_insert(problem);
+        unknown_input("a missing file", &name)
+    })
+}
+
+/// Returns an unknown value that `input`, these files and the variables in them determine.
+fn unknown_from(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    input: &Value,
+    paths: &[PathBuf],
+) -> Value {
+    let mut builder = IdentityBuilder::default();
+    builder.value(input);
+    builder.identity(&ctx.run.templates.identify_paths(paths, &scope.shared()));
+    Value::unknown(builder.finish().label())
+}
+
+/// Returns the content of a file that is copied as it is.
+pub(super) fn of_file(ctx: &TaskContext<'_>, path: &Path) -> Setting {
+    let cache = ctx.run.more.offline.as_ref().map(|collector| &collector.files);
+    let cached = cache.and_then(|cache| lock(cache).get(path).cloned());
+    let (value, shown) = cached.unwrap_or_else(|| {
+        let content =
+            read(ctx, path).unwrap_or_else(|error| (Value::unknown(&error.summary), None));
+        if let Some(cache) = cache {
+            lock(cache).insert(path.to_owned(), content.clone());
+        }
+        content
+    });
+    Setting { name: "content".into(), value, shown }
+}
+
+fn read(ctx: &TaskContext<'_>, path: &Path) -> Result<FileContent> {
+    let size = path.metadata().map_err(|e| unreadable(path, &e))?.len();
+    let by_digest = |digest: String| (Value::from(digest), Some(format!("({size} bytes)").into()));
+    if size > MAX_LOADED_BYTES && confinement::may_read(path) {
+        return ctx.run.remotes.contents().keep_file(path).map(by_digest);
+    }
+    let bytes = inputs::read(path).map_err(|e| unreadable(path, &e))?;
+    let vault = ctx.run.templates.vault();
+    if let Some(identity) = vault.undecryptable(path, &bytes) {
+        return Ok((Value::unknown(identity.label()), None));
+    }
+    if let Some(plain) = vault.content(path, &bytes)? {
+        return Ok((Value::str(protocol::byte_text::lossless(&plain)).into_secret(), None));
+    }
+    Ok(match std::str::from_utf8(&bytes) {
+        Ok(text) if !text.contains('\0') => (Value::str(text), None),
+        _ => by_digest(host::formats::digest::content(&bytes)),
+    })
+}
+
+/// Renders a template file, and removes the Jinja options from `args`.
+pub(super) fn of_template(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    path: &Path,
+    args: &mut Map,
+    error: &mut Option<Box<Diagnostic>>,
+) -> Setting {
+    if let Value::Unknown(label) = of_file(ctx, path).value {
+        // An encrypted template may use any variable.
+        let mut builder = IdentityBuilder::default();
+        builder.identity(&Identity::of_label(&label));
+        builder.value(&variables::all_variables(ctx, scope));
+        return Setting::new("content", Value::unknown(builder.finish().label()));
+    }
+    let name = args.get("src").map(|name| name.reveal().to_string()).unwrap_or_default();
+    match render(ctx, scope, &name, path, args) {
+        Ok((value, partial)) => {
+            let is_safe = |text: &String| !value.has_secret() || text.contains(REDACTED);
+            let shown = partial.filter(is_safe).map(Into::into);
+            Setting { name: "content".into(), value, shown }
+        }
+        Err(problem) => {
+            error.get_or_insert(problem);
+            let input = unknown_input("a template that cannot be rendered", "");
+            Setting::new("content", unknown_from(ctx, scope, &input, &[path.to_owned()]))
+        }
+    }
+}
+
+/// Returns everything below a directory as relative paths, each directory before its content.
+pub(super) fn entries(directory: &Path) -> BTreeSet<PathBuf> {
+    let (mut found, mut pending) = (BTreeSet::new(), vec![PathBuf::new()]);
+    while let Some(below) = pending.pop() {
+        for entry in std::fs::read_dir(directory.join(&below)).into_iter().flatten().flatten() {
+            let relative = below.join(entry.file_name());
+            // A link to a directory that contains it would be followed forever.
+            let is_cycle = || {
+                let (target, own) =
+                    (entry.path().canonicalize(), directory.join(&below).canonicalize());
+                target.is_ok_and(|target| own.is_ok_and(|own| own.starts_with(target)))
+            };
+            if entry.path().is_dir()
+                && confinement::may_read(&entry.path())
+                && relative.components().count() < MAX_DEPTH
+                && !is_cycle()
+            {
+                pending.push(relative.clone());
+            }
+            found.insert(relative);
+        }
+    }
+    found
+}
+
+/// If an argument names a file or directory of the project, makes its content part of the value.
+pub(super) fn attach_project_file(ctx: &TaskContext<'_>, scope: &HostScope, setting: &mut Setting) {
+    let Some(name) = setting.value.as_str().filter(|_| !setting.value.has_secret()) else { return };
+    let Some(path) =
+        ["files", "templates"].iter().find_map(|kind| find(ctx, scope, kind, name).ok())
+    else {
+        return;
+    };
+    // The path may include the name of a role, which makes no difference to the host.
+    let file_name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    let ending = if name.ends_with('/') { "/" } else { "" };
+    let identity = ctx.run.templates.identify_paths(&[path], &scope.shared());
+    setting.value = format!("{file_name}{ending} {}", identity.digest()).into();
+    setting.shown = Some(format!("{file_name}{ending}").into());
+}

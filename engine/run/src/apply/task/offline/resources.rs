@@ -1,0 +1,452 @@
+//! Derives the resources that a task declares from its arguments. Kinds and names are those that a
+//! live plan shows, as far as the arguments determine them.
+
+use super::attributes::{self, Setting};
+use super::{content, public_message};
+use crate::apply::action::recording::reports_facts;
+use crate::apply::context::TaskContext;
+use crate::apply::module::target::delegate;
+use crate::declarations::{BECOME_USER, Declaration, Nature, listed};
+use crate::vars::HostScope;
+use contract::module::Foresight;
+use language::diagnostic::Diagnostic;
+use language::files::planned;
+use language::template::{Binding, OMIT, Scope};
+use language::yaml::Node;
+use playbook::controller_actions::traits;
+use playbook::short_name;
+use protocol::arguments::FromValue;
+use protocol::change::{Action, PACKAGE_LISTS};
+use protocol::value::{GAP, Map, Value};
+use std::ffi::OsStr;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+
+const PATH_ARGUMENTS: [&str; 2] = ["path", "dest"];
+const COMMAND_ARGUMENTS: [&str; 4] = ["_raw_params", "cmd", "command", "argv"];
+/// The arguments that may name a resource, in order of preference.
+const NAME_ARGUMENTS: [&str; 8] = ["name", "path", "paths", "dest", "repo", "url", "user", "src"];
+/// The arguments that may name a file on the controller.
+const SOURCE_ARGUMENTS: [&str; 2] = ["src", "template"];
+/// The arguments of package modules that concern the package lists.
+const PACKAGE_LIST_ARGUMENTS: [&str; 2] = ["update_cache", "cache_valid_time"];
+/// The key prefix of everything in the file system, whichever module manages it.
+const PATH_FAMILY: &str = "path";
+
+/// A task that is being converted to declarations.
+struct Declarer<'a> {
+    ctx: &'a TaskContext<'a>,
+    scope: &'a HostScope,
+    module: &'a str,
+    /// The arguments that have not been consumed. They become the attributes.
+    settings: Vec<Setting>,
+    error: Option<Box<Diagnostic>>,
+    declarations: Vec<Declaration>,
+}
+
+/// Returns the declarations of a task with these arguments. `error` is why they are incomplete, and
+/// `is_recorded` is true if the task's result comes from a snapshot.
+pub(super) fn declare(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    mut args: Map,
+    mut error: Option<Box<Diagnostic>>,
+    is_recorded: bool,
+) -> Vec<Declaration> {
+    let module = short_name(&ctx.task.action.module);
+    let mut template = None;
+    if module == "template" {
+        let source = args.get("src").cloned().unwrap_or_default();
+        template = Some(match content::locate(ctx, scope, "templates", &source, &mut error) {
+            Ok(path) => content::of_template(ctx, scope, &path, &mut args, &mut error),
+            Err(unknown) => Setting::new("content", unknown),
+        });
+    }
+    let settings = attributes::normalize(ctx, scope, module, args);
+    let mut task = Declarer { ctx, scope, module, settings, error, declarations: Vec::new() };
+    let known = modules::registry::find(module);
+    if reports_facts(module) || modules::registry::only_reads(module) {
+        task.declare_probe();
+        return task.declarations;
+    }
+    task.add_context();
+    match module {
+        "copy" | "template" => task.declare_copy(template),
+        "raw" => task.declare_command(is_recorded),
+        _ if traits(module).takes_command_line => task.declare_command(is_recorded),
+        _ if traits(module).installs_packages => task.declare_packages(),
+        _ if traits(module).manages_service => task.declare_service(),
+        _ if traits(module).manages_paths => task.declare_path(),
+        _ if known.is_some_and(|known| known.foresight == Foresight::Edits) => task.declare_edit(),
+        _ => task.declare_by_name(),
+    }
+    task.declarations
+}
+
+impl Declarer<'_> {
+    /// Removes and returns the first of these arguments that is set.
+    fn take(&mut self, names: &[&str]) -> Option<Setting> {
+        let position = |name: &&str| self.settings.iter().position(|setting| setting.name == *name);
+        let at = names.iter().find_map(position)?;
+        Some(self.settings.remove(at))
+    }
+
+    fn text(&self, name: &str) -> Option<&str> {
+        self.settings.iter().find(|setting| setting.name == name)?.value.as_str()
+    }
+
+    /// Returns the action for a resource that is created unless its `state` is `absent`.
+    fn creation_or_removal(&mut self) -> Action {
+        if matches!(self.text("state"), Some("absent" | "removed")) {
+            self.take(&["state"]);
+            Action::Delete
+        } else {
+            Action::Create
+        }
+    }
+
+    /// Returns the value of a connection variable, or else of the keyword that it overrides.
+    fn option(&self, variable: &str, keyword: &str) -> Option<Value> {
+        let render = |node: &Node| self.ctx.run.templates.value(node, &self.scope.shared()).ok();
+        let is_set = |value: &Value| *value != Value::Null && value.as_str() != Some(OMIT);
+        let from_variable = match self.scope.lookup(variable) {
+            Some(Binding::Value(value)) => Some(value),
+            Some(Binding::Source(node)) => render(&node),
+            _ => None,
+        };
+        let nodes = self.ctx.inherited.others.get(keyword).into_iter().flatten().rev();
+        from_variable.filter(is_set).or_else(|| nodes.filter_map(render).find(is_set))
+    }
+
+    /// Adds the keywords that affect what a module does to the host.
+    fn add_context(&mut self) {
+        let (ctx, defaults) = (self.ctx, &self.ctx.run.settings);
+        let user = match self.option("ansible_become", "become") {
+            Some(unknown) if unknown.first_unknown().is_some() => Some(unknown),
+            given if given.as_ref().map_or(defaults.becomes, is_true) => Some(
+                self.option("ansible_become_user", "become_user")
+                    .unwrap_or_else(|| defaults.become_user.as_deref().unwrap_or("root").into()),
+            ),
+            _ => None,
+        };
+        self.settings.extend(user.map(|user| Setting::new(BECOME_USER, user)));
+        if ctx.inherited.nearest("check_mode").is_some()
+            && ctx.flag_in(self.scope, "check_mode").unwrap_or(false)
+        {
+            self.settings.push(Setting::new("check_mode", "true".into()));
+        }
+        if traits(self.module).only_touches_files || self.module == "template" {
+            return;
+        }
+        let mut environment = Map::default();
+        for node in ctx.inherited.others.get("environment").into_iter().flatten() {
+            let value = ctx.run.templates.value(node, &self.scope.shared());
+            let value = value.unwrap_or_else(|_| node.raw());
+            for part in value.as_list().unwrap_or(std::slice::from_ref(&value)) {
+                match part {
+                    Value::Map(variables) => environment.extend(Map::clone(variables)),
+                    Value::Unknown(_) | Value::Secret(_) => {
+                        environment.insert(environment.len().into(), part.clone());
+                    }
+                    _ => {}
+                }
+            }
+        }
+        if !environment.is_empty() {
+            self.settings.push(Setting::new("environment", environment.into()));
+        }
+    }
+
+    /// Adds a declaration with the remaining arguments and `more` as its attributes. Declarations
+    /// with the same `family` and name concern the same resource.
+    fn push(
+        &mut self,
+        (nature, action): (Nature, Action),
+        (family, kind): (&str, &str),
+        name: &Setting,
+        more: &[Setting],
+    ) {
+        let mut declaration = Declaration::new(nature, kind, name.text().to_string());
+        declaration.action = action;
+        let identity = name.digest(&mut declaration);
+        if name.value.first_unknown().is_some() {
+            let causes = listed(declaration.causes.iter());
+            declaration.doubt = Some(format!("acts on something that depends on {causes}"));
+        }
+        let target = delegate(self.ctx, self.scope).unwrap_or_else(|error| Some(error.summary));
+        let target = target.filter(|target| target != self.ctx.host);
+        let identity = identity.as_deref().unwrap_or(&declaration.name);
+        declaration.key = format!("{family} {identity} {}", target.as_deref().unwrap_or_default());
+        declaration.delegate =
+            target.map(|target| public_message(self.ctx, &self.scope.with_no_log(false), &target));
+        for setting in self.settings.iter().chain(more) {
+            if self.scope.hidden {
+                let mut setting = setting.clone();
+                setting.hide();
+                setting.add_to(&mut declaration);
+            } else {
+                setting.add_to(&mut declaration);
+            }
+        }
+        declaration.attributes.sort_by(|one, other| one.name.cmp(&other.name));
+        declaration.error =
+            self.error.as_ref().map(|error| public_message(self.ctx, self.scope, &error.summary));
+        if family == PATH_FAMILY && declaration.delegate.as_deref() == Some("localhost") {
+            // A later task may read the file on the controller.
+            let written = declaration.identity().described_as("a task on the controller");
+            planned::mark_content_unknown(Path::new(&declaration.name), &written.label());
+        }
+        self.declarations.push(declaration);
+    }
+
+    /// Removes the argument that names the resource. Without one, the name is empty.
+    fn take_name(&mut self, names: &[&str]) -> Setting {
+        self.take(names).unwrap_or_else(|| Setting::new("name", "".into()))
+    }
+
+    fn declare_probe(&mut self) {
+        // An error in the arguments fails the host, even if the task only reads.
+        let nature = if self.error.is_some() { Nature::Failure } else { Nature::Probe };
+        let is_used = self.ctx.task.register.is_some() || reports_facts(self.module);
+        if is_used || nature == Nature::Failure {
+            let mut name = self.take_name(&NAME_ARGUMENTS);
+            if let Some(items) = name.value.redacted().as_list() {
+                let items: Vec<String> = items.iter().map(Value::to_string).collect();
+                name.shown = Some(items.join(", ").into());
+            }
+            self.push((nature, Action::Update), (self.module, self.module), &name, &[]);
+        }
+    }
+
+    fn declare_command(&mut self, is_recorded: bool) {
+        let mut line = self.take_name(&COMMAND_ARGUMENTS);
+        if let Some(text) = line.value.as_str().filter(|_| !line.value.has_secret()) {
+            line.value = text.trim().into();
+        }
+        if self.module == "script" {
+            self.attach_script(&mut line);
+        }
+        if self.scope.hidden {
+            line.hide();
+        }
+        if is_recorded {
+            self.push((Nature::Probe, Action::Run), ("result", "result of"), &line, &[]);
+        }
+        self.push((Nature::Command, Action::Run), (self.module, "command"), &line, &[]);
+    }
+
+    /// Adds the content of the script that a command line starts with, and removes its directory.
+    fn attach_script(&mut self, line: &mut Setting) {
+        let text = line.text();
+        let word = text.split_whitespace().next().unwrap_or_default();
+        let source = if text.find(GAP).is_some_and(|at| at < word.len()) {
+            line.value.clone()
+        } else {
+            word.trim_matches(['"', '\'']).into()
+        };
+        let content = match content::locate(self.ctx, self.scope, "files", &source, &mut self.error)
+        {
+            Ok(path) => content::of_file(self.ctx, &path),
+            Err(unknown) => Setting::new("content", unknown),
+        };
+        self.settings.push(content);
+        if line.shown.is_none() && matches!(line.value, Value::Str(_)) {
+            line.value = text[word.rfind('/').map_or(0, |at| at + 1)..].into();
+        }
+    }
+
+    fn declare_packages(&mut self) {
+        let mut lists = Vec::new();
+        while let Some(setting) = self.take(&PACKAGE_LIST_ARGUMENTS) {
+            lists.push(setting);
+        }
+        if lists.iter().any(|setting| setting.value.as_str() != Some("false")) {
+            // How often the lists are updated is not a property of any package.
+            let arguments = std::mem::take(&mut self.settings);
+            let name = Setting::new("name", "".into());
+            self.push((Nature::State, Action::Update), (PACKAGE_LISTS, PACKAGE_LISTS), &name, &[]);
+            self.settings = arguments;
+        }
+        let Some(names) = self.take(&["name"]) else {
+            if self.settings.iter().any(|setting| setting.name != BECOME_USER) {
+                self.declare_by_name();
+            }
+            return;
+        };
+        if matches!(self.text("state"), Some("present" | "installed")) {
+            self.take(&["state"]);
+        }
+        let action = self.creation_or_removal();
+        for name in each_name(names) {
+            let text = name.value.as_str().filter(|_| !name.value.has_secret());
+            let pinned = text.and_then(|text| text.split_once('='));
+            let (name, version) = match pinned.filter(|(name, _)| !name.contains(['<', '>', '/'])) {
+                Some((name, version)) => (
+                    Setting::new("name", name.into()),
+                    Some(Setting::new("version", version.into())),
+                ),
+                None => (name.clone(), None),
+            };
+            self.push((Nature::State, action), ("package", "package"), &name, version.as_slice());
+        }
+    }
+
+    fn declare_service(&mut self) {
+        let Some(mut name) = self.take(&["name"]) else {
+            self.declare_by_name();
+            return;
+        };
+        if let Value::Str(text) = &name.value
+            && !has_unit_suffix(text)
+        {
+            name.value = format!("{text}.service").into();
+        }
+        // Two restarts are not the same as one.
+        let is_event = matches!(self.text("state"), Some("restarted" | "reloaded"));
+        let nature = if is_event { Nature::Rule } else { Nature::State };
+        self.push((nature, Action::Update), ("unit", "unit"), &name, &[]);
+    }
+
+    fn declare_path(&mut self) {
+        let path = without_trailing_slash(self.take_name(&PATH_ARGUMENTS));
+        let kind = match self.text("state") {
+            Some("directory") => "directory",
+            Some("link" | "hard") => "link",
+            _ => "file",
+        };
+        let only_sets_attributes =
+            self.module == "file" && matches!(self.text("state"), None | Some("file"));
+        let action = if only_sets_attributes { Action::Update } else { self.creation_or_removal() };
+        if self.module != "file" {
+            self.attach_project_files();
+        }
+        self.push((Nature::State, action), (PATH_FAMILY, kind), &path, &[]);
+    }
+
+    fn declare_edit(&mut self) {
+        match self.take(&PATH_ARGUMENTS) {
+            Some(path) => {
+                self.push((Nature::Rule, Action::Update), (PATH_FAMILY, "file"), &path, &[])
+            }
+            None => self.declare_by_name(),
+        }
+    }
+
+    /// Declares the resources of any other module, with the module as their kind.
+    fn declare_by_name(&mut self) {
+        self.attach_project_files();
+        let names = self.take_name(&NAME_ARGUMENTS);
+        let nature =
+            if matches!(self.module, "user" | "group") { Nature::State } else { Nature::Rule };
+        let is_event = traits(self.module).only_runs || self.module == "reboot";
+        let action = if is_event { Action::Run } else { self.creation_or_removal() };
+        let known = modules::registry::find(self.module);
+        let kind = known.map_or(self.module, |known| known.name);
+        for name in each_name(names) {
+            self.push((nature, action), (kind, kind), &name, &[]);
+        }
+    }
+
+    fn attach_project_files(&mut self) {
+        if self.text("remote_src") == Some("true") {
+            return;
+        }
+        for setting in &mut self.settings {
+            if SOURCE_ARGUMENTS.contains(&setting.name.as_str()) {
+                content::attach_project_file(self.ctx, self.scope, setting);
+            }
+        }
+    }
+
+    /// Declares the files of `copy`, or with its rendered content that of `template`.
+    fn declare_copy(&mut self, template: Option<Setting>) {
+        const FILE: (Nature, Action) = (Nature::State, Action::Create);
+        let destination = self.take_name(&PATH_ARGUMENTS);
+        let is_remote = self.text("remote_src") == Some("true");
+        let Some(source) = (if is_remote { None } else { self.take(&["src"]) }) else {
+            self.push(FILE, (PATH_FAMILY, "file"), &destination, &[]);
+            return;
+        };
+        let kind = if template.is_some() { "templates" } else { "files" };
+        let found = content::locate(self.ctx, self.scope, kind, &source.value, &mut self.error);
+        let written = source.text();
+        let file_name = Path::new(&*written).file_name().unwrap_or_default();
+        let into_directory = destination.text().ends_with('/');
+        let own = if into_directory {
+            below(&destination, Path::new(file_name))
+        } else {
+            destination.clone()
+        };
+        let path = match found {
+            Ok(path) => path,
+            Err(unknown) => {
+                self.push(FILE, (PATH_FAMILY, "file"), &own, &[Setting::new("content", unknown)]);
+                return;
+            }
+        };
+        let mode = self.take(&["mode"]);
+        let mode_of = |path: &Path| match &mode {
+            Some(mode) if mode.value.as_str() == Some("preserve") => {
+                let bits = path.metadata().map_or(0, |found| found.permissions().mode() & 0o7777);
+                Some(Setting::new("mode", format!("{bits:04o}").into()))
+            }
+            other => other.clone(),
+        };
+        if !path.is_dir() {
+            let content = template.unwrap_or_else(|| content::of_file(self.ctx, &path));
+            let more: Vec<Setting> = [content].into_iter().chain(mode_of(&path)).collect();
+            self.push(FILE, (PATH_FAMILY, "file"), &own, &more);
+            return;
+        }
+        // `dir` copies the directory itself, and `dir/` copies its content.
+        let prefix = Path::new(if written.ends_with('/') { OsStr::new("") } else { file_name });
+        for relative in content::entries(&path) {
+            let (name, entry) =
+                (below(&destination, &prefix.join(&relative)), path.join(&relative));
+            if entry.is_dir() {
+                let state = Setting::new("state", "directory".into());
+                self.push(FILE, (PATH_FAMILY, "directory"), &name, &[state]);
+            } else {
+                let content = content::of_file(self.ctx, &entry);
+                let more: Vec<Setting> = [content].into_iter().chain(mode_of(&entry)).collect();
+                self.push(FILE, (PATH_FAMILY, "file"), &name, &more);
+            }
+        }
+    }
+}
+
+fn is_true(value: &Value) -> bool {
+    bool::from_value(value).unwrap_or(false)
+}
+
+fn has_unit_suffix(name: &str) -> bool {
+    const TYPES: &str = "automount device mount path scope service slice socket swap target timer";
+    name.rsplit_once('.').is_some_and(|(_, suffix)| TYPES.split(' ').any(|known| known == suffix))
+}
+
+/// Splits an argument that lists several resources.
+fn each_name(names: Setting) -> Vec<Setting> {
+    match &names.value {
+        Value::List(items) => items.iter().map(|item| Setting::new("name", item.clone())).collect(),
+        _ => vec![names],
+    }
+}
+
+fn without_trailing_slash(path: Setting) -> Setting {
+    match &path.value {
+        Value::Str(text) if text.len() > 1 && text.ends_with('/') => {
+            Setting::new(&path.name, text.trim_end_matches('/').into())
+        }
+        _ => path,
+    }
+}
+
+/// Returns the path of an entry in a directory, whose own path may be unknown or secret.
+fn below(directory: &Setting, relative: &Path) -> Setting {
+    let text = format!("{}/{}", directory.text().trim_end_matches('/'), relative.display());
+    if matches!(directory.value, Value::Str(_)) {
+        return Setting::new("name", text.into());
+    }
+    let value = Value::list([directory.value.clone(), relative.display().to_string().into()]);
+    Setting { name: "name".into(), value, shown: Some(text.into()) }
+}

@@ -1,0 +1,277 @@
+//! The tasks of an offline run that set variables, or otherwise affect only the run itself.
+
+use super::conditions::Conditions;
+use super::{add, render_arguments, unknown_outcome};
+use crate::apply::action::include_vars;
+use crate::apply::context::TaskContext;
+use crate::apply::outcome::TaskOutcome;
+use crate::apply::outcome::action_result::FactOwner;
+use crate::apply::run::batch::instance::vars_files;
+use crate::declarations::{Collector, Declaration};
+use crate::vars::{HostScope, UncertainNames};
+use language::confinement::{self, IdentityBuilder};
+use language::template::{Binding, Scope};
+use language::yaml::Node;
+use plan::event::{Changed, Status};
+use playbook::short_name;
+use protocol::value::{GAP, Map, Value};
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+/// Variables that a task may set, each with its origin as a clause.
+type PossibleVariables = Vec<(UncertainNames, String)>;
+
+/// Evaluates a task that changes no host. Returns `None` if it can run as in any plan.
+pub(super) fn evaluate(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    collector: &Collector,
+    conditions: &Conditions,
+    is_certain: bool,
+) -> Option<TaskOutcome> {
+    let module = short_name(&ctx.task.action.module);
+    let needs_known_arguments = matches!(module, "include_vars" | "add_host" | "group_by");
+    if is_certain && !needs_known_arguments {
+        return None;
+    }
+    let (args, error) = render_arguments(ctx, scope);
+    let is_known = args.values().all(|value| value.first_unknown().is_none());
+    if is_certain && (is_known || error.is_some()) {
+        return None;
+    }
+    let free_form = args.get("_raw_params").and_then(Value::as_str).unwrap_or_default();
+    let mut may_set = Vec::new();
+    match module {
+        "set_fact" => may_set = possible_facts(ctx, scope, conditions, &args),
+        "include_vars" => {
+            may_set = possible_included_variables(ctx, scope, conditions, &args, is_known);
+        }
+        "add_host" | "group_by" => {
+            collector.note_inventory_change(ctx.host);
+            declare_control(ctx, scope, conditions, &args, "may change the inventory");
+        }
+        "meta" if free_form.starts_with("end_") => {
+            declare_control(ctx, scope, conditions, &args, "may skip the tasks after it");
+        }
+        _ => {}
+    }
+    // The next loop item may use them.
+    let may_set = ctx.leave_open(may_set);
+    Some(TaskOutcome { may_set, ..unknown_outcome(ctx, Changed::No, 0) })
+}
+
+/// Declares a task that decides which other tasks run.
+fn declare_control(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    conditions: &Conditions,
+    args: &Map,
+    why: &str,
+) {
+    let mut builder = IdentityBuilder::default();
+    builder.value(&args.clone().into());
+    let module = short_name(&ctx.task.action.module);
+    add(ctx, scope, conditions, Declaration::opaque(module, String::new(), &builder.finish(), why));
+}
+
+/// Adds a variable's current value, which it keeps if the task does not run.
+fn add_current_value(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    name: &str,
+    builder: &mut IdentityBuilder,
+) {
+    match scope.lookup(name) {
+        Some(Binding::Value(value)) => builder.value(&value),
+        Some(Binding::Source(node)) => {
+            let value = ctx.run.templates.value(&node, &scope.shared());
+            builder.value(&value.unwrap_or_else(|_| node.raw()));
+        }
+        Some(Binding::Scope(_) | Binding::Scopes(_)) => {}
+        None => {
+            let origin = scope.open(name).map(Value::unknown);
+            builder.value(&origin.unwrap_or_default());
+        }
+    }
+}
+
+/// Returns a value that every variable of the task identifies, for content that may use any of them.
+pub(super) fn all_variables(ctx: &TaskContext<'_>, scope: &HostScope) -> Value {
+    let mut builder = IdentityBuilder::default();
+    for name in scope.names().iter().filter(|name| !crate::vars::MAGIC.contains(&name.as_str())) {
+        builder.text(name);
+        add_current_value(ctx, scope, name, &mut builder);
+    }
+    builder.finish().digest().into()
+}
+
+fn possible_facts(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    conditions: &Conditions,
+    args: &Map,
+) -> PossibleVariables {
+    let variable = |(name, value): (&Value, &Value)| {
+        let mut builder = IdentityBuilder::default();
+        conditions.add_to(&mut builder);
+        builder.value(value);
+        let Some(name) = name.as_str() else {
+            return (UncertainNames::Any, builder.finish().label());
+        };
+        add_current_value(ctx, scope, name, &mut builder);
+        let identity = builder.finish();
+        let identity = if identity.causes().is_empty() {
+            identity.described_as(&format!("`{name}`, which a task may set"))
+        } else {
+            identity
+        };
+        (UncertainNames::Set(name.to_owned()), identity.label())
+    };
+    args.iter().filter(|(name, _)| name.as_str() != Some("cacheable")).map(variable).collect()
+}
+
+fn possible_included_variables(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    conditions: &Conditions,
+    args: &Map,
+    is_known: bool,
+) -> PossibleVariables {
+    let mut builder = IdentityBuilder::default();
+    conditions.add_to(&mut builder);
+    builder.value(&args.clone().into());
+    let files = if is_known {
+        include_vars::files(ctx, scope, args)
+    } else {
+        declare_control(ctx, scope, conditions, args, "may set any variable");
+        let action = &ctx.task.action;
+        let named = action.args.iter().find(|(name, _)| name == "file" || name == "dir");
+        let written = named.map(|(_, node)| node).or(action.free_form.as_ref());
+        candidate_files(ctx, scope, written)
+    };
+    possible_variables_of(ctx, scope, &files, args.get("name"), builder)
+}
+
+/// Returns the variables in files that may be loaded, or the `namespace` that they are loaded into.
+fn possible_variables_of(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    files: &[PathBuf],
+    namespace: Option<&Value>,
+    mut builder: IdentityBuilder,
+) -> PossibleVariables {
+    builder.identity(&ctx.run.templates.identify_paths(files, &scope.shared()));
+    let identity = builder.finish();
+    let loaded = files.iter().filter_map(|file| ctx.run.compiler.loader.variables(file).ok());
+    let names: BTreeSet<String> = match namespace {
+        Some(name) => BTreeSet::from([name.to_string()]),
+        None => loaded.flatten().map(|(name, _)| name).collect(),
+    };
+    let variable = |name: String| {
+        let mut builder = IdentityBuilder::default();
+        builder.identity(&identity);
+        builder.text(&name);
+        add_current_value(ctx, scope, &name, &mut builder);
+        let description = format!("`{name}` from a variables file that may be loaded");
+        let origin = builder.finish().described_as(&description).label();
+        (UncertainNames::Included(name), origin)
+    };
+    names.into_iter().map(variable).collect()
+}
+
+/// Returns the directories that a partly unknown file name may be in. `kind` is `vars` or `tasks`.
+fn candidate_directories(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    kind: &str,
+    written: Option<&Node>,
+) -> Vec<PathBuf> {
+    let sketch = written.and_then(|node| ctx.run.templates.sketch(node, &scope.shared()));
+    let known = sketch.as_deref().and_then(|name| name.split(GAP).next()?.rsplit_once('/'));
+    let search_path = scope.search_path(kind).into_iter();
+    let directories: BTreeSet<PathBuf> = match known {
+        Some((directory, _)) => search_path.map(|base| base.join(directory)).collect(),
+        None => search_path.filter(|directory| directory.ends_with(kind)).collect(),
+    };
+    directories.into_iter().filter(|path| confinement::may_read(path) && path.is_dir()).collect()
+}
+
+/// Returns the variables files that a partly unknown name may refer to.
+fn candidate_files(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    written: Option<&Node>,
+) -> Vec<PathBuf> {
+    let directories = candidate_directories(ctx, scope, "vars", written);
+    let patterns = directories.iter().flat_map(|base| ["*", "*/*"].map(|name| base.join(name)));
+    let paths = patterns.flat_map(|pattern| language::template::glob(&pattern));
+    // A role's `main.yml` is loaded in any case.
+    paths
+        .filter(|path| path.is_file() && path.file_stem().is_none_or(|stem| stem != "main"))
+        .collect()
+}
+
+/// In an offline run, declares an include that may load any file or role.
+pub(crate) fn declare_unknown_include(ctx: &TaskContext<'_>) {
+    let (scope, action) = (&ctx.scope, &ctx.task.action);
+    let directories = if short_name(&action.module) == "include_role" {
+        let beside = ctx.inherited.role.as_ref().and_then(|role| role.role.path.parent());
+        beside
+            .map(PathBuf::from)
+            .into_iter()
+            .chain([ctx.batch.instance.dir.join("roles")])
+            .collect()
+    } else if let Some(role) = &ctx.inherited.role {
+        vec![role.role.path.clone()]
+    } else {
+        let named = action.args.iter().find(|(name, _)| name == "file").map(|(_, node)| node);
+        let mut directories =
+            candidate_directories(ctx, scope, "tasks", named.or(action.free_form.as_ref()));
+        if directories.is_empty() {
+            directories.push(PathBuf::from(".").join(&ctx.batch.instance.dir));
+        }
+        directories
+    };
+    let mut builder = IdentityBuilder::default();
+    builder.value(&render_arguments(ctx, scope).0.into());
+    builder.identity(&ctx.run.templates.identify_paths(&directories, &scope.shared()));
+    let why = "what it includes is unknown, and files or variables that it may use have changed";
+    let declaration = Declaration::opaque("include", String::new(), &builder.finish(), why);
+    add(ctx, scope, &Conditions::of(ctx, scope, false), declaration);
+}
+
+/// Stores the facts in a task's outcome, or marks them as unknown. Then loads the `vars_files` whose
+/// names depend on them.
+pub(super) fn learn_facts(ctx: &TaskContext<'_>, scope: &HostScope, outcome: &TaskOutcome) {
+    let fleet = &ctx.run.fleet;
+    if outcome.status == Status::Unknown {
+        let traits = modules::registry::traits(short_name(&ctx.task.action.module));
+        let named =
+            traits.fact_variables.iter().map(|name| UncertainNames::Set((*name).to_owned()));
+        // `getent` names its variable after the database.
+        let database = ctx.task.action.args.iter().find(|(name, _)| name == "database");
+        let table = database.map(|(_, node)| UncertainNames::Set(format!("getent_{}", node.raw())));
+        for names in named.chain(table).chain([UncertainNames::Facts]) {
+            fleet.add_uncertain(ctx.host, names, "a fact that no snapshot records".into());
+        }
+    } else if let Some(facts) =
+        outcome.facts.as_ref().filter(|_| outcome.fact_owner == FactOwner::Own)
+    {
+        fleet.add_facts(ctx.host, facts);
+    }
+    let play = &ctx.batch.instance;
+    if let Err(error) = vars_files(ctx.run, play, Some(ctx.host)) {
+        ctx.run.reject(*error);
+    }
+    let choices = play.play.vars_files.iter();
+    for node in choices.flat_map(|node| node.as_list().unwrap_or(std::slice::from_ref(node))) {
+        if let Ok(name) = ctx.run.templates.value(node, &scope.shared())
+            && name.first_unknown().is_some()
+        {
+            let mut builder = IdentityBuilder::default();
+            builder.value(&name);
+            let files = candidate_files(ctx, scope, Some(node));
+            ctx.leave_open(possible_variables_of(ctx, scope, &files, None, builder));
+        }
+    }
+}

@@ -1,0 +1,148 @@
+//! What a revision of a project declares for each host, and the comparison of two revisions.
+//!
+//! An offline run (see `apply/task/offline.rs`) evaluates every task without contacting its host, and
+//! passes the declarations to a [`Collector`]. [`compare`] turns the output of two such runs into a
+//! plan.
+
+mod collector;
+mod compare;
+mod drift;
+mod snapshot;
+mod spool;
+
+pub use collector::Collector;
+pub(crate) use collector::FileContent;
+pub(crate) use compare::{BECOME_USER, listed};
+pub use compare::{Comparison, compare};
+use language::confinement::{Identity, IdentityBuilder};
+use protocol::change::Action;
+use serde::{Deserialize, Serialize};
+pub(crate) use snapshot::Observation;
+pub use snapshot::{Snapshot, SnapshotRecorder};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// How a declaration relates to others for the same resource.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Nature {
+    /// Attributes of a resource. It makes no difference how they are divided among tasks.
+    State,
+    /// One of possibly several edits or rules, such as a line in a file.
+    Rule,
+    /// A command, which its command line identifies.
+    Command,
+    /// A query whose result a change may outdate. It is not a change itself.
+    Probe,
+    /// An input whose effects cannot be evaluated, such as an encrypted file.
+    Opaque,
+    /// A task that declares no resource, and fails.
+    Failure,
+}
+
+/// What one task, or one item of its loop, declares for one resource.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Declaration {
+    pub(crate) nature: Nature,
+    /// Identifies the resource in both revisions. Unlike `name`, it is never shown.
+    pub(crate) key: String,
+    pub(crate) kind: String,
+    pub(crate) name: String,
+    /// What an apply does if the declaration is new.
+    pub(crate) action: Action,
+    /// Sorted by name.
+    pub(crate) attributes: Vec<Attribute>,
+    /// The sorted digests of the unknown conditions under which the declaration applies.
+    pub(crate) conditions: Vec<String>,
+    /// The descriptions of all unknown inputs, by digest.
+    pub(crate) causes: BTreeMap<String, String>,
+    /// Why the effect of any change to the declaration is unknown.
+    pub(crate) doubt: Option<String>,
+    /// Why the task cannot be evaluated in full.
+    pub(crate) error: Option<String>,
+    pub(crate) delegate: Option<String>,
+    pub(crate) origin: Origin,
+}
+
+/// A declared attribute of a resource.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Attribute {
+    pub(crate) name: String,
+    /// The value, with placeholders for its secret and unknown parts.
+    pub(crate) shown: Arc<str>,
+    /// Identifies the value if `shown` does not.
+    pub(crate) digest: Option<String>,
+    pub(crate) is_unknown: bool,
+}
+
+impl Attribute {
+    fn has_same_value(&self, other: &Attribute) -> bool {
+        if self.digest.is_none() && other.digest.is_none() {
+            return self.shown == other.shown;
+        }
+        // `no_log` may hide the value in only one revision.
+        let digest = |attribute: &Attribute| {
+            let of_text = || Identity::of_input("", attribute.shown.as_bytes()).digest().to_owned();
+            attribute.digest.clone().unwrap_or_else(of_text)
+        };
+        digest(self) == digest(other)
+    }
+}
+
+/// Where a declaration comes from. This is not compared, so tasks can be renamed and moved.
+#[derive(Debug, Clone, Default, Hash, Serialize, Deserialize)]
+pub(crate) struct Origin {
+    /// The index among the run's plays.
+    pub(crate) play: usize,
+    pub(crate) task: String,
+    pub(crate) module: String,
+    /// `file:line`.
+    pub(crate) place: String,
+    /// The number of the play's handler that the task is, or is included by.
+    pub(crate) handler: Option<usize>,
+    /// The numbers of the play's handlers that the task notifies.
+    pub(crate) notifies: Vec<usize>,
+}
+
+impl Declaration {
+    /// Creates a declaration without attributes, whose kind is also its key.
+    pub(crate) fn new(nature: Nature, kind: &str, name: String) -> Declaration {
+        Declaration {
+            nature,
+            key: kind.to_owned(),
+            kind: kind.to_owned(),
+            name,
+            action: if nature == Nature::Command { Action::Run } else { Action::Update },
+            attributes: Vec::new(),
+            conditions: Vec::new(),
+            causes: BTreeMap::new(),
+            doubt: None,
+            error: None,
+            delegate: None,
+            origin: Origin::default(),
+        }
+    }
+
+    /// Creates the declaration of an input whose effects cannot be evaluated, and of which only a
+    /// change of `identity` can be detected.
+    pub(crate) fn opaque(kind: &str, name: String, identity: &Identity, why: &str) -> Declaration {
+        Declaration {
+            conditions: vec![identity.digest().to_owned()],
+            doubt: Some(why.to_owned()),
+            ..Declaration::new(Nature::Opaque, kind, name)
+        }
+    }
+
+    /// Returns the identity of everything that the declaration means for a host.
+    pub(crate) fn identity(&self) -> Identity {
+        let mut builder = IdentityBuilder::default();
+        builder.text(&self.key);
+        builder.bytes(&[self.nature as u8, self.action as u8, u8::from(self.error.is_some())]);
+        builder.text(&self.conditions.concat());
+        for Attribute { name, shown, digest, .. } in &self.attributes {
+            builder.text(name);
+            builder.bytes(&[u8::from(digest.is_some())]);
+            builder.text(digest.as_deref().unwrap_or(shown));
+        }
+        builder.finish()
+    }
+}

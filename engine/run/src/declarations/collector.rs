@@ -1,0 +1,127 @@
+//! Receives the declarations of an offline run, and answers its queries from a snapshot.
+
+use super::spool::{self, Index};
+use super::{Declaration, Observation, Snapshot};
+use language::confinement::Identity;
+use language::locks::lock;
+use protocol::value::Value;
+use std::collections::{BTreeSet, HashMap};
+use std::io::{self, BufWriter, Write};
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex};
+
+/// The content of a file as it is compared, and the text to show instead if it cannot be shown.
+pub(crate) type FileContent = (Value, Option<Arc<str>>);
+
+/// Makes a run offline (see `MoreSettings::offline`), and writes out what its tasks declare.
+pub struct Collector {
+    snapshot: Option<Snapshot>,
+    state: Mutex<State>,
+    /// The content of the files that tasks copy. Every host copies the same ones.
+    pub(crate) files: Mutex<HashMap<PathBuf, FileContent>>,
+}
+
+struct State {
+    out: BufWriter<Box<dyn Write + Send>>,
+    /// The first error from writing.
+    written: io::Result<()>,
+    index: Index,
+    /// The line numbers of the written declarations, by their digest and a hash of their origin.
+    lines: HashMap<(u128, u64), u32>,
+    /// The handler that each host has started last.
+    running_handlers: HashMap<String, usize>,
+    /// How often each host has made each query.
+    query_counts: HashMap<(String, String), usize>,
+    /// The unreadable sources of variables that have been declared, as host and digest.
+    unreadable: BTreeSet<(String, String)>,
+    /// The hosts on which a task may have changed the inventory.
+    inventory_changers: BTreeSet<String>,
+}
+
+impl std::fmt::Debug for Collector {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Collector")
+    }
+}
+
+impl Collector {
+    /// Creates a collector that writes to `out`, in the format that `compare` reads.
+    pub fn new(out: Box<dyn Write + Send>, snapshot: Option<Snapshot>) -> Collector {
+        let state = State {
+            out: BufWriter::new(out),
+            written: Ok(()),
+            index: Index::default(),
+            lines: HashMap::new(),
+            running_handlers: HashMap::new(),
+            query_counts: HashMap::new(),
+            unreadable: BTreeSet::new(),
+            inventory_changers: BTreeSet::new(),
+        };
+        Collector { snapshot, state: Mutex::new(state), files: Mutex::default() }
+    }
+
+    /// Completes the output after the run has ended.
+    ///
+    /// # Errors
+    /// Fails if any of the output could not be written.
+    pub fn finish(&self) -> io::Result<()> {
+        let state = &mut *lock(&self.state);
+        std::mem::replace(&mut state.written, Ok(()))?;
+        spool::write_index(&mut state.out, &state.index)
+    }
+
+    pub(crate) fn begin_play(&self, name: &str, hosts: &[String]) {
+        lock(&self.state).index.plays.push((name.to_owned(), hosts.to_vec()));
+    }
+
+    /// Records that a host starts a handler, and returns its number. With `None`, returns the number
+    /// of the handler that the host is running.
+    pub(crate) fn running_handler(&self, host: &str, started: Option<usize>) -> Option<usize> {
+        let handlers = &mut lock(&self.state).running_handlers;
+        handlers.extend(started.map(|number| (host.to_owned(), number)));
+        handlers.get(host).copied()
+    }
+
+    /// Appends a declaration to those of a host, in the current play.
+    pub(crate) fn add(&self, host: &str, mut declaration: Declaration) {
+        let digest = u128::from_str_radix(declaration.identity().digest(), 16).unwrap_or_default();
+        let state = &mut *lock(&self.state);
+        declaration.origin.play = state.index.plays.len().saturating_sub(1);
+        let line_key = (digest, spool::hash_of((&declaration.origin, &declaration.name)));
+        let next = u32::try_from(state.lines.len()).unwrap_or(u32::MAX);
+        let number = *state.lines.entry(line_key).or_insert(next);
+        if number == next && state.written.is_ok() {
+            state.written = spool::write_declaration(&mut state.out, &declaration, digest);
+        }
+        match state.index.hosts.get_mut(host) {
+            Some(numbers) => numbers.push(number),
+            None => _ = state.index.hosts.insert(host.to_owned(), vec![number]),
+        }
+    }
+
+    /// Returns true the first time that it is called for this host and source of variables.
+    pub(crate) fn is_new_source(&self, host: &str, source: &Identity) -> bool {
+        lock(&self.state).unreadable.insert((host.to_owned(), source.digest().to_owned()))
+    }
+
+    pub(crate) fn note_inventory_change(&self, host: &str) {
+        lock(&self.state).inventory_changers.insert(host.to_owned());
+    }
+
+    /// Returns the hosts on which a task may have changed the inventory in an unknown way.
+    pub(crate) fn inventory_changers(&self) -> BTreeSet<String> {
+        lock(&self.state).inventory_changers.clone()
+    }
+
+    /// Returns the recorded result of a host's query. A repeated query gets the next result.
+    pub(crate) fn answer(&self, host: &str, query: &str) -> Option<&Observation> {
+        let results = self.snapshot.as_ref()?.results(host, query);
+        if results.len() < 2 {
+            return results.first().copied();
+        }
+        let counts = &mut lock(&self.state).query_counts;
+        let count = counts.entry((host.to_owned(), query.to_owned())).or_default();
+        *count += 1;
+        results.get(*count - 1).or(results.last()).copied()
+    }
+}

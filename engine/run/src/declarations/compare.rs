@@ -1,0 +1,165 @@
+//! Compares the declarations of two revisions, and presents the result as a plan.
+
+mod host;
+mod resource;
+
+use super::spool::Reader;
+use super::{Declaration, Nature};
+use indexmap::{IndexMap, IndexSet};
+use plan::event::{Changed, Status};
+use plan::{Left, Plan, PlannedChange, PlannedPlay, PlannedTask, Row};
+use protocol::change::Action;
+pub(crate) use resource::{BECOME_USER, listed};
+use resource::{Difference, Verdict};
+use std::collections::HashSet;
+use std::fs::File;
+use std::io;
+
+/// How a revision differs from its base.
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct Comparison {
+    /// The differences as changes. What is no longer declared is listed in [`Plan::left`].
+    pub plan: Plan,
+    /// The hosts for which an input has changed whose effects cannot be evaluated.
+    pub(super) uncertain_hosts: HashSet<String>,
+}
+
+/// The differences that share a row in each host's results.
+#[derive(PartialEq, Eq, Hash)]
+struct TaskKey {
+    play: usize,
+    name: String,
+    place: String,
+    delegate: Option<String>,
+    verdict: Verdict,
+}
+
+/// Compares the files that two [`Collector`](super::Collector)s have written, from their current
+/// positions. `directories` holds the
+/// directory in which both revisions were evaluated, and the one to show in its place.
+///
+/// # Errors
+/// Fails if a file cannot be read.
+pub fn compare(base: File, head: File, directories: (&str, &str)) -> io::Result<Comparison> {
+    let (mut base, mut head) = (Reader::open(base, directories)?, Reader::open(head, directories)?);
+    let mut comparison = Comparison::default();
+    let play = |(name, hosts): &(String, Vec<String>)| PlannedPlay {
+        name: name.clone(),
+        hosts: hosts.clone(),
+        ..PlannedPlay::default()
+    };
+    let mut plays: Vec<PlannedPlay> = head.index.plays.iter().map(play).collect();
+    let mut hosts: IndexSet<String> = plays.iter().flat_map(|play| play.hosts.clone()).collect();
+    let current_hosts = hosts.len();
+    hosts.extend(base.index.plays.iter().flat_map(|(_, hosts)| hosts.clone()));
+    if hosts.len() > current_hosts || plays.is_empty() {
+        let former = hosts.iter().skip(current_hosts).cloned().collect();
+        plays.push(play(&("no longer in any play".to_owned(), former)));
+    }
+    let mut tasks: IndexMap<TaskKey, (usize, PlannedTask)> = IndexMap::new();
+    for host in &hosts {
+        let (differences, removed) = host::compare(host, &mut base, &mut head)?;
+        for difference in differences {
+            if difference.declaration.nature == Nature::Opaque {
+                comparison.uncertain_hosts.insert(host.clone());
+            }
+            add_difference(&mut tasks, host, difference);
+        }
+        let resources: IndexSet<String> = removed.iter().map(|old| describe_removed(old)).collect();
+        if !resources.is_empty() {
+            let resources = resources.into_iter().collect();
+            comparison.plan.left.push(Left { host: host.clone(), resources });
+        }
+    }
+    tasks.sort_by(|_, (one, _), _, (other, _)| one.cmp(other));
+    for (key, (_, task)) in tasks {
+        // An input that is no longer used belongs to a play of the base revision.
+        let number = key.play.min(plays.len() - 1);
+        plays[number].tasks.push(task);
+    }
+    comparison.plan.plays = plays;
+    Ok(comparison)
+}
+
+fn add_difference(
+    tasks: &mut IndexMap<TaskKey, (usize, PlannedTask)>,
+    host: &str,
+    difference: Difference,
+) {
+    let Difference { position, declaration, change, verdict, .. } = difference;
+    let (origin, delegate) = (&declaration.origin, &declaration.delegate);
+    let row = Row { delegate: delegate.clone(), ..empty_row(&verdict) };
+    let (name, place) = (origin.task.clone(), origin.place.clone());
+    let key = TaskKey { play: origin.play, name, place, delegate: delegate.clone(), verdict };
+    let (_, task) = tasks.entry(key).or_insert_with(|| {
+        let task = empty_task(&origin.task, &origin.module, &origin.place);
+        (position, PlannedTask { handler: origin.handler.is_some(), ..task })
+    });
+    let row = task.hosts.entry(host.to_owned()).or_insert(row);
+    if !row.failed && declaration.nature != Nature::Failure {
+        row.changes.push(change);
+    }
+}
+
+fn empty_task(name: &str, module: &str, place: &str) -> PlannedTask {
+    PlannedTask {
+        name: name.to_owned(),
+        module: module.to_owned(),
+        place: place.to_owned(),
+        path: "".into(),
+        handler: false,
+        register: None,
+        hosts: IndexMap::new(),
+    }
+}
+
+fn empty_row(verdict: &Verdict) -> Row {
+    let (status, changed, reason) = match verdict {
+        Verdict::Known => (Status::Ok, Changed::Yes, None),
+        Verdict::Unknown(why) => (Status::Unknown, Changed::Unknown, Some(why.clone())),
+        Verdict::Failed(why) => (Status::Failed, Changed::No, Some(why.clone())),
+    };
+    let failed = status == Status::Failed;
+    Row { status, changed, failed, reason, delegate: None, changes: Vec::new() }
+}
+
+/// Names something that is no longer declared, without implying more than that.
+fn describe_removed(old: &Declaration) -> String {
+    let module = playbook::short_name(&old.origin.module);
+    let resource = format!("{} {}", old.kind, old.name.lines().next().unwrap_or_default());
+    let resource = resource.trim_end();
+    match old.nature {
+        _ if old.action == Action::Delete => format!("removal of {resource}"),
+        Nature::Rule if old.kind != module => format!("{module} in {resource}"),
+        _ => resource.to_owned(),
+    }
+}
+
+impl Comparison {
+    /// Reports for all hosts that something has changed whose effects cannot be evaluated, such as a
+    /// Python plugin. `what` is a noun, and `name` is usually a path.
+    pub fn add_unknown(&mut self, what: &str, name: &str, why: &str) {
+        let change = PlannedChange {
+            action: Action::Update,
+            kind: what.to_owned(),
+            name: name.to_owned(),
+            fields: Vec::new(),
+            needed: false,
+            brought_by: None,
+        };
+        let row = Row { changes: vec![change], ..empty_row(&Verdict::Unknown(why.to_owned())) };
+        let hosts: Vec<String> = self.plan.hosts().into_iter().map(str::to_owned).collect();
+        let mut task = empty_task("project files", what, name);
+        task.hosts = hosts.iter().map(|host| (host.clone(), row.clone())).collect();
+        self.uncertain_hosts.extend(hosts);
+        if let Some(play) = self.plan.plays.last_mut() {
+            play.tasks.push(task);
+        }
+    }
+
+    /// Returns true if the revisions differ, or may differ, in anything that they declare.
+    pub fn has_differences(&self) -> bool {
+        self.plan.totals().any() || !self.plan.left.is_empty()
+    }
+}

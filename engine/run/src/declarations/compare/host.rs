@@ -1,0 +1,187 @@
+//! Compares what two revisions declare for one host.
+
+use super::resource::{self, Difference, Positioned, Verdict};
+use crate::declarations::spool::{Header, Reader};
+use crate::declarations::{Declaration, Nature};
+use indexmap::IndexMap;
+use protocol::change::Action;
+use protocol::value::Value;
+use std::io;
+use std::rc::Rc;
+
+const ONLY_IF_NOTIFIED: &str = "runs only if a task that notifies it changes something";
+
+/// The position, line number and digest of each declaration of a resource.
+type Lines = Vec<(usize, u32, u128)>;
+
+/// Returns the differences in the order of the new revision's tasks, and what it no longer declares.
+pub(super) fn compare(
+    host: &str,
+    base: &mut Reader,
+    head: &mut Reader,
+) -> io::Result<(Vec<Difference>, Vec<Rc<Declaration>>)> {
+    let (old, new) = (base.of_host(host), head.of_host(host));
+    let (mut differences, mut removed) = (Vec::new(), Vec::new());
+    if old.iter().map(|(_, old)| old.digest).eq(new.iter().map(|(_, new)| new.digest))
+        && old.iter().zip(&new).all(|((_, old), (_, new))| old.key == new.key)
+    {
+        return Ok((differences, removed));
+    }
+    let mut resources: IndexMap<u64, [Lines; 2]> = IndexMap::new();
+    for (side, lines) in [&old, &new].into_iter().enumerate() {
+        for (position, (number, header)) in lines.iter().enumerate() {
+            if header.nature != Nature::Probe {
+                let lines = &mut resources.entry(header.key).or_default()[side];
+                lines.push((position, *number, header.digest));
+            }
+        }
+    }
+    for [old, new] in resources.values() {
+        if !old.iter().map(|line| line.2).eq(new.iter().map(|line| line.2)) {
+            let (changed, unmatched) = resource::compare(load(base, old)?, load(head, new)?);
+            differences.extend(changed);
+            removed.extend(unmatched);
+        }
+    }
+    removed.retain(|old| old.origin.handler.is_none() && old.nature != Nature::Failure);
+    for old in removed.extract_if(.., |old| old.nature == Nature::Opaque) {
+        differences.push(Difference::unknown(&(0, old), "it is no longer used"));
+    }
+    pair_commands(&mut differences, &mut removed);
+    add_outdated_probes(&mut differences, head, &new)?;
+    add_handlers(&mut differences, head, &new)?;
+    differences.sort_by_key(|difference| difference.position);
+    Ok((differences, removed))
+}
+
+fn load(reader: &mut Reader, lines: &Lines) -> io::Result<Vec<Positioned>> {
+    lines.iter().map(|(position, number, _)| Ok((*position, reader.load(*number)?))).collect()
+}
+
+fn load_matching(
+    reader: &mut Reader,
+    lines: &[(u32, Header)],
+    is_wanted: impl Fn(&Header) -> bool,
+) -> io::Result<Vec<Positioned>> {
+    let wanted = lines.iter().enumerate().filter(|(_, (_, header))| is_wanted(header));
+    wanted.map(|(position, (number, _))| Ok((position, reader.load(*number)?))).collect()
+}
+
+/// Shows a command that a task runs instead of another as one change.
+fn pair_commands(differences: &mut [Difference], removed: &mut Vec<Rc<Declaration>>) {
+    for difference in differences.iter_mut().filter(|new| new.change.action == Action::Run) {
+        let new = &difference.declaration;
+        let is_predecessor = |old: &Rc<Declaration>| {
+            old.nature == Nature::Command && old.origin.task == new.origin.task
+        };
+        let Some(old) = removed.iter().position(is_predecessor).map(|at| removed.remove(at)) else {
+            continue;
+        };
+        let before = Value::str(&old.name);
+        if old.name == new.name {
+            continue;
+        }
+        difference.change.fields.push(if old.name.contains('\n') {
+            resource::planned_field("script", before, Value::str(&new.name))
+        } else {
+            resource::planned_field("instead of", Value::Null, before)
+        });
+    }
+}
+
+/// Reports the queries that follow a change to the resource that they inspect. Their results, and so
+/// the tasks that depend on them, may differ although the queries themselves do not.
+fn add_outdated_probes(
+    differences: &mut Vec<Difference>,
+    head: &mut Reader,
+    lines: &[(u32, Header)],
+) -> io::Result<()> {
+    let mut outdated = Vec::new();
+    if differences.is_empty() {
+        return Ok(());
+    }
+    for probe in load_matching(head, lines, |header| header.nature == Nature::Probe)? {
+        let is_cause =
+            |earlier: &&Difference| earlier.position < probe.0 && inspects(&probe.1, earlier);
+        if let Some(Difference { change, .. }) = differences.iter().find(is_cause) {
+            let why = format!(
+                "later tasks may change, because they use a result that depends on {} {}",
+                change.kind, change.name
+            );
+            outdated.push(Difference::unknown(&probe, &why));
+        }
+    }
+    differences.extend(outdated);
+    Ok(())
+}
+
+fn inspects(probe: &Declaration, difference: &Difference) -> bool {
+    let (kind, name) = (difference.change.kind.as_str(), difference.change.name.as_str());
+    if !matches!(difference.declaration.nature, Nature::State | Nature::Rule) || name.is_empty() {
+        return false;
+    }
+    let is_mentioned = |text: &str| {
+        let mut words = text.split(|c: char| c.is_whitespace() || "'\"=,;|<>()".contains(c));
+        words.any(|word| word == name || name.strip_suffix(".service") == Some(word))
+    };
+    match probe.kind.as_str() {
+        "package_facts" => kind == "package",
+        "service_facts" => kind == "package" || kind == "unit",
+        "getent" => kind == "user" || kind == "group",
+        "find" => probe.name.split(", ").any(|directory| name.starts_with(directory)),
+        _ => is_mentioned(&probe.name),
+    }
+}
+
+/// Adds the handlers that the differences notify. A handler that differs is reported in any case.
+fn add_handlers(
+    differences: &mut Vec<Difference>,
+    head: &mut Reader,
+    lines: &[(u32, Header)],
+) -> io::Result<()> {
+    let mut changed: Vec<Difference> =
+        differences.extract_if(.., |one| one.declaration.origin.handler.is_some()).collect();
+    // Certain notifications are at the end, and so are handled first.
+    let mut pending: Vec<(bool, (usize, usize))> =
+        differences.iter().flat_map(notifications).collect();
+    let is_wanted = |header: &Header| header.is_handler && header.nature != Nature::Probe;
+    let mut handlers =
+        if pending.is_empty() { Vec::new() } else { load_matching(head, lines, is_wanted)? };
+    pending.sort_unstable();
+    while let Some((is_certain, (play, number))) = pending.pop() {
+        let is_notified = |(_, handler): &mut Positioned| {
+            (handler.origin.play, handler.origin.handler) == (play, Some(number))
+        };
+        let mut seen = Vec::new();
+        for handler in handlers.extract_if(.., is_notified) {
+            // A handler is evaluated once for each flush.
+            let identity = handler.1.identity();
+            changed.retain(|other| other.position != handler.0);
+            if seen.contains(&identity) {
+                continue;
+            }
+            seen.push(identity);
+            let mut difference = Difference::added(&handler);
+            if !is_certain {
+                difference.verdict = Verdict::Unknown(ONLY_IF_NOTIFIED.into());
+            }
+            pending.extend(notifications(&difference));
+            differences.push(difference);
+        }
+        pending.sort_unstable();
+    }
+    for difference in changed {
+        differences
+            .push(Difference { verdict: Verdict::Unknown(ONLY_IF_NOTIFIED.into()), ..difference });
+    }
+    Ok(())
+}
+
+/// Returns the handlers that a difference notifies, each with whether that is certain.
+fn notifications(difference: &Difference) -> Vec<(bool, (usize, usize))> {
+    if matches!(difference.verdict, Verdict::Failed(_)) {
+        return Vec::new();
+    }
+    let is_certain = difference.verdict == Verdict::Known;
+    difference.notifies.iter().map(|handler| (is_certain, *handler)).collect()
+}

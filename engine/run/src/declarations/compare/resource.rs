@@ -1,0 +1,290 @@
+//! Compares the declarations of one resource in two revisions.
+
+use crate::declarations::{Attribute, Declaration, Nature, Origin};
+use plan::{PlannedChange, PlannedField};
+use protocol::change::{Action, Field};
+use protocol::value::{GAP, Value};
+use std::collections::BTreeSet;
+use std::rc::Rc;
+
+const NOT_DECLARED: &str = "(not declared)";
+
+/// The attribute that says which user a task runs as. It is the same for most tasks, so it is shown
+/// only if it changes.
+pub(crate) const BECOME_USER: &str = "become_user";
+
+/// A declaration with its position among those of its host.
+pub(super) type Positioned = (usize, Rc<Declaration>);
+
+/// How the new revision differs for one resource on one host.
+pub(super) struct Difference {
+    pub(super) position: usize,
+    /// The declaration that the difference is attributed to.
+    pub(super) declaration: Rc<Declaration>,
+    pub(super) change: PlannedChange,
+    pub(super) verdict: Verdict,
+    /// The handlers that the change notifies, as play and number.
+    pub(super) notifies: Vec<(usize, usize)>,
+}
+
+/// How certain a difference is.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub(super) enum Verdict {
+    Known,
+    Unknown(String),
+    Failed(String),
+}
+
+impl Difference {
+    /// Returns the difference that a declaration makes if it is new.
+    pub(super) fn added(declaration: &Positioned) -> Difference {
+        Combined(vec![declaration.clone()]).difference(None)
+    }
+
+    /// Returns the unknown effect of a declaration that is the same in both revisions.
+    pub(super) fn unknown((position, declaration): &Positioned, why: &str) -> Difference {
+        Difference {
+            position: *position,
+            declaration: declaration.clone(),
+            change: planned_change(Action::Update, declaration, Vec::new()),
+            verdict: Verdict::Unknown(why.to_owned()),
+            notifies: notified(&declaration.origin).collect(),
+        }
+    }
+}
+
+fn notified(origin: &Origin) -> impl Iterator<Item = (usize, usize)> {
+    origin.notifies.iter().map(|number| (origin.play, *number))
+}
+
+/// Returns the differences, and the old declarations that have no counterpart.
+pub(super) fn compare(
+    old: Vec<Positioned>,
+    new: Vec<Positioned>,
+) -> (Vec<Difference>, Vec<Rc<Declaration>>) {
+    let mut old: Vec<Option<Combined>> = combine(old).into_iter().map(Some).collect();
+    let (mut differences, mut unmatched, mut last_match) = (Vec::new(), Vec::new(), 0);
+    for new in combine(new) {
+        let is_same = |old: &Option<Combined>| old.as_ref().is_some_and(|old| old.is_same(&new));
+        let Some(at) = old.iter().position(is_same) else {
+            unmatched.push(new);
+            continue;
+        };
+        old[at] = None;
+        if at < last_match && matches!(new.first().nature, Nature::State | Nature::Rule) {
+            let why = "the order of the tasks for this resource has changed";
+            differences.push(Difference::unknown(&new.0[0], why));
+        }
+        last_match = last_match.max(at);
+    }
+    let mut old: Vec<Combined> = old.into_iter().flatten().collect();
+    for new in unmatched {
+        // Of equally similar declarations, the first is taken.
+        let scores = old.iter().enumerate().rev();
+        let scores = scores.filter_map(|(at, old)| Some((old.similarity(&new)?, at)));
+        let counterpart = scores.max_by_key(|(score, _)| *score).map(|(_, at)| at);
+        differences.push(new.difference(counterpart.map(|at| old.remove(at)).as_ref()));
+    }
+    (differences, old.into_iter().map(|old| old.0[0].1.clone()).collect())
+}
+
+/// One declaration, or consecutive ones that could be a single task. Never empty.
+struct Combined(Vec<Positioned>);
+
+fn combine(declarations: Vec<Positioned>) -> Vec<Combined> {
+    let mut all: Vec<Combined> = Vec::new();
+    for declaration in declarations {
+        match all.last_mut().filter(|last| last.can_absorb(&declaration.1)) {
+            Some(last) => last.0.push(declaration),
+            None => all.push(Combined(vec![declaration])),
+        }
+    }
+    all
+}
+
+impl Combined {
+    fn first(&self) -> &Declaration {
+        &self.0[0].1
+    }
+
+    fn attributes(&self) -> impl Iterator<Item = &Attribute> {
+        self.0.iter().flat_map(|(_, part)| &part.attributes)
+    }
+
+    fn attribute(&self, name: &str) -> Option<&Attribute> {
+        self.attributes().find(|attribute| attribute.name == name)
+    }
+
+    fn has(&self, attribute: &Attribute) -> bool {
+        self.attribute(&attribute.name).is_some_and(|own| own.has_same_value(attribute))
+    }
+
+    /// Returns true if the other declaration applies in the same cases, and to the same end.
+    fn applies_like(&self, other: &Declaration) -> bool {
+        let own = self.first();
+        (own.nature, &own.key, &own.conditions) == (other.nature, &other.key, &other.conditions)
+            && (own.action == Action::Delete) == (other.action == Action::Delete)
+            && own.error.is_some() == other.error.is_some()
+    }
+
+    fn can_absorb(&self, next: &Declaration) -> bool {
+        let agrees = |new: &Attribute| self.attribute(&new.name).is_none() || self.has(new);
+        // A handler is evaluated once for each flush.
+        let is_repeated_handler =
+            || next.origin.handler.is_some() && self.first().identity() == next.identity();
+        self.applies_like(next)
+            && (next.nature == Nature::State && next.attributes.iter().all(agrees)
+                || is_repeated_handler())
+    }
+
+    fn is_same(&self, other: &Combined) -> bool {
+        self.applies_like(other.first())
+            && self.attributes().all(|attribute| other.has(attribute))
+            && other.attributes().all(|attribute| self.has(attribute))
+    }
+
+    /// Returns how much `new` resembles this declaration, or `None` if it is not its successor.
+    fn similarity(&self, new: &Combined) -> Option<usize> {
+        let (own, other) = (self.first(), new.first());
+        let shared = new.attributes().filter(|new| new.name != BECOME_USER && self.has(new));
+        let score = shared.count() + usize::from(own.origin.task == other.origin.task);
+        let is_same_module = || {
+            playbook::short_name(&own.origin.module) == playbook::short_name(&other.origin.module)
+        };
+        let is_successor = own.nature == other.nature
+            && own.key == other.key
+            && (own.nature != Nature::Rule || is_same_module() && score > 0);
+        is_successor.then_some(score)
+    }
+
+    /// Describes how this declaration differs from its predecessor, if it has one.
+    fn difference(&self, old: Option<&Combined>) -> Difference {
+        let first = self.first();
+        let is_removal = first.action == Action::Delete;
+        let kind = old.filter(|_| is_removal).map(|old| old.first().kind.clone());
+        let verdict = self.verdict(old);
+        // The attributes of a resource that was absent, or becomes so, are not worth comparing.
+        let old = old.filter(|old| (old.first().action == Action::Delete) == is_removal);
+        let is_changed = |attribute: &&Attribute| match old {
+            Some(old) => !old.has(attribute),
+            None => attribute.name != BECOME_USER,
+        };
+        let mut names: Vec<&str> = Vec::new();
+        let dropped = old.into_iter().flat_map(Combined::attributes).filter(|old| !self.has(old));
+        for attribute in self.attributes().filter(is_changed).chain(dropped) {
+            if !names.contains(&attribute.name.as_str()) {
+                names.push(&attribute.name);
+            }
+        }
+        let describe = |name: &&str| {
+            let before = old.map(|old| old.attribute(name));
+            attribute_field(name, before, self.attribute(name))
+        };
+        let fields = names.iter().map(describe).collect();
+        let causes_change = |part: &&Positioned| {
+            old.is_none() || part.1.attributes.iter().any(|attribute| is_changed(&attribute))
+        };
+        let mut parts: Vec<&Positioned> = self.0.iter().filter(causes_change).collect();
+        if parts.is_empty() {
+            parts.push(&self.0[0]);
+        }
+        let is_update = old.is_some() && first.action == Action::Create;
+        let action = if is_update { Action::Update } else { first.action };
+        let mut change = planned_change(action, first, fields);
+        change.kind = kind.unwrap_or(change.kind);
+        Difference {
+            position: parts[0].0,
+            declaration: parts[0].1.clone(),
+            change,
+            verdict,
+            notifies: parts.iter().flat_map(|(_, part)| notified(&part.origin)).collect(),
+        }
+    }
+
+    fn causes(&self) -> impl Iterator<Item = (&String, &String)> {
+        self.0.iter().flat_map(|(_, part)| &part.causes)
+    }
+
+    fn verdict(&self, old: Option<&Combined>) -> Verdict {
+        let (new, before) = (self.first(), old.map(Combined::first));
+        if let Some(error) = &new.error {
+            let is_certain = new.doubt.is_none() && before.is_none_or(|old| old.error.is_none());
+            return if is_certain {
+                Verdict::Failed(error.clone())
+            } else {
+                Verdict::Unknown(format!("cannot be evaluated: {error}"))
+            };
+        }
+        let has_changed = |(digest, description): &(&String, &String)| {
+            let old_causes = || old.into_iter().flat_map(Combined::causes);
+            old_causes().all(|(other, _)| other != *digest)
+                && old_causes().any(|(_, other)| other == *description)
+        };
+        let changed = listed(self.causes().filter(has_changed));
+        if !changed.is_empty() {
+            return Verdict::Unknown(format!("depends on {changed}, which has changed"));
+        }
+        if let Some(doubt) = &new.doubt {
+            return Verdict::Unknown(doubt.clone());
+        }
+        let Some(old) = old else { return Verdict::Known };
+        let is_hidden = |new: &Attribute, old: &Attribute| {
+            (new.is_unknown || old.is_unknown)
+                && (new.shown == old.shown || [&*new.shown, &*old.shown].contains(&GAP))
+        };
+        let has_hidden_change = self.attributes().any(|new| {
+            old.attribute(&new.name)
+                .is_some_and(|old| !old.has_same_value(new) && is_hidden(new, old))
+        });
+        if has_hidden_change {
+            return Verdict::Unknown(format!(
+                "depends on {}",
+                listed(self.causes().chain(old.causes()))
+            ));
+        }
+        match &old.first().doubt {
+            Some(doubt) => Verdict::Unknown(format!("in the base revision, the task {doubt}")),
+            None => Verdict::Known,
+        }
+    }
+}
+
+/// Joins the descriptions of unknown inputs.
+pub(crate) fn listed<'a>(causes: impl Iterator<Item = (&'a String, &'a String)>) -> String {
+    const MAX_NAMED: usize = 3;
+    let descriptions: BTreeSet<&str> = causes.map(|(_, text)| text.as_str()).collect();
+    let mut named: Vec<&str> = descriptions.iter().copied().take(MAX_NAMED).collect();
+    named.extend((descriptions.len() > MAX_NAMED).then_some("more"));
+    named.join(" and ")
+}
+
+fn planned_change(action: Action, of: &Declaration, fields: Vec<PlannedField>) -> PlannedChange {
+    let (kind, name) = (of.kind.clone(), of.name.clone());
+    PlannedChange { action, kind, name, fields, needed: false, brought_by: None }
+}
+
+/// Describes a changed attribute. `before` is `None` if the whole resource is new.
+fn attribute_field(
+    name: &str,
+    before: Option<Option<&Attribute>>,
+    after: Option<&Attribute>,
+) -> PlannedField {
+    let shown = |attribute: Option<&Attribute>| match attribute {
+        Some(attribute) => Value::Str(attribute.shown.clone()),
+        None => NOT_DECLARED.into(),
+    };
+    let (mut before, mut after) = (before.map_or(Value::Null, shown), shown(after));
+    if before == after {
+        (before, after) = (Value::Null, "(changed)".into());
+    }
+    planned_field(name, before, after)
+}
+
+/// Returns a field with both values, or with their diff if they have several lines.
+pub(super) fn planned_field(name: &str, before: Value, after: Value) -> PlannedField {
+    let field = Field { name: name.to_owned(), before, after, partial: None };
+    let diff = plan::differs(&field);
+    let (before, after) =
+        if diff.is_some() { (Value::Null, Value::Null) } else { (field.before, field.after) };
+    PlannedField { name: field.name, before, after, diff, partial: None, seal: None }
+}

@@ -1,0 +1,97 @@
+//! Separates the changes of a live plan that its commit causes from drift.
+
+use super::Comparison;
+use plan::annotations::Annotations;
+use plan::{Plan, PlannedChange, Row};
+use std::collections::{HashMap, HashSet};
+use std::path::Path;
+
+/// What differs from the base revision on one host.
+#[derive(Default)]
+struct Differing<'a> {
+    /// The names of the resources.
+    names: HashSet<&'a str>,
+    /// The changes of each task, by `file:line`.
+    tasks: HashMap<&'a str, Vec<&'a PlannedChange>>,
+    /// What is no longer declared, as kind and name.
+    left: &'a [String],
+}
+
+impl Comparison {
+    /// Marks the changes of a live plan whose declarations are the same in the base revision. A change
+    /// that is in doubt counts as caused by the commit.
+    pub fn mark_drift(&self, live: &Plan, annotations: &mut Annotations) {
+        let mut hosts: HashMap<&str, Differing<'_>> = HashMap::new();
+        for host in self.plan.hosts() {
+            hosts.entry(host).or_default();
+        }
+        for task in self.plan.plays.iter().flat_map(|play| &play.tasks) {
+            for (host, row) in &task.hosts {
+                let differing = hosts.entry(host.as_str()).or_default();
+                differing.tasks.entry(task.place.as_str()).or_default().extend(&row.changes);
+                // A restart by a handler does not explain other changes to its service.
+                if !task.handler {
+                    differing.names.extend(row.changes.iter().map(|change| change.name.as_str()));
+                }
+            }
+        }
+        for left in &self.plan.left {
+            hosts.entry(left.host.as_str()).or_default().left = &left.resources;
+        }
+        hosts.retain(|host, _| !self.uncertain_hosts.contains(*host));
+        for (play_index, play) in live.plays.iter().enumerate() {
+            for (task_index, task) in play.tasks.iter().enumerate() {
+                for (host, row) in &task.hosts {
+                    let Some(differing) = hosts.get(host.as_str()).filter(|_| !row.failed) else {
+                        continue;
+                    };
+                    if row.changes.is_empty()
+                        && row.is_unknown()
+                        && !differing.tasks.contains_key(task.place.as_str())
+                    {
+                        annotations.mark_drift(play_index, task_index, host, None);
+                    }
+                    for (index, change) in row.changes.iter().enumerate() {
+                        let is_from_commit = if play.undeclared {
+                            differing.is_left(change)
+                        } else {
+                            differing.explains(&task.place, row, change)
+                        };
+                        if !is_from_commit {
+                            annotations.mark_drift(play_index, task_index, host, Some(index));
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+impl Differing<'_> {
+    fn is_left(&self, change: &PlannedChange) -> bool {
+        let names = self.left.iter().filter_map(|resource| resource.split_once(' '));
+        names.map(|(_, name)| name).any(|name| is_related(name, &change.name))
+    }
+
+    /// Returns true if a difference may be the reason for a change by the task at `place`.
+    fn explains(&self, place: &str, row: &Row, change: &PlannedChange) -> bool {
+        if self.names.contains(change.name.as_str()) {
+            return true;
+        }
+        let Some(declared) = self.tasks.get(place) else { return false };
+        // If every difference of the task has its own change, the others are other items of its loop.
+        let is_planned = |declared: &&PlannedChange| {
+            declared.kind == change.kind
+                && row.changes.iter().any(|live| live.name == declared.name)
+        };
+        change.needed
+            || declared.is_empty()
+            || !declared.iter().all(is_planned)
+            || declared.iter().any(|declared| is_related(&declared.name, &change.name))
+    }
+}
+
+/// Returns true if two names are equal, or are paths of which one contains the other.
+fn is_related(one: &str, other: &str) -> bool {
+    Path::new(one).starts_with(other) || Path::new(other).starts_with(one)
+}

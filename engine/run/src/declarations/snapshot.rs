@@ -1,0 +1,291 @@
+//! Snapshots: the facts and the results of read-only tasks that a plan has observed.
+//!
+//! An untrusted branch can print everything in a snapshot, and a host does not say which of its data
+//! is secret. Text is therefore recorded only from the modules that return metadata.
+
+use indexmap::IndexMap;
+use inventory::Inventory;
+use language::confinement::Identity;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::locks::lock;
+use language::vault::Vault;
+use protocol::value::{Map, Value};
+use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Mutex;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+const FORMAT: &str = "engine-snapshot";
+const VERSION: u32 = 1;
+
+/// Stands for a value that may be secret, or that changes all the time.
+const OMITTED: &str = "(not recorded)";
+
+/// The modules whose results describe resources, but do not include their content.
+const METADATA_MODULES: [&str; 6] =
+    ["setup", "stat", "find", "package_facts", "service_facts", "getent"];
+
+/// The entries in their results that may hold secrets nonetheless. A checksum reveals a short secret,
+/// and mount options may include a password.
+const OMITTED_ENTRIES: [&str; 8] = [
+    "ansible_cmdline",
+    "ansible_local",
+    "ansible_proc_cmdline",
+    "checksum",
+    "getent_gshadow",
+    "getent_shadow",
+    "invocation",
+    "options",
+];
+
+/// The variables in the fact `ansible_env` that are recorded.
+const PUBLIC_ENVIRONMENT: [&str; 9] =
+    ["HOME", "LANG", "LOGNAME", "PATH", "PWD", "SHELL", "SUDO_GID", "SUDO_UID", "USER"];
+
+/// The numbers that are recorded from any module.
+const STATUS_CODES: [&str; 2] = ["rc", "status"];
+
+/// A snapshot in the `engine-snapshot` format.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Snapshot {
+    format: String,
+    version: u32,
+    made: String,
+    made_seconds: u64,
+    /// The number of results of each module.
+    contents: BTreeMap<String, usize>,
+    hosts: IndexMap<String, RecordedHost>,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct RecordedHost {
+    /// The file name of the inventory source that lists the host.
+    source: String,
+    groups: Vec<String>,
+    results: Vec<Observation>,
+}
+
+/// The result of one read-only task, or of one item of its loop.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Observation {
+    /// The digest of the module and its arguments.
+    query: String,
+    module: String,
+    /// `file:line`.
+    task: String,
+    pub(crate) failed: bool,
+    returns: Json,
+    /// Identifies the task within the run that records it.
+    #[serde(skip)]
+    task_path: String,
+}
+
+impl Observation {
+    /// Returns the return values, in which those that were not recorded are unknown.
+    pub(crate) fn returns(&self) -> Map {
+        restore(&self.returns, &self.query, "").as_map().cloned().unwrap_or_default()
+    }
+}
+
+fn restore(json: &Json, query: &str, path: &str) -> Value {
+    match json {
+        Json::String(text) if text == OMITTED => {
+            let path = path.trim_start_matches(".ansible_facts").trim_start_matches('.');
+            let description = format!("`{path}`, which the snapshot omits");
+            Value::unknown(
+                Identity::of_input(&description, [query, path].concat().as_bytes()).label(),
+            )
+        }
+        Json::Array(items) => Value::list(
+            items
+                .iter()
+                .enumerate()
+                .map(|(at, item)| restore(item, query, &format!("{path}.{at}"))),
+        ),
+        Json::Object(entries) => Value::map(
+            entries.iter().map(|(key, item)| (key, restore(item, query, &format!("{path}.{key}")))),
+        ),
+        scalar => Value::from_json(scalar),
+    }
+}
+
+fn seconds_since_epoch() -> u64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs())
+}
+
+impl Snapshot {
+    /// Reads a snapshot.
+    ///
+    /// # Errors
+    /// Fails if the file is not a snapshot of a supported version.
+    pub fn read(path: &Path) -> Result<Snapshot> {
+        #[derive(Deserialize)]
+        struct Head {
+            format: String,
+            version: u32,
+        }
+        let bytes = std::fs::read(path).map_err(|e| language::files::unreadable(path, &e))?;
+        let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&bytes);
+        let invalid = |why: String| {
+            let error = Diagnostic::input(format!("`{}` is not a valid snapshot", path.display()));
+            Box::new(error.note(why).hint("record one with `engine plan --record FILE`"))
+        };
+        let head: Head = serde_json::from_slice(bytes).map_err(|e| invalid(e.to_string()))?;
+        if head.format != FORMAT || head.version != VERSION {
+            let Head { format, version } = head;
+            return Err(invalid(format!(
+                "it has the format `{format}`, version {version}; this engine reads `{FORMAT}`, version {VERSION}"
+            )));
+        }
+        serde_json::from_slice(bytes).map_err(|e| invalid(e.to_string()))
+    }
+
+    /// Writes the snapshot to a file that only its owner can read.
+    ///
+    /// # Errors
+    /// Fails if the file cannot be written.
+    pub fn write(&self, path: &Path) -> Result<()> {
+        let text = serde_json::to_vec_pretty(self).map_err(std::io::Error::from);
+        text.and_then(|text| language::files::write::private(path, &text)).map_err(|error| {
+            let summary = format!("cannot write the snapshot `{}`", path.display());
+            Box::new(Diagnostic::new(Kind::System, summary).note(error.to_string()))
+        })
+    }
+
+    /// Returns the time of recording, in RFC 3339.
+    pub fn made(&self) -> &str {
+        &self.made
+    }
+
+    /// Returns the seconds since the recording.
+    pub fn age_seconds(&self) -> u64 {
+        seconds_since_epoch().saturating_sub(self.made_seconds)
+    }
+
+    /// Describes the contents: `2 hosts; results of setup (2), stat (4)`.
+    pub fn summary(&self) -> String {
+        let hosts =
+            format!("{} host{}", self.hosts.len(), if self.hosts.len() == 1 { "" } else { "s" });
+        let results: Vec<String> =
+            self.contents.iter().map(|(module, count)| format!("{module} ({count})")).collect();
+        if results.is_empty() {
+            format!("{hosts}; no results")
+        } else {
+            format!("{hosts}; results of {}", results.join(", "))
+        }
+    }
+
+    /// Returns each host's name, the file name of its inventory source, and its groups.
+    pub fn hosts(&self) -> impl Iterator<Item = (&str, &str, &[String])> {
+        let hosts = self.hosts.iter();
+        hosts.map(|(name, host)| (name.as_str(), host.source.as_str(), host.groups.as_slice()))
+    }
+
+    /// Returns the results of a host's query, in the order in which they were observed.
+    pub(super) fn results(&self, host: &str, query: &str) -> Vec<&Observation> {
+        let results = self.hosts.get(host).into_iter().flat_map(|host| &host.results);
+        results.filter(|result| result.query == query).collect()
+    }
+}
+
+/// Collects the results for a snapshot during a plan (see `MoreSettings::recorder`).
+#[derive(Debug, Default)]
+pub struct SnapshotRecorder(Mutex<BTreeMap<String, Vec<(Observation, Map)>>>);
+
+impl SnapshotRecorder {
+    /// Records a result. It replaces that of an earlier attempt of the same task.
+    pub(crate) fn record(
+        &self,
+        host: &str,
+        (module, query): (&str, String),
+        task: &plan::event::TaskName,
+        failed: bool,
+        returns: &Map,
+    ) {
+        let observation = Observation {
+            query,
+            module: module.to_owned(),
+            task: task.place.clone(),
+            failed,
+            returns: Json::Null,
+            task_path: task.path.to_string(),
+        };
+        let mut hosts = lock(&self.0);
+        let results = hosts.entry(host.to_owned()).or_default();
+        results.retain(|(other, _)| {
+            other.query != observation.query || other.task_path != observation.task_path
+        });
+        let is_metadata = METADATA_MODULES.contains(&module);
+        let kept = |(name, value): (&Value, &Value)| {
+            let is_code = value.as_int().is_some() && is_among(name, &STATUS_CODES);
+            let is_kept = is_metadata || is_code || value.as_bool().is_some() || !value.truthy();
+            (name.clone(), if is_kept { value.clone() } else { OMITTED.into() })
+        };
+        results.push((observation, returns.iter().map(kept).collect()));
+    }
+
+    /// Returns the snapshot of a run that has ended. Only then does `vault` have all the secrets that
+    /// the results must be searched for.
+    pub fn finish(&self, inventory: &Inventory, vault: &Vault) -> Snapshot {
+        let mut hosts: IndexMap<String, RecordedHost> = IndexMap::new();
+        for (name, host) in &inventory.hosts {
+            let source = host.source.as_deref().and_then(Path::file_name).unwrap_or_default();
+            let (source, groups) = (source.to_string_lossy().into(), inventory.groups_of(name));
+            hosts.insert(name.clone(), RecordedHost { source, groups, results: Vec::new() });
+        }
+        let mut contents = BTreeMap::new();
+        for (host, results) in std::mem::take(&mut *lock(&self.0)) {
+            for (observation, returns) in results {
+                *contents.entry(observation.module.clone()).or_default() += 1;
+                let returns = without_secrets(&returns.into(), false, vault);
+                let observation = Observation { returns, ..observation };
+                hosts.entry(host.clone()).or_default().results.push(observation);
+            }
+        }
+        Snapshot {
+            format: FORMAT.into(),
+            version: VERSION,
+            made: plan::saved::now(),
+            made_seconds: seconds_since_epoch(),
+            contents,
+            hosts,
+        }
+    }
+}
+
+fn is_among(name: &Value, names: &[&str]) -> bool {
+    name.as_str().is_some_and(|name| names.contains(&name))
+}
+
+/// Converts a value to JSON, with everything that may be secret omitted.
+fn without_secrets(value: &Value, is_environment: bool, vault: &Vault) -> Json {
+    let is_secret = |value: &Value| match value {
+        Value::Secret(_) | Value::Unknown(_) => true,
+        // `$6$…` is a password hash, which some systems keep in /etc/passwd.
+        Value::Str(text) => text.starts_with('$') || !vault.within(text).is_empty(),
+        _ => false,
+    };
+    match value {
+        Value::List(items) => {
+            items.iter().map(|item| without_secrets(item, false, vault)).collect()
+        }
+        Value::Map(entries) if !entries.keys().any(is_secret) => {
+            let entry = |(name, item): (&Value, &Value)| {
+                let is_omitted = is_among(name, &OMITTED_ENTRIES) && item.truthy()
+                    || is_environment && !is_among(name, &PUBLIC_ENVIRONMENT);
+                let item = if is_omitted {
+                    OMITTED.into()
+                } else {
+                    without_secrets(item, is_among(name, &["ansible_env"]), vault)
+                };
+                (name.to_string(), item)
+            };
+            Json::Object(entries.iter().map(entry).collect())
+        }
+        Value::Map(_) => OMITTED.into(),
+        _ if is_secret(value) => OMITTED.into(),
+        _ => value.to_json(),
+    }
+}
