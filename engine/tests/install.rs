@@ -195,8 +195,8 @@ fn contradictions_are_explained() {
     let err = project.refused("");
     for part in [
         "no version of the collection `acme.base` satisfies all requirements",
-        "requirements.yml:5 wants >=1.5",
-        "acme.old 1.0.0 wants <1.5",
+        "requirements.yml:5 requires >=1.5",
+        "acme.old 1.0.0 requires <1.5",
     ] {
         assert!(err.contains(part), "{part}: {err}");
     }

@@ -323,10 +323,10 @@ impl Installer<'_> {
                             version(first)
                         ));
                         let warning =
-                            warning.note(format!("{} wants {}", first.asked_by, version(first)));
+                            warning.note(format!("{} requires {}", first.asked_by, version(first)));
                         self.warn(
                             warning
-                                .note(format!("{} wants {}", wanted.asked_by, version(&wanted)))
+                                .note(format!("{} requires {}", wanted.asked_by, version(&wanted)))
                                 .hint(
                                     "specify the version in `requirements.yml`, which takes precedence",
                                 ),

@@ -323,8 +323,10 @@ impl Server {
             .and_then(|errors| errors.first())
             .and_then(|e| e["detail"].as_str().or(e["title"].as_str()));
         let error = match server_message.or(json["detail"].as_str()) {
-            Some(server_message) => error
-                .note(format!("it says: {}", server_message.chars().take(300).collect::<String>())),
+            Some(server_message) => error.note(format!(
+                "the server's message: {}",
+                server_message.chars().take(300).collect::<String>()
+            )),
             None => error,
         };
         match (answer.status, &self.login) {

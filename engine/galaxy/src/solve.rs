@@ -237,7 +237,7 @@ impl<'a> Solver<'a> {
         let by: Vec<String> = wants
             .iter()
             .filter(|want| want.name == name)
-            .map(|want| format!("{} wants {}", want.by, want.range))
+            .map(|want| format!("{} requires {}", want.by, want.range))
             .collect();
         let error = match (known, by.len()) {
             ([], _) => Diagnostic::input(format!("no galaxy server has the collection `{name}`")),

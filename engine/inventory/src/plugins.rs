@@ -173,9 +173,7 @@ fn run_plugin(plugin: &Plugin, config: &Node, draft: &mut InventoryBuilder) -> R
             plugin.name
         ))
         .at(config.place());
-        return Err(Box::new(
-            error.hint(format!("the name has to end with {}", names.join(" or "))),
-        ));
+        return Err(Box::new(error.hint(format!("the name must end with {}", names.join(" or ")))));
     }
     let reading = draft.reading.clone();
     let options = Options::new(config, &reading);

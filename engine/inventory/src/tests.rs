@@ -339,7 +339,7 @@ fn scripts_are_run() {
     error: the inventory script failed: `S`
       --> s3
     note: exit status: 3
-    note: it said: oops
+    note: its output: oops
     ");
     assert!(failure("s4", "#!/bin/sh\necho not json\n").contains("printed no JSON"));
     assert!(failure("s5", "#!/no/such/interpreter\n").contains("cannot be run"));

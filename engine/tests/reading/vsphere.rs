@@ -192,5 +192,5 @@ fn vsphere_errors_are_explained() {
         inventory("a.vms.yml", &format!("{text}password: p<w\nsearch_paths: [/DC-2]\n"), &[]);
     assert!(words.contains("vSphere has nothing at `/DC-2`"), "{words}");
     let (_, words) = inventory("a.yml", &format!("{text}password: p<w\n"), &[]);
-    assert!(words.contains("the name has to end with `vms.yml`"), "{words}");
+    assert!(words.contains("the name must end with `vms.yml`"), "{words}");
 }

@@ -77,7 +77,7 @@ const KNOWN_ERRORS: &[(&str, &str, &[&str])] = &[
     ),
     (
         "Bad configuration option",
-        "ssh does not know an option given for HOST",
+        "ssh does not support an option given for HOST",
         &["look at `ansible_ssh_common_args` and ~/.ssh/config"],
     ),
     (

@@ -180,7 +180,7 @@ fn run(path: &Path, command: &mut Command) -> Result<Value> {
         if stderr_text.trim().is_empty() {
             error
         } else {
-            error.note(format!("it said: {}", last_lines(&stderr_text)))
+            error.note(format!("its output: {}", last_lines(&stderr_text)))
         }
     };
     if !output.status.success() {

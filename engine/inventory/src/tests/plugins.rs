@@ -92,7 +92,7 @@ fn service_errors_are_reported() {
     let (url, _) = serve(|_, _| (200, page(1, "").replace("</instancesSet>", "")));
     assert_eq!(
         said(&url, "").unwrap_err()[0].summary,
-        "EC2 in eu-west-1 answers DescribeInstances no XML",
+        "EC2 in eu-west-1 did not return XML for DescribeInstances",
         "half a page"
     );
 }
@@ -146,7 +146,7 @@ fn file_names_must_match_their_plugin() {
     std::fs::rename(instances(folder.path(), &url, ""), &path).unwrap();
     let error = Inventory::read(&[path.display().to_string()]).unwrap_err().remove(0);
     assert!(asked.lock().unwrap().is_empty());
-    assert_eq!(error.hints, ["the name has to end with `aws_ec2.yml` or `aws_ec2.yaml`"]);
+    assert_eq!(error.hints, ["the name must end with `aws_ec2.yml` or `aws_ec2.yaml`"]);
 }
 
 /// An abridged Terraform 1.11 state, with one attribute marked as sensitive.

@@ -183,7 +183,7 @@ impl Escalation {
             ))
         } else if any(&["not in the sudoers", "not allowed to", "Operation not permitted"]) {
             failure(format!("the login user may not become `{user}` on {host}"))
-                .hint(format!("the host's {name} configuration has to allow it"))
+                .hint(format!("the host's {name} configuration must allow it"))
         } else if any(&["unknown user", "does not exist", "no passwd entry", "unknown user:"]) {
             self.unknown_user_error()
         } else if code == 127 || any(&["command not found", ": not found"]) {

@@ -145,7 +145,7 @@ fn render_task(
     let (mut pieces, mut out) = (Vec::new(), String::new());
     let reason = row.reason.as_deref().unwrap_or_default();
     if row.failed || row.is_forgiven() && !reason.is_empty() {
-        let what = if row.failed { "failed" } else { "failed, and the playbook goes on" };
+        let what = if row.failed { "failed" } else { "failed, and the playbook continues" };
         let _ = write!(out, "- **{what}** {}\n{}", words(&task.module), fenced("", reason));
     }
     if row.failed {

@@ -108,7 +108,7 @@ authorization {
       permissions: {
         publish: [
           \"engine.workers\", \"engine.worker.*\", \"engine.tunnel.*.in\"
-          # Only for controllers that take up each other's runs. JetStream has to be on.
+          # Only for controllers that take over each other's runs. JetStream must be enabled.
           \"$KV.engine-runs.*\", \"$JS.API.INFO\", \"$JS.API.STREAM.INFO.KV_engine-runs\"
           \"$JS.API.STREAM.CREATE.KV_engine-runs\", \"$JS.API.DIRECT.GET.KV_engine-runs.>\"
         ]

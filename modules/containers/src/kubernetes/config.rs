@@ -188,7 +188,7 @@ impl ConnectionArgs<'_> {
             None | Some(Value::Null) => None,
             Some(_) => {
                 return Err(ModuleError::failed(
-                    "k8s: `kubeconfig` has to be a path, or the content of a kubeconfig",
+                    "k8s: `kubeconfig` must be a path, or the content of a kubeconfig",
                 ));
             }
         };
@@ -329,7 +329,7 @@ impl Impersonation {
         if self.user.is_none() && *self != Impersonation::default() {
             let failure =
                 Failure::new("k8s: impersonating groups also requires a user to impersonate");
-            return Err(failure.hint("give `impersonate_user`, or `as` in the kubeconfig").into());
+            return Err(failure.hint("set `impersonate_user`, or `as` in the kubeconfig").into());
         }
         let header = |name: &str, value: &String| (format!("Impersonate-{name}"), value.clone());
         let mut all: Vec<_> = self.user.iter().map(|user| header("User", user)).collect();
@@ -376,7 +376,7 @@ fn in_cluster_config(host: &mut Host) -> Result<Cluster, ModuleError> {
         let failure = Failure::new(
             "k8s: no cluster: there is no ~/.kube/config, and the host is not a pod in a cluster",
         )
-        .hint("give `kubeconfig` (a file of the host), or `host` with `api_key` or `client_cert`");
+        .hint("set `kubeconfig` (a file on the host), or `host` with `api_key` or `client_cert`");
         return Err(host.defer_failure(failure));
     };
     let name = if name.contains(':') { format!("[{name}]") } else { name };
@@ -441,7 +441,7 @@ mod tests {
         let cluster = given(&CONFIG.replace("user: u,", "user: k,"), None).ok().unwrap();
         assert_eq!(cluster.base.pem.client, Some((b"A".to_vec(), b"B".to_vec())));
         let refused = |context| given(CONFIG, Some(context)).err().unwrap();
-        assert!(refused("b").contains("`exec`: `apiVersion` has to be"), "{}", refused("b"));
+        assert!(refused("b").contains("`exec`: `apiVersion` must be"), "{}", refused("b"));
         assert!(refused("m").contains("no user named \"missing\""), "{}", refused("m"));
         assert!(refused("z").contains("no context named \"z\""), "{}", refused("z"));
         let broken = given("a: [", None).err().unwrap();
@@ -473,12 +473,12 @@ mod tests {
             (Some("inner"), Some("http://p:1"), false)
         );
         for (fields, why) in [
-            ("{token: 12}", "`token` has to be a text"),
-            ("{token: t, as-groups: ops}", "`as-groups` has to be a list"),
+            ("{token: 12}", "`token` must be a string"),
+            ("{token: t, as-groups: ops}", "`as-groups` must be a list"),
             ("{token: t, as-groups: [ops]}", "also requires a user to impersonate"),
-            ("{token: t, asGroups: [ops]}", "`asGroups`, which engine does not know"),
+            ("{token: t, asGroups: [ops]}", "`asGroups`, which engine does not support"),
             ("{token: t, username: ann}", "only one is allowed"),
-            ("{tokenFile: none}", "there is none in /"),
+            ("{tokenFile: none}", "none was found in /"),
             ("{client-key-data: Qg==}", "accompanied by"),
             ("{client-certificate-data: QQ==, client-key: none}", "there is no /"),
         ] {
@@ -546,7 +546,7 @@ mod tests {
                     ("K8S_AUTH_KUBECONFIG", "/scratch/folder/two:/scratch/one"),
                     ("K8S_AUTH_CONTEXT", "b"),
                 ],
-                "user \"x\", `exec`: `apiVersion` has to be",
+                "user \"x\", `exec`: `apiVersion` must be",
             ),
             (
                 &[("KUBECONFIG", "/scratch/none:/scratch/nothing")],

@@ -54,7 +54,7 @@ pub(super) fn load_definitions(args: &Args, host: &mut Host) -> Result<Vec<Json>
                 (&args.kind, args.name.as_ref().or(args.generate_name.as_ref()))
             else {
                 return Err(Failure::new("k8s: no object is defined")
-                    .hint("give `definition`, `src`, or `kind` and `name`")
+                    .hint("set `definition`, `src`, or `kind` and `name`")
                     .into());
             };
             found.push(json!({"apiVersion": args.api_version, "kind": kind, "metadata": {"name": args.name}}));

@@ -65,7 +65,7 @@ pub struct Stat {
 
 /// A file type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the words say it")]
+#[expect(missing_docs, reason = "the names are self-explanatory")]
 pub enum FileKind {
     File,
     Directory,

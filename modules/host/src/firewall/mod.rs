@@ -23,7 +23,7 @@ const KIND: &str = "port";
 
 /// A firewall implementation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the words say it")]
+#[expect(missing_docs, reason = "the names are self-explanatory")]
 pub enum Backend {
     Firewalld,
     Ufw,

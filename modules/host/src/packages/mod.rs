@@ -45,7 +45,7 @@ impl Host {
 
 /// A package manager.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the words say it")]
+#[expect(missing_docs, reason = "the names are self-explanatory")]
 pub enum Manager {
     Apt,
     Dnf,

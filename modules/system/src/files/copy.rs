@@ -387,7 +387,7 @@ fn refuse_copy_into_itself(host: &mut Host, source: &Path, dest: &Path) -> Resul
         return Ok(());
     }
     Err(ModuleError::failed(format!(
-        "cannot copy {} into itself: {} lies in it",
+        "cannot copy {} into itself: {} is inside it",
         source.display(),
         dest.display()
     )))

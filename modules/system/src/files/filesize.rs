@@ -146,7 +146,9 @@ fn invalid_size(name: &str, given: Option<&Value>, why: &str) -> ModuleError {
 /// Parses a size argument into bytes; a number without a unit counts blocks of `block` bytes.
 fn parse_size_argument(given: &Value, block: u64) -> Result<u64, &'static str> {
     match given {
-        Value::List(_) | Value::Map(_) => Err("invalid value type: a size is a number or a text"),
+        Value::List(_) | Value::Map(_) => {
+            Err("invalid value type: a size must be a number or a string")
+        }
         given => parse_size(&given.to_string(), block),
     }
 }

@@ -137,7 +137,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .with("rc", would.code)
             .with("cmd", look.line());
         // An earlier task may still provide the directory, rsync or the connection.
-        return Err(host.defer_failure(failure.hint("rsync has to be on both sides")));
+        return Err(host.defer_failure(failure.hint("rsync must be installed on both sides")));
     }
     let query_output = would.text();
     let lines: Vec<&str> = query_output

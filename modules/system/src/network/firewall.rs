@@ -77,7 +77,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             return Err(failure.hint(PUBLISHED_PORT_HINT).into());
         }
         Some(port) => outcome.warn(format!(
-            "{} does not decide about {port}: a container publishes it; {PUBLISHED_PORT_HINT}",
+            "{} does not control {port}: a container publishes it; {PUBLISHED_PORT_HINT}",
             backend.name()
         )),
         None => outcome,

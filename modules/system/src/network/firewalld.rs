@@ -106,7 +106,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         args.port.iter().filter_map(|port| OpenPorts::parse(port, None).ok()).collect();
     let outcome = match host.published(&ports)? {
         Some(port) => Outcome::new().warn(format!(
-            "firewalld does not decide about {port}: a container publishes it; {PUBLISHED_PORT_HINT}"
+            "firewalld does not control {port}: a container publishes it; {PUBLISHED_PORT_HINT}"
         )),
         None => Outcome::new(),
     };

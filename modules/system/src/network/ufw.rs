@@ -126,7 +126,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let named: Vec<OpenPorts> = parse_ports(ports, args.proto.as_deref());
     let outcome = match host.published(&named)? {
         Some(port) => Outcome::new().warn(format!(
-            "ufw does not decide about {port}: a container publishes it; {PUBLISHED_PORT_HINT}"
+            "ufw does not control {port}: a container publishes it; {PUBLISHED_PORT_HINT}"
         )),
         None => Outcome::new(),
     };

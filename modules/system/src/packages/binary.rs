@@ -102,7 +102,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if let (Some(version), false, false) = (&args.version, before, host.changed()) {
         let reported_version = previous.as_deref().unwrap_or("no version");
         outcome = outcome.warn(format!(
-            "{} says {reported_version}, not {version}, although it is identical to the task's source: check `version`, `version_command` and `version_regex`",
+            "{} reports {reported_version}, not {version}, although it is identical to the task's source: check `version`, `version_command` and `version_regex`",
             path.display()
         ));
     }
@@ -358,7 +358,7 @@ mod tests {
             json!({"path": "/scratch/tool", "url": format!("{}/tool", server.url), "version": "3"});
         let (outcome, changes) = bench.apply(&MODULE, odd);
         assert!(
-            changes.is_empty() && outcome.warnings[0].contains("says 1.10.0, not 3"),
+            changes.is_empty() && outcome.warnings[0].contains("reports 1.10.0, not 3"),
             "{:?}",
             outcome.warnings
         );

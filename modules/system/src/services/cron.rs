@@ -196,7 +196,7 @@ fn set_variable(lines: &mut Lines, args: &Args, value: &str) -> Result<(), Modul
     if variable_name(&line) != Some(&args.name) {
         return Err(lines::refused(
             &args.name,
-            "has to be the name of a variable: letters, digits and underscores",
+            "must be a variable name: letters, digits and underscores",
         ));
     }
     let place = |name: &str| lines.texts().position(|line| variable_name(line) == Some(name));

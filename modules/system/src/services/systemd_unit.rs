@@ -191,7 +191,7 @@ fn render_unit(args: &Args) -> Result<String, ModuleError> {
             "`systemd_unit` needs a definition of the unit {}",
             args.name
         ))
-        .hint("give `content`, or sections such as `service: {ExecStart: …}`")
+        .hint("set `content`, or sections such as `service: {ExecStart: …}`")
         .into()),
         None => {
             let given =

@@ -397,7 +397,7 @@ impl Git<'_> {
         let commits = self.lost_commits(host, names, branch.as_deref())?;
         if !self.args.force && !files.is_empty() {
             let message = format!(
-                "files in {} that git does not know would be overwritten: {}",
+                "files in {} that git does not track would be overwritten: {}",
                 self.display_path(),
                 files.join(", ")
             );

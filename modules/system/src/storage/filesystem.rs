@@ -233,7 +233,10 @@ fn device_size_bytes(device: &str, host: &mut Host) -> Result<i64, ModuleError> 
         .require("the device's size is not known")?
         .text();
     output.trim().parse().map_err(|_| {
-        ModuleError::failed(format!("blockdev says {:?} of the size of {device}", output.trim()))
+        ModuleError::failed(format!(
+            "blockdev returned {:?} as the size of {device}",
+            output.trim()
+        ))
     })
 }
 

@@ -61,7 +61,7 @@ impl Client<'_> {
         let xml = Answer::read(&response.body).map_err(|why| {
             let start: String = String::from_utf8_lossy(&response.body).chars().take(200).collect();
             let failure = Failure::new(format!(
-                "{} in {} answers {} no XML",
+                "{} in {} did not return XML for {}",
                 self.display_name(),
                 self.region,
                 query.action

@@ -122,9 +122,9 @@ impl Kubeconfig {
                 .find(|(field, _)| !known.contains(&field.as_str()));
             if let Some((field, _)) = unknown {
                 let failure = Failure::new(format!(
-                    "the kubeconfig's {title} has a field `{field}`, which engine does not know"
+                    "the kubeconfig's {title} has a field `{field}`, which engine does not support"
                 ));
-                return Err(failure.hint(format!("these are known: {}", known.join(", "))).into());
+                return Err(failure.hint(format!("supported fields: {}", known.join(", "))).into());
             }
             return Ok(Entry { title, fields, folder: folder.clone() });
         }
@@ -135,17 +135,14 @@ impl Kubeconfig {
 impl Entry {
     /// Returns the error for a field that is not of the `wanted` form.
     fn invalid_field_error(&self, field: &str, wanted: &str) -> ModuleError {
-        ModuleError::failed(format!(
-            "the kubeconfig's {}: `{field}` has to be {wanted}",
-            self.title
-        ))
+        ModuleError::failed(format!("the kubeconfig's {}: `{field}` must be {wanted}", self.title))
     }
 
     fn text(&self, field: &str) -> Result<Option<String>, ModuleError> {
         match &self.fields[field] {
             Json::Null => Ok(None),
             Json::String(text) => Ok(Some(text.clone()).filter(|text| !text.is_empty())),
-            _ => Err(self.invalid_field_error(field, "a text")),
+            _ => Err(self.invalid_field_error(field, "a string")),
         }
     }
 
@@ -221,7 +218,7 @@ impl Context {
         let Some(user) = &self.user else { return Ok(()) };
         if !user.fields["auth-provider"].is_null() {
             return Err(Failure::new("the kubeconfig's user has an `auth-provider`, which engine does not support")
-                .hint("use an `exec` credential plugin, or give `api_key` with a token, e.g. of `kubectl create token`")
+                .hint("use an `exec` credential plugin, or set `api_key` to a token, for example from `kubectl create token`")
                 .into());
         }
         let token = token(user, host)?;
@@ -288,7 +285,7 @@ fn token(user: &Entry, host: &mut Host) -> Result<Option<String>, ModuleError> {
     match read.or(inline_token) {
         Some(token) => Ok(Some(token)),
         None => Err(host.defer_failure(Failure::new(format!(
-            "the kubeconfig's {} has no token: there is none in {}",
+            "the kubeconfig's {} has no token: none was found in {}",
             user.title,
             path.display()
         )))),

@@ -19,7 +19,7 @@ pub enum Written {
     /// The complete content.
     Here(LargeContent),
     /// The digest and size of content that has not been transferred yet.
-    #[expect(missing_docs, reason = "the words say it")]
+    #[expect(missing_docs, reason = "the names are self-explanatory")]
     Sent { hash: String, size: u64 },
 }
 

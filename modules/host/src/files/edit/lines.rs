@@ -165,7 +165,7 @@ pub fn one(text: &str) -> Result<&str, ModuleError> {
     match line.contains(['\n', '\r', '\0']) {
         true => Err(refused(
             text,
-            "has to be one line: text after a line break would become a separate entry",
+            "must be one line: text after a line break would become a separate entry",
         )),
         false => Ok(line),
     }
@@ -195,7 +195,7 @@ pub fn field(text: &str, separates: impl Fn(char) -> bool) -> Result<&str, Modul
 pub fn word(text: &str) -> Result<&str, ModuleError> {
     let word = field(text, char::is_whitespace)?;
     match word.is_empty() || word.starts_with('#') {
-        true => Err(refused(text, "has to be a word, and must not be a comment")),
+        true => Err(refused(text, "must be a word, and must not be a comment")),
         false => Ok(word),
     }
 }
@@ -303,7 +303,7 @@ mod tests {
             ("a", "a", "a")
         );
         for text in ["a\nb", "a\n\n", "a\rb", "a\0b"] {
-            assert!(why(one(text)).contains("has to be one line"), "{text:?}");
+            assert!(why(one(text)).contains("must be one line"), "{text:?}");
         }
         assert!(why(field("a:b", |c| c == ':')).contains("must not contain ':'"));
         assert!(

@@ -57,7 +57,7 @@ impl Editor<'_> {
                     .unwrap_or_default(),
                 None if node == self.tree.root() || node == 0 => {
                     return Err(format!(
-                        "Couldn't delete xpath target: {} (the outermost element has to stay)",
+                        "Couldn't delete xpath target: {} (the root element cannot be deleted)",
                         self.shown
                     ));
                 }

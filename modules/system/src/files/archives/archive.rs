@@ -49,7 +49,7 @@ pub struct Member {
 
 /// The owner of a member.
 #[derive(Debug, Clone, PartialEq)]
-#[expect(missing_docs, reason = "the words say it")]
+#[expect(missing_docs, reason = "the names are self-explanatory")]
 pub struct Owner {
     pub user: String,
     pub uid: u64,

@@ -278,8 +278,7 @@ fn read_key_material(args: &Args, host: &mut Host) -> Result<Vec<u8>, ModuleErro
             Err(ModuleError::failed("the argument `keyserver` needs the key's `id`"))
         }
         (None, _) => {
-            Err(Failure::new("missing what to add: give `data`, `file`, `url` or `keyserver`")
-                .into())
+            Err(Failure::new("no key to add: set `data`, `file`, `url` or `keyserver`").into())
         }
     }
 }

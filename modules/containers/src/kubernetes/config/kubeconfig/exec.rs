@@ -244,10 +244,10 @@ mod tests {
     #[test]
     fn an_unusable_plugin_is_not_run() {
         for (field, value, expected) in [
-            ("apiVersion", "client.authentication.k8s.io/v1alpha1", "`apiVersion` has to be"),
+            ("apiVersion", "client.authentication.k8s.io/v1alpha1", "`apiVersion` must be"),
             ("interactiveMode", "Always", "no terminal"),
             ("command", "./missing", "Failed to find required executable"),
-            ("env", "A=b", "`env` has to be a list"),
+            ("env", "A=b", "`env` must be a list"),
         ] {
             let (mut bench, mut user) = (Bench::new(), user("", "0"));
             user["exec"][field] = value.into();
