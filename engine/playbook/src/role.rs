@@ -71,6 +71,19 @@ impl Role {
         self.files.merge_variable_files(&self.variable_files(kind, from)?)
     }
 
+    /// Returns every definition in `defaults/main` or `vars/main`, according to `kind`, including
+    /// those that a later file of the directory overrides.
+    ///
+    /// # Errors
+    /// If a file is invalid.
+    pub fn main_definitions(&self, kind: &str) -> Result<Vars> {
+        let mut all = Vars::new();
+        for path in self.variable_files(kind, "main")? {
+            all.extend(self.files.variables(&path)?);
+        }
+        Ok(all)
+    }
+
     /// Parses the task file `from` in the role's `kind` directory. Returns an empty list if `main`
     /// does not exist.
     fn items(&self, kind: &str, from: &str, owner: Owner) -> Result<Vec<Item>> {

@@ -2,10 +2,11 @@
 //! planning, against an overlay of them.
 //!
 //! The submodules are layered, and each imports only from those listed before it: `outcome`, `run`,
-//! `context`, `module`, `action`, `task`, `play`, `maintenance`.
+//! `context`, `module`, `action`, `task`, `play`, `maintenance`, `explain`.
 
 mod action;
 mod context;
+mod explain;
 mod maintenance;
 mod module;
 mod outcome;

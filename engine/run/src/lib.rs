@@ -8,6 +8,7 @@
 pub mod apply;
 mod compat;
 pub mod declarations;
+pub mod explain;
 pub mod graph;
 pub mod rules;
 pub mod vars;

@@ -4,6 +4,7 @@ mod cache;
 mod context;
 mod facts;
 mod magic;
+mod origin;
 mod pending;
 mod play;
 pub mod prediction;
@@ -21,6 +22,7 @@ use language::vault::Vault;
 use language::yaml::Node;
 pub(crate) use magic::CROSS_HOST_VARIABLES;
 pub use magic::NAMES as MAGIC;
+pub(crate) use origin::Origin;
 pub use pending::{ExpectedEffects, ExpectedFacts, PendingView};
 pub use play::{PlayInstance, RoleInstance, RoleRun, VisibleHosts};
 use playbook::Loader;
@@ -168,6 +170,11 @@ impl HostMemory {
                 }
             }
         }
+    }
+
+    /// Returns true if `setup` has reported the host's facts, in this run or to the fact cache.
+    pub(crate) fn has_gathered_facts(&self) -> bool {
+        read(&self.facts).contains_key("module_setup")
     }
 
     /// Returns the facts under the names that they were reported with.

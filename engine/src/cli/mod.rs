@@ -21,7 +21,7 @@ mod terraform;
 mod test;
 mod vault;
 
-use inspection::{check, facts, graph, inventory, schema};
+use inspection::{check, explain, facts, graph, inventory, schema};
 
 use records::{drift, history, project};
 
@@ -71,6 +71,7 @@ enum Command {
     Test(test::Test),
     #[command(alias = "validate")]
     Check(check::Check),
+    Explain(explain::Explain),
     Graph(graph::Graph),
     Inventory(inventory::Show),
     Machines(machines::Machines),
@@ -181,6 +182,7 @@ pub fn main() -> ExitCode {
         Command::Project(command) => command.run(),
         Command::Test(command) => command.run(),
         Command::Check(command) => command.run(),
+        Command::Explain(command) => command.run(),
         Command::Graph(command) => command.run(),
         Command::Inventory(command) => command.run(),
         Command::Machines(command) => command.run(),

@@ -6,6 +6,7 @@ mod check;
 mod check_files;
 mod clouds;
 mod config_file;
+mod explain;
 mod language;
 mod limits;
 mod parsers;

@@ -3,7 +3,9 @@
 use super::indent_lines;
 use crate::alike::normalize_for_grouping;
 use crate::plan::text::names;
+use host::formats::shell::quoted;
 use indexmap::{IndexMap, IndexSet};
+use language::diagnostic::Kind;
 use language::printable::brief;
 use plan::event::{Counts, Status, TaskName, TaskResult};
 use protocol::value::Value;
@@ -55,8 +57,23 @@ pub(super) fn failures(mut failures: Vec<Failure>, p: Paint) -> String {
         let hosts = legible::line(&names(&hosts)).into_owned();
         let text = with_all_addresses(text, all.iter().map(|(.., text)| text.as_str()));
         let _ = write!(out, "\n{}: {hosts}: {}{example}\n{text}", p.red(what), p.bold(&task.name));
+        out.extend(explain_hint(first, task, result));
     }
     out
+}
+
+/// Returns the hint to run `engine explain`, if a task failed because something is undefined.
+fn explain_hint(host: &str, task: &TaskName, result: &TaskResult) -> Option<String> {
+    let is_undefined = result.problem.as_ref()?.kind == Kind::Undefined;
+    // An ad hoc task is in no playbook.
+    (is_undefined && task.at.as_ref()?.source.path().is_file()).then(|| {
+        let command = format!(
+            "engine explain -i INVENTORY -p PLAYBOOK {} --task {}",
+            quoted(host),
+            quoted(&task.place)
+        );
+        format!("hint: to trace the task's variables, run `{}`\n", legible::line(&command))
+    })
 }
 
 /// Rewrites the `ssh-keyscan` hint in `text` to list the addresses from all the messages, so that

@@ -117,6 +117,18 @@ pub(crate) fn listing(
     Ok(Listing { name, hosts, tags, tasks: tasks.collect() })
 }
 
+/// Prepares a play for all its hosts as one batch, and returns it with its steps.
+pub(crate) fn without_running(
+    run: &Arc<Run>,
+    used: &PlayUse,
+    dir: &Path,
+) -> Result<(Arc<PlayInstance>, Steps), Vec<Diagnostic>> {
+    let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, used, dir)?;
+    let instance = instance(run, used, dir, name, vars, hosts.clone(), hosts)?;
+    let (_, steps) = compile(run, used, instance.clone(), Vec::new(), &scope)?;
+    Ok((instance, steps))
+}
+
 /// Runs a play: selects hosts, splits them by `serial`, and walks the graph of each batch.
 pub(crate) async fn run(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<(), Vec<Diagnostic>> {
     let SelectedPlay { name, pattern, vars, hosts, scope } = prepare(run, used, dir)?;
@@ -170,7 +182,8 @@ pub(crate) async fn run(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<()
                 most_failed: max_failed_percent,
             }),
         });
-        let (failed, ended) = walk_batch(run, batch, steps.clone()).await;
+        let (failed, ended) = walk_batch(run, batch.clone(), steps.clone()).await;
+        offline::inspect::end_batch(run, &batch, &steps).await;
         if failed == size || run.exceeded_max_failures.load(Ordering::Relaxed) {
             // As in Ansible, the run ends when all hosts of a batch have failed in it.
             run.stop();

@@ -26,6 +26,7 @@ use language::diagnostic::{Diagnostic, Result};
 use language::template::Condition;
 use language::vault::Redaction;
 use language::yaml::Node;
+use offline::inspect::{self, Reach};
 use plan::event::{Changed, Event, Notice, Status};
 use playbook::controller_actions::Trait;
 use playbook::{Task, controller_actions, short_name};
@@ -115,6 +116,7 @@ async fn perform_tracked(
     if snapshot.pending.is_none() {
         ctx.start().await;
     }
+    inspect::begin_task(&ctx, step, Reach::Certain);
     let started = Instant::now();
     let outcome = match step.is_include() {
         true => include::request(&ctx, step, host).await,
@@ -226,6 +228,7 @@ fn apply_outcome(
             FactOwner::Delegate(other) => other.as_str(),
             _ => host,
         };
+        inspect::record_assignments(ctx, (host, registered.as_slice()), (owner, &outcome));
         for (name, fact) in &outcome.set {
             run.fleet.remember(owner, name, fact.clone());
         }

@@ -208,9 +208,19 @@ const CONNECTION_ALIASES: [&[&str]; 8] = [
 /// Looks up a connection variable by its aliases, such as `ansible_ssh_host` for `ansible_host`.
 /// Tasks see the result, but `hostvars` does not.
 pub(super) fn lookup_connection_alias(scope: &Levels, name: &str) -> Option<Binding> {
-    scope.play.as_ref()?;
-    let names = CONNECTION_ALIASES.iter().find(|names| names.contains(&name))?;
-    names.iter().filter(|other| **other != name).find_map(|other| scope.lookup_by_precedence(other))
+    connection_aliases(scope, name).find_map(|other| scope.lookup_by_precedence(other))
+}
+
+/// Returns the other names of a connection variable. Only scopes with a play have aliases.
+pub(super) fn connection_aliases<'a>(
+    scope: &Levels,
+    name: &'a str,
+) -> impl Iterator<Item = &'a str> + use<'a> {
+    let names: Option<&'a [&'a str]> = scope
+        .play
+        .as_ref()
+        .and_then(|_| CONNECTION_ALIASES.into_iter().find(|names| names.contains(&name)));
+    names.unwrap_or_default().iter().copied().filter(move |other| *other != name)
 }
 
 /// Returns the default of a connection variable (`ansible_host`, `ansible_user`,

@@ -27,9 +27,19 @@ pub struct Prediction {
     handlers: AtomicBool,
     /// True if check mode may have ended the play or changed the inventory.
     all_later_tasks: AtomicBool,
+    forbids_execution: bool,
 }
 
 impl Prediction {
+    /// Creates the state of a plan in which no lookup runs a program or sends a request.
+    pub fn without_execution() -> Prediction {
+        Prediction { forbids_execution: true, ..Prediction::default() }
+    }
+
+    pub(super) fn forbids_execution(&self) -> bool {
+        self.forbids_execution
+    }
+
     /// Returns true if the value of a variable depends on `ansible_check_mode`.
     pub(super) fn is_dependent_variable(&self, name: &str) -> bool {
         name == "ansible_check_mode" || read(&self.variables).contains(name)

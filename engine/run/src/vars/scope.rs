@@ -1,7 +1,7 @@
 //! The scope of one task on one host. Resolves variables by precedence level.
 
 use super::{
-    Context, ExpectedEffects, Fleet, HostMemory, PendingView, PlayInstance, RoleInstance,
+    Context, ExpectedEffects, Fleet, HostMemory, Origin, PendingView, PlayInstance, RoleInstance,
     TaskResults, UncertainVariables, facts, last, lock, magic, read,
 };
 use inventory::merge;
@@ -188,7 +188,7 @@ impl Levels {
 
     /// Passes to `take` the value from each level that defines `name`, highest precedence first,
     /// until it breaks.
-    fn levels(&self, name: &str, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
+    pub(super) fn levels(&self, name: &str, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
         self.visit_task_levels(name, take)?;
         self.visit_uncertain_override(name, UncertainVariables::may_be_set, take, |take| {
             self.visit_below_set_fact(name, take)
@@ -219,7 +219,9 @@ impl Levels {
     ) -> ControlFlow<()> {
         let origin = self.host.as_ref().and_then(|host| origin(&read(&host.open), name).cloned());
         match origin.filter(|_| first(below).is_some()) {
-            Some(origin) => take(Binding::Value(Value::unknown(format!("{name}, {origin}")))),
+            Some(origin) => {
+                take(Origin::Uncertain, Binding::Value(Value::unknown(format!("{name}, {origin}"))))
+            }
             None => ControlFlow::Continue(()),
         }
     }
@@ -237,31 +239,36 @@ impl Levels {
     /// variables, include and role parameters, `set_fact` and `register`.
     fn visit_task_levels(&self, name: &str, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
         if let Some(found) = self.fleet.extra.get(name) {
-            take(found.clone())?;
+            take(Origin::ExtraVars, found.clone())?;
         }
         if let Some(value) = self.locals.get(name) {
-            take(Binding::Value(value.clone()))?;
+            take(Origin::Local, Binding::Value(value.clone()))?;
         }
         if let Some(found) = self.results.as_ref().and_then(|results| results.binding(name)) {
-            take(found)?;
+            take(Origin::Local, found)?;
         }
         if let Some(context) = &self.context {
             if let Some(value) = context.locals.get(name) {
-                take(Binding::Value(value.clone()))?;
+                take(Origin::Local, Binding::Value(value.clone()))?;
             }
-            each(context.params.iter().rev().map(AsRef::as_ref), name, take)?;
+            each(
+                context.params.iter().rev().map(AsRef::as_ref),
+                name,
+                Origin::IncludeParams,
+                take,
+            )?;
         }
         for role in self.roles() {
-            each([&role.params], name, take)?;
+            each([&role.params], name, Origin::RoleParams, take)?;
         }
         if let Some(host) = &self.host {
             if let Some(pending_value) =
                 self.pending.as_ref().and_then(|pending| pending.variable(name))
             {
-                take(pending_value)?;
+                take(Origin::SetFact, pending_value)?;
             }
             if let Some(value) = read(&host.set).get(name) {
-                take(Binding::Value(value.clone()))?;
+                take(Origin::SetFact, Binding::Value(value.clone()))?;
             }
         }
         ControlFlow::Continue(())
@@ -273,19 +280,19 @@ impl Levels {
         if let Some(host) = &self.host
             && let Some(node) = read(&host.included).get(name)
         {
-            take(Binding::Source(node.clone()))?;
+            take(Origin::IncludeVars, Binding::Source(node.clone()))?;
         }
         if let Some(context) = &self.context {
-            each(context.vars.iter().rev().map(AsRef::as_ref), name, take)?;
+            each(context.vars.iter().rev().map(AsRef::as_ref), name, Origin::TaskVars, take)?;
         }
         let mut own = true;
         self.each_role(&mut |role| {
-            found(role.vars.get(name), take)?;
+            found(role.vars.get(name), Origin::RoleVars, take)?;
             match std::mem::take(&mut own) {
                 true => read(&role.dependencies)
                     .iter()
                     .rev()
-                    .try_for_each(|role| found(role.vars.get(name), take)),
+                    .try_for_each(|role| found(role.vars.get(name), Origin::RoleVars, take)),
                 false => ControlFlow::Continue(()),
             }
         })
@@ -297,11 +304,11 @@ impl Levels {
         let Some(play) = &self.play else { return ControlFlow::Continue(()) };
         let files = read(&play.files);
         let own = self.host_name().and_then(|host| files.get(host));
-        each(own.into_iter().chain(files.get("")), name, take)?;
+        each(own.into_iter().chain(files.get("")), name, Origin::VarsFiles, take)?;
         if let Some(value) = play.prompted.get(name) {
-            take(Binding::Value(value.clone()))?;
+            take(Origin::VarsPrompt, Binding::Value(value.clone()))?;
         }
-        each([&play.vars], name, take)
+        each([&play.vars], name, Origin::PlayVars, take)
     }
 
     /// Passes to `take` the values of `name` in precedence levels 11 to 2: facts, inventory, role
@@ -311,11 +318,13 @@ impl Levels {
             self.visit_facts(name, take)?;
         }
         if let Some(host) = &self.host {
-            for var in self.fleet.layers(host).iter().rev().filter_map(|layer| layer.get(name)) {
-                take(var.binding())?;
+            for (index, layer) in self.fleet.layers(host).iter().enumerate().rev() {
+                if let Some(var) = layer.get(name) {
+                    take(Origin::Inventory(index), var.binding())?;
+                }
             }
         }
-        self.each_role(&mut |role| found(role.defaults.get(name), take))?;
+        self.each_role(&mut |role| found(role.defaults.get(name), Origin::RoleDefaults, take))?;
         if self.as_told { self.visit_facts(name, take) } else { ControlFlow::Continue(()) }
     }
 
@@ -324,10 +333,10 @@ impl Levels {
     fn visit_facts(&self, name: &str, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
         let Some(host) = &self.host else { return ControlFlow::Continue(()) };
         if let Some(pending_value) = self.pending.as_ref().and_then(|pending| pending.fact(name)) {
-            take(pending_value)?;
+            take(Origin::Facts, pending_value)?;
         }
         let fact = if self.fleet.options.hides_facts { None } else { host.fact(name) };
-        fact.map_or(ControlFlow::Continue(()), |value| take(Binding::Value(value)))
+        fact.map_or(ControlFlow::Continue(()), |value| take(Origin::Facts, Binding::Value(value)))
     }
 
     /// Returns the value of `name` from the highest level that defines it, or the merged
@@ -337,7 +346,7 @@ impl Levels {
             return first(|take| self.levels(name, take));
         }
         let mut found: Vec<Binding> = Vec::new();
-        let _ = self.levels(name, &mut |binding| {
+        let _ = self.levels(name, &mut |_, binding| {
             let last = merge::ends(&binding);
             if !last || found.is_empty() {
                 found.push(binding);
@@ -351,12 +360,12 @@ impl Levels {
 }
 
 /// Receives the value from one level, and breaks to stop the search.
-type LevelVisitor<'a> = dyn FnMut(Binding) -> ControlFlow<()> + 'a;
+type LevelVisitor<'a> = dyn FnMut(Origin, Binding) -> ControlFlow<()> + 'a;
 
 /// Returns the first value that a search finds.
 fn first(search: impl FnOnce(&mut LevelVisitor<'_>) -> ControlFlow<()>) -> Option<Binding> {
     let mut found = None;
-    let _ = search(&mut |binding| {
+    let _ = search(&mut |_, binding| {
         found = Some(binding);
         ControlFlow::Break(())
     });
@@ -367,14 +376,15 @@ fn first(search: impl FnOnce(&mut LevelVisitor<'_>) -> ControlFlow<()>) -> Optio
 fn each<'a>(
     vars: impl IntoIterator<Item = &'a playbook::Vars>,
     name: &str,
+    origin: Origin,
     take: &mut LevelVisitor<'_>,
 ) -> ControlFlow<()> {
-    vars.into_iter().try_for_each(|vars| found(last(vars, name), take))
+    vars.into_iter().try_for_each(|vars| found(last(vars, name), origin, take))
 }
 
 /// Passes `node` to `take` if it is `Some`, else continues the search.
-fn found(node: Option<&Node>, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
-    node.map_or(ControlFlow::Continue(()), |node| take(Binding::Source(node.clone())))
+fn found(node: Option<&Node>, origin: Origin, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
+    node.map_or(ControlFlow::Continue(()), |node| take(origin, Binding::Source(node.clone())))
 }
 
 impl Scope for Levels {
@@ -465,7 +475,9 @@ impl Scope for Levels {
 
     fn may_execute(&self) -> bool {
         self.fleet.executed_lookups.fetch_add(1, std::sync::atomic::Ordering::SeqCst);
-        !self.is_prediction() || !super::prediction::must_not_execute()
+        self.fleet.prediction.as_ref().is_none_or(|prediction| {
+            !prediction.forbids_execution() && !super::prediction::must_not_execute()
+        })
     }
 
     fn is_over(&self) -> bool {

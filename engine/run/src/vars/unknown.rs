@@ -3,6 +3,7 @@
 
 use super::facts;
 use protocol::hash_map::HashMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Variables that may be set.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -27,6 +28,8 @@ pub struct UncertainVariables {
     defaults: HashMap<String, String>,
     facts: Option<String>,
     any: Option<String>,
+    /// True once a template has read a fact that the host may have but has not reported.
+    lacked_a_fact: AtomicBool,
 }
 
 impl UncertainVariables {
@@ -64,9 +67,8 @@ impl UncertainVariables {
     /// exist, or `None` if nothing may set it.
     pub(super) fn whence(&self, name: &str) -> Option<&String> {
         let fact = || {
-            self.facts
-                .as_ref()
-                .filter(|_| name.starts_with("ansible_") && facts::becomes_variable(name))
+            let is_fact = name.starts_with("ansible_") && facts::becomes_variable(name);
+            if is_fact { self.facts() } else { None }
         };
         let named = self
             .set
@@ -78,6 +80,16 @@ impl UncertainVariables {
 
     /// Returns the clause that describes what may have reported additional facts, if anything.
     pub(super) fn facts(&self) -> Option<&String> {
-        self.facts.as_ref()
+        self.facts.as_ref().inspect(|_| self.lacked_a_fact.store(true, Ordering::Relaxed))
+    }
+
+    /// Returns true if a template has needed facts that the host has not reported.
+    pub(crate) fn lacked_a_fact(&self) -> bool {
+        self.lacked_a_fact.load(Ordering::Relaxed)
+    }
+
+    /// Returns the clause that describes what may have set variables of any name, if anything.
+    pub(crate) fn any(&self) -> Option<&String> {
+        self.any.as_ref()
     }
 }

@@ -26,6 +26,9 @@ pub(crate) struct InventoryOptions {
     /// Whether unreadable inventories are skipped, as Ansible does.
     #[arg(skip)]
     pub(crate) lenient: bool,
+    /// Whether the inventory keeps the definitions that later ones replace.
+    #[arg(skip)]
+    pub(crate) records_origins: bool,
 }
 
 /// Options that supply vault passwords.

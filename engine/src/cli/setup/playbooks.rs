@@ -47,17 +47,25 @@ pub(super) fn missing_playbook_error(path: &Path) -> Diagnostic {
     }
 }
 
+/// Returns the paths at which the default playbook may be, in order.
+fn default_playbook_paths(sources: &[String]) -> Vec<PathBuf> {
+    let inventory_directories =
+        sources.iter().map(Path::new).filter_map(|p| if p.is_dir() { Some(p) } else { p.parent() });
+    let folders = std::iter::once(Path::new("")).chain(inventory_directories);
+    folders.flat_map(|dir| ["site.yaml", "site.yml"].map(|name| dir.join(name))).collect()
+}
+
+/// Returns true if the default playbook exists.
+pub(crate) fn has_default_playbook(sources: &[String]) -> bool {
+    default_playbook_paths(sources).iter().any(|path| path.is_file())
+}
+
 /// Finds the default playbook: `site.yaml` or `site.yml`, in the current directory or next to the
 /// inventory.
 pub(crate) fn default_playbook(sources: &[String]) -> Result<PathBuf, Vec<Diagnostic>> {
-    let inventory_directories =
-        sources.iter().map(Path::new).filter_map(|p| if p.is_dir() { Some(p) } else { p.parent() });
-    let folders: Vec<&Path> = std::iter::once(Path::new("")).chain(inventory_directories).collect();
-    let candidates =
-        || folders.iter().flat_map(|dir| ["site.yaml", "site.yml"].map(|name| dir.join(name)));
-    let playbook = candidates().find(|p| p.is_file()).ok_or_else(|| {
+    let searched = default_playbook_paths(sources);
+    let playbook = searched.iter().find(|p| p.is_file()).cloned().ok_or_else(|| {
         let error = Diagnostic::input("no playbook given, and there is no `site.yaml`");
-        let searched: Vec<PathBuf> = candidates().collect();
         let error = error.note(format!("looked for {}", language::files::listed(&searched)));
         vec![error.hint("pass a playbook: `engine apply -i inventory.yaml playbook.yaml`")]
     })?;

@@ -22,6 +22,7 @@ use report::listeners::Hearing;
 use run::apply::{
     CommandLine, Destroy, MoreSettings, Prune, ReviewedPlan, Run, Settings, Setup, TargetFilter,
 };
+use run::explain::Inspector;
 use run::graph::compile::Compiler;
 use run::graph::tags::Selection;
 use run::vars::prediction::Prediction;
@@ -153,10 +154,12 @@ impl Session {
         let playbook = &with_configured_tags(playbook, config);
         let sources = inventory_sources(hosts, config);
         let vault = hosts.vault.open(config)?;
-        let inventory = Inventory::read_deferring(
-            &sources,
-            &read_options(hosts, &playbook.extra_vars, config, &vault)?,
-        )?;
+        let reading = read_options(hosts, &playbook.extra_vars, config, &vault)?;
+        let inventory = if hosts.records_origins {
+            Inventory::read_with_origins(&sources, &reading)?
+        } else {
+            Inventory::read_deferring(&sources, &reading)?
+        };
         let unmatched = check_limit(&inventory, hosts.limit.as_deref())?;
         for warning in inventory.warnings.iter().chain(&unmatched) {
             match hosts.lenient {
@@ -451,6 +454,52 @@ impl Session {
     /// Creates a plan that predicts an apply, without starting it.
     pub(crate) fn plan(&self, observer: Arc<dyn Observer>) -> Result<Arc<Run>, Vec<Diagnostic>> {
         self.create_run(false, Some(Prediction::default()), observer)
+    }
+
+    /// Creates an offline plan that executes nothing and reports only to `inspector`. `limit`
+    /// replaces the pattern of `--limit`.
+    pub(crate) fn inspection(
+        &mut self,
+        inspector: Arc<Inspector>,
+        limit: Option<String>,
+    ) -> Result<Arc<Run>, Vec<Diagnostic>> {
+        let original = (self.settings.clone(), self.more.clone());
+        if limit.is_some() {
+            self.settings.limit = limit;
+        }
+        self.more.offline =
+            Some(Arc::new(run::declarations::Collector::new(Box::new(std::io::sink()), None)));
+        self.more.inspector = Some(inspector);
+        let nobody = Arc::new(plan::event::Observers(Vec::new()));
+        let run = self.create_run(false, Some(Prediction::without_execution()), nobody);
+        (self.settings, self.more) = original;
+        run
+    }
+
+    /// Makes later runs treat these variables as secrets. Returns true if any of them is new.
+    pub(crate) fn add_secret_names(&mut self, names: impl IntoIterator<Item = String>) -> bool {
+        let known = &mut self.options.sensitive;
+        let new: Vec<String> = names.into_iter().filter(|name| !known.contains(name)).collect();
+        known.extend_from_slice(&new);
+        !new.is_empty()
+    }
+
+    /// Returns the variables of all `-e` options in order, including overridden ones.
+    pub(crate) fn extra_var_definitions(&self) -> Result<playbook::Vars, Vec<Diagnostic>> {
+        let mut all = playbook::Vars::new();
+        for option in &self.playbook.extra_vars {
+            for (name, binding) in extra_vars(option, &self.vault)? {
+                if let Binding::Source(node) = binding {
+                    all.push((name, node));
+                }
+            }
+        }
+        Ok(all)
+    }
+
+    /// Returns true if the session's playbook exists only in memory.
+    pub(crate) fn has_inline_playbook(&self) -> bool {
+        self.text.is_some()
     }
 
     fn create_run(

@@ -38,7 +38,7 @@ pub(super) fn measure(hosts: usize, peer: &Path, rounds: usize) -> Result<Vec<Ro
 }
 
 /// Returns a program's median run time in seconds, discarding its output.
-fn seconds(program: &Path, args: &[&str], rounds: usize) -> Result<f64, Failure> {
+pub(super) fn seconds(program: &Path, args: &[&str], rounds: usize) -> Result<f64, Failure> {
     let mut times = Vec::new();
     for _ in 0..rounds {
         let started = Instant::now();

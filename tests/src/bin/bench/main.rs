@@ -3,6 +3,7 @@
 
 mod connections;
 mod earlier;
+mod explain;
 mod fleet;
 mod folders;
 mod install;
@@ -50,6 +51,12 @@ enum Other {
     Earlier {
         /// Binary of the earlier build
         program: PathBuf,
+    },
+    /// Time `engine explain` on a large inventory
+    Explain {
+        /// Number of hosts
+        #[arg(long, default_value_t = 10_000)]
+        hosts: usize,
     },
     /// Time loading a large inventory and half of it, compared with ansible-inventory
     Inventory {
@@ -153,6 +160,7 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
             )?;
             inventory::measure(*hosts, &program, cli.rounds)
         }
+        Some(Other::Explain { hosts }) => explain::measure(*hosts, cli.rounds),
         Some(Other::Folders { files }) => folders::measure(*files),
         Some(Other::Install { count }) => {
             install::measure(*count, cli.rounds, &peers::installed()?.join("ansible-galaxy"))

@@ -8,6 +8,7 @@ use crate::apply::outcome::action_result::ActionResult;
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Result};
 use language::template::{Binding, Scope};
+pub(crate) use no_log::secret_names;
 use protocol::arguments::FromValue;
 use protocol::value::{Map, Value};
 use std::collections::BTreeSet;

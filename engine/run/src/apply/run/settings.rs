@@ -5,6 +5,7 @@ use super::confirmation::Confirmation;
 use super::destroy::Destroy;
 use super::selection::TargetFilter;
 use crate::declarations::{Collector, SnapshotRecorder};
+use crate::explain::Inspector;
 use plan::Plan;
 use std::collections::HashSet;
 use std::path::PathBuf;
@@ -121,8 +122,10 @@ pub struct MoreSettings {
     /// The scope of `engine destroy`. [`Settings::prune`] must also be set.
     pub destroy: Option<Arc<Destroy>>,
     /// Makes a plan offline: it contacts no host, and passes what tasks declare to this collector.
-    /// The process must be confined (see `language::confinement`).
+    /// For an untrusted project, the process must be confined (see `language::confinement`).
     pub offline: Option<Arc<Collector>>,
+    /// `engine explain`: inspects the variables and tasks of an offline run.
+    pub inspector: Option<Arc<Inspector>>,
     /// `--record`: receives the facts and the results of read-only tasks.
     pub recorder: Option<Arc<SnapshotRecorder>>,
 }

@@ -7,6 +7,7 @@
 mod attributes;
 mod conditions;
 mod content;
+pub(crate) mod inspect;
 mod resources;
 mod variables;
 
@@ -194,6 +195,7 @@ pub(super) fn conclude(ctx: &TaskContext<'_>, mut outcome: TaskOutcome) -> TaskO
             let summary = outcome.problem.as_ref().map(|problem| problem.summary.as_str());
             let message = summary.or(outcome.message.as_deref()).unwrap_or("the task fails");
             let message = public_message(ctx, &ctx.scope.with_no_log(outcome.hidden), message);
+            inspect::note_failure(ctx, &message);
             let mut failure = Declaration::new(Nature::Failure, &message, String::new());
             (failure.error, failure.origin) = (Some(message), origin(ctx));
             lock(&ctx.declarations).push(failure);
@@ -240,6 +242,9 @@ fn declare_unreadable_sources(ctx: &TaskContext<'_>, collector: &Collector) {
 pub(crate) fn begin_play(run: &Run, name: &str, hosts: &[String], directory: &Path, place: &Place) {
     let Some(collector) = run.more.offline.as_deref() else { return };
     collector.begin_play(name, hosts);
+    if let Some(inspector) = &run.more.inspector {
+        inspector.enter_playbook_dir(directory);
+    }
     let candidates = collector.inventory_changers();
     if !hosts.is_empty() || candidates.is_empty() {
         return;

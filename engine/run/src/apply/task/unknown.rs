@@ -3,6 +3,7 @@
 //! an unknown value fails.
 
 use super::loops::Items;
+use super::offline::inspect::{self, Reach};
 use super::{handlers, include, offline};
 use crate::apply::action::include_vars;
 use crate::apply::context::{TaskContext, UncertainInclude, scope_of};
@@ -172,6 +173,7 @@ pub(crate) async fn plan_possible_rescue(
         ..TaskContext::new((run, batch), (step, task), host, scope, (slot, snapshot))
     };
     let why = "runs only if a task before it fails";
+    inspect::begin_task(&ctx, step, Reach::Possible("it runs only if a task before it fails"));
     let is_expected = run.progress.may_rescue(host, &step.context.sections);
     let describe = async {
         if step.is_include() {
@@ -204,6 +206,7 @@ pub(crate) async fn plan_possibly_included_task(
         (parent_ctx.slot, parent_ctx.snapshot),
     );
     let ctx = TaskContext { started, uncertain_include: Some(inclusion.clone()), ..of };
+    inspect::begin_task(&ctx, step, Reach::Possible("it may or may not be included"));
     // The task's own condition may rule it out.
     if matches!(ctx.evaluate_conditions(&ctx.inherited.when, &ctx.scope), Ok((Condition::False, _)))
     {
@@ -271,7 +274,7 @@ impl TaskContext<'_> {
 
     /// Returns the scope of each loop item for which a task that may run would act, or the task's
     /// own scope if it has no loop.
-    fn possible_items(&self) -> Vec<HostScope> {
+    pub(super) fn possible_items(&self) -> Vec<HostScope> {
         let Some(looped) = &self.task.looped else {
             return vec![self.scope.with_no_log(self.evaluate_no_log(&self.scope))];
         };

@@ -12,10 +12,17 @@ use protocol::value::{Map, Value};
 /// whole variable secret.
 pub(super) fn mark_variables(scope: &HostScope, options: &Map) {
     let Some(host) = &scope.host else { return };
+    write(&host.no_log_variables).extend(secret_variables(options));
+}
+
+/// Returns the variables that the options of an argument spec make secret.
+pub(crate) fn secret_names(options: &Value) -> Vec<String> {
+    options.as_map().into_iter().flat_map(secret_variables).collect()
+}
+
+fn secret_variables(options: &Map) -> impl Iterator<Item = String> {
     let secret = options.iter().filter(|(_, option)| has_secret(option));
-    write(&host.no_log_variables).extend(
-        secret.flat_map(|(name, option)| aliases(option).into_iter().chain([name.to_string()])),
-    );
+    secret.flat_map(|(name, option)| aliases(option).into_iter().chain([name.to_string()]))
 }
 
 /// Registers the values and defaults of `no_log` options as secrets of the host, and returns their

@@ -63,6 +63,14 @@ pub(crate) fn include_vars(
         ctx.run.compiler.loader.warn_if_reserved(name, node.place());
     }
     let text = |name: &str| args.get(name).map(|v| v.reveal().to_string());
+    if let Some(inspector) = &ctx.run.more.inspector {
+        // The files of a directory may override each other, so record them one by one.
+        let all: Vars = match text("name") {
+            None => included.clone(),
+            name => nest_under_name(ctx, name, included.clone()).into_iter().collect(),
+        };
+        all.iter().for_each(|(name, node)| inspector.record_included(scope, name, node));
+    }
     let vars = nest_under_name(ctx, text("name"), included);
     let vars = if text("hash_behaviour").as_deref() == Some("merge") {
         merged_with_existing(scope, vars)

@@ -5,6 +5,7 @@ use super::{at_argument, folder};
 use crate::apply::context::TaskContext;
 use crate::apply::module::{PLACEHOLDERS_ARGUMENT, REDACTED_CONTENT_ARGUMENT};
 use crate::apply::run::redaction::{Redactor, with_content_marked};
+use crate::explain::Input;
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::files::planned::Found;
@@ -377,17 +378,15 @@ fn template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<M
     Ok(ModuleCall::Ready { module: "copy".into(), args })
 }
 
-/// Renders the template `source`, found at `path`, and removes the Jinja options from `args`.
-/// Returns the result and, if it is unknown or secret but may be shown in part, a version with
-/// placeholders and redactions.
-pub(crate) fn render(
+/// Returns the scope for the template `source`, found at `path`, with the variables that only
+/// template files have.
+fn template_scope(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     source: &str,
     path: &Path,
-    args: &mut Map,
-) -> Result<(Value, Option<String>)> {
-    let text = ctx.run.templates.vault().source(path)?;
+    args: &Map,
+) -> Result<HostScope> {
     let mut locals = Map::default();
     let shown = std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).display().to_string();
     for (name, value) in [
@@ -416,7 +415,35 @@ pub(crate) fn render(
         now.into()
     };
     locals.insert("template_run_date".into(), now);
-    let scope = scope.with_locals(locals);
+    Ok(scope.with_locals(locals))
+}
+
+/// Returns the file of a `template` task as an input for `engine explain`, and the scope in which it
+/// is rendered.
+pub(crate) fn template_input(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    mut args: Map,
+) -> Result<(Input, HostScope)> {
+    let source = text_of(&args, "src");
+    let path = find(ctx, scope, "templates", &source)?;
+    let file = ctx.run.templates.vault().source(&path)?;
+    let scope = template_scope(ctx, scope, &source, &path, &args)?;
+    Ok((Input::File(file, template_options(ctx, &mut args)?), scope))
+}
+
+/// Renders the template `source`, found at `path`, and removes the Jinja options from `args`.
+/// Returns the result and, if it is unknown or secret but may be shown in part, a version with
+/// placeholders and redactions.
+pub(crate) fn render(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    source: &str,
+    path: &Path,
+    args: &mut Map,
+) -> Result<(Value, Option<String>)> {
+    let text = ctx.run.templates.vault().source(path)?;
+    let scope = template_scope(ctx, scope, source, path, args)?;
     let options = template_options(ctx, args)?;
     let rendered = ctx.run.templates.file(&text, &options, &scope.shared())?;
     if !scope.hidden {

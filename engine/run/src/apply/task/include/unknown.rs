@@ -168,9 +168,10 @@ async fn expand_possible_include(
     };
     let mut may_set = Vec::new();
     // A role's variables are visible to the play. This role's are uncertain, so remove them again.
-    // An offline run keeps them, because it must notice changes to their values.
+    // `engine diff` keeps them, because it must notice changes to their values.
+    let keeps_roles = ctx.run.more.offline.is_some() && ctx.run.more.inspector.is_none();
     write(roles).retain(|role| {
-        let is_included_role = is_included_role(role) && ctx.run.more.offline.is_none();
+        let is_included_role = is_included_role(role) && !keeps_roles;
         if is_included_role {
             let names = |vars: &playbook::Vars| {
                 vars.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>()

@@ -50,7 +50,7 @@ pub(crate) fn begin_task(ctx: &TaskContext<'_>, step: &Step, reach: Reach<'_>) {
 
 fn inspect_task(ctx: &TaskContext<'_>, inspector: &Inspector, step: &Step, reach: Reach<'_>) {
     let question = inspector.question();
-    let whole = ctx.scope.hiding(ctx.evaluate_no_log(&ctx.scope));
+    let whole = ctx.scope.with_no_log(ctx.evaluate_no_log(&ctx.scope));
     let (templates, task, name) = (&*ctx.run.templates, &**ctx.task, ctx.name.name.as_str());
     if let (Subject::Variable(reference), None) = (&question.subject, &question.task) {
         if !matches!(reach, Reach::Never(_)) {
@@ -85,7 +85,7 @@ fn is_password(module: &str, argument: &str) -> bool {
     // Options such as `update_password` only say what to do with it.
     let is_option = || {
         let known = modules::registry::find(module).map(|known| (known.arguments)());
-        let mut declared = known.iter().flatten();
+        let mut declared = known.into_iter().flatten();
         declared.any(|known| known.name == argument && !known.choices.is_empty())
     };
     is_declared || PASSWORDS.iter().any(|part| argument.contains(part)) && !is_option()
@@ -186,8 +186,8 @@ fn inputs(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> (Vec<Input>, 
     // `render` has already reported a template that cannot be read.
     let template = (module == "template").then(|| template_input(ctx, scope, args.clone()).ok());
     let scope = match template.flatten() {
-        Some((file, options, scope)) => {
-            inputs.push(Input::File(file, options));
+        Some((file, scope)) => {
+            inputs.push(file);
             scope
         }
         None => scope.clone(),
@@ -195,10 +195,10 @@ fn inputs(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> (Vec<Input>, 
     inputs.extend(ctx.inherited.when.iter().cloned().map(Input::Condition));
     let mut keywords: Vec<(&String, &Vec<Node>)> = ctx.inherited.others.iter().collect();
     keywords.sort_by_key(|(name, _)| *name);
-    for (name, nodes) in keywords {
-        // These keywords often pass credentials, and no plan shows them.
-        let is_secret = matches!(name.as_str(), "environment" | "module_defaults");
-        inputs.extend(nodes.iter().map(|node| value(node, is_secret)));
+    for node in keywords.into_iter().flat_map(|(_, nodes)| nodes) {
+        // `environment` and `module_defaults` may pass credentials.
+        let text = node.raw().to_string().to_lowercase();
+        inputs.push(value(node, PASSWORDS.iter().any(|part| text.contains(part))));
     }
     (inputs, scope)
 }

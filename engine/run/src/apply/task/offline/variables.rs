@@ -8,6 +8,7 @@ use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::FactOwner;
 use crate::apply::run::batch::instance::vars_files;
 use crate::declarations::{Collector, Declaration};
+use crate::explain::MISSING_FACT;
 use crate::vars::{HostScope, UncertainNames};
 use language::confinement::{self, IdentityBuilder};
 use language::template::{Binding, Scope};
@@ -251,8 +252,13 @@ pub(super) fn learn_facts(ctx: &TaskContext<'_>, scope: &HostScope, outcome: &Ta
         // `getent` names its variable after the database.
         let database = ctx.task.action.args.iter().find(|(name, _)| name == "database");
         let table = database.map(|(_, node)| UncertainNames::Set(format!("getent_{}", node.raw())));
-        for names in named.chain(table).chain([UncertainNames::Facts]) {
-            fleet.add_uncertain(ctx.host, names, "a fact that no snapshot records".into());
+        // `engine explain` gathers facts before the run, or takes them from the fact cache.
+        let is_explaining = ctx.run.more.inspector.is_some();
+        let is_complete =
+            is_explaining && ctx.task.own && fleet.memory(ctx.host).has_gathered_facts();
+        let origin = if is_explaining { MISSING_FACT } else { "a fact that no snapshot records" };
+        for names in named.chain(table).chain((!is_complete).then_some(UncertainNames::Facts)) {
+            fleet.add_uncertain(ctx.host, names, origin.into());
         }
     } else if let Some(facts) =
         outcome.facts.as_ref().filter(|_| outcome.fact_owner == FactOwner::Own)

@@ -1,0 +1,445 @@
+//! Lists the definitions of a variable. The scope reports one value per precedence level; this adds
+//! their locations and the definitions that were replaced within a level.
+
+use super::answer::{Definition, DefinitionStatus};
+use super::history::{Assignment, AssignmentKind};
+use super::masking::{as_written, mask_like, mask_literals};
+use super::reference::Reference;
+use super::variable::{Detail, Explainer};
+use crate::vars::{HostScope, Origin};
+use inventory::origins::{Layer, LayerKind};
+use inventory::{Var, merge};
+use language::diagnostic::Result;
+use language::locks::read;
+use language::source::Place;
+use language::template::{Binding, Scope};
+use language::yaml::{Data, Node};
+use playbook::Vars;
+use protocol::value::Value;
+use std::path::{Path, PathBuf};
+
+/// A precedence level: its number in Ansible's documentation, if it has one, and its name.
+type Level = (Option<u8>, &'static str);
+
+const COMMAND_LINE: Level = (Some(1), "command line or configuration");
+const VARS_PROMPT: Level = (Some(13), "play vars_prompt");
+const BUILT_IN_DEFAULT: Level = (None, "built-in default");
+
+/// A definition before it is masked.
+#[derive(Clone)]
+pub(super) struct Candidate {
+    origin: Origin,
+    level: Level,
+    group: Option<String>,
+    binding: Binding,
+    /// The location of a value that is not a node, such as the result of `set_fact`.
+    place: Option<Place>,
+    /// The inventory script or plugin file that returned the value.
+    source: Option<PathBuf>,
+    status: DefinitionStatus,
+    /// False if the definition lacks the path that was asked for.
+    has_path: bool,
+}
+
+impl Candidate {
+    /// Returns the node, if the definition is part of the value.
+    pub(super) fn effective_node(&self) -> Option<&Node> {
+        self.node().filter(|_| self.status != DefinitionStatus::Overridden)
+    }
+
+    fn node(&self) -> Option<&Node> {
+        if let Binding::Source(node) = &self.binding { Some(node) } else { None }
+    }
+
+    fn place(&self) -> Option<&Place> {
+        self.node().map(Node::place).or(self.place.as_ref())
+    }
+
+    /// Returns a definition at the same level.
+    fn sibling(&self, binding: Binding) -> Candidate {
+        Candidate { binding, ..self.clone() }
+    }
+
+    fn written(&self) -> Option<Value> {
+        match &self.binding {
+            _ if !self.has_path || self.origin == Origin::Magic => None,
+            Binding::Source(node) => Some(as_written(node)),
+            Binding::Value(value) => Some(value.clone()),
+            Binding::Scope(_) | Binding::Scopes(_) => None,
+        }
+    }
+}
+
+/// The secrets of a variable, which determine what is masked in its definitions.
+pub(super) enum Secrecy<'a> {
+    /// The secret parts of this value.
+    Value(&'a Value),
+    /// The value cannot be rendered, perhaps because it cannot be decrypted.
+    Undetermined,
+    /// Everything, because the variable is declared secret.
+    All,
+}
+
+impl Explainer<'_> {
+    /// Returns the definitions of the referenced part of a variable, highest precedence first.
+    pub(super) fn candidates(&self, scope: &HostScope, reference: &Reference) -> Vec<Candidate> {
+        let (name, found) = scope.definitions(&reference.name);
+        let mut layers: Option<Vec<Layer>> = None;
+        let mut all: Vec<Candidate> = Vec::new();
+        let mut is_merging = scope.fleet.options.merge;
+        for (origin, binding) in found {
+            let layer = match origin {
+                Origin::Inventory(index) => {
+                    layers.get_or_insert_with(|| layers_of(scope)).get(index)
+                }
+                _ => None,
+            };
+            let mut candidate = self.locate(scope, name, origin, binding, layer);
+            if candidate.level == BUILT_IN_DEFAULT && !all.is_empty() {
+                continue;
+            }
+            is_merging &= !merge::ends(&candidate.binding);
+            if is_merging && candidate.node().is_none() {
+                candidate.status = DefinitionStatus::Merged;
+            }
+            let replaced =
+                self.replaced_by(scope, name, &mut candidate, layer).unwrap_or_else(|error| {
+                    self.notes.add(format!("some definitions of `{name}` may be missing: {error}"));
+                    Vec::new()
+                });
+            // A directory that holds both the inventory and the playbook is read twice, and a role
+            // is visible both to its own tasks and to the play.
+            for candidate in std::iter::once(candidate).chain(replaced) {
+                if !all.iter().any(|known| self.is_same_definition(known, &candidate)) {
+                    all.push(candidate);
+                }
+            }
+            if self.detail == Detail::Brief && !is_merging {
+                break;
+            }
+        }
+        select_path(all, reference, scope.lookup(&reference.name).as_ref())
+    }
+
+    fn is_same_definition(&self, one: &Candidate, other: &Candidate) -> bool {
+        let same = |(one, other): (&Node, &Node)| {
+            // All `-e` options have the same source name.
+            one.is(other)
+                || self.is_same_place(one.place(), other.place()) && one.raw() == other.raw()
+        };
+        one.node().zip(other.node()).is_some_and(same)
+    }
+
+    fn is_same_place(&self, one: &Place, other: &Place) -> bool {
+        (one.line, one.column) == (other.line, other.column)
+            && self.locations.file(one.source.path()) == self.locations.file(other.source.path())
+    }
+
+    /// Determines the precedence level of a value that the scope has found.
+    fn locate(
+        &self,
+        scope: &HostScope,
+        name: &str,
+        origin: Origin,
+        binding: Binding,
+        layer: Option<&Layer>,
+    ) -> Candidate {
+        let node = if let Binding::Source(node) = &binding { Some(node) } else { None };
+        let prompt = || {
+            let prompts = &scope.play.as_ref()?.play.vars_prompt;
+            let is_named = |prompt: &&Node| prompt.get("name").and_then(Node::as_str) == Some(name);
+            prompts.iter().find(is_named).map(Node::place)
+        };
+        let is_answer = || {
+            prompt()
+                .zip(node)
+                .is_some_and(|(prompt, node)| self.is_same_place(prompt, node.place()))
+        };
+        let level = match origin {
+            Origin::Magic => (None, "magic variable"),
+            Origin::ExtraVars => (Some(22), "extra vars"),
+            Origin::Local => (None, "loop or task-local variable"),
+            Origin::IncludeParams => (Some(21), "include params"),
+            Origin::RoleParams => (Some(20), "role params"),
+            Origin::SetFact => (Some(19), "set_fact"),
+            Origin::Uncertain => (None, "a task that may run"),
+            Origin::IncludeVars => (Some(18), "include_vars"),
+            Origin::TaskVars => self.level_of_vars_keyword(scope, node),
+            Origin::RoleVars => (Some(15), "role vars"),
+            Origin::VarsFiles => (Some(14), "play vars_files"),
+            Origin::VarsPrompt => VARS_PROMPT,
+            Origin::PlayVars if is_answer() => VARS_PROMPT,
+            Origin::PlayVars => (Some(12), "play vars"),
+            Origin::Facts => (Some(11), "host facts"),
+            Origin::Inventory(_) => layer.map_or((None, "inventory"), level_of_layer),
+            Origin::RoleDefaults => (Some(2), "role defaults"),
+            Origin::ConnectionDefault if node.is_some() => (None, "keyword"),
+            Origin::ConnectionDefault if is_set_by_option(scope, name) => COMMAND_LINE,
+            Origin::ConnectionDefault => BUILT_IN_DEFAULT,
+        };
+        if level == VARS_PROMPT {
+            self.notes.add(format!("a run prompts for `{name}`; its default is shown"));
+        }
+        let place = if origin == Origin::VarsPrompt { prompt().cloned() } else { None };
+        Candidate {
+            origin,
+            level,
+            group: layer.and_then(|layer| layer.group.clone()),
+            binding,
+            place,
+            source: None,
+            status: DefinitionStatus::Overridden,
+            has_path: true,
+        }
+    }
+
+    /// Returns the level of a `vars` keyword, which depends on what it is attached to.
+    fn level_of_vars_keyword(&self, scope: &HostScope, node: Option<&Node>) -> Level {
+        let holds = |vars: &Vars| node.is_some_and(|node| contains(vars, node));
+        let is_of_role = || {
+            scope.play.as_ref().is_some_and(|play| {
+                let roles = read(&play.used);
+                roles
+                    .iter()
+                    .filter_map(|role| role.keywords.as_ref())
+                    .any(|entry| holds(&entry.vars))
+            })
+        };
+        if self.task.is_some_and(|task| holds(&task.keywords.vars)) {
+            (Some(17), "task vars")
+        } else if is_of_role() {
+            (Some(15), "role vars")
+        } else {
+            (Some(16), "block or import vars")
+        }
+    }
+
+    /// Returns the definitions that `candidate` has replaced within its level, latest first. Also
+    /// completes its location if only those records have it.
+    fn replaced_by(
+        &self,
+        scope: &HostScope,
+        name: &str,
+        candidate: &mut Candidate,
+        layer: Option<&Layer>,
+    ) -> Result<Vec<Candidate>> {
+        let host = scope.host_name().unwrap_or_default();
+        if candidate.origin == Origin::SetFact {
+            let kinds = [AssignmentKind::SetFact, AssignmentKind::Register];
+            let mut assignments = self.history.of(host, name, &kinds).into_iter();
+            if let Some(latest) = assignments.next() {
+                // The scope has the current value, which a loop may have changed since.
+                let binding = candidate.binding.clone();
+                let status = candidate.status;
+                *candidate = Candidate { binding, status, ..assigned(candidate, latest) };
+            }
+            return Ok(assignments.map(|assignment| assigned(candidate, assignment)).collect());
+        }
+        let needs_source = candidate.node().is_none();
+        if let Some(layer) = layer.filter(|_| self.detail == Detail::Full || needs_source) {
+            let directory =
+                scope.play.as_ref().map_or(self.playbook_dir, |play| play.dir.as_path());
+            return inventory_definitions(scope, name, candidate, layer, directory);
+        }
+        let Some(node) = candidate.node().filter(|_| self.detail == Detail::Full) else {
+            return Ok(Vec::new());
+        };
+        let named = |vars: &Vars| -> Vec<Binding> {
+            let named = vars.iter().rev().filter(|(other, _)| other == name);
+            named.map(|(_, node)| Binding::Source(node.clone())).collect()
+        };
+        let bindings = match (candidate.origin, &scope.play) {
+            (Origin::ExtraVars, _) => named(self.extra_vars),
+            (Origin::IncludeVars, _) => {
+                let assignments = self.history.of(host, name, &[AssignmentKind::IncludeVars]);
+                assignments.into_iter().map(|assignment| assignment.binding).collect()
+            }
+            (Origin::PlayVars, Some(play)) => {
+                // An answer that is a template is stored with the play's variables.
+                let level = (Some(12), "play vars");
+                let siblings = named(&play.vars).into_iter().map(|found| candidate.sibling(found));
+                return Ok(siblings.map(|sibling| Candidate { level, ..sibling }).collect());
+            }
+            (Origin::VarsFiles, Some(play)) => {
+                let files = read(&play.files);
+                let lists = [host, ""].into_iter().filter_map(|owner| files.get(owner));
+                lists.filter(|vars| contains(vars, node)).flat_map(named).collect()
+            }
+            (Origin::RoleVars | Origin::RoleDefaults, Some(play)) => {
+                let is_default = candidate.origin == Origin::RoleDefaults;
+                let uses = read(&play.used);
+                let role = uses.iter().map(|used| &used.instance.role).find(|role| {
+                    let table = if is_default { &role.defaults } else { &role.vars };
+                    table.get(name).is_some_and(|found| found.is(node))
+                });
+                let kind = if is_default { "defaults" } else { "vars" };
+                let all = role.map(|role| role.main_definitions(kind)).transpose()?;
+                all.iter().flat_map(named).collect()
+            }
+            _ => Vec::new(),
+        };
+        Ok(bindings.into_iter().map(|binding| candidate.sibling(binding)).collect())
+    }
+
+    /// Converts definitions to their masked form.
+    pub(super) fn describe(
+        &self,
+        candidates: &[Candidate],
+        reference: &Reference,
+        secrecy: &Secrecy<'_>,
+    ) -> Vec<Definition> {
+        let winner = candidates.first().and_then(Candidate::written).unwrap_or_default();
+        let describe = |candidate: &Candidate| {
+            let written = candidate.written().map(|written| match secrecy {
+                Secrecy::All => written.into_secret(),
+                Secrecy::Value(value) => mask_like(&mask_like(&written, value), &winner),
+                Secrecy::Undetermined if candidate.status == DefinitionStatus::Wins => written,
+                Secrecy::Undetermined => mask_literals(&written),
+            });
+            let path = candidate.place().map(|place| place.source.path());
+            let file = path.or(candidate.source.as_deref()).map(|path| self.locations.file(path));
+            let line = match (candidate.node(), reference.last_name()) {
+                _ if file.as_ref().is_some_and(|file| file.starts_with("--")) => None,
+                (Some(node), Some(key)) if candidate.has_path => {
+                    Some(self.locations.line_of_key(node, key))
+                }
+                (Some(node), _) => Some(self.locations.line_of_key(node, &reference.name)),
+                (None, _) => candidate.place().map(|place| place.line),
+            };
+            Definition {
+                status: candidate.status,
+                precedence: candidate.level.0,
+                level: candidate.level.1,
+                group: candidate.group.clone(),
+                file,
+                line: line.filter(|line| *line > 0),
+                written: written.map(|written| written.redacted().to_json()),
+                hosts: Vec::new(),
+            }
+        };
+        let is_shown = |candidate: &&Candidate| {
+            self.detail == Detail::Full || candidate.status != DefinitionStatus::Overridden
+        };
+        candidates.iter().filter(is_shown).map(describe).collect()
+    }
+}
+
+fn contains(vars: &Vars, node: &Node) -> bool {
+    vars.iter().any(|(_, other)| other.is(node))
+}
+
+/// Returns the definition that an assignment by `set_fact` or `register` has made.
+fn assigned(current: &Candidate, assignment: Assignment) -> Candidate {
+    let name = if assignment.kind == AssignmentKind::Register { "register" } else { "set_fact" };
+    Candidate {
+        level: (current.level.0, name),
+        place: Some(assignment.place),
+        status: DefinitionStatus::Overridden,
+        ..current.sibling(assignment.binding)
+    }
+}
+
+fn layers_of(scope: &HostScope) -> Vec<Layer> {
+    let playbook_vars = read(&scope.fleet.playbook_vars).clone();
+    let host = scope.host_name().unwrap_or_default();
+    read(&scope.fleet.inventory).layers(host, Some(&playbook_vars))
+}
+
+fn level_of_layer(layer: &Layer) -> Level {
+    match (layer.kind, layer.group.as_deref()) {
+        (LayerKind::Inline, Some(_)) => (Some(3), "inventory file group vars"),
+        (LayerKind::BesideInventory, Some("all")) => (Some(4), "inventory group_vars/all"),
+        (LayerKind::BesidePlaybook, Some("all")) => (Some(5), "playbook group_vars/all"),
+        (LayerKind::BesideInventory, Some(_)) => (Some(6), "inventory group_vars"),
+        (LayerKind::BesidePlaybook, Some(_)) => (Some(7), "playbook group_vars"),
+        (LayerKind::Inline, None) => (Some(8), "inventory file host vars"),
+        (LayerKind::BesideInventory, None) => (Some(9), "inventory host_vars"),
+        (LayerKind::BesidePlaybook, None) => (Some(10), "playbook host_vars"),
+    }
+}
+
+/// Returns true if the default of a connection variable comes from an option such as `-u`.
+fn is_set_by_option(scope: &HostScope, name: &str) -> bool {
+    match name {
+        "ansible_connection" => scope.fleet.options.connection.is_some(),
+        _ => name.ends_with("_user") || name.ends_with("_private_key_file"),
+    }
+}
+
+/// Returns the definitions in an inventory layer, latest first, except the one that `candidate`
+/// represents if it is plain data.
+fn inventory_definitions(
+    scope: &HostScope,
+    name: &str,
+    candidate: &mut Candidate,
+    layer: &Layer,
+    playbook_dir: &Path,
+) -> Result<Vec<Candidate>> {
+    let host = scope.host_name().unwrap_or_default();
+    let mut all = read(&scope.fleet.inventory).definitions(host, layer, name, playbook_dir)?;
+    if let Binding::Value(value) = &candidate.binding {
+        // `add_host` also sets inventory variables, so the value need not be the last one read.
+        let own = all.pop_if(|last| matches!(&last.var, Var::Data(data) if data == value));
+        candidate.source = own.and_then(|own| own.source);
+    }
+    let replaced = all.into_iter().rev().map(|definition| Candidate {
+        source: definition.source,
+        status: DefinitionStatus::Overridden,
+        ..candidate.sibling(definition.var.binding())
+    });
+    Ok(replaced.collect())
+}
+
+/// Narrows definitions to the referenced path, and determines which of them make up `effective`,
+/// the variable's binding. The winner comes first.
+fn select_path(
+    mut all: Vec<Candidate>,
+    reference: &Reference,
+    effective: Option<&Binding>,
+) -> Vec<Candidate> {
+    let Some(top) = all.first_mut() else { return all };
+    top.status = DefinitionStatus::Merged;
+    let top = Candidate { status: DefinitionStatus::Wins, has_path: false, ..top.clone() };
+    let effective = match effective.and_then(|binding| reference.select(binding)) {
+        Some(Binding::Source(node)) => Some(node),
+        _ => None,
+    };
+    let mut selected: Vec<Candidate> = Vec::new();
+    for candidate in all {
+        let Some(binding) = reference.select(&candidate.binding) else { continue };
+        let mut candidate = Candidate { binding, ..candidate };
+        let is_used = candidate.status == DefinitionStatus::Merged
+            || candidate
+                .node()
+                .zip(effective.as_ref())
+                .is_some_and(|(part, all)| is_part(part, all));
+        let has_winner = selected.iter().any(|other| other.status == DefinitionStatus::Wins);
+        candidate.status = match (is_used, has_winner) {
+            (true, false) => DefinitionStatus::Wins,
+            (true, true) if !merge::ends(&candidate.binding) => DefinitionStatus::Merged,
+            _ => DefinitionStatus::Overridden,
+        };
+        selected.push(candidate);
+    }
+    // A dictionary replaces those below it even if it lacks the key.
+    let winner = selected.iter().position(|other| other.status == DefinitionStatus::Wins);
+    let winner = winner.map_or(top, |index| selected.remove(index));
+    selected.insert(0, winner);
+    selected
+}
+
+/// Returns true if a value of `part` survives in `whole`, which is the result of merging.
+fn is_part(part: &Node, whole: &Node) -> bool {
+    match (part.data(), whole.data()) {
+        (Data::Map(parts), Data::Map(entries)) => parts.iter().any(|(key, part)| {
+            let key = key.raw();
+            entries.iter().any(|(other, whole)| other.raw() == key && is_part(part, whole))
+        }),
+        _ => {
+            let (one, other) = (part.place(), whole.place());
+            (one.line, one.column, one.source.path())
+                == (other.line, other.column, other.source.path())
+                && part.raw() == whole.raw()
+        }
+    }
+}

@@ -1,0 +1,20 @@
+//! The remarks that accompany an explanation.
+
+use indexmap::IndexSet;
+use language::confinement::without_identities;
+use language::locks::lock;
+use std::sync::Mutex;
+
+/// Distinct notes, in the order in which they were first added.
+#[derive(Default)]
+pub(crate) struct Notes(Mutex<IndexSet<String>>);
+
+impl Notes {
+    pub(crate) fn add(&self, note: String) {
+        lock(&self.0).insert(without_identities(&note));
+    }
+
+    pub(super) fn take(&self) -> Vec<String> {
+        lock(&self.0).drain(..).collect()
+    }
+}

@@ -1,0 +1,279 @@
+//! The text format of `engine explain`.
+
+use language::printable::{json, line};
+use protocol::value::{COVER, GAP};
+use report::plan::text::names;
+use run::explain::{
+    Answer, Definition, DefinitionStatus, Evaluation, Explanation, Runs, TaskUse, Variable,
+    Viewpoint,
+};
+use serde_json::Value as Json;
+use terminal::paint::Paint;
+
+/// The name of the empty play that is evaluated if there is no playbook.
+pub(super) const NO_PLAYBOOK: &str = "(no playbook)";
+
+/// A longer value is printed on several lines if it is the subject, and is shortened otherwise.
+const MAX_INLINE_CHARS: usize = 72;
+/// The number of plays or tasks that are named for one answer.
+const MAX_VIEWPOINTS: usize = 3;
+/// The number of definitions that are listed for the hosts that share a value.
+const MAX_SHARED_DEFINITIONS: usize = 10;
+
+/// Formats an explanation.
+pub(super) fn render(explanation: &Explanation, paint: Paint) -> String {
+    let mut page = Page { text: String::new(), paint };
+    for answer in &explanation.values {
+        page.answer(0, answer, true);
+    }
+    if !explanation.task_values.is_empty() {
+        page.paragraph();
+        page.line(0, &paint.bold("Some tasks see another definition or value:"));
+        let is_defined = |answer: &Answer<Variable>| !answer.result.definitions.is_empty();
+        let in_full = !explanation.values.iter().any(is_defined);
+        explanation.task_values.iter().for_each(|answer| page.answer(1, answer, in_full));
+    }
+    explanation.tasks.iter().for_each(|answer| page.task(answer));
+    if !explanation.notes.is_empty() {
+        page.paragraph();
+    }
+    for note in &explanation.notes {
+        page.line(0, &format!("note: {}", line(note)));
+    }
+    page.text
+}
+
+struct Page {
+    text: String,
+    paint: Paint,
+}
+
+impl Page {
+    fn line(&mut self, depth: usize, text: &str) {
+        self.text.extend(["  ".repeat(depth).as_str(), text.trim_end_matches(' '), "\n"]);
+    }
+
+    fn paragraph(&mut self) {
+        if !self.text.is_empty() {
+            self.text.push('\n');
+        }
+    }
+
+    /// Prints the variable that was asked for. Unless `in_full`, only its winning definition is
+    /// included.
+    fn answer(&mut self, depth: usize, answer: &Answer<Variable>, in_full: bool) {
+        self.paragraph();
+        let variable = &answer.result;
+        self.value(depth, variable, true);
+        self.line(depth + 1, &self.paint.dim(&format!("on {}", host_list(&answer.hosts))));
+        if answer.seen_by.is_empty() {
+            self.line(depth + 1, &self.paint.dim("outside the playbook: no play selects the host"));
+        }
+        let plays = answer.seen_by.iter().filter(|viewpoint| viewpoint.play != NO_PLAYBOOK);
+        for viewpoint in plays.take(MAX_VIEWPOINTS) {
+            self.line(depth + 1, &self.paint.dim(&describe_viewpoint(viewpoint)));
+        }
+        if answer.seen_by.len() > MAX_VIEWPOINTS {
+            let more = format!("and in {} more", answer.seen_by.len() - MAX_VIEWPOINTS);
+            self.line(depth + 1, &self.paint.dim(&more));
+        }
+        if in_full {
+            self.details(depth + 1, variable);
+        } else {
+            let is_used = |one: &&Definition| one.status != DefinitionStatus::Overridden;
+            let used: Vec<&Definition> = variable.definitions.iter().filter(is_used).collect();
+            self.definitions(depth + 1, &used);
+        }
+    }
+
+    /// Prints `name = value`, or why there is no value.
+    fn value(&mut self, depth: usize, variable: &Variable, is_subject: bool) {
+        let name = self.paint.bold(&line(&variable.name));
+        let repeated =
+            if variable.repeated { self.paint.dim("  (see above)") } else { String::new() };
+        match &variable.evaluation {
+            Evaluation::Known { value } | Evaluation::Unknown { value, .. } => {
+                let shown = if is_subject { in_full(value) } else { in_brief(value) };
+                let indented = shown.replace('\n', &format!("\n{}", "  ".repeat(depth)));
+                self.line(depth, &format!("{name} = {indented}{repeated}"));
+            }
+            Evaluation::Undefined { .. } => {
+                self.line(depth, &format!("{name} {}{repeated}", self.paint.red("is undefined")));
+            }
+            Evaluation::Error { .. } => {
+                let problem = self.paint.red("cannot be evaluated");
+                self.line(depth, &format!("{name} {problem}{repeated}"));
+            }
+        }
+        match &variable.evaluation {
+            _ if variable.repeated => {}
+            Evaluation::Known { .. } => {}
+            Evaluation::Unknown { depends_on, .. } => {
+                self.line(depth + 1, &format!("depends on {}", line(depends_on)));
+            }
+            Evaluation::Undefined { message, hints } => {
+                if !variable.definitions.is_empty() {
+                    self.line(depth + 1, &format!("because {}", line(message)));
+                }
+                hints
+                    .iter()
+                    .for_each(|hint| self.line(depth + 1, &format!("hint: {}", line(hint))));
+            }
+            Evaluation::Error { message } => self.line(depth + 1, &line(message)),
+        }
+    }
+
+    /// Prints a variable's definitions and the variables that it is built from.
+    fn details(&mut self, depth: usize, variable: &Variable) {
+        self.definitions(depth, &variable.definitions.iter().collect::<Vec<_>>());
+        self.variables(depth, "built from:", &variable.built_from, variable.truncated);
+    }
+
+    fn variables(&mut self, depth: usize, title: &str, variables: &[Variable], is_truncated: bool) {
+        if !variables.is_empty() || is_truncated {
+            self.line(depth, title);
+        }
+        for variable in variables {
+            self.value(depth + 1, variable, false);
+            self.details(depth + 2, variable);
+        }
+        if is_truncated {
+            self.line(depth + 1, "and more");
+        }
+    }
+
+    /// Prints definitions as a table.
+    fn definitions(&mut self, depth: usize, definitions: &[&Definition]) {
+        let is_shared = definitions.iter().any(|definition| !definition.hosts.is_empty());
+        let count = if is_shared { MAX_SHARED_DEFINITIONS } else { definitions.len() };
+        let rows: Vec<(&Definition, String, String)> = definitions
+            .iter()
+            .take(count)
+            .map(|definition| (*definition, location(definition), level(definition)))
+            .collect();
+        let location_width = rows.iter().map(|row| row.1.chars().count()).max().unwrap_or(0);
+        let level_width = rows.iter().map(|row| row.2.chars().count()).max().unwrap_or(0);
+        for (definition, location, level) in &rows {
+            let status = match definition.status {
+                DefinitionStatus::Wins => self.paint.green("wins      "),
+                DefinitionStatus::Merged => self.paint.yellow("merged    "),
+                DefinitionStatus::Overridden => self.paint.dim("overridden"),
+            };
+            let written = match &definition.written {
+                Some(written) => in_brief(written),
+                None if definition.precedence.is_some() => "(does not have this key)".to_owned(),
+                None => String::new(),
+            };
+            let hosts = if is_shared && definitions.len() > 1 {
+                self.paint.dim(&format!("  on {}", host_list(&definition.hosts)))
+            } else {
+                String::new()
+            };
+            let location = if location_width == 0 {
+                String::new()
+            } else {
+                format!("{location:location_width$}  ")
+            };
+            self.line(
+                depth,
+                &format!("{status}  {location}{level:level_width$}  {written}{hosts}"),
+            );
+        }
+        if definitions.len() > count {
+            self.line(depth, &format!("and {} more definitions", definitions.len() - count));
+        }
+    }
+
+    fn task(&mut self, answer: &Answer<TaskUse>) {
+        self.paragraph();
+        let task = &answer.result;
+        for Viewpoint { task: name, place, item, .. } in &answer.seen_by {
+            let name = self.paint.bold(&line(name.as_deref().unwrap_or_default()));
+            self.line(0, &format!("{name} ({}){}", line(place), describe_item(item.as_deref())));
+        }
+        self.line(1, &self.paint.dim(&format!("on {}", host_list(&answer.hosts))));
+        let reason = line(task.reason.as_deref().unwrap_or_default());
+        match task.runs {
+            Runs::Yes => {}
+            Runs::No => self.line(1, &format!("{}: {reason}", self.paint.yellow("does not run"))),
+            Runs::Maybe => self.line(1, &format!("{}: {reason}", self.paint.yellow("may run"))),
+        }
+        self.line(1, &format!("{}:", line(&task.module)));
+        match &task.arguments {
+            Json::Object(arguments) => arguments.iter().for_each(|(name, value)| {
+                self.line(2, &format!("{}: {}", line(name), in_brief(value)));
+            }),
+            Json::Null => {}
+            hidden => self.line(2, &in_brief(hidden)),
+        }
+        if let Some(error) = &task.error {
+            self.line(1, &format!("{}: {}", self.paint.red("error"), line(error)));
+        }
+        self.variables(1, "variables:", &task.variables, task.truncated);
+        if let Some(content) = &task.content {
+            self.line(1, "content:");
+            content.lines().for_each(|text| self.line(2, &format!("| {}", line(text))));
+        }
+    }
+}
+
+fn host_list(hosts: &[String]) -> String {
+    names(&hosts.iter().map(String::as_str).collect::<Vec<_>>())
+}
+
+fn describe_viewpoint(viewpoint: &Viewpoint) -> String {
+    let place = line(&viewpoint.place);
+    match &viewpoint.task {
+        Some(task) => {
+            let item = describe_item(viewpoint.item.as_deref());
+            format!("in the task `{}` ({place}){item}", line(task))
+        }
+        None => format!("at the start of the play `{}` ({place})", line(&viewpoint.play)),
+    }
+}
+
+fn describe_item(label: Option<&str>) -> String {
+    label.map(|label| format!(", item {}", line(&shorten(label)))).unwrap_or_default()
+}
+
+fn location(definition: &Definition) -> String {
+    let file = line(definition.file.as_deref().unwrap_or_default());
+    definition.line.map_or_else(|| file.to_string(), |number| format!("{file}:{number}"))
+}
+
+fn level(definition: &Definition) -> String {
+    let mut text = definition.level.to_owned();
+    text.extend(definition.precedence.map(|number| format!(" ({number})")));
+    let group = definition.group.as_deref().filter(|_| !definition.level.ends_with("/all"));
+    text.extend(group.map(|group| format!(", group {}", line(group))));
+    text
+}
+
+/// Formats a value as JSON on one line, so that `"80"` differs from `80`. Placeholders are not
+/// quoted.
+fn on_one_line(value: &Json) -> String {
+    match value.as_str() {
+        Some(placeholder) if [COVER, GAP].contains(&placeholder) => placeholder.to_owned(),
+        _ => json(&value.to_string()).into_owned(),
+    }
+}
+
+fn in_brief(value: &Json) -> String {
+    shorten(&on_one_line(value))
+}
+
+fn in_full(value: &Json) -> String {
+    let text = on_one_line(value);
+    if text.chars().count() > MAX_INLINE_CHARS {
+        json(&format!("{value:#}")).into_owned()
+    } else {
+        text
+    }
+}
+
+fn shorten(text: &str) -> String {
+    match text.char_indices().nth(MAX_INLINE_CHARS) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text.to_owned(),
+    }
+}

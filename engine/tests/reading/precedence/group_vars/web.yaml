@@ -1,0 +1,16 @@
+up_to_7: level 7
+up_to_8: level 7
+up_to_9: level 7
+up_to_10: level 7
+up_to_11: level 7
+up_to_12: level 7
+up_to_13: level 7
+up_to_14: level 7
+up_to_15: level 7
+up_to_16: level 7
+up_to_17: level 7
+up_to_18: level 7
+up_to_19: level 7
+up_to_20: level 7
+up_to_21: level 7
+up_to_22: level 7

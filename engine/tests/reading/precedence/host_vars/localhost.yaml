@@ -1,0 +1,13 @@
+up_to_10: level 10
+up_to_11: level 10
+up_to_12: level 10
+up_to_13: level 10
+up_to_14: level 10
+up_to_15: level 10
+up_to_16: level 10
+up_to_17: level 10
+up_to_18: level 10
+up_to_19: level 10
+up_to_20: level 10
+up_to_21: level 10
+up_to_22: level 10

@@ -1,0 +1,17 @@
+up_to_6: level 6
+up_to_7: level 6
+up_to_8: level 6
+up_to_9: level 6
+up_to_10: level 6
+up_to_11: level 6
+up_to_12: level 6
+up_to_13: level 6
+up_to_14: level 6
+up_to_15: level 6
+up_to_16: level 6
+up_to_17: level 6
+up_to_18: level 6
+up_to_19: level 6
+up_to_20: level 6
+up_to_21: level 6
+up_to_22: level 6

@@ -1,0 +1,14 @@
+up_to_9: level 9
+up_to_10: level 9
+up_to_11: level 9
+up_to_12: level 9
+up_to_13: level 9
+up_to_14: level 9
+up_to_15: level 9
+up_to_16: level 9
+up_to_17: level 9
+up_to_18: level 9
+up_to_19: level 9
+up_to_20: level 9
+up_to_21: level 9
+up_to_22: level 9

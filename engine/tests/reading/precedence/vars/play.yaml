@@ -1,0 +1,9 @@
+up_to_14: level 14
+up_to_15: level 14
+up_to_16: level 14
+up_to_17: level 14
+up_to_18: level 14
+up_to_19: level 14
+up_to_20: level 14
+up_to_21: level 14
+up_to_22: level 14
