@@ -5,6 +5,7 @@ mod apply;
 mod bus;
 mod confirm;
 mod destroy;
+mod diff;
 mod exit;
 mod galaxy;
 mod inspection;
@@ -61,6 +62,7 @@ struct Cli {
 #[derive(Debug, Subcommand)]
 enum Command {
     Plan(plan::Plan),
+    Diff(diff::Diff),
     Apply(apply::Apply),
     Destroy(destroy::Destroy),
     Run(adhoc::RunTask),
@@ -96,6 +98,9 @@ enum Command {
         /// Output directory
         folder: std::path::PathBuf,
     },
+    /// Evaluate one revision in a sandbox, for `engine diff`
+    #[command(hide = true)]
+    Evaluate,
     /// Run the host-side agent, which executes modules and communicates over stdin and stdout
     #[command(hide = true)]
     Agent {
@@ -173,6 +178,8 @@ pub fn main() -> ExitCode {
     };
     let outcome = match cli.command {
         Command::Plan(command) => command.run(),
+        Command::Diff(command) => command.run(),
+        Command::Evaluate => diff::evaluate(),
         Command::Apply(command) => command.run(),
         Command::Destroy(command) => command.run(),
         Command::Run(command) => command.run(),

@@ -1,5 +1,6 @@
 //! `engine plan`: shows what would change.
 
+use super::diff::{Request, Revisions};
 use super::exit::CommandResult;
 use super::machines::{MachineScope, PendingMachineChanges};
 use super::rules::{self, EXIT_REJECTED, RuleOptions};
@@ -48,6 +49,12 @@ pub(super) struct Plan {
     /// Save the plan to a file; `engine apply FILE` then applies exactly this plan
     #[arg(short = 'o', long, value_name = "FILE")]
     out: Option<PathBuf>,
+    /// Separate the changes that the work tree makes to this git revision from drift
+    #[arg(long, value_name = "REVISION")]
+    base: Option<String>,
+    /// Save facts and the results of read-only tasks, without secrets, for `engine diff --snapshot`
+    #[arg(long, value_name = "FILE")]
+    record: Option<PathBuf>,
     #[command(flatten, next_help_heading = "Inventory and vault options")]
     hosts: InventoryOptions,
     #[command(flatten, next_help_heading = "Targeting options")]
@@ -151,6 +158,7 @@ pub(super) fn without_repeated_failures(plan: &plan::Plan) -> Option<plan::Plan>
 
 impl Plan {
     pub(super) fn run(&self) -> CommandResult {
+        let revisions = self.base.as_deref().map(Revisions::find).transpose()?;
         let mut session = Session::open(&self.hosts, &self.playbook, &self.connection, true)?;
         session.set_targets(&self.target.target)?;
         session.set_prune(self.prune.requested())?;
@@ -166,6 +174,7 @@ impl Plan {
         fingerprinter
             .iter()
             .for_each(|fingerprinter| session.set_fingerprinter(fingerprinter.clone()));
+        let recorder = (self.record.is_some() || revisions.is_some()).then(|| session.record());
         let ((plan, is_rejected), run) = run_plan(&session, &self.profile, |plan, extras| {
             let mut command = saved::recorded_command(
                 &session,
@@ -181,6 +190,29 @@ impl Plan {
             }
             let saved = saved::build_saved_plan(plan, command, &key);
             let mut annotations = rules::annotations_for(&session, &saved.plan);
+            let (inventory, _) = session.inventory_and_limit();
+            let vault = &inventory.reading.vault;
+            let snapshot = recorder.map(|recorder| recorder.finish(inventory, vault));
+            if let Some((path, snapshot)) = self.record.as_ref().zip(snapshot.as_ref()) {
+                snapshot.write(path)?;
+                eprint(&format!("Recorded {}.\n", legible::line(&snapshot.summary())));
+            }
+            if let Some(revisions) = &revisions {
+                let request =
+                    Request::new(&self.hosts, &self.playbook, &self.connection, vault.secrets());
+                // The plan is valid without the comparison, and all its changes are still shown.
+                match revisions.compare(request, snapshot.as_ref(), false) {
+                    Ok((comparison, _)) => {
+                        comparison.mark_drift(&saved.plan, &mut annotations);
+                        annotations.base = Some(revisions.base());
+                    }
+                    Err(errors) => errors.into_iter().for_each(|error| {
+                        let warning =
+                            error.note("drift is not separated from the commit's changes");
+                        eprint(&warning.render_warning(Paint::stderr().colour));
+                    }),
+                }
+            }
             self.rules.check(&session, &saved, &extras, &mut annotations)?;
             let brief = self.show.is_text().then(|| without_repeated_failures(&saved.plan));
             let brief = brief.flatten().map(|plan| Saved { plan, ..saved.clone() });

@@ -11,6 +11,7 @@ use plan::Plan;
 use plan::annotations::Annotations;
 use plan::rules::{ChangeClass, check_class, check_protection};
 use plan::saved::{Extras, Saved};
+use protocol::protection::Protection;
 use run::apply::Run;
 use run::rules::{HostRules, PROTECT, REQUIRE_PLAN};
 use std::collections::HashSet;
@@ -61,6 +62,17 @@ impl RuleOptions {
     ) -> Result<(), Vec<Diagnostic>> {
         let mut rules = InventoryRules::for_session(session);
         let protection_of = |host: &str| rules.of_host(host).map(|own| own.protection);
+        self.check_with(protection_of, saved, extras, annotations)
+    }
+
+    /// Like `check`, with each host's protected resources taken from `protection_of`.
+    pub(super) fn check_with(
+        &self,
+        protection_of: impl FnMut(&str) -> Result<Protection, Vec<Diagnostic>>,
+        saved: &Saved,
+        extras: &Extras,
+        annotations: &mut Annotations,
+    ) -> Result<(), Vec<Diagnostic>> {
         let verdict = check_protection(&saved.plan, PROTECT, protection_of)?;
         annotations.verdicts.extend((!verdict.passed).then_some(verdict));
         let unreported = extras.unreported.as_deref().unwrap_or_default();

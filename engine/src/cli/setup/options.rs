@@ -3,7 +3,7 @@
 use super::config::Config;
 use clap::Args;
 use language::diagnostic::Diagnostic;
-use language::vault::{Vault, Wanted};
+use language::vault::{Secret, Vault, Wanted};
 use report::profile::Profiler;
 use run::apply::Prune;
 use std::path::PathBuf;
@@ -11,7 +11,7 @@ use std::sync::Arc;
 use terminal::output::eprint;
 
 /// Options that select the inventory and its hosts.
-#[derive(Debug, Args, Clone)]
+#[derive(Debug, Args, Clone, Default)]
 pub(crate) struct InventoryOptions {
     /// Inventory source: a file, directory, script, directory with a Vagrantfile, or
     /// comma-separated list of hosts (repeatable)
@@ -43,6 +43,9 @@ pub(crate) struct VaultOptions {
     /// Prompt for the vault password
     #[arg(short = 'J', long = "ask-vault-pass", alias = "ask-vault-password")]
     pub(crate) ask: bool,
+    /// The passwords from a parent process. They replace all other sources.
+    #[arg(skip)]
+    pub(crate) received: Option<Vec<Secret>>,
 }
 
 impl VaultOptions {
@@ -78,8 +81,12 @@ impl VaultOptions {
     /// # Errors
     /// Fails if none of the named passwords can be read.
     pub(crate) fn open(&self, config: &Config) -> Result<Arc<Vault>, Vec<Diagnostic>> {
-        let (secrets, missing) =
-            language::vault::collect(&self.password_sources(config), &super::passwords::ask)?;
+        let (secrets, missing) = match &self.received {
+            Some(secrets) => (secrets.clone(), Vec::new()),
+            None => {
+                language::vault::collect(&self.password_sources(config), &super::passwords::ask)?
+            }
+        };
         for warning in missing {
             eprint(&warning.render_warning(terminal::paint::Paint::stderr().colour));
         }

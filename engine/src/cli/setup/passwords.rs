@@ -67,6 +67,10 @@ impl Passwords {
         options: &ConnectionOptions,
         config: &Config,
     ) -> std::result::Result<Passwords, Vec<Diagnostic>> {
+        // The configuration of an untrusted project must not choose files to read, or prompt.
+        if language::confinement::is_active() {
+            return Ok(Passwords { login: None, escalation: None });
+        }
         let asks = |given: bool, variable: &str, section: &str, key: &str| {
             given || config.flag(variable, section, key) == Some(true)
         };

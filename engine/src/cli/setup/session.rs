@@ -22,6 +22,7 @@ use report::listeners::Hearing;
 use run::apply::{
     CommandLine, Destroy, MoreSettings, Prune, ReviewedPlan, Run, Settings, Setup, TargetFilter,
 };
+use run::declarations::{Collector, SnapshotRecorder};
 use run::explain::Inspector;
 use run::graph::compile::Compiler;
 use run::graph::tags::Selection;
@@ -291,6 +292,21 @@ impl Session {
     pub(crate) fn disable_prompts(&mut self) {
         self.settings.prompts.ask = None;
         self.settings.prompts.warns = false;
+    }
+
+    /// Makes plans offline: they contact no host, and pass what tasks declare to `collector`.
+    pub(crate) fn set_offline(&mut self, collector: Arc<Collector>) {
+        self.more.offline = Some(collector);
+        self.options.cache = None;
+        // Every task may notify its handlers here, although an apply fails only after a change.
+        self.settings.error_on_missing_handler = false;
+        self.disable_ledger();
+        self.disable_prompts();
+    }
+
+    /// Makes plans record facts and the results of read-only tasks, and returns their recorder.
+    pub(crate) fn record(&mut self) -> Arc<SnapshotRecorder> {
+        self.more.recorder.get_or_insert_default().clone()
     }
 
     /// Makes runs fingerprint their changes, for saving a plan or applying a saved one.

@@ -1,0 +1,166 @@
+//! `engine diff`: compares what two revisions of a project declare, without contacting any host.
+//!
+//! The revisions are untrusted, so this process never parses them. It copies each to a temporary
+//! directory, has it evaluated by a sandboxed child process, and compares the results.
+
+mod comparison;
+mod evaluation;
+mod git;
+mod request;
+mod sandbox;
+mod tree;
+
+use super::exit::CommandResult;
+use super::plan::ShowOptions;
+use super::rules::{EXIT_REJECTED, RuleOptions};
+use super::saved;
+use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
+pub(super) use comparison::Revisions;
+pub(super) use evaluation::evaluate;
+use host::ledger::Commit;
+use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_PENDING};
+use language::vault::{Secret, Wanted};
+use plan::annotations::{self, Annotations};
+use plan::saved::{Command, Commits, Extras, Saved};
+pub(super) use request::Request;
+use run::declarations::Snapshot;
+use std::collections::HashSet;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use terminal::legible;
+use terminal::output::eprint;
+
+/// The value of the `format` field in JSON output. A diff is not a plan that can be applied.
+const FORMAT: &str = "engine-diff";
+
+/// Examples that `--help` prints after the options.
+const EXAMPLES: &str = "\
+Examples:
+  engine diff -i hosts.yaml --base origin/main     Show what this branch changes
+  engine plan -i hosts.yaml --record facts.json    Record facts, in a job that may reach the hosts
+  engine diff -i hosts.yaml --base origin/main --snapshot facts.json --format markdown";
+
+/// Show how the work tree changes what a git revision declares, without contacting any host.
+///
+/// Safe to run on an untrusted branch: nothing that the project names is executed or fetched, and it
+/// cannot read environment variables or files outside the repository. What depends on those, on
+/// secrets or on hosts is shown as unknown if it may have changed. As with `git diff`, only files that
+/// git tracks are compared.
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(super) struct Diff {
+    /// Git revision to compare the work tree with
+    #[arg(long, value_name = "REVISION")]
+    base: String,
+    /// Take facts and the results of read-only tasks from a file that `engine plan --record` wrote
+    #[arg(long, value_name = "FILE")]
+    snapshot: Option<PathBuf>,
+    /// Exit with code 2 if the revisions differ, and 0 if they do not
+    #[arg(long)]
+    detailed_exitcode: bool,
+    /// Also show context lines in diffs
+    #[arg(short = 'D', long)]
+    diff: bool,
+    #[command(flatten, next_help_heading = "Inventory and vault options")]
+    hosts: InventoryOptions,
+    #[command(flatten, next_help_heading = "Playbook options")]
+    playbook: PlaybookOptions,
+    #[command(flatten, next_help_heading = "Output options")]
+    show: ShowOptions,
+    #[command(flatten, next_help_heading = "Rule options")]
+    rules: RuleOptions,
+}
+
+impl Diff {
+    pub(super) fn run(&self) -> CommandResult {
+        let revisions = Revisions::find(&self.base)?;
+        let snapshot = self.snapshot.as_deref().map(Snapshot::read).transpose()?;
+        if let Some(snapshot) = &snapshot {
+            eprint(&format!("The snapshot has {}.\n", legible::line(&snapshot.summary())));
+        }
+        let secrets = self.read_passwords(revisions.root())?;
+        let request =
+            Request::new(&self.hosts, &self.playbook, &ConnectionOptions::default(), &secrets);
+        let (comparison, project) = revisions.compare(request, snapshot.as_ref(), true)?;
+        let has_differences = comparison.has_differences();
+        let command = Command {
+            inventory: project.sources,
+            playbooks: project.playbooks,
+            limit: self.hosts.limit.clone(),
+            tags: self.playbook.tags.clone(),
+            skip_tags: self.playbook.skip_tags.clone(),
+            ..Command::default()
+        };
+        let saved = Saved {
+            format: FORMAT.into(),
+            ..saved::build_saved_plan(comparison.plan, command, "")
+        };
+        // `git status` may run filters, so it is unknown whether the work tree is dirty.
+        let commit = revisions.head().map(|id| Commit::new(id, None));
+        let extras =
+            Extras { commits: Commits { commit, last_applied: Vec::new() }, ..Extras::default() };
+        let mut annotations = Annotations::default();
+        annotations.is_diff = true;
+        annotations.base = Some(revisions.base());
+        annotations.snapshot = snapshot.map(|snapshot| {
+            annotations::Snapshot::new(snapshot.made().to_owned(), snapshot.age_seconds())
+        });
+        let evaluated: HashSet<&str> = saved.plan.hosts().into_iter().collect();
+        for (group, mut hosts) in project.groups {
+            hosts.retain(|host| evaluated.contains(host.as_str()));
+            if !hosts.is_empty() {
+                annotations.groups.insert(group, hosts);
+            }
+        }
+        let protection_of = |host: &str| {
+            let found = project.protections.get(host).cloned().transpose();
+            found.map(Option::unwrap_or_default).map_err(|why| vec![Diagnostic::input(why)])
+        };
+        self.rules.check_with(protection_of, &saved, &extras, &mut annotations)?;
+        self.show.print(&saved, &extras, &annotations, self.diff, || None);
+        Ok(if annotations.is_rejected() {
+            EXIT_REJECTED
+        } else if saved.totals.failed > 0 {
+            EXIT_FAILED
+        } else if self.detailed_exitcode && has_differences {
+            EXIT_PENDING
+        } else {
+            EXIT_DONE
+        })
+    }
+
+    /// Reads the vault passwords that the command line names. Those that `ansible.cfg` or the
+    /// environment name are left alone, so that a branch never gets one by default.
+    fn read_passwords(&self, repository: &Path) -> Result<Vec<Secret>, Vec<Diagnostic>> {
+        let vault = &self.hosts.vault;
+        let mut wanted: Vec<Wanted> = vault.ids.iter().map(|id| Wanted::parse(id)).collect();
+        wanted.extend(vault.password_files.iter().map(Wanted::unnamed));
+        if let Some(script) = wanted.iter().find(|one| may_run_code_from(repository, &one.source)) {
+            let error = Diagnostic::input(format!(
+                "`engine diff` does not run `{}`, because the branch may have changed it",
+                script.source
+            ));
+            return Err(vec![
+                error.hint("pass a password file or script from outside the repository"),
+            ]);
+        }
+        wanted.extend(vault.ask.then(|| Wanted::unnamed("prompt")));
+        let (secrets, missing) = language::vault::collect(&wanted, &super::setup::passwords::ask)?;
+        if missing.is_empty() { Ok(secrets) } else { Err(missing) }
+    }
+}
+
+/// Returns true if a password source is an executable file that the repository contains or links to.
+fn may_run_code_from(repository: &Path, source: &str) -> bool {
+    let home = std::env::var_os("HOME").map(PathBuf::from).unwrap_or_default();
+    let path = source.strip_prefix("~/").map_or_else(|| source.into(), |rest| home.join(rest));
+    let is_executable = path.metadata().is_ok_and(|found| found.permissions().mode() & 0o111 != 0);
+    let is_inside =
+        |path: &Path| path.canonicalize().is_ok_and(|real| real.starts_with(repository));
+    let directory = Path::new(".").join(path.parent().unwrap_or(Path::new("")));
+    // `../password.sh` leaves the repository, but a link in the repository is under its control.
+    let passes_link = path.ancestors().any(|part| {
+        part.is_symlink() && is_inside(&Path::new(".").join(part.parent().unwrap_or(Path::new(""))))
+    });
+    is_executable && (is_inside(&path) || is_inside(&directory) || passes_link)
+}

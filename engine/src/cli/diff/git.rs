@@ -1,0 +1,217 @@
+//! Reads revisions with git's plumbing commands, which run no hooks and no filters.
+
+use super::tree::Tree;
+use std::collections::HashMap;
+use std::ffi::OsStr;
+use std::io::{self, BufRead, BufReader, Read, Write};
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+const EXECUTABLE_MODE: &str = "100755";
+const LINK_MODE: &str = "120000";
+const SUBMODULE_MODE: &str = "160000";
+
+/// How the stored content of a file starts if a filter provides the real one: Git LFS and git-crypt.
+const FILTERED_PREFIXES: [&[u8]; 2] = [b"version https://git-lfs", b"\0GITCRYPT\0"];
+
+/// A git work tree.
+pub(super) struct Repository {
+    pub(super) root: PathBuf,
+}
+
+/// A file of a commit or of the index.
+struct Entry {
+    mode: String,
+    object: String,
+    path: PathBuf,
+}
+
+impl Repository {
+    /// Returns the repository that contains a directory.
+    pub(super) fn around(directory: &Path) -> Option<Repository> {
+        let root = directory.ancestors().find(|ancestor| ancestor.join(".git").exists())?;
+        Some(Repository { root: root.to_owned() })
+    }
+
+    fn git(&self) -> Command {
+        let mut git = Command::new("git");
+        // A partial clone would otherwise fetch the objects that it lacks.
+        git.current_dir(&self.root).env("GIT_NO_LAZY_FETCH", "1").stdin(Stdio::null());
+        git.args([
+            "--no-optional-locks",
+            "-c",
+            "core.fsmonitor=false",
+            "-c",
+            "protocol.allow=never",
+        ]);
+        git
+    }
+
+    fn output(&self, arguments: &[&str]) -> io::Result<Vec<u8>> {
+        let output = self.git().args(arguments).output();
+        let output =
+            output.map_err(|error| io::Error::other(format!("cannot run git: {error}")))?;
+        if output.status.success() {
+            Ok(output.stdout)
+        } else {
+            Err(io::Error::other(String::from_utf8_lossy(&output.stderr).trim().to_owned()))
+        }
+    }
+
+    /// Returns the ID of the commit that a revision names.
+    pub(super) fn resolve(&self, revision: &str) -> io::Result<String> {
+        let commit = format!("{revision}^{{commit}}");
+        let id = self.output(&["rev-parse", "--verify", "--end-of-options", &commit])?;
+        Ok(String::from_utf8_lossy(&id).trim().to_owned())
+    }
+
+    /// Lists files. `object_column` says which word of a line is the object's ID.
+    fn entries(&self, arguments: &[&str], object_column: usize) -> io::Result<Vec<Entry>> {
+        let parse = |line: &[u8]| {
+            let tab = line.iter().position(|byte| *byte == b'\t')?;
+            let words: Vec<&str> = std::str::from_utf8(&line[..tab]).ok()?.split(' ').collect();
+            Some(Entry {
+                mode: (*words.first()?).to_owned(),
+                object: (*words.get(object_column)?).to_owned(),
+                path: OsStr::from_bytes(&line[tab + 1..]).into(),
+            })
+        };
+        Ok(self.output(arguments)?.split(|byte| *byte == 0).filter_map(parse).collect())
+    }
+
+    fn index(&self) -> io::Result<Vec<Entry>> {
+        let mut entries = self.entries(&["ls-files", "--stage", "-z"], 1)?;
+        // A file with a merge conflict is listed once for each side.
+        entries.dedup_by(|one, other| one.path == other.path);
+        Ok(entries)
+    }
+
+    /// Returns the untracked files, with a directory in place of its content if it has no tracked ones.
+    pub(super) fn untracked(&self, includes_ignored: bool) -> io::Result<Vec<PathBuf>> {
+        let mut arguments =
+            vec!["ls-files", "--others", "--directory", "--no-empty-directory", "-z"];
+        arguments.extend((!includes_ignored).then_some("--exclude-standard"));
+        let output = self.output(&arguments)?;
+        let paths = output.split(|byte| *byte == 0).filter(|path| !path.is_empty());
+        Ok(paths.map(|path| Path::new(OsStr::from_bytes(path)).components().collect()).collect())
+    }
+
+    fn submodule(&self, path: &Path) -> Option<Repository> {
+        let root = self.root.join(path);
+        root.join(".git").exists().then_some(Repository { root })
+    }
+
+    /// Copies the tracked files of the work tree to `prefix` in `tree`.
+    pub(super) fn export_work_tree(&self, prefix: &Path, tree: &mut Tree) -> io::Result<()> {
+        for Entry { mode, object, path } in self.index()? {
+            let (source, target) = (self.root.join(&path), prefix.join(&path));
+            // A file that has been deleted is not part of the revision.
+            let Ok(found) = source.symlink_metadata() else { continue };
+            if mode == SUBMODULE_MODE {
+                match self.submodule(&path) {
+                    Some(submodule) => submodule.export_work_tree(&target, tree)?,
+                    None => tree.add_missing_submodule(&target, &object),
+                }
+            } else if found.is_symlink() {
+                tree.add_link(&target, source.read_link()?);
+            } else if found.is_file() {
+                let is_executable = found.permissions().mode() & 0o100 != 0;
+                tree.add_file(&target, &std::fs::read(source)?, is_executable)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes the files of a commit to `prefix` in `tree`.
+    pub(super) fn export_commit(
+        &self,
+        commit: &str,
+        prefix: &Path,
+        tree: &mut Tree,
+    ) -> io::Result<()> {
+        let entries = self.entries(&["ls-tree", "-r", "-z", "--full-tree", commit], 2)?;
+        let staged: HashMap<PathBuf, String> =
+            self.index()?.into_iter().map(|entry| (entry.path, entry.object)).collect();
+        let mut git = self.git();
+        let mut child = git
+            .args(["cat-file", "--batch"])
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()?;
+        let (mut requests, responses) = child
+            .stdin
+            .take()
+            .zip(child.stdout.take())
+            .ok_or_else(|| io::Error::other("git has no pipes"))?;
+        let mut responses = BufReader::new(responses);
+        for Entry { mode, object, path } in entries {
+            let target = prefix.join(&path);
+            if mode == SUBMODULE_MODE {
+                self.export_submodule(&path, &object, &target, tree)?;
+                continue;
+            }
+            requests.write_all(format!("{object}\n").as_bytes())?;
+            let mut content = read_object(&mut responses, &path)?;
+            if mode == LINK_MODE {
+                tree.add_link(&target, OsStr::from_bytes(&content).into());
+                continue;
+            }
+            if staged.get(&path) == Some(&object) {
+                content = as_checked_out(content, &self.root.join(&path));
+            }
+            tree.add_file(&target, &content, mode == EXECUTABLE_MODE)?;
+        }
+        drop(requests);
+        child.wait().map(drop)
+    }
+
+    fn export_submodule(
+        &self,
+        path: &Path,
+        commit: &str,
+        target: &Path,
+        tree: &mut Tree,
+    ) -> io::Result<()> {
+        match self.submodule(path) {
+            Some(submodule) if submodule.resolve(commit).is_ok() => {
+                submodule.export_commit(commit, target, tree)
+            }
+            other => {
+                tree.add_missing_submodule(target, commit);
+                other.map_or(Ok(()), |submodule| submodule.export_work_tree(target, tree))
+            }
+        }
+    }
+}
+
+/// Reads one response of `git cat-file --batch`: `ID TYPE SIZE`, the content, and a newline.
+fn read_object(responses: &mut impl BufRead, path: &Path) -> io::Result<Vec<u8>> {
+    let mut header = String::new();
+    responses.read_line(&mut header)?;
+    let size: usize =
+        header.split_whitespace().nth(2).and_then(|size| size.parse().ok()).ok_or_else(|| {
+            io::Error::other(format!(
+                "the clone lacks the content of {}; clone without `--filter`",
+                path.display()
+            ))
+        })?;
+    let mut content = vec![0; size + 1];
+    Read::read_exact(responses, &mut content)?;
+    content.truncate(size);
+    Ok(content)
+}
+
+/// Returns the content of a file in the work tree if only its checkout has made it differ from the
+/// `stored` one, by a filter or by converting line endings. Otherwise returns `stored`.
+fn as_checked_out(stored: Vec<u8>, path: &Path) -> Vec<u8> {
+    let may_differ =
+        |found: std::fs::Metadata| found.is_file() && found.len() != stored.len() as u64;
+    if !path.symlink_metadata().is_ok_and(may_differ) {
+        return stored;
+    }
+    let Ok(own) = std::fs::read(path) else { return stored };
+    let is_filtered = FILTERED_PREFIXES.iter().any(|prefix| stored.starts_with(prefix));
+    if is_filtered || own.iter().filter(|byte| **byte != b'\r').eq(&stored) { own } else { stored }
+}

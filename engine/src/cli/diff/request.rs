@@ -1,0 +1,104 @@
+//! What the process that evaluates a revision receives from its parent, and returns to it.
+
+use crate::cli::setup::options::{
+    ConnectionOptions, InventoryOptions, PlaybookOptions, VaultOptions,
+};
+use indexmap::IndexMap;
+use language::vault::Secret;
+use protocol::protection::Protection;
+use serde::{Deserialize, Serialize};
+use std::collections::HashMap;
+use std::path::PathBuf;
+
+/// The options with which both revisions are evaluated. It is sent on standard input, because it may
+/// hold passwords.
+#[derive(Serialize, Deserialize)]
+pub(in crate::cli) struct Request {
+    pub(super) inventory: Vec<String>,
+    pub(super) limit: Option<String>,
+    pub(super) playbooks: Vec<PathBuf>,
+    pub(super) extra_vars: Vec<String>,
+    tags: Vec<String>,
+    skip_tags: Vec<String>,
+    start_at_task: Option<String>,
+    sensitive: Vec<String>,
+    user: Option<String>,
+    becomes: bool,
+    become_user: Option<String>,
+    connection: Option<String>,
+    /// The vault IDs and passwords.
+    passwords: Vec<(String, Vec<u8>)>,
+    pub(super) snapshot: Option<PathBuf>,
+    /// The only files and directories that the process may read.
+    pub(super) readable: Vec<PathBuf>,
+    /// The groups that a dynamic inventory may have hosts in.
+    pub(super) group_names: Vec<String>,
+}
+
+impl Request {
+    /// Takes the options that affect what a project declares.
+    pub(in crate::cli) fn new(
+        hosts: &InventoryOptions,
+        playbook: &PlaybookOptions,
+        connection: &ConnectionOptions,
+        secrets: &[Secret],
+    ) -> Request {
+        Request {
+            inventory: hosts.inventory.clone(),
+            limit: hosts.limit.clone(),
+            playbooks: playbook.playbooks.clone(),
+            extra_vars: playbook.extra_vars.clone(),
+            tags: playbook.tags.clone(),
+            skip_tags: playbook.skip_tags.clone(),
+            start_at_task: playbook.start_at_task.clone(),
+            sensitive: playbook.sensitive.clone(),
+            user: connection.user.clone(),
+            becomes: connection.becomes,
+            become_user: connection.become_user.clone(),
+            connection: connection.connection.clone(),
+            passwords: secrets.iter().map(|one| (one.id.clone(), one.password.clone())).collect(),
+            snapshot: None,
+            readable: Vec::new(),
+            group_names: Vec::new(),
+        }
+    }
+
+    pub(super) fn into_options(self) -> (InventoryOptions, PlaybookOptions, ConnectionOptions) {
+        let secrets = self.passwords.into_iter().map(|(id, password)| Secret { id, password });
+        let vault = VaultOptions { received: Some(secrets.collect()), ..VaultOptions::default() };
+        let hosts = InventoryOptions {
+            inventory: self.inventory,
+            limit: self.limit,
+            vault,
+            ..InventoryOptions::default()
+        };
+        let playbook = PlaybookOptions {
+            playbooks: self.playbooks,
+            extra_vars: self.extra_vars,
+            tags: self.tags,
+            skip_tags: self.skip_tags,
+            start_at_task: self.start_at_task,
+            sensitive: self.sensitive,
+            ..PlaybookOptions::default()
+        };
+        let connection = ConnectionOptions {
+            user: self.user,
+            becomes: self.becomes,
+            become_user: self.become_user,
+            connection: self.connection,
+            ..ConnectionOptions::default()
+        };
+        (hosts, playbook, connection)
+    }
+}
+
+/// What reports and rules need to know about a revision. It precedes the declarations, on one line.
+#[derive(Default, Serialize, Deserialize)]
+pub(in crate::cli) struct ProjectSummary {
+    pub(super) sources: Vec<String>,
+    pub(super) playbooks: Vec<PathBuf>,
+    /// The hosts of each group except `all`.
+    pub(super) groups: IndexMap<String, Vec<String>>,
+    /// What is protected on each host that has any protection, or why that cannot be read.
+    pub(super) protections: HashMap<String, Result<Protection, String>>,
+}
