@@ -30,6 +30,7 @@ pub(super) fn add_file_counts(changes: &mut [Change]) {
 
 /// Returns the number of entries below a directory that are not directories, and whether all of
 /// them were counted. Symlinks are not followed.
+#[expect(clippy::disallowed_methods, reason = "the count is of real files, not planned ones")]
 fn count_files(directory: &Path, deadline: Instant) -> (usize, bool) {
     let (mut count, mut is_complete) = (0, true);
     let mut pending: Vec<PathBuf> = vec![directory.to_owned()];
