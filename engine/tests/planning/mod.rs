@@ -4,6 +4,7 @@ mod barriers;
 mod checkmode;
 mod comment;
 mod covers;
+mod diff;
 mod legible;
 mod order;
 mod prediction;

@@ -2,6 +2,7 @@
 //! prints the ratios.
 
 mod connections;
+mod diff;
 mod earlier;
 mod explain;
 mod fleet;
@@ -47,6 +48,15 @@ struct Cli {
 enum Other {
     /// Measure the first connection to a new host over a slow link, up to the first task
     Contact,
+    /// Compare `engine diff` with a plan for as many simulated hosts
+    Diff {
+        /// Number of hosts
+        #[arg(long, default_value_t = 1000)]
+        hosts: usize,
+        /// Number of tasks
+        #[arg(long, default_value_t = 1000)]
+        tasks: usize,
+    },
     /// Compare with an earlier build of engine, on the standard tasks and a plan for 1,500 hosts
     Earlier {
         /// Binary of the earlier build
@@ -152,6 +162,7 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
     let rows = match &cli.other {
         None => usual::measure(cli.hosts, cli.rounds, &cli.against, &peers::installed()?),
         Some(Other::Contact) => contact::measure(cli.rounds),
+        Some(Other::Diff { hosts, tasks }) => diff::measure(*hosts, *tasks),
         Some(Other::Earlier { program }) => earlier::measure(program, cli.rounds),
         Some(Other::Inventory { hosts, program }) => {
             let program = program.clone().map_or_else(

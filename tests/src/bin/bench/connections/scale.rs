@@ -58,8 +58,13 @@ pub(crate) fn measure(hosts: usize) -> Result<Vec<Row>, Failure> {
 
 /// Writes the playbook and its template.
 pub(crate) fn playbook(folder: &Path) -> std::io::Result<()> {
+    write_playbook(folder, TASKS)
+}
+
+/// Like `playbook`, with this many tasks.
+pub(crate) fn write_playbook(folder: &Path, tasks: usize) -> std::io::Result<()> {
     let mut text = String::from("- hosts: all\n  gather_facts: false\n  tasks:\n");
-    for number in 0..TASKS {
+    for number in 0..tasks {
         let kind = KINDS[number % KINDS.len()].replace("NUMBER", &number.to_string());
         // Writing to a `String` cannot fail.
         let _ = writeln!(text, "    - name: Task {number}\n      {kind}");
@@ -73,15 +78,20 @@ pub(crate) fn playbook(folder: &Path) -> std::io::Result<()> {
 
 /// Runs a plan and returns its duration in seconds and its peak memory in KiB.
 pub(crate) fn plan(engine: &Path, folder: &Path) -> Result<(f64, f64), Failure> {
+    let socket = format!("ansible_host={}/fleet", folder.display());
+    time(engine, folder, &["plan", "-c", "socket", "-i", "hosts.yaml", "site.yaml", "-e", &socket])
+}
+
+/// Runs `engine` and returns its duration in seconds and the peak memory of its largest process in KiB.
+pub(crate) fn time(
+    engine: &Path,
+    folder: &Path,
+    arguments: &[&str],
+) -> Result<(f64, f64), Failure> {
     let said = folder.join("time");
     let mut command = Command::new("/usr/bin/time");
     command.args(["-f", "%M", "-o"]).arg(&said).arg(engine);
-    command.args(["plan", "-c", "socket", "-i", "hosts.yaml", "site.yaml", "-e"]);
-    command
-        .arg(format!("ansible_host={}/fleet", folder.display()))
-        .current_dir(folder)
-        .env("HOME", folder)
-        .stdin(Stdio::null());
+    command.args(arguments).current_dir(folder).env("HOME", folder).stdin(Stdio::null());
     let started = Instant::now();
     let output = command.output()?;
     let seconds = started.elapsed().as_secs_f64();

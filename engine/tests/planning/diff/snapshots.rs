@@ -1,0 +1,99 @@
+//! `engine plan --record`, and how a diff uses the snapshot.
+
+use super::{DIFF, changes, commit, edit, json, lines, playbook, repository, write_script};
+use std::os::unix::fs::PermissionsExt;
+
+const RECORD: &str = "plan -i hosts.yaml --record .snapshot.json";
+
+#[test]
+fn a_snapshot_makes_facts_and_read_only_results_known() {
+    let tasks = "
+    - stat: {path: /}
+      register: root
+    - copy: {dest: '{{ playbook_dir }}/.system', content: 'on {{ ansible_system }}'}
+    - file: {path: '{{ playbook_dir }}/.wanted', state: directory, mode: '0750'}
+      when: root.stat.isdir
+    - file: {path: '{{ playbook_dir }}/.skipped', state: directory, mode: '0750'}
+      when: not root.stat.isdir";
+    let project = repository(&[("site.yaml", &playbook(tasks))]);
+    let output = project.run(0, RECORD);
+    assert!(output.contains("results of setup (1), stat (1)"), "{output}");
+    edit(&project, "site.yaml", "ansible_system", "ansible_system | upper");
+    edit(&project, "site.yaml", "0750", "0700");
+    let without = changes(&project);
+    assert!(without.len() == 3 && without.iter().all(|line| line.contains(" ? ")), "{without:?}");
+
+    let report = json(&project, 0, &format!("{DIFF} --snapshot .snapshot.json"));
+    let root = project.path("").canonicalize().unwrap().display().to_string();
+    assert_eq!(
+        lines(&report),
+        [
+            format!("db-1 update file {root}/.system; content: on Linux -> on LINUX"),
+            format!("db-1 update directory {root}/.wanted; mode: 0750 -> 0700")
+        ]
+    );
+    assert!(report["snapshot"]["age_seconds"].is_u64(), "{report}");
+}
+
+#[test]
+fn a_query_that_the_snapshot_lacks_is_unknown() {
+    let tasks = "
+    - stat: {path: /}
+      register: found
+    - file: {path: '{{ playbook_dir }}/.wanted', state: directory}
+      when: found.stat.exists";
+    let project = repository(&[("site.yaml", &playbook(tasks))]);
+    project.run(0, RECORD);
+    edit(&project, "site.yaml", "{path: /}", "{path: /srv/other}");
+    let found = lines(&json(&project, 0, &format!("{DIFF} --snapshot .snapshot.json")));
+    assert!(found.len() == 1 && found[0].starts_with("db-1 ? directory"), "{found:?}");
+}
+
+#[test]
+fn a_snapshot_provides_the_hosts_of_a_dynamic_inventory() {
+    let tasks = " [file: {path: '{{ playbook_dir }}/.shop', state: directory, mode: '0750'}]";
+    let project = repository(&[("site.yaml", &playbook(tasks))]);
+    write_script(&project, "cloud.sh", r#"echo '{"db": ["db-7"], "_meta": {"hostvars": {}}}'"#);
+    commit(&project);
+    project.run(0, "plan -i cloud.sh -c local --record .snapshot.json");
+    edit(&project, "site.yaml", "0750", "0700");
+    let found = lines(&json(&project, 0, "diff -i cloud.sh --base HEAD --snapshot .snapshot.json"));
+    assert!(found.len() == 1 && found[0].starts_with("db-7 update directory"), "{found:?}");
+}
+
+#[test]
+fn a_snapshot_holds_no_secret() {
+    let tasks = "
+    - slurp: {src: '{{ playbook_dir }}/.on-host'}
+      register: content
+    - command: cat {{ playbook_dir }}/.on-host
+      check_mode: false
+      changed_when: false
+      register: output
+    - stat: {path: '{{ playbook_dir }}/.on-host'}
+      register: checksum
+    - stat: {path: '/srv/{{ token }}'}
+      register: by_secret
+    - stat: {path: /srv/hidden-by-no-log}
+      no_log: true
+      register: unlogged
+    - find: {paths: '{{ playbook_dir }}/.names'}
+      register: names";
+    let project = repository(&[("site.yaml", &playbook(tasks))]);
+    project.write(".password", "correct horse\n");
+    project.write(".on-host", "hidden-on-host");
+    project.write(".names/hidden-in-vault", "");
+    project.write("group_vars/db.yaml", "token: hidden-in-vault\n");
+    project.run(0, "vault encrypt --vault-password-file .password group_vars/db.yaml");
+    let arguments = format!("{RECORD} --vault-password-file .password");
+    project.run_with(0, &arguments, &[("JOB_TOKEN", "hidden-in-environment")]);
+    let snapshot = project.lines(".snapshot.json").join("\n");
+    assert!(snapshot.contains("ansible_system") && snapshot.contains("\"rc\": 0"), "{snapshot}");
+    let encoded = "aGlkZGVuLW9uLWhvc3Q";
+    let checksum = "60c0e10b1910085cca6b40451f64f1027d711c22";
+    for secret in ["hidden-", "correct horse", encoded, checksum] {
+        assert!(!snapshot.contains(secret), "{secret} in {snapshot}");
+    }
+    let mode = project.path(".snapshot.json").metadata().unwrap().permissions().mode();
+    assert_eq!(mode & 0o777, 0o600);
+}

@@ -1,0 +1,51 @@
+//! Compares `engine diff` with a plan for as many simulated hosts.
+
+use super::Failure;
+use super::connections::scale;
+use super::fleet;
+use super::report::{Goal, Row};
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+use tests::inventories;
+use tests::program::built;
+
+/// A diff evaluates two revisions.
+const MAX_PLANS: Goal = Goal::AtMost(2.0);
+const MAX_MEBIBYTES: Goal = Goal::AtMost(1024.0);
+
+pub(super) fn measure(hosts: usize, tasks: usize) -> Result<Vec<Row>, Failure> {
+    let temporary = tempfile::tempdir()?;
+    let (directory, engine) = (temporary.path(), built("engine"));
+    inventories::write(directory, hosts)?;
+    scale::write_playbook(directory, tasks)?;
+    git(directory, &["init", "--quiet"])?;
+    git(directory, &["add", "--all"])?;
+    git(directory, &["commit", "--quiet", "--message", "Base"])?;
+    // This changes every tenth task on every host.
+    let template = directory.join("service.j2");
+    fs::write(&template, fs::read_to_string(&template)? + "rack = {{ rack }}\n")?;
+    let arguments = ["diff", "-i", "hosts.yaml", "--base", "HEAD"];
+    let (seconds, memory) = scale::time(&engine, directory, &arguments)?;
+    fleet::listen(&directory.join("fleet"))?;
+    let (plan_seconds, plan_memory) = scale::plan(&engine, directory)?;
+    let size = format!("{tasks} tasks on {hosts} hosts");
+    let plan = Row::new(format!("plan, {size}")).figure("time", plan_seconds, "s", None).figure(
+        "memory",
+        plan_memory / 1024.0,
+        "MiB",
+        None,
+    );
+    let diff = Row::new(format!("diff, {size}"))
+        .figure("time", seconds, "s", None)
+        .figure("memory", memory / 1024.0, "MiB", Some(MAX_MEBIBYTES))
+        .figure("of a plan", seconds / plan_seconds, "x", Some(MAX_PLANS));
+    Ok(vec![plan, diff])
+}
+
+fn git(directory: &Path, arguments: &[&str]) -> Result<(), Failure> {
+    let mut command = Command::new("git");
+    command.args(["-c", "user.name=Bench", "-c", "user.email=bench@example.org"]).args(arguments);
+    let status = command.current_dir(directory).env("HOME", directory).status()?;
+    if status.success() { Ok(()) } else { Err(format!("git {arguments:?} failed").into()) }
+}
