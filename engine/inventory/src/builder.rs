@@ -2,7 +2,7 @@
 
 use super::origins::{Definition, Owner};
 use super::{
-    Group, GroupNames, Host, Inventory, Reading, Var, Vars, as_integer, host_names,
+    Group, GroupNames, Host, Inventory, ReadOptions, Var, Vars, as_integer, host_names,
     variable_location,
 };
 use language::diagnostic::Diagnostic;
@@ -38,7 +38,7 @@ pub(super) struct InventoryBuilder {
     pub(super) inventory: Inventory,
     pub(super) errors: Vec<Diagnostic>,
     /// Settings and passwords.
-    pub(super) reading: Reading,
+    pub(super) reading: ReadOptions,
     /// The source being read.
     pub(super) source: Option<PathBuf>,
 }

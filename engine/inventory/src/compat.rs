@@ -2,3 +2,5 @@
 //! compiling: do not use them here.
 
 mod methods;
+
+pub use crate::ReadOptions as Reading;

@@ -41,6 +41,9 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 pub use unreadable::UnreadableVars;
 
+#[doc(hidden)]
+pub use crate::compat::*;
+
 /// Names for the controller. They can be used as hosts even if the inventory does not list them.
 pub const LOCAL_NAMES: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
 
@@ -97,7 +100,7 @@ pub struct Inventory {
     /// Warnings produced while reading.
     pub warnings: Vec<Diagnostic>,
     /// The options that it was read with.
-    pub reading: Reading,
+    pub reading: ReadOptions,
     /// The `group_vars/` and `host_vars/` next to the sources, for groups and hosts that tasks add
     /// later.
     folders: Vec<VarsDirs>,
@@ -115,7 +118,7 @@ pub struct Inventory {
 
 /// Options for reading inventories, from the command line and `ansible.cfg`.
 #[derive(Debug, Clone, Default)]
-pub struct Reading {
+pub struct ReadOptions {
     /// Decrypts files.
     pub vault: Arc<Vault>,
     /// `hash_behaviour = merge`: dictionaries from several sources are merged.
@@ -225,7 +228,7 @@ impl Default for Inventory {
             ]),
             sources: Vec::new(),
             warnings: Vec::new(),
-            reading: Reading::default(),
+            reading: ReadOptions::default(),
             folders: Vec::new(),
             beside: Arc::default(),
             unreadable: UnreadableVars::default(),
@@ -286,14 +289,17 @@ impl Inventory {
     /// executable scripts, Vagrantfiles and comma-separated lists (`a,b,`). With no sources, only
     /// the implicit `localhost` is available.
     pub fn read(sources: &[String]) -> Result<Inventory, Vec<Diagnostic>> {
-        Inventory::read_with(sources, &Reading::default())
+        Inventory::read_with(sources, &ReadOptions::default())
     }
 
     /// Like [`Inventory::read`], with settings and passwords.
     ///
     /// # Errors
     /// As for [`Inventory::read`].
-    pub fn read_with(sources: &[String], reading: &Reading) -> Result<Inventory, Vec<Diagnostic>> {
+    pub fn read_with(
+        sources: &[String],
+        reading: &ReadOptions,
+    ) -> Result<Inventory, Vec<Diagnostic>> {
         let inventory = Inventory::read_deferring(sources, reading)?;
         if inventory.unreadable.is_empty() {
             Ok(inventory)

@@ -1,7 +1,7 @@
 //! Reads the options in an inventory plugin's configuration file. An option may be a template, as
 //! in `profile: "{{ lookup('env', 'AWS_PROFILE') }}"`.
 
-use crate::Reading;
+use crate::ReadOptions;
 use language::diagnostic::{Diagnostic, Result};
 use language::template::{Binding, Condition, Scope, Templates};
 use language::yaml::{Data, Node};
@@ -14,7 +14,7 @@ use std::sync::Arc;
 /// The options of one file.
 pub(super) struct Options<'a> {
     pub(super) file: &'a Node,
-    pub(super) reading: &'a Reading,
+    pub(super) reading: &'a ReadOptions,
     /// The process environment.
     pub(super) environment: Environment,
     pub(super) templates: Templates,
@@ -37,7 +37,7 @@ impl Scope for FixedScope {
 }
 
 impl<'a> Options<'a> {
-    pub(super) fn new(file: &'a Node, reading: &'a Reading) -> Options<'a> {
+    pub(super) fn new(file: &'a Node, reading: &'a ReadOptions) -> Options<'a> {
         let scope = Arc::new(FixedScope(reading.extra.clone()));
         Options {
             file,

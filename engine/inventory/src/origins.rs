@@ -1,7 +1,7 @@
 //! Finds where a host's inventory variables are defined, for `engine explain`.
 
 use super::files::VarsDirs;
-use super::{Inventory, PlaybookVars, Reading, Var, sources};
+use super::{Inventory, PlaybookVars, ReadOptions, Var, sources};
 use language::diagnostic::{Diagnostic, Result};
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
@@ -54,7 +54,7 @@ impl Inventory {
     /// The same as [`Inventory::read_deferring`].
     pub fn read_with_origins(
         sources: &[String],
-        reading: &Reading,
+        reading: &ReadOptions,
     ) -> Result<Inventory, Vec<Diagnostic>> {
         let empty = Inventory { inline_definitions: Some(Default::default()), ..Self::default() };
         sources::read(sources, reading, empty)

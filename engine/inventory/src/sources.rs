@@ -3,7 +3,7 @@
 
 use super::builder::InventoryBuilder;
 use super::formats::{ini, script, toml, vagrant, yaml};
-use super::{Inventory, Reading, files};
+use super::{Inventory, ReadOptions, files};
 use host::formats::python_regex::{Flags, Pattern};
 use language::diagnostic::{Diagnostic, Result};
 use language::source::{Place, Source};
@@ -25,7 +25,7 @@ const DEPTH_LIMIT: usize = 20;
 /// Reads all sources into an empty inventory, and reports all errors at once.
 pub(super) fn read(
     sources: &[String],
-    reading: &Reading,
+    reading: &ReadOptions,
     inventory: Inventory,
 ) -> Result<Inventory, Vec<Diagnostic>> {
     let mut draft =
@@ -168,7 +168,7 @@ fn folder(path: &Path, draft: &mut InventoryBuilder, depth: usize) {
 }
 
 /// Returns true if the configuration excludes files with this name.
-fn is_ignored(name: &str, reading: &Reading) -> bool {
+fn is_ignored(name: &str, reading: &ReadOptions) -> bool {
     let by_ending = match &reading.ignored_endings {
         Some(endings) => endings.iter().any(|ending| name.ends_with(ending)),
         None => DEFAULT_IGNORED_SUFFIXES.iter().any(|ending| name.ends_with(ending)),

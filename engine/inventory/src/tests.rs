@@ -617,7 +617,8 @@ fn dictionaries_from_several_sources_are_merged() {
         })
         .collect();
     let merged =
-        Inventory::read_with(&sources, &Reading { merge: true, ..Reading::default() }).unwrap();
+        Inventory::read_with(&sources, &ReadOptions { merge: true, ..ReadOptions::default() })
+            .unwrap();
     assert_eq!(
         vars(&merged, "h"),
         serde_json::json!({"d": {"a": 1, "b": 2, "deep": {"x": 1, "y": 2}}})

@@ -4,7 +4,7 @@
 //! incomplete must never be used, because a value of lower precedence would silently apply.
 
 use super::files::VarsDirs;
-use super::{Inventory, PlaybookVars, Reading, sources};
+use super::{Inventory, PlaybookVars, ReadOptions, sources};
 use indexmap::IndexMap;
 use language::diagnostic::{Diagnostic, Result};
 use language::vault::Vault;
@@ -59,7 +59,7 @@ impl Inventory {
     /// `require_variables` before using a host.
     pub fn read_deferring(
         sources: &[String],
-        reading: &Reading,
+        reading: &ReadOptions,
     ) -> Result<Inventory, Vec<Diagnostic>> {
         sources::read(sources, reading, Inventory::default())
     }

@@ -7,6 +7,7 @@ mod methods;
 
 pub(crate) mod files_checkout {
     pub use crate::files::checkout::CHECKOUT_PLACEHOLDER as HERE;
+    pub use crate::files::checkout::change_directory as go_to;
 }
 
 pub(crate) mod files_planned {
@@ -20,4 +21,12 @@ pub(crate) mod plugins_callbacks {
 
 pub(crate) mod printable {
     pub use crate::printable::write_unicode_escape as write_sign;
+}
+
+pub(crate) mod files_inputs {
+    pub use crate::files::inputs::recorded_digests as so_far;
+}
+
+pub(crate) mod files_trust {
+    pub use crate::files::trust::distrust_reason as doubt;
 }

@@ -5,6 +5,7 @@
 
 mod methods;
 
+pub use crate::UndeclaredResources as Left;
 pub use crate::fingerprint as seal;
 
 pub(crate) mod fingerprint {

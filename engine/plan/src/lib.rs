@@ -44,12 +44,12 @@ pub struct Plan {
     pub warnings: Vec<String>,
     /// Resources that remain on hosts although the project no longer declares them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub left: Vec<Left>,
+    pub left: Vec<UndeclaredResources>,
 }
 
 /// Resources that a project created and no longer declares.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Left {
+pub struct UndeclaredResources {
     /// The host.
     pub host: String,
     /// The resources as kind and name.

@@ -28,7 +28,7 @@ pub use agent::unreadable_ledger;
 pub use contents::Contents;
 pub use run_lock::LockingRun;
 pub use run_lock::ResumedRun;
-pub use run_lock::somebody;
+pub use run_lock::user_at_machine;
 pub use timings::{Step, Timing};
 
 #[doc(hidden)]

@@ -59,7 +59,7 @@ impl ResumedRun {
 }
 
 /// Returns the current user and machine as `user@machine`.
-pub fn somebody() -> String {
+pub fn user_at_machine() -> String {
     let user = ["USER", "LOGNAME"]
         .iter()
         .find_map(|name| std::env::var(name).ok())

@@ -86,15 +86,15 @@ fn post_json(url: &str, body: &Json, agent: &str, validate_certs: bool) -> Resul
 }
 
 /// Emits job events for runs that do not use the Ansible-style output.
-pub struct Hearing {
+pub struct JobEventEmitter {
     events: super::ansible::JobEvents,
     started_tasks: Mutex<HashSet<u32>>,
 }
 
-impl Hearing {
+impl JobEventEmitter {
     /// Creates an observer that forwards the run's events to `events` without printing anything.
-    pub fn new(events: super::ansible::JobEvents) -> Hearing {
-        Hearing { events, started_tasks: Mutex::default() }
+    pub fn new(events: super::ansible::JobEvents) -> JobEventEmitter {
+        JobEventEmitter { events, started_tasks: Mutex::default() }
     }
 
     /// Emits the final `playbook_on_stats` event with the counts per host.
@@ -103,7 +103,7 @@ impl Hearing {
     }
 }
 
-impl Observer for Hearing {
+impl Observer for JobEventEmitter {
     fn observe(&self, event: &Event) {
         let event = &crate::escaped_events::escape_event(event);
         if matches!(event, Event::PlayStarted { .. }) {

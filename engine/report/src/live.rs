@@ -281,7 +281,7 @@ impl Live {
 
     /// Prints the result lines that still wait for other hosts, and clears the shared progress
     /// line.
-    pub fn tell_rest(&self) {
+    pub fn flush_pending_lines(&self) {
         let mut state = lock(&self.state);
         let left = state.tally.end();
         state.progress.finish();
@@ -292,7 +292,7 @@ impl Live {
     /// Prints pending result lines, then returns the report of all failures with their causes and
     /// last output. Hosts that failed alike are grouped.
     pub fn failures(&self) -> String {
-        self.tell_rest();
+        self.flush_pending_lines();
         let failures = lock(&self.state).failures.clone();
         ending::failures(failures, self.paint)
     }

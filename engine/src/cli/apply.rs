@@ -17,7 +17,7 @@ use language::diagnostic::{
     Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, EXIT_STALE, EXIT_UNREACHABLE, Kind,
 };
 use language::files::checkout;
-use language::files::trust::doubt;
+use language::files::trust::distrust_reason;
 use plan::Recorder;
 use plan::annotations::Annotations;
 use plan::compare::{Deviation, Guard};
@@ -336,7 +336,7 @@ impl Apply {
                 ))]);
             }
         }
-        if let Some(trust_problem) = doubt(path)
+        if let Some(trust_problem) = distrust_reason(path)
             && !ask_confirmation(&format!(
                 "{trust_problem}, and it determines which changes are made. Trust it as the reviewed plan?"
             ))
@@ -393,7 +393,7 @@ impl Apply {
         }
         // Mark the plan as applied before making any change, so that it cannot be reused whatever
         // the outcome.
-        let applied_by = Some(remote::somebody());
+        let applied_by = Some(remote::user_at_machine());
         let applied_plan =
             Saved { applied: Some(plan::saved::now()), applied_by, digest: None, ..saved };
         applied_plan
@@ -466,7 +466,7 @@ impl Apply {
             if consent == Consent::Unconfirmed {
                 run.hold_to_unreviewed(guard.clone());
             } else {
-                run.hold_to(guard.clone());
+                run.restrict_to_plan(guard.clone());
             }
         }
         stale.iter().for_each(|host| run.progress.leave(host, HostExit::Stale));
@@ -488,12 +488,12 @@ impl Apply {
             watch.abort();
             outcome
         });
-        live.tell_rest();
+        live.flush_pending_lines();
         if self.diff {
             print(&text::changes(&recorder.plan(), Paint::stdout()));
         }
         if let Some(unnecessary_tasks) =
-            guard.as_ref().and_then(|guard| settled::told(guard.saved(), &recorder.plan()))
+            guard.as_ref().and_then(|guard| settled::summary_line(guard.saved(), &recorder.plan()))
         {
             eprint(&format!("{unnecessary_tasks}\n"));
         }
@@ -591,9 +591,9 @@ pub(super) async fn run_apply(
         run.prune().await;
     }
     // Check even if the run was interrupted: the task that restores login access may not have run.
-    let access_check = run.see_to_access().await;
+    let access_check = run.verify_login_access().await;
     run.forget_on_bus().await;
-    run.write_down(outcome.is_ok() && access_check.is_ok() && run.ended_well()).await;
+    run.record_run_end(outcome.is_ok() && access_check.is_ok() && run.completed_all_work()).await;
     run.finish_recognising(pending.unwrap_or_default()).await;
     run.close().await;
     outcome.and(access_check)
@@ -675,7 +675,7 @@ fn final_summary(run: &Run, live: &Live) -> String {
         }
         false => "The same command with `--resume` continues from there.\n",
     };
-    let left = report::plan::leftovers::told(&run.left())
+    let left = report::plan::leftovers::undeclared_message(&run.undeclared_resources())
         .map(|left| format!("{}\n", terminal::legible::line(&left)))
         .unwrap_or_default();
     format!("{}{left}{undone}{hint_text}", live.finish(&counts))

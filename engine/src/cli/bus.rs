@@ -9,7 +9,7 @@ use language::diagnostic::EXIT_DONE;
 use std::path::PathBuf;
 use terminal::output::{eprint, print};
 use transport::bus::{
-    BusAddress, BusFolder, Reach, WorkerOptions, checked_name, permissions, serve,
+    BusAddress, BusFolder, ServedHosts, WorkerOptions, checked_name, permissions, serve,
 };
 
 /// Run a worker that connects to hosts on behalf of controllers.
@@ -68,12 +68,12 @@ enum BusCommand {
 
 impl Worker {
     pub(super) fn run(self) -> CommandResult {
-        run_worker(self.place, Reach::Site(self.site))
+        run_worker(self.place, ServedHosts::Site(self.site))
     }
 }
 
 /// Runs a worker on the message bus for the hosts that `reach` describes, until it is terminated.
-pub(super) fn run_worker(place: BusOptions, reach: Reach) -> CommandResult {
+pub(super) fn run_worker(place: BusOptions, reach: ServedHosts) -> CommandResult {
     let address = BusAddress { servers: place.servers, folder: BusFolder::new(place.folder) };
     let name = place.name.unwrap_or_else(local_hostname);
     let ready = {

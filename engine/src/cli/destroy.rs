@@ -229,7 +229,7 @@ fn show_plan(session: &Session, scope: &Scope) -> Result<HostPlan, Vec<Diagnosti
         run.remotes.close().await;
         outcome
     })?;
-    live.tell_rest();
+    live.flush_pending_lines();
     let plan = recorder.take_plan();
     if !plan.hosts().is_empty() {
         let brief = without_repeated_failures(&plan);

@@ -33,7 +33,7 @@ use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INPUT, Kind};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use terminal::output::print;
-use transport::bus::Reach;
+use transport::bus::ServedHosts;
 
 const EXIT_CODES: &str = "\
 Exit codes:
@@ -210,7 +210,7 @@ pub fn main() -> ExitCode {
             Ok(EXIT_DONE)
         }
         Command::Agent { bus: Some(servers), bus_folder: folder, name, .. } => {
-            bus::run_worker(bus::BusOptions { servers, folder, name }, Reach::ThisHost)
+            bus::run_worker(bus::BusOptions { servers, folder, name }, ServedHosts::ThisHost)
         }
         Command::Man { folder } => match clap_mangen::generate_to(Cli::command(), &folder) {
             Ok(()) => Ok(EXIT_DONE),

@@ -282,13 +282,13 @@ pub(super) fn run_plan<T>(
         if outcome.is_ok() {
             run.recognise().await;
             run.prune().await;
-            run.foresee_access().await;
+            run.warn_about_lockouts().await;
         }
         run.remotes.close().await;
         outcome
     });
-    recorder.contests().into_iter().for_each(|conflict| run.warn(conflict));
-    let plan = plan::Plan { left: run.left(), ..recorder.take_plan() };
+    recorder.conflict_warnings().into_iter().for_each(|conflict| run.warn(conflict));
+    let plan = plan::Plan { left: run.undeclared_resources(), ..recorder.take_plan() };
     let commits = Commits { commit: run.commit.get(), last_applied: run.last_commits() };
     let shown = outcome.and_then(|()| {
         show(plan, Extras { unreported: Some(recorder.take_unreported()), whole: false, commits })

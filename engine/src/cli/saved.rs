@@ -101,7 +101,7 @@ pub(super) fn build_saved_plan(plan: plan::Plan, command: Command, key: &str) ->
         applied_by: None,
         key: key.into(),
         command,
-        inputs: inputs::so_far(),
+        inputs: inputs::recorded_digests(),
         totals: plan.totals(),
         plan,
         digest: None,
@@ -266,7 +266,7 @@ pub(super) fn load_and_validate(
     session.set_targets(&saved.command.target)?;
     session.set_prune(PruneOptions::from_saved(&saved.command).requested())?;
     let (plan, run) = run_plan(&session, &ProfileOptions::default(), |plan, _| Ok(plan))?;
-    let new = saved.new_inputs(&inputs::so_far());
+    let new = saved.new_inputs(&inputs::recorded_digests());
     if !new.is_empty() {
         let error =
             new.into_iter().fold(stale("is stale: it now has additional inputs"), Diagnostic::note);
@@ -291,7 +291,7 @@ pub(super) fn load_and_validate(
     if !deviating.is_empty() && !resumes {
         // The hosts may deviate because another copy of this plan has already been applied.
         runtime()?.block_on(async {
-            let refused = run.refuse_again(&reviewed, planned.hosts().into_iter()).await;
+            let refused = run.require_unapplied_plan(&reviewed, planned.hosts().into_iter()).await;
             run.remotes.close().await;
             refused
         })?;
@@ -342,7 +342,7 @@ fn enter_plan_directory(path: &Path, command: &Command) {
     if let Some(base) =
         roots.flatten().map(|root| root.join(&folder)).find(|base| base.join(playbook).exists())
     {
-        checkout::go_to(&base);
+        checkout::change_directory(&base);
     }
 }
 

@@ -13,3 +13,7 @@ pub use crate::container::ContainerConnection as Inside;
 pub(crate) mod container {
     pub use crate::container::{ContainerConnection as Inside, ContainerVariables as Told};
 }
+
+pub(crate) mod bus {
+    pub use crate::bus::ServedHosts as Reach;
+}

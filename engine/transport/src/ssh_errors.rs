@@ -113,7 +113,9 @@ pub(crate) fn unreachable(host: &str, ssh: &Ssh, stderr_text: &str) -> Diagnosti
         let hint = "start it with `engine machines up`";
         // Ansible's output formats have no place for hints.
         let message = format!("{summary}; {hint}");
-        return Diagnostic::new(Kind::Unreachable, summary).said(message).hint(hint);
+        return Diagnostic::new(Kind::Unreachable, summary)
+            .with_ansible_message(message)
+            .hint(hint);
     }
     let address = match ssh.port {
         Some(port) => format!("{} port {port}", ssh.address),

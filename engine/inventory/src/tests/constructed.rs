@@ -43,11 +43,11 @@ fn computed_inventories() {
             .summary
             .starts_with("Invalid group name format")
     );
-    let lenient = Reading { lenient: true, ..Reading::default() };
+    let lenient = ReadOptions { lenient: true, ..ReadOptions::default() };
     let inventory = Inventory::read_with(&[hosts, wrong.clone()], &lenient).unwrap();
     assert_eq!((inventory.hosts.len(), inventory.warnings.len()), (2, 2));
     let broken = file("d.yaml", "plugin: generator\nlayers: {}\n");
-    assert!(Inventory::read_with(&[broken], &Reading { needs_one: true, ..lenient }).is_err());
+    assert!(Inventory::read_with(&[broken], &ReadOptions { needs_one: true, ..lenient }).is_err());
     let generated = file(
         "g.yaml",
         "plugin: generator\nhosts:\n  name: '{{ a }}-{{ b }}'\n  parents: [{name: 'g_{{ a }}', vars: {letter: '{{ a }}', deep: {x: '{{ a }}'}}, \

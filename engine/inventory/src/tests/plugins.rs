@@ -133,7 +133,7 @@ fn responses_are_cached_if_configured() {
         0,
         "others cannot read it"
     );
-    let fresh = Reading { fresh: true, ..Reading::default() };
+    let fresh = ReadOptions { fresh: true, ..ReadOptions::default() };
     Inventory::read_with(&[file], &fresh).unwrap();
     assert_eq!(asked.lock().unwrap().len(), 2);
 }

@@ -16,7 +16,7 @@ static INITIAL_DIR: OnceLock<PathBuf> = OnceLock::new();
 
 /// Changes the working directory and remembers the original one, against which `typed` resolves the
 /// user's paths. A failure is ignored.
-pub fn go_to(folder: &Path) {
+pub fn change_directory(folder: &Path) {
     let started = std::env::current_dir().unwrap_or_default();
     // If this fails, a later error reports the missing files.
     if std::env::set_current_dir(folder).is_ok() {

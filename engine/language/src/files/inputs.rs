@@ -11,6 +11,9 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::{fs, io};
 
+#[doc(hidden)]
+pub use crate::compat::files_inputs::*;
+
 /// Content digests, keyed by path.
 pub type Inputs = BTreeMap<PathBuf, String>;
 
@@ -53,7 +56,7 @@ pub fn note(path: &Path, digest: String) {
 
 /// Returns the digests of the files read so far, by path. Pipes are omitted because they cannot be
 /// reread.
-pub fn so_far() -> Inputs {
+pub fn recorded_digests() -> Inputs {
     let read = INPUTS.lock().unwrap_or_else(PoisonError::into_inner);
     let regular_files = read.iter().filter(|(path, _)| path.is_file());
     // Prefer relative paths, because the plan may be applied in another checkout.

@@ -4,9 +4,12 @@ use crate::diagnostic::Diagnostic;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
+#[doc(hidden)]
+pub use crate::compat::files_trust::*;
+
 /// Returns why a file is untrusted: another user owns it or can write to it. Returns `None` if it
 /// is safe, missing or not a regular file.
-pub fn doubt(path: &Path) -> Option<String> {
+pub fn distrust_reason(path: &Path) -> Option<String> {
     let shown = path.display();
     let link = std::fs::symlink_metadata(path).ok()?;
     let file = std::fs::metadata(path).ok()?;

@@ -35,7 +35,7 @@ fn hash_and_size_with(path: &Path, cache: Option<&Path>) -> io::Result<(String, 
         .map(|(cache, name)| cache.join(name));
     let cached = entry
         .as_ref()
-        .filter(|entry| trust::doubt(entry).is_none())
+        .filter(|entry| trust::distrust_reason(entry).is_none())
         .and_then(|entry| fs::read_to_string(entry).ok());
     let is_sha256 =
         |hash: &&str| hash.len() == 64 && hash.bytes().all(|digit| digit.is_ascii_hexdigit());

@@ -202,7 +202,7 @@ fn is_same_build(agent: &Path) -> bool {
     let owner = |path: &Path| path.metadata().map(|metadata| metadata.uid()).ok();
     // The program's owner is trusted, since that user could replace the program itself.
     let is_trusted = owner(agent) == owner(Path::new("/proc/self/exe"))
-        || language::files::trust::doubt(agent).is_none();
+        || language::files::trust::distrust_reason(agent).is_none();
     let build_id = || Command::new(agent).arg("--build-id").stdin(Stdio::null()).output();
     agent.is_absolute()
         && is_trusted

@@ -77,7 +77,7 @@ impl Notices {
             .collect();
         json!({
             "playbook": string_field(data, "playbook"), "status": run_status(data), "started": self.started, "ended": plan::saved::now(),
-            "user": remote::somebody(), "hosts": hosts, "failures": failures,
+            "user": remote::user_at_machine(), "hosts": hosts, "failures": failures,
         })
     }
 

@@ -7,7 +7,7 @@
 use super::overview::Overview;
 use plan::event::Status;
 use plan::rules::Verdict;
-use plan::{Left, Plan, PlannedChange, Row};
+use plan::{Plan, PlannedChange, Row, UndeclaredResources};
 use protocol::change::Action;
 use std::fmt::Write;
 use terminal::legible::xml;
@@ -57,7 +57,7 @@ pub fn render_overview(overview: &Overview<'_>) -> String {
     out
 }
 
-fn write_undeclared(out: &mut String, all: &[Left]) {
+fn write_undeclared(out: &mut String, all: &[UndeclaredResources]) {
     let (name, tests) = ("no longer declared", all.len());
     let _ = writeln!(
         out,
@@ -103,7 +103,7 @@ fn testcase_body(row: &Row) -> String {
         return "<skipped/>".into();
     }
     let mut output_lines: Vec<String> = row.changes.iter().map(describe_change).collect();
-    if row.is_forgiven() {
+    if row.is_tolerated_failure() {
         output_lines.insert(0, reason.clone());
     }
     if row.is_unknown() {

@@ -1,14 +1,14 @@
 //! Summarises the resources that remain on hosts but are no longer declared.
 
 use indexmap::IndexSet;
-use plan::Left;
+use plan::UndeclaredResources;
 
 /// The maximum number of resources listed by name.
 const MAX_LISTED_RESOURCES: usize = 5;
 
 /// Returns a message about undeclared resources that remain on hosts, with a hint to use `--prune`;
 /// `None` if there are none. The text is not escaped.
-pub fn told(left: &[Left]) -> Option<String> {
+pub fn undeclared_message(left: &[UndeclaredResources]) -> Option<String> {
     // Two tasks may have declared the same resource.
     let count: usize =
         left.iter().map(|left| left.resources.iter().collect::<IndexSet<_>>().len()).sum();

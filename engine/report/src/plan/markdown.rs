@@ -144,7 +144,7 @@ fn render_task(
 ) -> Vec<String> {
     let (mut pieces, mut out) = (Vec::new(), String::new());
     let reason = row.reason.as_deref().unwrap_or_default();
-    if row.failed || row.is_forgiven() && !reason.is_empty() {
+    if row.failed || row.is_tolerated_failure() && !reason.is_empty() {
         let what = if row.failed { "failed" } else { "failed, and the playbook continues" };
         let _ = write!(out, "- **{what}** {}\n{}", words(&task.module), fenced("", reason));
     }
@@ -213,7 +213,7 @@ fn write_resource(
     suffix: &str,
 ) {
     let (mut short, mut long, mut texts) = (Vec::new(), String::new(), String::new());
-    for field in change.telling() {
+    for field in change.notable_fields() {
         if let Some(text) = outline::changed_lines(field) {
             texts.push_str(&fenced("diff", &text));
             continue;
@@ -238,7 +238,7 @@ fn write_resource(
     };
     let script = script.unwrap_or_default();
     let short = if short.is_empty() { String::new() } else { format!(": {}", short.join(", ")) };
-    let caveat = change.doubt().map(|caveat| format!(" ({caveat})")).unwrap_or_default();
+    let caveat = change.uncertainty_note().map(|caveat| format!(" ({caveat})")).unwrap_or_default();
     let note =
         outline.footnote_mark(change).map(|note| format!(" {}", words(&note))).unwrap_or_default();
     let _ = write!(

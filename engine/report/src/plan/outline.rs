@@ -217,7 +217,7 @@ impl<'a> Outline<'a> {
         for (number, play) in self.plan.plays.iter().enumerate() {
             for (at, task) in play.tasks.iter().enumerate() {
                 let Some(row) = task.hosts.get(host) else { continue };
-                if !(row.says_anything() || row.is_forgiven() && row.reason.is_some()) {
+                if !(row.is_worth_showing() || row.is_tolerated_failure() && row.reason.is_some()) {
                     continue;
                 }
                 let Some(shown) =

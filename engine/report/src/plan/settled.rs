@@ -11,7 +11,7 @@ const MAX_LISTED_TASKS: usize = 5;
 
 /// Returns a line naming the tasks whose tentatively planned changes proved unnecessary in the
 /// apply, as when a package starts its own service. Returns `None` if there are none.
-pub fn told(planned: &Plan, done: &Plan) -> Option<String> {
+pub fn summary_line(planned: &Plan, done: &Plan) -> Option<String> {
     fn tasks(plan: &Plan) -> impl Iterator<Item = &PlannedTask> {
         plan.plays.iter().flat_map(|play| &play.tasks)
     }
@@ -69,9 +69,9 @@ mod tests {
         let planned = plan(&[("1", true), ("2", true), ("3", false)]);
         let done = plan(&[("1", false), ("2", true), ("3", false)]);
         assert_eq!(
-            told(&planned, &done).unwrap(),
+            summary_line(&planned, &done).unwrap(),
             "Already as declared when their turn came: task 1"
         );
-        assert_eq!(told(&planned, &planned), None);
+        assert_eq!(summary_line(&planned, &planned), None);
     }
 }

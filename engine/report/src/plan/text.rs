@@ -71,7 +71,8 @@ pub fn render_overview(overview: &Overview<'_>, style: Style) -> String {
         write_prose(&mut out, &format!("  {}\n", paint.dim(&legible::line(&rule))));
     }
     write_prose(&mut out, &overview.title());
-    if let Some(left) = super::leftovers::told(&plan.left).filter(|_| !overview.annotations.is_diff)
+    if let Some(left) =
+        super::leftovers::undeclared_message(&plan.left).filter(|_| !overview.annotations.is_diff)
     {
         write_prose(&mut out, &legible::line(&left));
     }
@@ -299,7 +300,7 @@ fn render_task<'a>(
         pending_comment,
     };
     // For an ignored or rescued failure, the changes made before it follow below.
-    if row.failed || row.is_forgiven() && row.reason.is_some() {
+    if row.failed || row.is_tolerated_failure() && row.reason.is_some() {
         writer.write_failure(&task.module);
     }
     if row.failed {
@@ -408,7 +409,7 @@ impl Writer<'_> {
         let runs = change.action == Action::Run
             && matches!(change.kind.as_str(), "command" | "module")
             && !self.row.is_unknown();
-        let caveat = change.doubt().map(|caveat| format!("({caveat})"));
+        let caveat = change.uncertainty_note().map(|caveat| format!("({caveat})"));
         runs.then(|| "(will run)".to_owned())
             .into_iter()
             .chain(caveat)

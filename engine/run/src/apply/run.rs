@@ -210,7 +210,7 @@ impl Run {
     }
 
     /// Restricts the run to the changes in a saved plan.
-    pub fn hold_to(&self, plan: Arc<Guard>) {
+    pub fn restrict_to_plan(&self, plan: Arc<Guard>) {
         // A run applies one plan, so this is set once.
         let _ = self.reviewed_plan.set(plan);
     }

@@ -5,7 +5,7 @@ use crate::graph::dependencies::Dependencies;
 use crate::graph::{Section, Step};
 use crate::vars::{ExpectedEffects, Fleet, HostScope, PendingView, UncertainNames};
 use language::diagnostic::Diagnostic;
-use plan::Left;
+use plan::UndeclaredResources;
 use protocol::value::Map;
 use std::sync::Arc;
 
@@ -142,7 +142,7 @@ impl Run {
     }
 
     /// Alias for `undeclared_resources`.
-    pub fn left(&self) -> Vec<Left> {
+    pub fn left(&self) -> Vec<UndeclaredResources> {
         self.undeclared_resources()
     }
 

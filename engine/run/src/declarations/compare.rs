@@ -7,7 +7,7 @@ use super::spool::Reader;
 use super::{Declaration, Nature};
 use indexmap::{IndexMap, IndexSet};
 use plan::event::{Changed, Status};
-use plan::{Left, Plan, PlannedChange, PlannedPlay, PlannedTask, Row};
+use plan::{Plan, PlannedChange, PlannedPlay, PlannedTask, Row, UndeclaredResources};
 use protocol::change::Action;
 pub(crate) use resource::{BECOME_USER, listed};
 use resource::{Difference, Verdict};
@@ -69,7 +69,7 @@ pub fn compare(base: File, head: File, directories: (&str, &str)) -> io::Result<
         let resources: IndexSet<String> = removed.iter().map(|old| describe_removed(old)).collect();
         if !resources.is_empty() {
             let resources = resources.into_iter().collect();
-            comparison.plan.left.push(Left { host: host.clone(), resources });
+            comparison.plan.left.push(UndeclaredResources { host: host.clone(), resources });
         }
     }
     tasks.sort_by(|_, (one, _), _, (other, _)| one.cmp(other));

@@ -16,7 +16,7 @@ use language::template::{Binding, Templates};
 use language::yaml::Node;
 use playbook::{Task, Vars};
 use protocol::change::Named;
-use protocol::value::{COVER, Value};
+use protocol::value::{SECRET_PLACEHOLDER, Value};
 use std::collections::{BTreeSet, HashSet};
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -382,7 +382,7 @@ impl Inspector {
             self.request_facts(visit.scope, &other_hosts);
         }
         let is_hidden = visit.scope.hidden;
-        let masked = |text: String| if is_hidden { COVER.to_owned() } else { text };
+        let masked = |text: String| if is_hidden { SECRET_PLACEHOLDER.to_owned() } else { text };
         let arguments =
             if is_hidden { rendered.arguments.into_secret() } else { rendered.arguments };
         let result = TaskUse {

@@ -1,7 +1,7 @@
 //! Settings from `ansible.cfg` and `ANSIBLE_*` environment variables.
 
 use super::config_file;
-use inventory::{GroupNames, Reading, Unmatched};
+use inventory::{GroupNames, ReadOptions, Unmatched};
 use language::vault::Vault;
 use run::vars::{FactCache, Gathering};
 use std::collections::HashMap;
@@ -173,8 +173,8 @@ impl Config {
     }
 
     /// Returns the options for reading inventories, from the configuration.
-    pub(crate) fn inventory_read_options(&self, vault: &Arc<Vault>) -> Reading {
-        Reading {
+    pub(crate) fn inventory_read_options(&self, vault: &Arc<Vault>) -> ReadOptions {
+        ReadOptions {
             vault: vault.clone(),
             merge: self.merges_dictionaries(),
             needs_all: self.flag(
@@ -221,7 +221,7 @@ impl Config {
                 "ignore_patterns",
             ),
             plugin_options: Arc::new(self.inventory_plugin_options()),
-            ..Reading::default()
+            ..ReadOptions::default()
         }
     }
 

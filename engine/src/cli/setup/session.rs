@@ -9,7 +9,7 @@ use super::playbooks::{
 use super::settings::resolve_settings;
 use super::unheeded;
 use crate::cli::ansible::callbacks::{RunInfo, start_callbacks};
-use inventory::{Inventory, Reading, Unmatched};
+use inventory::{Inventory, ReadOptions, Unmatched};
 use language::diagnostic::Diagnostic;
 use language::files::project::Project;
 use language::template::{Binding, Templates};
@@ -18,7 +18,7 @@ use plan::event::Observer;
 use plan::fingerprint::Fingerprinter;
 use playbook::{Duplicates, Loader};
 use remote::{Contents, Remotes};
-use report::listeners::Hearing;
+use report::listeners::JobEventEmitter;
 use run::apply::{
     CommandLine, Destroy, MoreSettings, Prune, ReviewedPlan, Run, Settings, Setup, TargetFilter,
 };
@@ -165,7 +165,7 @@ impl Session {
         for warning in inventory.warnings.iter().chain(&unmatched) {
             match hosts.lenient {
                 // Use Ansible's warning format.
-                true => eprint(&format!("[WARNING]: {}\n", warning.words())),
+                true => eprint(&format!("[WARNING]: {}\n", warning.ansible_message())),
                 false => eprint(&warning.render_warning(terminal::paint::Paint::stderr().colour)),
             }
         }
@@ -400,7 +400,10 @@ impl Session {
     /// Returns and clears the list of workers that were lost during the last run while connected to
     /// hosts.
     pub(crate) fn take_lost_workers(&self) -> Vec<String> {
-        self.remotes.bus().map(|bus| bus.take_gone().into_iter().collect()).unwrap_or_default()
+        self.remotes
+            .bus()
+            .map(|bus| bus.take_disconnected_workers().into_iter().collect())
+            .unwrap_or_default()
     }
 
     /// Sets the saved plan that runs apply, so that hosts can record it as used.
@@ -446,7 +449,7 @@ impl Session {
 
     /// Returns the observer for the callbacks and notifications that run alongside an apply's own
     /// output, or `None` if none are configured.
-    pub(crate) fn listeners(&self) -> Option<Hearing> {
+    pub(crate) fn listeners(&self) -> Option<JobEventEmitter> {
         let about = RunInfo {
             playbook: self.playbooks.first().cloned().unwrap_or_default(),
             verbosity: self.verbosity,
@@ -454,7 +457,7 @@ impl Session {
             arguments: serde_json::json!({"args": self.playbooks, "check": false, "tags": self.playbook.tags, "subset": self.options.limit}),
             output: false,
         };
-        start_callbacks(&Config::read(), &about).map(Hearing::new)
+        start_callbacks(&Config::read(), &about).map(JobEventEmitter::new)
     }
 
     /// Creates a run that reports to `observer`, without starting it: an apply if `live`, or else a
@@ -631,7 +634,7 @@ fn read_options(
     extra: &[String],
     config: &Config,
     vault: &Arc<Vault>,
-) -> Result<Reading, Vec<Diagnostic>> {
+) -> Result<ReadOptions, Vec<Diagnostic>> {
     let mut known = protocol::value::Map::default();
     for option in extra {
         for (name, binding) in extra_vars(option, vault)? {
@@ -643,7 +646,7 @@ fn read_options(
             known.insert(protocol::value::Value::str(name), value);
         }
     }
-    Ok(Reading {
+    Ok(ReadOptions {
         extra: Arc::new(known),
         lenient: options.lenient,
         ..config.inventory_read_options(vault)

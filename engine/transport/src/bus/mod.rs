@@ -27,7 +27,7 @@ mod worker;
 pub use client::{BusAddress, permissions};
 pub use keys::checked_name;
 pub use keys::{BusFolder, KeyLine};
-pub use worker::{Reach, WorkerOptions, serve};
+pub use worker::{ServedHosts, WorkerOptions, serve};
 
 pub(crate) use link::Route;
 pub use runs::AbandonedRun;
@@ -42,6 +42,9 @@ use language::diagnostic::Result;
 use link::Link;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
+
+#[doc(hidden)]
+pub use crate::compat::bus::*;
 
 /// A controller's access to hosts over a bus. It connects lazily, when the first host is needed.
 pub struct Bus {
@@ -136,7 +139,7 @@ impl Bus {
 
     /// Takes the workers that disappeared during the run while they held connections. Each is
     /// returned once.
-    pub fn take_gone(&self) -> BTreeSet<String> {
+    pub fn take_disconnected_workers(&self) -> BTreeSet<String> {
         std::mem::take(&mut self.gone.lock().unwrap_or_else(PoisonError::into_inner))
     }
 

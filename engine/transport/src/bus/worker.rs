@@ -30,7 +30,7 @@ const MAX_HOSTS: usize = 100_000;
 
 /// The hosts that a worker serves.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Reach {
+pub enum ServedHosts {
     /// SSH hosts in this site, or those without a site if `None`.
     Site(Option<String>),
     /// Only the machine that the worker runs on.
@@ -45,13 +45,13 @@ pub struct WorkerOptions {
     /// The worker's name, under which controllers trust its key.
     pub name: String,
     /// The hosts that the worker serves.
-    pub reach: Reach,
+    pub reach: ServedHosts,
 }
 
 /// Worker state shared by all its tunnels.
 struct Worker {
     name: String,
-    reach: Reach,
+    reach: ServedHosts,
     key: KeyPair,
     folder: BusFolder,
     client: Client,
@@ -109,8 +109,8 @@ impl Worker {
     async fn announce(&self, question: Message) {
         let Some(reply) = question.reply else { return };
         let (site, is_host) = match &self.reach {
-            Reach::Site(site) => (site.clone(), false),
-            Reach::ThisHost => (None, true),
+            ServedHosts::Site(site) => (site.clone(), false),
+            ServedHosts::ThisHost => (None, true),
         };
         let announcement = Announcement {
             name: self.name.clone(),
@@ -193,12 +193,12 @@ impl Worker {
     /// Connects to a host, if this worker serves it.
     async fn connect(&self, connection: &Connection) -> Result<Transport> {
         match (&self.reach, &connection.kind) {
-            (Reach::Site(_), ConnectionKind::Ssh(_) | ConnectionKind::SshClient(..)) => {
+            (ServedHosts::Site(_), ConnectionKind::Ssh(_) | ConnectionKind::SshClient(..)) => {
                 // The semaphore stays open for as long as the worker runs.
                 let _turn = self.connecting.acquire().await;
                 Transport::open(connection, &self.program).await
             }
-            (Reach::ThisHost, ConnectionKind::Bus(_)) => Ok(Transport::Local),
+            (ServedHosts::ThisHost, ConnectionKind::Bus(_)) => Ok(Transport::Local),
             _ => Err(Box::new(Diagnostic::new(
                 Kind::Unreachable,
                 format!("`{}` does not lead to {}", self.name, connection.host),

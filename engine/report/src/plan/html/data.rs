@@ -261,7 +261,7 @@ fn build_rows<'a>(
     }
     // Changes made before the failure are listed below it.
     let tolerated_failure =
-        (row.is_forgiven() && row.reason.is_some()).then(|| row_without_changes("failed"));
+        (row.is_tolerated_failure() && row.reason.is_some()).then(|| row_without_changes("failed"));
     if row.is_unknown() && row.changes.is_empty() {
         return vec![row_without_changes("unknown")];
     }
@@ -275,11 +275,11 @@ fn build_rows<'a>(
         s: outline::multiline_script(change).map(legible::lines),
         r: reason()
             .or_else(|| change.mark().map(|mark| Cow::Owned(legible::line(&mark).into_owned())))
-            .or_else(|| change.doubt().map(Cow::Borrowed)),
+            .or_else(|| change.uncertainty_note().map(Cow::Borrowed)),
         b: cause(),
         x: change.needed,
         w: delegate(),
-        f: change.telling().map(|field| build_attribute(field, texts)).collect(),
+        f: change.notable_fields().map(|field| build_attribute(field, texts)).collect(),
     };
     tolerated_failure.into_iter().chain(row.changes.iter().map(&mut of)).collect()
 }

@@ -142,7 +142,9 @@ fn notes(overview: &Overview<'_>, outline: &Outline<'_>) -> Vec<String> {
     for warning in &plan.warnings {
         notes.push(format!("\n> {}\n", words(warning.lines().next().unwrap_or_default())));
     }
-    if let Some(left) = leftovers::told(&plan.left).filter(|_| !overview.annotations.is_diff) {
+    if let Some(left) =
+        leftovers::undeclared_message(&plan.left).filter(|_| !overview.annotations.is_diff)
+    {
         notes.push(format!("\n{}\n", words(&left)));
     }
     if let Some((certain, causes)) = outline.certainty.summarize(format_task_label) {

@@ -60,7 +60,8 @@ impl InventoryState {
 
     /// Reloads the inventory and reapplies the additions made by tasks.
     pub(crate) fn refresh(&self, fleet: &Fleet) -> Result<()> {
-        let reading = inventory::Reading { fresh: true, ..read(&fleet.inventory).reading.clone() };
+        let reading =
+            inventory::ReadOptions { fresh: true, ..read(&fleet.inventory).reading.clone() };
         let reloaded = inventory::Inventory::read_deferring(&self.sources, &reading);
         let mut inventory = reloaded.map_err(|mut errors| Box::new(errors.swap_remove(0)))?;
         let additions = lock(&self.additions);

@@ -41,11 +41,11 @@ impl RunRules {
 }
 
 impl Run {
-    /// Like [`Run::hold_to`], for a plan that was neither saved nor confirmed. Hosts with
+    /// Like [`Run::restrict_to_plan`], for a plan that was neither saved nor confirmed. Hosts with
     /// `engine_require_plan` do not accept it.
     pub fn hold_to_unreviewed(&self, plan: Arc<Guard>) {
         self.rules.is_plan_unreviewed.store(true, Ordering::Relaxed);
-        self.hold_to(plan);
+        self.restrict_to_plan(plan);
     }
 
     /// Makes hosts refuse removals and replacements if `classes` lists them.

@@ -1,7 +1,7 @@
 //! The text format of `engine explain`.
 
 use language::printable::{json, line};
-use protocol::value::{COVER, GAP};
+use protocol::value::{GAP, SECRET_PLACEHOLDER};
 use report::plan::text::names;
 use run::explain::{
     Answer, Definition, DefinitionStatus, Evaluation, Explanation, Runs, TaskUse, Variable,
@@ -253,7 +253,9 @@ fn level(definition: &Definition) -> String {
 /// quoted.
 fn on_one_line(value: &Json) -> String {
     match value.as_str() {
-        Some(placeholder) if [COVER, GAP].contains(&placeholder) => placeholder.to_owned(),
+        Some(placeholder) if [SECRET_PLACEHOLDER, GAP].contains(&placeholder) => {
+            placeholder.to_owned()
+        }
         _ => json(&value.to_string()).into_owned(),
     }
 }

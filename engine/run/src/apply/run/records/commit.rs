@@ -48,8 +48,11 @@ impl CommitProbe {
             let id = self.id.clone()?;
             let status = lock(&self.status).take().and_then(|thread| thread.join().ok()).flatten();
             let is_dirty = |status: Status| {
-                let inputs =
-                    || inputs::so_far().into_keys().filter_map(|path| path.canonicalize().ok());
+                let inputs = || {
+                    inputs::recorded_digests()
+                        .into_keys()
+                        .filter_map(|path| path.canonicalize().ok())
+                };
                 let is_untracked = |input: PathBuf| {
                     status.untracked.iter().any(|untracked| input.starts_with(untracked))
                 };

@@ -11,7 +11,7 @@ use indexmap::IndexSet;
 use inventory::Inventory;
 use language::diagnostic::Diagnostic;
 use language::locks::lock;
-use plan::Left;
+use plan::UndeclaredResources;
 use protocol::hash_map::HashMap;
 use protocol::ledger::{Known, Ledger, Name};
 use remote::PendingResponse;
@@ -23,7 +23,7 @@ use std::sync::Mutex;
 pub(crate) struct FormerNames {
     /// For each host, the former names whose entries are taken over.
     formerly: Mutex<HashMap<String, Vec<Name>>>,
-    left: Mutex<Vec<Left>>,
+    left: Mutex<Vec<UndeclaredResources>>,
     /// Warnings about possible former names of the project, and about resources that other projects
     /// declare differently.
     likely: GroupedWarnings,
@@ -115,7 +115,7 @@ impl Run {
     }
 
     /// Returns the resources that remain on hosts although they are no longer declared.
-    pub fn undeclared_resources(&self) -> Vec<Left> {
+    pub fn undeclared_resources(&self) -> Vec<UndeclaredResources> {
         lock(&self.records.former_names.left).clone()
     }
 
@@ -207,8 +207,10 @@ impl Run {
         let left = orphans.into_iter().enumerate().filter(|(index, _)| !needed.contains(index));
         let resources: IndexSet<String> = left.map(|(_, orphan)| orphan.label).collect();
         if !resources.is_empty() {
-            lock(&self.records.former_names.left)
-                .push(Left { host: host.to_owned(), resources: resources.into_iter().collect() });
+            lock(&self.records.former_names.left).push(UndeclaredResources {
+                host: host.to_owned(),
+                resources: resources.into_iter().collect(),
+            });
         }
     }
 

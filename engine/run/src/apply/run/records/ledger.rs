@@ -92,7 +92,7 @@ impl Run {
         RunIdentity {
             run: self.records.started.id.clone(),
             project,
-            by: remote::somebody(),
+            by: remote::user_at_machine(),
             since: self.records.started.began.clone(),
         }
     }
@@ -125,7 +125,7 @@ impl Run {
         };
         let earlier_uses = futures::future::join_all(hosts.iter().map(mark_applied)).await;
         if earlier_uses.iter().any(|earlier_uses| matches!(earlier_uses, Ok(Some(_)))) {
-            return self.refuse_again(plan, hosts.iter().map(String::as_str)).await;
+            return self.require_unapplied_plan(plan, hosts.iter().map(String::as_str)).await;
         }
         // An unreachable host is reported when the run reaches it.
         earlier_uses
@@ -140,7 +140,7 @@ impl Run {
     /// # Errors
     /// If the plan was applied before. The kind is `Applied` if that apply completed, and `Stale`
     /// otherwise.
-    pub async fn refuse_again(
+    pub async fn require_unapplied_plan(
         &self,
         plan: &ReviewedPlan,
         hosts: impl Iterator<Item = &str>,
@@ -214,7 +214,7 @@ impl Run {
         Some(ledger::Run {
             id,
             project,
-            by: remote::somebody(),
+            by: remote::user_at_machine(),
             began,
             ended,
             hosts: Vec::new(),

@@ -31,7 +31,7 @@ impl Run {
         let root = repository(&command.folder).unwrap_or(&command.folder);
         let record = RunRecord {
             run: self.journal_run_id().to_owned(),
-            by: remote::somebody(),
+            by: remote::user_at_machine(),
             project: project::Project::of(playbooks).name,
             commit: project::commit(&command.folder),
             folder: command.folder.strip_prefix(root).map(PathBuf::from).unwrap_or_default(),
