@@ -34,8 +34,12 @@ plugin: machines
 machines: [{name: $name, memory: ${memory_mib}M, image: {path: box.img, checksum: "sha256:$digest"}}]
 YAML
   done
-  # This fills the image cache, and yields the files and the command line for plain QEMU.
-  quietly "$engine" machines up -i plain.yaml
+  # This fills the image cache, and yields the files and the command line for plain QEMU. The machine does not have to finish booting.
+  "$engine" machines up -i plain.yaml >plain.log 2>&1 &
+  until grep -qs booting plain.log; do
+    kill -0 $! || { cat plain.log >&2 && exit 1; }
+    sleep 0.2
+  done
   plain=$(echo "$XDG_STATE_HOME"/engine/machines/*/plain)
   local process
   for process in /proc/[0-9]*; do
@@ -44,6 +48,7 @@ YAML
   [ "$process/cwd" -ef "$plain" ]
   mapfile -d '' qemu_command <"$process/cmdline"
   kill "${process#/proc/}"
+  wait $! || true
 }
 
 prepare_vagrant() {
@@ -65,16 +70,17 @@ Vagrant.configure("2") do |config|
   config.vm.provider "libvirt" do |machine|
     machine.driver = "qemu"
     machine.cpu_mode = "custom"
-    machine.cpu_model = "qemu64"
+    machine.cpu_model = ENV.fetch("CPU_MODEL", "qemu64")
     machine.memory = $memory_mib
     machine.graphics_type = "none"
     machine.video_type = "none"
   end
 end
 RUBY
-  # This copies the box into libvirt's storage pool.
-  quietly vagrant up
-  quietly vagrant destroy --force
+  # This copies the box into libvirt's storage pool, and then fails instead of booting.
+  CPU_MODEL=none vagrant up >vagrant.log 2>&1 || true
+  compgen -G '/var/lib/libvirt/images/benchmark_*' >/dev/null || { tail vagrant.log >&2 && exit 1; }
+  [ -z "$(virsh list --all --name)" ] || quietly vagrant destroy --force
 }
 
 # Watches the console instead of retrying logins, so that it loses no time in noticing the SSH server.
