@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn the_boundaries_between_parts_count() {
+    fn boundaries_between_parts_are_significant() {
         let digest = |parts: &[&str]| {
             let mut builder = IdentityBuilder::default();
             parts.iter().for_each(|part| builder.text(part));
