@@ -120,6 +120,12 @@ impl LoadError {
     }
 }
 
+impl From<Diagnostic> for LoadError {
+    fn from(error: Diagnostic) -> LoadError {
+        Box::new(error).into()
+    }
+}
+
 impl From<Box<Diagnostic>> for LoadError {
     fn from(error: Box<Diagnostic>) -> LoadError {
         LoadError { error, ends_run: false }
