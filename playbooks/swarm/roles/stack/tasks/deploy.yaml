@@ -55,7 +55,7 @@
       label: com.docker.stack.namespace={{ stack_name }}
     verbose_output: true
   register: stack_tasks
-  until: stack_starting | length == 0
+  until: stack_tasks.tasks is defined and stack_starting | length == 0
   retries: "{{ cluster_timeout }}"
   delay: 1
   failed_when: false
@@ -63,7 +63,7 @@
 
 - name: Check that the containers of every service run
   assert:
-    that: stack_starting | length == 0
+    that: stack_tasks.tasks is defined and stack_starting | length == 0
     fail_msg: "some containers do not run: see `docker stack ps --no-trunc {{ stack_name }}` on {{ inventory_hostname }}"
     quiet: true
   when: stack_compose_files | length > 0
