@@ -95,8 +95,12 @@ impl Diff {
             format: FORMAT.into(),
             ..saved::build_saved_plan(comparison.plan, command, "")
         };
-        // `git status` may run filters, so it is unknown whether the work tree is dirty.
-        let commit = revisions.head().map(|id| Commit::new(id, None));
+        // `git status` may run filters, so the work tree is known to be dirty only if it differs from
+        // its own commit.
+        let commit = revisions.head().map(|id| {
+            let is_dirty = has_differences && id == revisions.base().commit;
+            Commit::new(id, is_dirty.then_some(true))
+        });
         let extras =
             Extras { commits: Commits { commit, last_applied: Vec::new() }, ..Extras::default() };
         let mut annotations = Annotations::default();

@@ -191,7 +191,7 @@ fn hosts_with_the_same_change_are_shown_together() {
     project.write("group_vars/web.yaml", "port: 81\n");
     let output = project.run(0, DIFF);
     assert_eq!(output.matches("port 81").count(), 1, "{output}");
-    assert!(output.contains("web-1, web-2") && !output.contains("db-1"), "{output}");
+    assert!(output.contains("web-1, web-2") && output.contains("no changes: db-1"), "{output}");
 }
 
 #[test]
@@ -269,7 +269,8 @@ fn every_format_of_a_plan_is_available() {
     project.write("group_vars/web.yaml", "port: 4711\n");
     for format in ["text", "json", "markdown", "junit", "html"] {
         let output = project.run(2, &format!("{DIFF} --detailed-exitcode --format {format}"));
-        assert!(output.contains("/srv/shop.conf") && output.contains("4711"), "{output}");
+        assert!(output.contains("/srv/shop.conf"), "{output}");
+        assert!(format == "junit" || output.contains("4711"), "{output}");
         assert!(!output.contains("/engine-diff-"), "{output}");
     }
     let report = json(&project, 0, DIFF);

@@ -135,7 +135,7 @@ impl Revisions {
         let mut access = Access::new(self, &project).map_err(system_error)?;
         let environment = access.grant_named_paths(&mut request);
         let (base, head) = self.export(&scratch, &access.shared).map_err(system_error)?;
-        self.warn_of_untracked_files(&access.shared).map_err(system_error)?;
+        self.warn_of_untracked_files().map_err(system_error)?;
         request.readable = access.into_readable();
         request.group_names = base.group_names.union(&head.group_names).cloned().collect();
 
@@ -177,7 +177,7 @@ impl Revisions {
     }
 
     /// Warns about new files that may belong to the project, but that have not been added to git.
-    fn warn_of_untracked_files(&self, shared: &[PathBuf]) -> io::Result<()> {
+    fn warn_of_untracked_files(&self) -> io::Result<()> {
         let mut files = self.repository.untracked(false)?;
         // Jobs write their reports to the top directory.
         let may_be_input = |path: &PathBuf| {
@@ -187,7 +187,7 @@ impl Revisions {
                     .extension()
                     .is_some_and(|ending| ["yml", "yaml", "j2"].iter().any(|own| ending == *own))
         };
-        files.retain(|path| may_be_input(path) && !shared.contains(path));
+        files.retain(|path| may_be_input(path) && !holds_dependencies(&self.root().join(path)));
         if !files.is_empty() {
             let more = if files.len() > MAX_NAMED_FILES { ", and more" } else { "" };
             let named = language::files::listed(&files[..files.len().min(MAX_NAMED_FILES)]);
