@@ -117,6 +117,22 @@ pub struct Row {
     pub changes: Vec<PlannedChange>,
 }
 
+/// The result of a task on a host, with its position in the plan.
+#[derive(Debug, Clone, Copy)]
+#[non_exhaustive]
+pub struct HostResult<'a> {
+    /// The index of the play.
+    pub play_index: usize,
+    /// The index of the task in its play.
+    pub task_index: usize,
+    /// The task.
+    pub task: &'a PlannedTask,
+    /// The host.
+    pub host: &'a str,
+    /// The result.
+    pub row: &'a Row,
+}
+
 /// A change to one resource on a host.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct PlannedChange {
@@ -302,6 +318,28 @@ impl Plan {
                 .collect()
         };
         self.plays.iter().map(move |play| (play.undeclared, rows(play)))
+    }
+
+    /// Returns the results that a plan shows, task by task. A task lists its hosts in the order in
+    /// which they finished, but these are in the order of [`Plan::hosts`].
+    pub fn results(&self) -> Vec<HostResult<'_>> {
+        let order: indexmap::IndexSet<&str> = self.hosts().into_iter().collect();
+        let mut all: Vec<HostResult<'_>> = Vec::new();
+        for (play_index, play) in self.plays.iter().enumerate() {
+            for (task_index, task) in play.tasks.iter().enumerate() {
+                let first = all.len();
+                let rows = task.hosts.iter().filter(|(_, row)| row.says_anything());
+                all.extend(rows.map(|(host, row)| HostResult {
+                    play_index,
+                    task_index,
+                    task,
+                    host,
+                    row,
+                }));
+                all[first..].sort_by_cached_key(|result| order.get_index_of(result.host));
+            }
+        }
+        all
     }
 
     /// Returns the plan's summary counts.

@@ -1,7 +1,7 @@
 //! Checks a plan against `--fail-on` and against the protected resources of its hosts.
 
 use crate::unreported::Unreported;
-use crate::{Plan, PlannedChange, PlannedTask, Row};
+use crate::{HostResult, Plan, PlannedChange, Row};
 use indexmap::{IndexMap, IndexSet};
 use language::printable::brief;
 use protocol::change::Action;
@@ -133,7 +133,7 @@ impl PlannedChange {
 /// Checks that a plan has no change of a class.
 pub fn check_class(plan: &Plan, unreported: &[Unreported], class: ChangeClass) -> Verdict {
     let mut violations = Violations::new();
-    for (task, host, row) in rows(plan) {
+    for HostResult { task, host, row, .. } in plan.results() {
         if row.changes.is_empty() && class.includes(row, None) {
             violations.entry(format!("may run {}", task.module)).or_default().insert(host);
         }
@@ -160,7 +160,7 @@ pub fn check_protection<E>(
     mut protection_of: impl FnMut(&str) -> Result<Protection, E>,
 ) -> Result<Verdict, E> {
     let mut violations = Violations::new();
-    for (_, host, row) in rows(plan) {
+    for HostResult { host, row, .. } in plan.results() {
         let destructive: Vec<&PlannedChange> =
             row.changes.iter().filter(|change| change.destruction().is_some()).collect();
         if destructive.is_empty() {
@@ -182,11 +182,6 @@ pub fn check_protection<E>(
         }
     }
     Ok(Verdict::of_violations(rule.to_owned(), violations))
-}
-
-fn rows(plan: &Plan) -> impl Iterator<Item = (&PlannedTask, &str, &Row)> {
-    let tasks = plan.plays.iter().flat_map(|play| &play.tasks);
-    tasks.flat_map(|task| task.hosts.iter().map(move |(host, row)| (task, host.as_str(), row)))
 }
 
 /// Describes a change as `remove file /etc/motd`.

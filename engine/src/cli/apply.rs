@@ -172,7 +172,8 @@ impl Apply {
         let mut reviewed = None;
         let asks = !self.check && self.needs_confirmation();
         if self.check || asks || !self.rules.is_empty() {
-            if !self.check {
+            // Only a plan with fingerprints lists the commands that report no change.
+            if !self.check || !self.rules.is_empty() {
                 session.set_fingerprinter(Arc::new(Fingerprinter::ephemeral(saved::random_key()?)));
             }
             let ((plan, unreported, annotations), run) =

@@ -168,9 +168,11 @@ impl Plan {
             return Ok(if self.detailed_exitcode { EXIT_PENDING } else { EXIT_DONE });
         }
         let (key, fingerprinter) = saved::new_fingerprinter()?;
-        // Fingerprints are expensive, so compute them only for plans that can be saved.
+        // Fingerprints are expensive, so compute them only for plans that can be saved or that rules
+        // check. Only these list the commands that report no change.
         let fingerprinter =
-            (self.out.is_some() || self.show.format == Format::Json).then_some(fingerprinter);
+            (self.out.is_some() || self.show.format == Format::Json || !self.rules.is_empty())
+                .then_some(fingerprinter);
         fingerprinter
             .iter()
             .for_each(|fingerprinter| session.set_fingerprinter(fingerprinter.clone()));

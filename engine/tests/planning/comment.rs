@@ -35,14 +35,15 @@ fn a_comment_leads_with_counts_per_group_and_the_size_of_removals() {
 
 Inventory `hosts` · Playbook `site.yaml`
 
-| Group | Hosts | Create | Remove |
+| Group | Hosts | Remove | Create |
 |---|--:|--:|--:|
-| web | 2 of 2 | 2 | 2 |
-| db | 1 of 1 | 1 |  |
+| web | 2/2 | 2 | 2 |
+| db | 1/1 |  | 1 |
 
 #### Destructive changes
 
-- **remove** directory `/{{ inventory_hostname }}` **with 1 to 3 files** on web1, web2 — Drop the uploads (`site.yaml:8`)
+- **remove** directory `/{{ inventory_hostname }}` **with 1 to 3 files**\\
+  on web1, web2 — Drop the uploads (`site.yaml:8`)
 
 "
     );
@@ -57,7 +58,7 @@ fn the_page_shows_destructive_changes_before_the_details() {
     browser.open(&project.path("plan.html"));
     let text = browser.run("return document.querySelector('header').innerText");
     let text = text.as_str().unwrap();
-    for shown in ["site.yaml", "2 of 2", "Destructive changes", "with 1 to 3 files"] {
+    for shown in ["site.yaml", "2/2", "Destructive changes", "with 1 to 3 files"] {
         assert!(text.contains(shown), "{shown}: {text}");
     }
     browser.phone("light");

@@ -4,11 +4,12 @@ use super::outline::{Outline, TaskLabel};
 use super::overview::Overview;
 use crate::alike::replace_host_name;
 use indexmap::{IndexMap, IndexSet};
-use plan::PlannedChange;
+use plan::{HostResult, PlannedChange};
 use protocol::protection::{Destruction, FILE_COUNT, MIN_FILE_COUNT};
 
-/// Entries with more resources than this are listed last, so that they do not bury the others.
-const LONG_ENTRY_NAMES: usize = 20;
+/// Entries with more resources than this are counted, and listed last so that they do not bury the
+/// others.
+const LONG_ENTRY_NAMES: usize = 10;
 
 /// Resources of one kind that a task destroys on the same hosts.
 pub(crate) struct Destructive<'a> {
@@ -19,6 +20,34 @@ pub(crate) struct Destructive<'a> {
     /// The size of the directory, such as `with 300 files`.
     pub(crate) size: Option<String>,
     pub(crate) hosts: Vec<&'a str>,
+}
+
+impl Destructive<'_> {
+    /// Returns the kind of resource, with their number if there are many: `45 × file`.
+    pub(crate) fn counted_kind(&self) -> String {
+        match self.names.len() {
+            count if count > LONG_ENTRY_NAMES => format!("{count} × {}", self.action.kind),
+            _ => self.action.kind.to_owned(),
+        }
+    }
+
+    /// Returns the directory that contains all of many paths, with a trailing slash, and the names
+    /// relative to it. The directory is empty if there is none worth naming.
+    pub(crate) fn relative_names(&self) -> (&str, Vec<&str>) {
+        let first = self.names.first().filter(|_| self.names.len() > LONG_ENTRY_NAMES);
+        let first = first.map_or("", String::as_str);
+        let mut directories = first.rmatch_indices('/').map(|(at, _)| &first[..=at]);
+        let contains_all = |directory: &&str| {
+            directory.starts_with('/')
+                && directory.len() > 1
+                && self
+                    .names
+                    .iter()
+                    .all(|name| name.starts_with(*directory) && name.len() > directory.len())
+        };
+        let directory = directories.find(contains_all).unwrap_or_default();
+        (directory, self.names.iter().map(|name| &name[directory.len()..]).collect())
+    }
 }
 
 /// What a task does to a kind of resource.
@@ -81,26 +110,19 @@ impl<'a> Resource<'a> {
 pub(crate) fn collect<'a>(overview: &Overview<'a>, outline: &Outline<'a>) -> Vec<Destructive<'a>> {
     let mut resources: IndexMap<(Action<'a>, String, Option<String>), Resource<'a>> =
         IndexMap::new();
-    let tasks = overview.plan.plays.iter().enumerate().flat_map(|(number, play)| {
-        play.tasks.iter().enumerate().map(move |(at, task)| (number, at, task))
-    });
-    for (play, at, task) in tasks {
-        for (host, row) in task.hosts.iter().filter(|(_, row)| !row.failed) {
-            for (number, change) in row.changes.iter().enumerate() {
-                let Some(destruction) = change.destruction() else { continue };
-                let action = Action {
-                    task: outline.source(task),
-                    kind: &change.kind,
-                    is_drift: overview.annotations.is_drift(play, at, host, Some(number)),
-                    destruction,
-                    is_unknown: row.is_unknown(),
-                };
-                let general =
-                    |text: &str| replace_host_name(text, host).unwrap_or_else(|| text.into());
-                let key = (action, general(&change.name), change.removed_home().map(general));
-                let resource = resources.entry(key).or_insert_with(|| Resource::new(change));
-                resource.add(host, change);
-            }
+    for HostResult { play_index, task_index, task, host, row, .. } in overview.plan.results() {
+        for (number, change) in row.changes.iter().enumerate().filter(|_| !row.failed) {
+            let Some(destruction) = change.destruction() else { continue };
+            let action = Action {
+                task: outline.source(task),
+                kind: &change.kind,
+                is_drift: overview.annotations.is_drift(play_index, task_index, host, Some(number)),
+                destruction,
+                is_unknown: row.is_unknown(),
+            };
+            let general = |text: &str| replace_host_name(text, host).unwrap_or_else(|| text.into());
+            let key = (action, general(&change.name), change.removed_home().map(general));
+            resources.entry(key).or_insert_with(|| Resource::new(change)).add(host, change);
         }
     }
     let mut entries: Vec<Destructive<'a>> = Vec::new();

@@ -6,15 +6,16 @@ use indexmap::{IndexMap, IndexSet};
 use plan::annotations::Annotations;
 use plan::saved::{Command, Extras, Saved};
 use plan::unreported::Unreported;
-use plan::{Plan, PlannedChange, PlannedTask, Totals};
+use plan::{HostResult, Plan, PlannedChange, PlannedTask, Totals};
 use protocol::change::Action;
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
 /// The number of commits, of those last applied, that a report names.
 const MAX_NAMED_COMMITS: usize = 3;
-/// The titles of the columns of a [`GroupTable`], in the order of `counts`.
-const COLUMNS: [&str; 6] = ["Create", "Change", "Remove", "Run", "Unknown", "Failed"];
+/// The titles of the columns of a [`GroupTable`], in the order of `counts`. A narrow screen cuts
+/// off the last ones.
+const COLUMNS: [&str; 6] = ["Failed", "Remove", "Create", "Change", "Run", "Unknown"];
 
 static NO_ANNOTATIONS: LazyLock<Annotations> = LazyLock::new(Annotations::default);
 
@@ -43,7 +44,7 @@ pub(crate) struct GroupTable {
 /// The counts of the groups that have the same hosts.
 pub(crate) struct GroupRow {
     pub(crate) names: String,
-    /// How many of the hosts are affected, such as `2 of 3`.
+    /// How many of the hosts are affected, such as `2/3`.
     pub(crate) hosts: String,
     pub(crate) counts: Vec<usize>,
 }
@@ -167,7 +168,7 @@ impl<'a> Overview<'a> {
             let sum = |at: &usize| affected.iter().map(|own| own[*at]).sum::<usize>();
             rows.push(GroupRow {
                 names: names.join(", "),
-                hosts: format!("{} of {}", affected.len(), hosts.len()),
+                hosts: format!("{}/{}", affected.len(), hosts.len()),
                 counts: columns.iter().map(sum).collect(),
             });
         }
@@ -179,8 +180,8 @@ impl<'a> Overview<'a> {
     /// Returns the failures that stop hosts.
     pub(crate) fn failures(&self) -> Vec<Failure<'a>> {
         let mut failures: IndexMap<(&str, String), Failure<'a>> = IndexMap::new();
-        for task in self.plan.plays.iter().flat_map(|play| &play.tasks) {
-            for (host, row) in task.hosts.iter().filter(|(_, row)| row.failed) {
+        for HostResult { task, host, row, .. } in self.plan.results() {
+            if row.failed {
                 let reason = row.reason.as_deref().and_then(|all| all.lines().next());
                 let reason = reason.unwrap_or_default();
                 let key = (task.place.as_str(), normalize_for_grouping(reason, host));
@@ -230,7 +231,7 @@ fn counts_by_host(plan: &Plan) -> HashMap<&str, Counts> {
         let is_needed = |change: &&PlannedChange| change.needed && change.action == Action::Create;
         let create = totals.create.saturating_sub(row.changes.iter().filter(is_needed).count());
         let Totals { update, delete, run, unknown, failed, unreachable, .. } = totals;
-        let counts = [create, update, delete, run, unknown, failed + unreachable];
+        let counts = [failed + unreachable, delete, create, update, run, unknown];
         if counts.iter().any(|count| *count > 0) {
             let sums = all.entry(host).or_default();
             sums.iter_mut().zip(counts).for_each(|(sum, count)| *sum += count);

@@ -80,12 +80,15 @@ fn verdicts(overview: &Overview<'_>) -> String {
 }
 
 fn destructive_item(entry: &Destructive<'_>) -> String {
-    let Destructive { action, names, home, size, hosts } = entry;
-    let named: Vec<String> = names.iter().take(MAX_LISTED).map(|name| code(name)).collect();
+    let Destructive { action, home, size, hosts, .. } = entry;
+    let (directory, names) = entry.relative_names();
+    let place =
+        if directory.is_empty() { String::new() } else { format!(" in {}:", code(directory)) };
+    let named: Vec<String> = names.iter().take(MAX_LISTED).copied().map(code).collect();
     let mut out = format!(
-        "<b class=\"delete\">{}</b> {} {}",
+        "<b class=\"delete\">{}</b> {}{place} {}",
         action.verb(),
-        html(action.kind),
+        html(&entry.counted_kind()),
         named.join(", ")
     );
     if names.len() > named.len() {

@@ -109,9 +109,20 @@ fn destructive_changes(entries: &[Destructive<'_>], max_bytes: usize) -> String 
 }
 
 fn destructive_item(entry: &Destructive<'_>, max_names: usize) -> String {
-    let Destructive { action, names, home, size, hosts } = entry;
+    let Destructive { action, home, size, hosts, .. } = entry;
+    let (directory, names) = entry.relative_names();
+    let place = if directory.is_empty() {
+        String::new()
+    } else {
+        format!(" in {}:", code(&clip(directory)))
+    };
     let named: Vec<String> = names.iter().take(max_names).map(|name| code(&clip(name))).collect();
-    let mut out = format!("- **{}** {} {}", action.verb(), words(action.kind), named.join(", "));
+    let mut out = format!(
+        "- **{}** {}{place} {}",
+        action.verb(),
+        words(&entry.counted_kind()),
+        named.join(", ")
+    );
     if names.len() > named.len() {
         let _ = write!(out, " and {} more", names.len() - named.len());
     }
@@ -123,7 +134,7 @@ fn destructive_item(entry: &Destructive<'_>, max_names: usize) -> String {
     }
     let drift = if action.is_drift { ", as drift" } else { "" };
     let hosts = words(&abbreviated_names(hosts));
-    format!("{out} on {hosts}{drift} — {}\n", format_task_label(action.task))
+    format!("{out}{drift}\\\n  on {hosts} — {}\n", format_task_label(action.task))
 }
 
 fn undeclared(overview: &Overview<'_>, max_bytes: usize) -> String {

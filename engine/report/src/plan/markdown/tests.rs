@@ -177,6 +177,19 @@ fn a_shared_change_is_shown_once_even_if_its_task_differs_between_hosts() {
 }
 
 #[test]
+fn many_removals_are_counted_and_hosts_keep_their_order() {
+    let mut plan = large_plan(2, 12);
+    let task = &mut plan.plays[0].tasks[0];
+    task.hosts.reverse();
+    for change in task.hosts.values_mut().flat_map(|row| &mut row.changes) {
+        (change.action, change.fields) = (Action::Delete, Vec::new());
+    }
+    let text = render(&plan, 65_000);
+    assert!(text.contains("- **remove** 12 × file in `/etc/`: `0`, `1`, "), "{text}");
+    assert!(text.contains("`11`\\\n  on h0x, h1x — "), "{text}");
+}
+
+#[test]
 fn drift_is_listed_apart_from_the_changes_of_the_commit() {
     let mut plan = plan(&["a1".to_owned()], "+new\n");
     let row = &mut plan.plays[0].tasks[0].hosts[0];
@@ -190,7 +203,7 @@ fn drift_is_listed_apart_from_the_changes_of_the_commit() {
     overview.annotations = &annotations;
 
     let comment = render_overview(&overview, 65_000);
-    assert!(comment.contains("- **remove** file `/stray` on a1, as drift"), "{comment}");
+    assert!(comment.contains("- **remove** file `/stray`, as drift\\\n  on a1 — "), "{comment}");
     let style = text::Style { paint: Paint { colour: false }, width: 100, all: false };
     for report in [comment, text::render_overview(&overview, style)] {
         let (_, parts) = report.split_once("Changes from this commit").unwrap();
