@@ -20,7 +20,6 @@
 "acl use_nfsv4_acls": no test host has a file system with lists of NFSv4
 
 # What other modules hand to the same code is tried there.
-"k8s* ca_cert": the servers of the tests speak HTTP; certificates are read where clients' are
 "k8s* client_key": the servers of the tests speak HTTP
 "k8s_info field_selectors": handed to the API server beside label_selectors, which are tried
 "etcd3 ca_cert": the servers of the tests speak HTTP

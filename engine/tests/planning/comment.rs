@@ -43,7 +43,7 @@ Inventory `hosts` · Playbook `site.yaml`
 #### Destructive changes
 
 - **remove** directory `/{{ inventory_hostname }}` **with 1 to 3 files**\\
-  on web1, web2 — Drop the uploads (`site.yaml:8`)
+  on web1, web2 — Drop the uploads (`site.yaml:7`)
 
 "
     );

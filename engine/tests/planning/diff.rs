@@ -309,7 +309,7 @@ fn untracked_files_are_named_and_installed_roles_serve_both_revisions() {
     edit(&project, "site.yaml", "gid: 1", "gid: 2");
     assert_eq!(changes(&project), ["db-1 update group shop; gid: 1 -> 2"]);
     let output = project.run(0, DIFF);
-    assert!(output.contains("untracked files are not compared: `host_vars`\n"), "{output}");
+    assert!(output.contains("untracked files are not compared: host_vars\n"), "{output}");
 }
 
 #[test]

@@ -93,8 +93,11 @@ fn agrees_with_tasks_and_with_ansible_at_all_22_levels() {
         assert_eq!(variable["value"], ansible[&name], "{name}");
         assert_eq!(variable["value"], format!("level {level}"));
         let all = items(&variable["definitions"]);
-        assert_eq!(all.len(), level + 1 - lowest, "{variable:#}");
-        for (definition, number) in all.iter().zip((lowest..=level).rev()) {
+        // A variable that is set with `-e` is not prompted for.
+        let numbers: Vec<usize> =
+            (lowest..=level).rev().filter(|number| (level, *number) != (22, 13)).collect();
+        assert_eq!(all.len(), numbers.len(), "{variable:#}");
+        for (definition, number) in all.iter().zip(numbers) {
             let written = format!("level {number}");
             assert_eq!(definition["precedence"], number, "{variable:#}");
             assert_eq!(definition["written"], written);
@@ -295,7 +298,9 @@ fn tasks_are_found_in_includes_loops_and_handlers() {
 
     let without_task = explain(&project, &["web-1", "port"]);
     assert_eq!(without_task["values"][0]["value"], 1);
-    assert_eq!(without_task["task_values"][0]["seen_by"][1]["task"], "app : Inner");
+    let in_tasks = items(&without_task["task_values"]);
+    assert_eq!(in_tasks.iter().map(|answer| &answer["value"]).collect::<Vec<_>>(), [2, 2, 3, 4]);
+    assert_eq!(in_tasks[1]["seen_by"][0]["task"], "app : Inner");
     assert!(
         explain_as_text(&project, 1, &["web-1", "port", "--task", "Other"]).contains("no task")
     );

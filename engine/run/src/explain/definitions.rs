@@ -288,14 +288,21 @@ impl Explainer<'_> {
         reference: &Reference,
         secrecy: &Secrecy<'_>,
     ) -> Vec<Definition> {
-        let winner = candidates.first().and_then(Candidate::written).unwrap_or_default();
+        // The definitions so far that have secrets. They determine what is masked below them.
+        let mut secret_definitions: Vec<Value> = Vec::new();
         let describe = |candidate: &Candidate| {
             let written = candidate.written().map(|written| match secrecy {
                 Secrecy::All => written.into_secret(),
-                Secrecy::Value(value) => mask_like(&mask_like(&written, value), &winner),
+                Secrecy::Value(value) => {
+                    let masked = mask_like(&written, value);
+                    secret_definitions
+                        .iter()
+                        .fold(masked, |masked, model| mask_like(&masked, model))
+                }
                 Secrecy::Undetermined if candidate.status == DefinitionStatus::Wins => written,
                 Secrecy::Undetermined => mask_literals(&written),
             });
+            secret_definitions.extend(candidate.written().filter(Value::has_secret));
             let path = candidate.place().map(|place| place.source.path());
             let file = path.or(candidate.source.as_deref()).map(|path| self.locations.file(path));
             let line = match (candidate.node(), reference.last_name()) {

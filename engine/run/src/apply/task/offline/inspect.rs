@@ -53,9 +53,15 @@ fn inspect_task(ctx: &TaskContext<'_>, inspector: &Inspector, step: &Step, reach
     let whole = ctx.scope.with_no_log(ctx.evaluate_no_log(&ctx.scope));
     let (templates, task, name) = (&*ctx.run.templates, &**ctx.task, ctx.name.name.as_str());
     if let (Subject::Variable(reference), None) = (&question.subject, &question.task) {
-        if !matches!(reach, Reach::Never(_)) {
-            let visit = TaskVisit { templates, scope: &whole, task, name, item: None };
-            inspector.compare_with_play(&visit, reference);
+        if matches!(reach, Reach::Never(_)) {
+            return;
+        }
+        // The variable may refer to the loop variable, which only the items' scopes define.
+        let scopes = if task.looped.is_some() { ctx.possible_items() } else { vec![whole] };
+        for (index, scope) in scopes.iter().enumerate() {
+            let item = task.looped.is_some().then(|| item_label(ctx, scope, index));
+            inspector
+                .compare_with_play(&TaskVisit { templates, scope, task, name, item }, reference);
         }
         return;
     }
