@@ -9,6 +9,7 @@ pub mod commands;
 mod compat;
 pub mod confinement;
 pub mod diagnostic;
+pub mod environment;
 pub mod files;
 pub mod locks;
 pub mod plugins;

@@ -102,7 +102,16 @@ impl Shared {
     /// open one.
     async fn open(&self, connection: &Connection) -> Result<Transport> {
         match self.bus.get().filter(|_| Bus::carries(connection)) {
-            Some(bus) => bus.open(connection).await,
+            Some(bus) => {
+                let transport = bus.open(connection).await?;
+                if matches!(&transport, Transport::Bus(route) if route.is_untested()) {
+                    self.emit_warning(format!(
+                        "{} may be unable to reconnect to the bus: its agent is too old to test that; run `engine enroll` again",
+                        connection.host
+                    ));
+                }
+                Ok(transport)
+            }
             None => Transport::open(connection, &self.program.path).await,
         }
     }

@@ -71,6 +71,8 @@ impl Run {
         }
         if let Some(run) = &self.more.takes_over {
             self.take_over(run, &self.hosts_of(paths)?).await?;
+        } else if let Some(plan) = self.more.plan.as_ref().filter(|_| self.settings.resumes) {
+            self.resume_saved_plan(plan, &self.hosts_of(paths)?).await?;
         } else if self.settings.resumes {
             self.resume(&self.hosts_of(paths)?).await?;
         } else if let Some(plan) = self.more.plan.as_ref().filter(|_| self.live) {

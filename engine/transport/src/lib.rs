@@ -40,6 +40,10 @@ use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+/// Ends the name of a [`BusHost`] that must prove that it can open a new connection. No valid name
+/// on the bus contains `#`.
+const NEW_CONNECTION_SUFFIX: &str = "#new";
+
 /// A host's connection settings, from its variables, keywords and options.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Connection {
@@ -50,11 +54,15 @@ pub struct Connection {
 }
 
 impl Connection {
-    /// Returns a copy that gets its own ssh master instead of the shared one. Other kinds of
-    /// connection are unchanged.
+    /// Returns a copy that needs a new login: it gets its own ssh master instead of the shared one,
+    /// or makes an outbound-only host dial the bus again. Other kinds of connection are unchanged.
     #[must_use]
     pub fn with_own_master(&self) -> Connection {
-        self.with_numbered_master(1)
+        let mut copy = self.with_numbered_master(1);
+        if let ConnectionKind::Bus(host) = &mut copy.kind {
+            host.name = format!("{}{NEW_CONNECTION_SUFFIX}", host.name_on_bus());
+        }
+        copy
     }
 
     /// Returns a copy that uses a separate ssh master, identified by `number`. Other kinds of
@@ -115,8 +123,18 @@ impl ConnectionKind {
 pub struct BusHost {
     /// The host's name on the bus: `ansible_host`, else the inventory name.
     pub name: String,
-    /// The user that the agent runs as: `ansible_user`, by default `root`.
+    /// The user that tasks run as: `ansible_user`, by default `root`.
     pub user: String,
+}
+
+impl BusHost {
+    fn name_on_bus(&self) -> &str {
+        self.name.strip_suffix(NEW_CONNECTION_SUFFIX).unwrap_or(&self.name)
+    }
+
+    fn needs_new_connection(&self) -> bool {
+        self.name.ends_with(NEW_CONNECTION_SUFFIX)
+    }
 }
 
 /// A Unix socket on which systemd starts `engine agent` for each connection (`Accept=yes`).

@@ -10,7 +10,8 @@ use protocol::messages::{Request, Response, Status};
 use protocol::value::{Map, Value};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use transport::Become;
+use transport::bus::Bus;
+use transport::{Become, ConnectionKind};
 
 impl Host {
     /// Plans a task for a `become` user that the plan itself may create, on another user's agent,
@@ -46,7 +47,7 @@ impl Host {
         }))
     }
 
-    /// Plans a task whose SSH login fails now but may work after earlier planned changes, over
+    /// Plans a task whose login fails now but may work after earlier planned changes, over
     /// another open connection to the host. `None` if there is none, or nothing planned so far
     /// affects logins.
     pub(super) async fn plan_for_future_login(
@@ -56,7 +57,10 @@ impl Host {
         request: Box<Request>,
         error: &Diagnostic,
     ) -> Option<Result<PendingResponse>> {
-        let login = self.connection.kind.ssh()?.user.clone();
+        let login = match &self.connection.kind {
+            ConnectionKind::Bus(outward) => Some(outward.user.clone()),
+            kind => kind.ssh()?.user.clone(),
+        };
         let live_alternative = self.live_alternative(shared)?;
         let planner = self.planners.overlay_holder_for(&[]).await?;
         if !self.awaits_login.load(Ordering::Relaxed) {
@@ -82,10 +86,10 @@ impl Host {
         Some(live_alternative.ask(shared, user.or(own.as_ref()), request).await)
     }
 
-    /// Returns the same host over another SSH connection that has a live agent.
+    /// Returns the same host over another SSH or bus connection that has a live agent.
     pub(super) fn live_alternative(&self, shared: &Shared) -> Option<Arc<Host>> {
         let is_live_alternative = |host: &&Arc<Host>| {
-            host.connection.kind.ssh().is_some()
+            Bus::carries(&host.connection)
                 && !std::ptr::eq(&raw const ***host, self)
                 && !host.has_no_agents()
         };

@@ -65,11 +65,39 @@ impl Server {
         }
         eprint(&format!("{job}: {by} is gone; resuming its run on {project} here\n"));
         let more = ["--yes", "--take-over", &run.run].map(str::to_owned);
-        let words: Vec<String> = run.arguments.iter().cloned().chain(more).collect();
+        let words: Vec<String> =
+            without_bus_options(&run.arguments).into_iter().chain(more).collect();
         let (code, _) = self.run_command_in(&folder, job, &words).await;
         if code == EXIT_DONE {
             left.forget().await;
         }
         Some(code)
+    }
+}
+
+/// Removes the other controller's bus URL, which may contain its password, and its key directory.
+/// The child process receives this controller's own through the environment.
+fn without_bus_options(arguments: &[String]) -> Vec<String> {
+    let is_bus_option = |name: &str| matches!(name, "--bus" | "--bus-folder");
+    let (mut kept, mut arguments) = (Vec::new(), arguments.iter());
+    while let Some(argument) = arguments.next() {
+        if is_bus_option(argument) {
+            arguments.next();
+        } else if !argument.split_once('=').is_some_and(|(name, _)| is_bus_option(name)) {
+            kept.push(argument.clone());
+        }
+    }
+    kept
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_other_controllers_login_is_not_reused() {
+        let arguments =
+            ["apply", "--bus", "nats://me:secret@bus", "--bus-folder=/keys", "-e", "a=b"];
+        assert_eq!(without_bus_options(&arguments.map(str::to_owned)), ["apply", "-e", "a=b"]);
     }
 }

@@ -1,19 +1,24 @@
 //! The NATS connection, and the permissions that it needs.
 
+use super::credentials::{self, Login};
 use super::keys::BusFolder;
-use async_nats::{Client, ConnectErrorKind, ConnectOptions, ServerAddr};
+use super::tunnel::MAX_CHUNK_BYTES;
+use async_nats::{Client, ConnectErrorKind, ConnectOptions};
 use futures::future::BoxFuture;
 use language::diagnostic::{Diagnostic, Kind, Result};
-use percent_encoding::percent_decode_str;
 use std::time::Duration;
+
+/// The oldest NATS server that reports a missing subscriber, by which tunnels notice a dead peer.
+const OLDEST_SERVER: (i64, i64) = (2, 2);
+/// The size of the largest packet of stream data.
+const MAX_PACKET_BYTES: usize = MAX_CHUNK_BYTES + 1000;
 
 /// The bus's servers, and the directory with its keys.
 #[derive(Debug, Clone)]
 pub struct BusAddress {
     /// `nats://HOST:PORT` or `tls://…`. Separate a cluster's servers with commas.
     pub servers: String,
-    /// The key directory. It may also contain NATS credentials as `credentials` and a CA
-    /// certificate as `ca.pem`.
+    /// The key directory. It may also contain NATS credentials and certificates.
     pub folder: BusFolder,
 }
 
@@ -31,34 +36,15 @@ impl BusAddress {
         };
         let shown = self.urls_without_credentials();
         tracing::debug!(servers = shown, "connecting to the bus");
-        let mut options =
-            ConnectOptions::new().name(name).connection_timeout(Duration::from_secs(10));
-        let credentials = self.folder.file("credentials");
-        if credentials.exists() {
-            let read = options.credentials_file(&credentials).await;
-            options = read.map_err(|e| {
-                refuse(
-                    format!("{} contains no NATS credentials", credentials.display()),
-                    e.to_string(),
-                )
-            })?;
-        }
-        match self.credentials_from_url() {
-            Some((user, Some(password))) => options = options.user_and_password(user, password),
-            Some((token, None)) => options = options.token(token),
-            None => {}
-        }
-        let certificate = self.folder.file("ca.pem");
-        if certificate.exists() {
-            options = options.add_root_certificates(certificate);
-        }
+        let options = ConnectOptions::new().name(name).connection_timeout(Duration::from_secs(10));
+        let options = credentials::configure(options, &self.folder, self.credentials_from_url())?;
         let servers: Vec<String> = self
             .servers
             .split(',')
             .map(|server| server.trim().to_owned())
             .filter(|server| !server.is_empty())
             .collect();
-        options.connect(servers).await.map_err(|e| {
+        let client = options.connect(servers).await.map_err(|e| {
             let error = refuse(format!("the bus at {shown} cannot be used"), e.to_string());
             Box::new(match e.kind() {
                 ConnectErrorKind::ServerParse => {
@@ -66,34 +52,46 @@ impl BusAddress {
                 }
                 ConnectErrorKind::Authentication | ConnectErrorKind::AuthorizationViolation => {
                     error.hint(format!(
-                        "put NATS' credentials into {}, or a user name and password into the URL",
-                        credentials.display()
+                        "put the NATS credentials into the file `login`, `nkey` or `credentials` in {}",
+                        self.folder.path().display()
                     ))
                 }
+                ConnectErrorKind::Tls => error.hint(format!(
+                    "check `ca.pem`, `client.pem` and `client-key.pem` in {}",
+                    self.folder.path().display()
+                )),
                 _ => error.hint("is a NATS server there?"),
             })
-        })
+        })?;
+        let unusable = |why: String| refuse(format!("the bus at {shown} cannot be used"), why);
+        require_version(&client, OLDEST_SERVER).map_err(unusable)?;
+        let max_payload = client.server_info().max_payload;
+        if max_payload < MAX_PACKET_BYTES {
+            return Err(unusable(format!(
+                "its `max_payload` is {max_payload} bytes, but at least {MAX_PACKET_BYTES} are needed"
+            )));
+        }
+        Ok(client)
     }
 
-    /// Returns the user name and password, or the token, from the server URL. async-nats ignores
-    /// both.
-    fn credentials_from_url(&self) -> Option<(String, Option<String>)> {
-        let plain = |text: &str| percent_decode_str(text).decode_utf8_lossy().into_owned();
-        self.servers.split(',').find_map(|server| {
-            let server: ServerAddr = server.trim().parse().ok()?;
-            Some((plain(server.username()?), server.password().map(plain)))
-        })
+    /// Returns the user name and password, or the token, from the server URL.
+    fn credentials_from_url(&self) -> Option<Login> {
+        credentials::login_in_urls(&self.servers)
     }
 
     /// Returns the server URLs without credentials.
     fn urls_without_credentials(&self) -> String {
-        let without = |server: &str| match (server.split_once("://"), server.rsplit_once('@')) {
-            (Some((scheme, _)), Some((_, rest))) => format!("{scheme}://{rest}"),
-            (None, Some((_, rest))) => rest.to_owned(),
-            _ => server.to_owned(),
-        };
-        self.servers.split(',').map(|server| without(server.trim())).collect::<Vec<_>>().join(", ")
+        credentials::without_credentials(&self.servers).join(", ")
     }
+}
+
+/// Fails with the reason if the server is older than this major and minor version.
+pub(super) fn require_version(client: &Client, (major, minor): (i64, i64)) -> Result<(), String> {
+    if client.is_server_compatible(major, minor, 0) {
+        return Ok(());
+    }
+    let version = client.server_info().version;
+    Err(format!("the server is NATS {version}, but {major}.{minor} or newer is needed"))
 }
 
 /// Returns a sample `authorization` block for nats-server with the least permissions that
@@ -148,5 +146,36 @@ mod tests {
         assert_eq!(address("a:4222,b").credentials_from_url(), None);
         assert_eq!(shown("nats://me:s3cret@a:4222, tls://b"), "nats://a:4222, tls://b");
         assert_eq!(shown("s3cret@a:4222"), "a:4222");
+    }
+
+    /// Connects to a server that introduces itself with this version and limit.
+    async fn connect_to(version: &str, max_payload: usize) -> Result<()> {
+        use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let servers = listener.local_addr().unwrap().to_string();
+        let info = format!("INFO {{\"version\":\"{version}\",\"max_payload\":{max_payload}}}\r\n");
+        tokio::spawn(async move {
+            let (from, mut to) = listener.accept().await.unwrap().0.into_split();
+            to.write_all(info.as_bytes()).await.unwrap();
+            let mut lines = BufReader::new(from).lines();
+            while let Ok(Some(line)) = lines.next_line().await {
+                if line == "PING" {
+                    to.write_all(b"PONG\r\n").await.unwrap();
+                }
+            }
+        });
+        let directory = tempfile::tempdir().unwrap();
+        let folder = BusFolder::new(Some(directory.path().to_owned()));
+        let address = BusAddress { servers, folder };
+        address.connect("test").await.map(drop)
+    }
+
+    #[tokio::test]
+    async fn unsuitable_servers_are_refused_at_connect_time() {
+        connect_to("2.2.0", 1 << 16).await.unwrap();
+        let old = connect_to("2.1.9", 1 << 20).await.unwrap_err();
+        assert_eq!(old.notes, ["the server is NATS 2.1.9, but 2.2 or newer is needed"]);
+        let small = connect_to("2.10.0", 1 << 15).await.unwrap_err();
+        assert!(small.notes[0].contains("`max_payload` is 32768 bytes"), "{small:?}");
     }
 }

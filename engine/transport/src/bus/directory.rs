@@ -73,9 +73,11 @@ impl Directory {
         self.served().contains_key(name)
     }
 
-    /// Returns the trusted key of the host that has itself connected to the bus as `name`. Fails as
-    /// unreachable if it does not answer.
+    /// Returns the trusted key of the host that has itself connected to the bus as `name`, or else
+    /// under its inventory name `host`. Fails as unreachable if it does not answer.
     pub(super) async fn host(&self, client: &Client, name: &str, host: &str) -> Result<KeyLine> {
+        // `ansible_host` often still holds the address that the host was enrolled over.
+        let name = if self.key(name).is_none() && self.key(host).is_some() { host } else { name };
         let is_this_host = |worker: &Announcement| worker.is_host && worker.name == name;
         let present = self.online_workers(client, |all| all.iter().any(is_this_host)).await?;
         let is_online = present.iter().any(is_this_host);
@@ -160,7 +162,7 @@ impl Directory {
         };
         let file = self.folder.file("workers");
         Box::new(error.note(found).hint(format!(
-            "`engine worker` starts one; its key must be listed in {}",
+            "`engine worker` starts a worker, and `engine enroll` sets up a host; its key must be listed in {}",
             file.display()
         )))
     }

@@ -3,6 +3,7 @@
 
 use data_encoding::BASE64;
 use language::diagnostic::{Diagnostic, Kind, Result};
+use language::files::unreadable;
 use language::source::Source;
 use std::fmt::Write as _;
 use std::io::Write as _;
@@ -130,7 +131,7 @@ impl BusFolder {
                 path.display()
             ))));
         }
-        let source = Source::read(&path)?;
+        let source = read_text(&path)?;
         let lines = lines(&source, "a word and a key")?;
         let find = |name: &str| {
             let found = lines.iter().find(|line| line.name == name).map(|line| line.key.clone());
@@ -152,22 +153,15 @@ impl BusFolder {
     /// Returns the controllers that may take over this controller's runs, and vice versa.
     pub(super) fn peers(&self) -> Result<Vec<KeyLine>> {
         let path = self.file("peers");
-        if path.exists() {
-            lines(&Source::read(&path)?, "a name and a key")
-        } else {
-            Ok(Vec::new())
-        }
+        if path.exists() { lines(&read_text(&path)?, "a name and a key") } else { Ok(Vec::new()) }
     }
 
     /// Reads the trusted keys from the file `name` in the directory. Fails with `hint` if there are
     /// none.
     fn read_trusted_keys(&self, name: &str, hint: &str) -> Result<Vec<KeyLine>> {
         let path = self.file(name);
-        let known = if path.exists() {
-            lines(&Source::read(&path)?, "a name and a key")?
-        } else {
-            Vec::new()
-        };
+        let known =
+            if path.exists() { lines(&read_text(&path)?, "a name and a key")? } else { Vec::new() };
         if known.is_empty() {
             let error = Diagnostic::input(format!(
                 "no {name} are trusted: {} has no line `NAME KEY`",
@@ -177,6 +171,12 @@ impl BusFolder {
         }
         Ok(known)
     }
+}
+
+/// Reads a file in the key directory. It is not recorded as an input of the plan, because other
+/// controllers have other keys.
+pub(super) fn read_text(path: &Path) -> Result<Source> {
+    Source::decoded(path, std::fs::read(path).map_err(|error| unreadable(path, &error))?)
 }
 
 /// Returns the error for an invalid key file.
@@ -243,6 +243,8 @@ mod tests {
             (folder.public_key().unwrap(), BASE64.encode(&folder.key().unwrap().public)),
             (public.clone(), public)
         );
+        let inputs = language::files::inputs::recorded_digests();
+        assert!(!inputs.keys().any(|path| path.ends_with("bus/key")), "{inputs:?}");
         std::fs::set_permissions(folder.file("key"), std::fs::Permissions::from_mode(0o644))
             .unwrap();
         assert!(folder.key().is_err_and(|e| e.summary.contains("others may read")));

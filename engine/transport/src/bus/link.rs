@@ -2,20 +2,21 @@
 
 use super::keys::{KeyLine, KeyPair, NOISE, subject_token};
 use super::messages::{
-    FromWorker, Hello, PROTOCOL, Stream, ToWorker, Welcome, WorkerError, decode, encode,
+    Features, FromWorker, Hello, PROTOCOL, Stream, ToWorker, Welcome, WorkerError, decode, encode,
 };
 use super::pieces::SentChunks;
 use super::streams::{Input, STREAM_WINDOW_BYTES};
 use super::tunnel::Tunnel;
+use super::user_switch::{SessionUser, probe_script};
 use crate::ssh::NO_CHANNEL;
-use crate::{Channel, Connection, StartError, lost};
+use crate::{Channel, Connection, ConnectionKind, StartError, lost, refuse_user};
 use async_nats::Client;
 use futures::StreamExt;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
 use ring::rand::{SecureRandom, SystemRandom};
 use std::collections::HashMap;
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 use tokio::io::{AsyncWriteExt, DuplexStream};
@@ -31,6 +32,7 @@ const CREDIT_BATCH_BYTES: usize = STREAM_WINDOW_BYTES / 8;
 /// A tunnel to a worker.
 pub(super) struct Link {
     worker: String,
+    features: Features,
     tunnel: Arc<Tunnel>,
     numbers: AtomicU32,
     /// The callers waiting for the result of a `Connect` or `Start` request.
@@ -46,6 +48,8 @@ struct RemoteCommand {
     /// The flow-control window for the command's stdin.
     send_window: Arc<Semaphore>,
     ending: Option<oneshot::Sender<i32>>,
+    /// The flag of the command's route.
+    is_lost: Arc<AtomicBool>,
 }
 
 /// A connection to a host through a worker.
@@ -53,6 +57,10 @@ struct RemoteCommand {
 pub struct Route {
     link: Arc<Link>,
     number: u32,
+    user: SessionUser,
+    /// True once the worker has reported that it lost the host.
+    is_lost: Arc<AtomicBool>,
+    is_untested: bool,
 }
 
 impl std::fmt::Debug for Route {
@@ -101,22 +109,24 @@ impl Link {
         let answer = answer
             .map_err(|_| unreachable("it does not answer".into()))?
             .map_err(|e| system(&e))?;
-        match decode(&answer.payload) {
+        let features: Features = match decode(&answer.payload) {
             Some(Welcome::Accepted(noise)) => {
-                let mut nothing = vec![0; noise.len()];
-                let proven = handshake.read_message(&noise, &mut nothing);
-                proven.map_err(|_| {
+                let mut payload = vec![0; noise.len()];
+                let proven = handshake.read_message(&noise, &mut payload);
+                let length = proven.map_err(|_| {
                     unreachable("the responder with that name does not have the trusted key".into())
                 })?;
+                decode(&payload[..length]).unwrap_or_default()
             }
             Some(Welcome::Refused(why)) => return Err(unreachable(why)),
             None => return Err(unreachable("it uses a different protocol".into())),
-        }
+        };
         let [to, from] = ["in", "out"].map(|end| format!("engine.tunnel.{id}.{end}"));
         let (tunnel, messages) =
             Tunnel::begin(client.clone(), handshake, inbox, to, from).map_err(|e| system(&e))?;
         let link = Arc::new(Link {
             worker: name.clone(),
+            features,
             tunnel,
             numbers: AtomicU32::new(0),
             answers: Mutex::default(),
@@ -142,7 +152,18 @@ impl Link {
         );
         let message = ToWorker::Connect { route, connection: Box::new(connection.clone()) };
         self.send_request(&connection.host, route, message).await?;
-        Ok(Route { link: self.clone(), number: route })
+        let mut route = Route {
+            link: self.clone(),
+            number: route,
+            user: SessionUser::SshLogin,
+            is_lost: Arc::default(),
+            is_untested: false,
+        };
+        if let ConnectionKind::Bus(host) = &connection.kind {
+            route.is_untested = host.needs_new_connection() && !self.features.tests_new_connections;
+            route.user = route.session_user(&connection.host, &host.user).await?;
+        }
+        Ok(route)
     }
 
     /// Notifies the worker that the controller is done, so that it need not wait for a timeout.
@@ -231,10 +252,11 @@ impl Link {
                     .into_iter()
                     .for_each(|running| running.send_window.add_permits(bytes as usize));
             }
-            FromWorker::Ended { channel, code } => {
-                if let Some(ending) =
-                    channels.get_mut(&channel).and_then(|running| running.ending.take())
+            FromWorker::Ended { channel, code, lost: is_lost } => {
+                if let Some(running) = channels.get_mut(&channel)
+                    && let Some(ending) = running.ending.take()
                 {
+                    running.is_lost.fetch_or(is_lost, Ordering::Relaxed);
                     let _ = ending.send(code);
                 }
             }
@@ -299,6 +321,32 @@ impl RemoteCommand {
 }
 
 impl Route {
+    /// Returns true if a new connection was requested from a host whose agent is too old to open
+    /// one, so that this route does not show whether the host could reconnect.
+    pub fn is_untested(&self) -> bool {
+        self.is_untested
+    }
+
+    /// Determines how an outbound-only host runs commands as `user`. Fails as unreachable if it
+    /// cannot, as an SSH login would.
+    async fn session_user(&self, host: &str, user: &str) -> Result<SessionUser> {
+        // `root` is also the default, so it selects an agent that runs without privileges too.
+        if user == "root" {
+            return Ok(SessionUser::Agent);
+        }
+        refuse_user(user)?;
+        let probe = self.start(host, &probe_script(user)).await?;
+        let exit_code = probe.ending.await;
+        if !self.alive() {
+            return Err(Box::new(lost(host)));
+        }
+        SessionUser::from_probe(user, exit_code).map_err(|why| {
+            let summary = format!("{host} cannot run tasks as `{user}`: {why}");
+            let error = Diagnostic::new(Kind::Unreachable, summary);
+            Box::new(error.hint("set `ansible_user` to another user, such as `root`"))
+        })
+    }
+
     /// Starts `sh -c SCRIPT` on the host.
     pub(crate) async fn start(&self, host: &str, script: &str) -> Result<Channel, StartError> {
         let (link, channel) = (&self.link, self.link.number());
@@ -313,13 +361,14 @@ impl Route {
                 errors,
                 send_window: send_window.clone(),
                 ending: Some(ending),
+                is_lost: self.is_lost.clone(),
             },
         );
         let started = link
             .send_request(
                 host,
                 channel,
-                ToWorker::Start { route: self.number, channel, script: script.to_owned() },
+                ToWorker::Start { route: self.number, channel, script: self.user.wrap(script) },
             )
             .await;
         if let Err(error) = started {
@@ -364,9 +413,9 @@ impl Route {
         })
     }
 
-    /// Returns true while the tunnel to the worker is open.
+    /// Returns true while the tunnel to the worker is open and the worker has not lost the host.
     pub(crate) fn alive(&self) -> bool {
-        self.link.alive()
+        self.link.alive() && !self.is_lost.load(Ordering::Relaxed)
     }
 
     /// Waits until the tunnel to the worker closes. The worker itself monitors whether the host

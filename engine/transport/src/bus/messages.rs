@@ -43,6 +43,15 @@ pub(super) enum Welcome {
     Refused(String),
 }
 
+/// What a worker supports beyond the first version of the protocol. It is the payload of the
+/// worker's handshake message, which older workers leave empty.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Features {
+    /// True if a host dials the bus again when it is asked for a new connection.
+    pub(super) tests_new_connections: bool,
+}
+
 /// A chunk of a command's input. A repeated chunk is sent by number, so that its data crosses the
 /// bus only once per worker.
 #[derive(Debug, Serialize, Deserialize)]
@@ -115,6 +124,9 @@ pub(super) enum FromWorker {
     Ended {
         channel: u32,
         code: i32,
+        /// True if the connection to the host was lost. A command can also exit with 255 by itself.
+        #[serde(default)]
+        lost: bool,
     },
 }
 

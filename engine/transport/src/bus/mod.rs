@@ -14,6 +14,7 @@
 //! [`runs`] stores in JetStream what other controllers need to take over a run.
 
 mod client;
+mod credentials;
 mod directory;
 mod keys;
 mod link;
@@ -22,9 +23,11 @@ mod pieces;
 mod runs;
 mod streams;
 mod tunnel;
+mod user_switch;
 mod worker;
 
 pub use client::{BusAddress, permissions};
+pub use credentials::split_login;
 pub use keys::checked_name;
 pub use keys::{BusFolder, KeyLine};
 pub use worker::{ServedHosts, WorkerOptions, serve};
@@ -32,6 +35,7 @@ pub use worker::{ServedHosts, WorkerOptions, serve};
 pub(crate) use link::Route;
 pub use runs::AbandonedRun;
 pub use runs::KeptRun;
+pub use runs::RunInputs;
 pub use runs::RunRecord;
 
 use super::{Connection, ConnectionKind, Transport};
@@ -100,7 +104,10 @@ impl Bus {
         loop {
             let worker = match &connection.kind {
                 ConnectionKind::Bus(outward) => {
-                    joined.directory.host(&joined.client, &outward.name, &connection.host).await?
+                    joined
+                        .directory
+                        .host(&joined.client, outward.name_on_bus(), &connection.host)
+                        .await?
                 }
                 _ => {
                     joined

@@ -8,20 +8,24 @@
 //! results are stored on the hosts, not here.
 
 use super::Bus;
+use super::client::require_version;
 use super::keys::{KeyLine, KeyPair};
 use super::messages::{PROTOCOL, decode, encode};
 use async_nats::Client;
-use async_nats::jetstream::{self, kv};
+use async_nats::jetstream::{self, kv, stream};
 use bytes::Bytes;
 use futures::TryStreamExt;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use tokio::task::AbortHandle;
 
 const BUCKET: &str = "engine-runs";
+/// The oldest NATS server with direct gets, which the bucket's readers use.
+const OLDEST_SERVER: (i64, i64) = (2, 9);
 const NOISE: &str = "Noise_X_25519_ChaChaPoly_BLAKE2s";
 /// The maximum size of a Noise message, less room for its overhead.
 const MAX_RECORD_BYTES: usize = 65_000;
@@ -53,6 +57,23 @@ pub struct RunRecord {
     pub playbooks: Vec<PathBuf>,
     /// The command-line arguments.
     pub arguments: Vec<String>,
+    /// What else the run depends on; `None` if an older version wrote the record.
+    #[serde(default)]
+    pub inputs: Option<RunInputs>,
+}
+
+/// Digests of what a run depends on besides its commit and its arguments.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct RunInputs {
+    /// The value of each environment variable.
+    pub environment: BTreeMap<String, String>,
+    /// The content of each file that the run has read and that git does not track.
+    pub untracked_files: BTreeMap<PathBuf, String>,
+    /// The uncommitted changes to tracked files.
+    pub uncommitted_changes: String,
+    /// The names, addresses and login users of the hosts.
+    pub hosts: String,
 }
 
 /// The plaintext that is encrypted for a peer.
@@ -141,6 +162,18 @@ impl Bus {
         Ok(Some(KeptRun { entry, beats: beats.abort_handle() }))
     }
 
+    /// Returns the record that a peer has stored for a run, if there is one.
+    ///
+    /// # Errors
+    /// The bus cannot be queried.
+    pub async fn find_run(&self, run: &str) -> Result<Option<RunRecord>> {
+        let joined = self.joined().await?;
+        let peers = self.address.folder.peers()?;
+        let bucket = bucket(&joined.client).await?;
+        let value = bucket.get(run).await.map_err(|e| jetstream_error(&e))?;
+        Ok(value.and_then(|value| decrypt_record(&value, run, &joined.key, &peers)))
+    }
+
     /// Returns the runs of peers whose heartbeat has stopped. Waits for `HEARTBEAT_TIMEOUT` to be
     /// sure, unless there are no runs at all.
     ///
@@ -156,6 +189,7 @@ impl Bus {
         }
         tokio::time::sleep(HEARTBEAT_TIMEOUT).await;
         let now = entries(&bucket).await?;
+        // A replica that lags behind may answer with an old revision. Claiming the run then fails.
         let same = now.into_iter().filter(|entry| {
             before.iter().any(|old| (&old.key, old.revision) == (&entry.key, entry.revision))
         });
@@ -174,27 +208,43 @@ impl Bus {
 
 /// Returns the bucket, creating it if necessary, with three replicas if the cluster allows.
 async fn bucket(client: &Client) -> Result<kv::Store> {
+    require_version(client, OLDEST_SERVER).map_err(|why| {
+        let summary = "the bus is too old to keep the records that other controllers need";
+        Box::new(Diagnostic::new(Kind::System, summary).note(why))
+    })?;
     let (context, is_cluster) =
         (jetstream::new(client.clone()), client.server_info().cluster.is_some());
     if let Ok(bucket) = context.get_key_value(BUCKET).await {
         return Ok(bucket);
     }
-    let config = |num_replicas| kv::Config {
-        bucket: BUCKET.to_owned(),
-        description: "runs of engine, for controllers that take them up".to_owned(),
-        history: 1,
-        max_age: MAX_RECORD_AGE,
-        num_replicas,
-        ..kv::Config::default()
-    };
     // A cluster that has just started has no leader yet.
     for _ in 0..if is_cluster { 10 } else { 0 } {
-        if let Ok(bucket) = context.create_key_value(config(3)).await {
+        if let Ok(bucket) = create_bucket(&context, 3).await {
             return Ok(bucket);
         }
         tokio::time::sleep(RETRY_DELAY).await;
     }
-    context.create_key_value(config(1)).await.map_err(|e| jetstream_error(&e))
+    create_bucket(&context, 1).await
+}
+
+/// Creates the bucket's stream as ADR-8 of the NATS project specifies. `create_key_value` would
+/// first query the account, and cannot parse the reply of NATS 2.9.
+async fn create_bucket(context: &jetstream::Context, num_replicas: usize) -> Result<kv::Store> {
+    let config = stream::Config {
+        name: format!("KV_{BUCKET}"),
+        description: Some("runs of engine, for controllers that take them up".to_owned()),
+        subjects: vec![format!("$KV.{BUCKET}.>")],
+        max_messages_per_subject: 1,
+        max_age: MAX_RECORD_AGE,
+        num_replicas,
+        discard: stream::DiscardPolicy::New,
+        allow_rollup: true,
+        allow_direct: true,
+        deny_delete: true,
+        ..stream::Config::default()
+    };
+    context.create_stream(config).await.map_err(|e| jetstream_error(&e))?;
+    context.get_key_value(BUCKET).await.map_err(|e| jetstream_error(&e))
 }
 
 /// Returns the bucket's current entries, without deleted ones.
@@ -284,7 +334,7 @@ fn encrypt_record(record: &RunRecord, own: &KeyPair, peers: &[KeyLine]) -> Resul
         encode(&RecordPlaintext { protocol: PROTOCOL, written: now(), record: record.clone() });
     if letter.len() > MAX_RECORD_BYTES {
         return Err(jetstream_error(&format!(
-            "the command has {} bytes, but the limit is {MAX_RECORD_BYTES}",
+            "the record of the command and its inputs has {} bytes, but the limit is {MAX_RECORD_BYTES}",
             letter.len()
         )));
     }
@@ -346,6 +396,7 @@ mod tests {
             folder: PathBuf::new(),
             playbooks: vec!["site.yaml".into()],
             arguments: vec!["apply".into(), "-e".into(), "secret=1".into()],
+            inputs: Some(RunInputs::default()),
         };
         let value = encrypt_record(&record, &desk, &[line(&spare), line(&other)]).unwrap();
         assert!(!value.windows(6).any(|part| part == b"secret"));

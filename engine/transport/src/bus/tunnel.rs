@@ -5,36 +5,24 @@
 //! that is forged, modified or copied from another tunnel fails to decrypt, and duplicates are
 //! dropped. Unacknowledged packets are retransmitted, so a short broker outage only causes a delay.
 
+mod delivery;
+
 use async_nats::{Client, StatusCode, Subscriber};
 use bytes::Bytes;
+use delivery::{Delivery, Due, MESSAGE_OVERHEAD_BYTES, Received, TICK_INTERVAL, WINDOW_BYTES};
 use futures::StreamExt;
+use language::locks::lock;
 use snow::{HandshakeState, StatelessTransportState};
-use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
-use tokio::sync::{Semaphore, mpsc, watch};
+use tokio::sync::{Semaphore, SemaphorePermit, mpsc, watch};
 
 /// The maximum stream data per message. Noise messages are limited to 65,535 bytes, including
 /// overhead.
 pub(super) const MAX_CHUNK_BYTES: usize = 60_000;
-/// The maximum number of unacknowledged bytes in flight.
-const WINDOW_BYTES: usize = 8 << 20;
-/// Each message uses this much of the window on top of its payload, so that many small messages
-/// cannot overrun a broker.
-const MESSAGE_OVERHEAD_BYTES: usize = 1 << 10;
-/// The first sequence number for acknowledgement packets.
-const FIRST_ACK_NUMBER: u64 = 1 << 63;
-/// An acknowledgement is sent after this many messages, or after this delay.
-const ACK_EVERY: u32 = 32;
-const ACK_DELAY: Duration = Duration::from_millis(20);
-/// The delay before unacknowledged packets are retransmitted.
-const RETRANSMIT_AFTER: Duration = Duration::from_secs(3);
-/// The keepalive interval, and how long the peer may stay silent.
-const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(5);
-const SILENCE_TIMEOUT: Duration = Duration::from_secs(60);
-/// How long NATS may report no responders. A peer that loses its server reconnects to another
-/// within seconds.
-const NO_RESPONDERS_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a retransmission or heartbeat may wait for the NATS client, whose queue fills up while
+/// it is disconnected.
+const PUBLISH_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// One end of a tunnel.
 pub(super) struct Tunnel {
@@ -45,24 +33,9 @@ pub(super) struct Tunnel {
     cipher: StatelessTransportState,
     /// Ensures that packets are published in sequence order.
     turn: tokio::sync::Mutex<()>,
-    state: Mutex<State>,
+    delivery: Mutex<Delivery>,
     send_window: Semaphore,
     over: watch::Sender<bool>,
-}
-
-struct State {
-    /// The sequence number of the next packet.
-    next: u64,
-    /// The counter for the sequence numbers of acknowledgements.
-    confirmation: u64,
-    /// Unacknowledged packets, each with its share of the window.
-    waiting: VecDeque<(Bytes, usize)>,
-    /// When a packet was last sent, received and acknowledged.
-    sent: Instant,
-    last_received: Instant,
-    moved: Instant,
-    /// When NATS first reported no responders at the other end.
-    no_responders_since: Option<Instant>,
 }
 
 impl Tunnel {
@@ -76,22 +49,13 @@ impl Tunnel {
         to: String,
         own: String,
     ) -> Result<(Arc<Tunnel>, mpsc::UnboundedReceiver<Vec<u8>>), snow::Error> {
-        let now = Instant::now();
         let tunnel = Arc::new(Tunnel {
             client,
             to,
             own,
             cipher: handshake.into_stateless_transport_mode()?,
             turn: tokio::sync::Mutex::default(),
-            state: Mutex::new(State {
-                next: 0,
-                confirmation: FIRST_ACK_NUMBER,
-                waiting: VecDeque::new(),
-                sent: now,
-                last_received: now,
-                moved: now,
-                no_responders_since: None,
-            }),
+            delivery: Mutex::new(Delivery::new(Instant::now())),
             send_window: Semaphore::new(WINDOW_BYTES),
             over: watch::Sender::new(false),
         });
@@ -106,25 +70,28 @@ impl Tunnel {
     /// Sends a message of at most [`MAX_CHUNK_BYTES`] bytes plus a small header, waiting for space in the
     /// window. Returns false if the tunnel is closed.
     pub(super) async fn send(&self, message: &[u8]) -> bool {
-        let takes = message.len() + MESSAGE_OVERHEAD_BYTES;
-        let permit = tokio::select! {
-            permit = self.send_window.acquire_many(takes as u32) => permit,
-            () = self.wait_closed() => return false,
+        let window_bytes = message.len() + MESSAGE_OVERHEAD_BYTES;
+        let send = async {
+            let Ok(permit) = self.send_window.acquire_many(window_bytes as u32).await else {
+                return false;
+            };
+            self.publish(message, Some(permit)).await
         };
-        let Ok(permit) = permit else { return false };
-        permit.forget();
-        let _turn = self.turn.lock().await;
-        let number = self.state().next;
-        let Some(packet) = self.encrypt_packet(number, message) else { return false };
-        {
-            let mut state = self.state();
-            state.next += 1;
-            state.sent = Instant::now();
-            if state.waiting.is_empty() {
-                state.moved = state.sent;
-            }
-            state.waiting.push_back((packet.clone(), takes));
+        tokio::select! {
+            biased;
+            () = self.wait_closed() => false,
+            sent = send => sent,
         }
+    }
+
+    /// Publishes a message as the next packet, which holds `permit` until it is acknowledged.
+    async fn publish(&self, message: &[u8], permit: Option<SemaphorePermit<'_>>) -> bool {
+        let _turn = self.turn.lock().await;
+        let number = lock(&self.delivery).next_number();
+        let Some(packet) = self.encrypt_packet(number, message) else { return false };
+        let window_bytes = permit.as_ref().map_or(0, SemaphorePermit::num_permits);
+        lock(&self.delivery).record_sent(packet.clone(), window_bytes, Instant::now());
+        permit.into_iter().for_each(SemaphorePermit::forget);
         self.client.publish(self.to.clone(), packet).await.is_ok()
     }
 
@@ -141,10 +108,6 @@ impl Tunnel {
     /// Closes this end of the tunnel; the other side notices by timeout.
     pub(super) fn close(&self) {
         self.over.send_replace(true);
-    }
-
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Encrypts a message into a packet that begins with its sequence number, which is also the
@@ -168,35 +131,27 @@ impl Tunnel {
         Some((number, message))
     }
 
-    /// Sends an acknowledgement of all packets numbered below `expected`.
-    async fn send_ack(&self, expected: u64) {
-        let number = {
-            let mut state = self.state();
-            state.confirmation += 1;
-            state.confirmation
-        };
-        if let Some(packet) = self.encrypt_packet(number, &expected.to_le_bytes()) {
+    /// Sends an acknowledgement if one is due.
+    async fn acknowledge(&self) {
+        let due = lock(&self.delivery).take_due_ack(Instant::now());
+        if let Some(packet) = due.and_then(|(number, ack)| self.encrypt_packet(number, &ack)) {
             // Acknowledgements are cumulative, so losing one is harmless.
             let _ = self.client.publish(self.to.clone(), packet).await;
         }
     }
 
-    /// Handles an acknowledgement: drops the packets below `expected` from the resend queue and
-    /// frees their room in the send window.
-    fn handle_ack(&self, expected: u64) {
-        let mut state = self.state();
-        let (mut free, mut first) = (0, state.next - state.waiting.len() as u64);
-        while first < expected
-            && let Some((_, takes)) = state.waiting.pop_front()
-        {
-            free += takes;
-            first += 1;
+    /// Publishes packets again. Returns false if the NATS client is closed.
+    async fn retransmit(&self, packets: Vec<Bytes>) -> bool {
+        tracing::debug!(packets = packets.len(), "retransmitting unacknowledged packets");
+        let _turn = self.turn.lock().await;
+        for packet in packets {
+            // With a reply subject, NATS reports if there are no responders.
+            let sent = self.client.publish_with_reply(self.to.clone(), self.own.clone(), packet);
+            if sent.await.is_err() {
+                return false;
+            }
         }
-        if free > 0 {
-            state.moved = Instant::now();
-        }
-        drop(state);
-        self.send_window.add_permits(free);
+        true
     }
 }
 
@@ -207,92 +162,58 @@ async fn receive(
     mut inbox: Subscriber,
     deliver: mpsc::UnboundedSender<Vec<u8>>,
 ) {
-    let (mut expected, mut unacknowledged) = (0, 0);
-    loop {
-        let packet = tokio::select! {
-            packet = inbox.next() => packet,
-            () = tokio::time::sleep(ACK_DELAY), if unacknowledged > 0 => {
-                tunnel.send_ack(expected).await;
-                unacknowledged = 0;
+    let receive_all = async {
+        loop {
+            tunnel.acknowledge().await;
+            let ack_deadline = lock(&tunnel.delivery).ack_deadline();
+            let packet = match ack_deadline {
+                Some(deadline) => {
+                    let next = tokio::time::timeout_at(deadline.into(), inbox.next()).await;
+                    let Ok(packet) = next else { continue };
+                    packet
+                }
+                None => inbox.next().await,
+            };
+            let Some(packet) = packet else { break };
+            if packet.status == Some(StatusCode::NO_RESPONDERS) {
+                lock(&tunnel.delivery).record_no_responders(Instant::now());
                 continue;
             }
-            () = tunnel.wait_closed() => break,
-        };
-        let Some(packet) = packet else { break };
-        if packet.status == Some(StatusCode::NO_RESPONDERS) {
-            tunnel.state().no_responders_since.get_or_insert_with(Instant::now);
-            continue;
-        }
-        let Some((number, message)) = tunnel.decrypt_packet(&packet.payload) else { continue };
-        {
-            let mut state = tunnel.state();
-            (state.last_received, state.no_responders_since) = (Instant::now(), None);
-        }
-        if number >= FIRST_ACK_NUMBER {
-            if let Ok(upto) = message[..].try_into() {
-                tunnel.handle_ack(u64::from_le_bytes(upto));
-            }
-            continue;
-        }
-        unacknowledged += 1;
-        // Drop duplicates, which follow a late acknowledgement, and out-of-order packets, which are
-        // retransmitted after the lost one.
-        if number == expected {
-            expected += 1;
-            if !message.is_empty() && deliver.send(message).is_err() {
-                break;
+            let Some((number, message)) = tunnel.decrypt_packet(&packet.payload) else { continue };
+            let received = lock(&tunnel.delivery).receive(number, &message, Instant::now());
+            match received {
+                Received::Message => {
+                    if deliver.send(message).is_err() {
+                        break;
+                    }
+                }
+                Received::Acknowledged(bytes) => tunnel.send_window.add_permits(bytes),
+                Received::Nothing => {}
             }
         }
-        if unacknowledged >= ACK_EVERY {
-            tunnel.send_ack(expected).await;
-            unacknowledged = 0;
-        }
+    };
+    tokio::select! {
+        () = receive_all => tunnel.close(),
+        () = tunnel.wait_closed() => {}
     }
-    tunnel.close();
 }
 
 /// Resends unacknowledged packets, sends keepalives, and closes the tunnel when the other side is
 /// silent or absent for too long.
 async fn maintain(tunnel: Arc<Tunnel>) {
-    while !tunnel.is_closed() {
-        tokio::select! {
-            () = tokio::time::sleep(Duration::from_secs(1)) => {}
-            () = tunnel.wait_closed() => break,
-        }
-        let (silent, idle, late, no_responders) = {
-            let state = tunnel.state();
-            let late = !state.waiting.is_empty() && state.moved.elapsed() > RETRANSMIT_AFTER;
-            (
-                state.last_received.elapsed(),
-                state.sent.elapsed(),
-                late,
-                state
-                    .no_responders_since
-                    .is_some_and(|since| since.elapsed() > NO_RESPONDERS_TIMEOUT),
-            )
-        };
-        if silent > SILENCE_TIMEOUT || no_responders {
-            tracing::debug!(?silent, no_responders, "the peer is gone; closing the tunnel");
-            tunnel.close();
-        } else if late {
-            let _turn = tunnel.turn.lock().await;
-            let waiting: Vec<Bytes> =
-                tunnel.state().waiting.iter().map(|(packet, _)| packet.clone()).collect();
-            tracing::debug!(packets = waiting.len(), "retransmitting unacknowledged packets");
-            for packet in waiting {
-                // With a reply subject, NATS reports if there are no responders.
-                if tunnel
-                    .client
-                    .publish_with_reply(tunnel.to.clone(), tunnel.own.clone(), packet)
-                    .await
-                    .is_err()
-                {
-                    return tunnel.close();
-                }
+    while tokio::time::timeout(TICK_INTERVAL, tunnel.wait_closed()).await.is_err() {
+        let due = lock(&tunnel.delivery).tick(Instant::now());
+        let stays_open = async {
+            match due {
+                Due::Nothing => true,
+                Due::Heartbeat => tunnel.publish(&[], None).await,
+                Due::Retransmit(packets) => tunnel.retransmit(packets).await,
+                Due::Close => false,
             }
-            tunnel.state().moved = Instant::now();
-        } else if idle > HEARTBEAT_INTERVAL {
-            tunnel.send(&[]).await;
+        };
+        if matches!(tokio::time::timeout(PUBLISH_TIMEOUT, stays_open).await, Ok(false)) {
+            tracing::debug!("the peer is gone; closing the tunnel");
+            tunnel.close();
         }
     }
 }

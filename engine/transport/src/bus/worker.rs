@@ -2,10 +2,10 @@
 //! their streams.
 
 use super::client::BusAddress;
-use super::keys::{BusFolder, KeyLine, KeyPair, NOISE, checked_name, subject_token};
+use super::keys::{KeyLine, KeyPair, NOISE, checked_name, subject_token};
 use super::messages::{
-    Announcement, FromWorker, Hello, PROTOCOL, Stream, ToWorker, WORKERS, Welcome, WorkerError,
-    decode, encode,
+    Announcement, Features, FromWorker, Hello, PROTOCOL, Stream, ToWorker, WORKERS, Welcome,
+    WorkerError, decode, encode,
 };
 use super::pieces::ReceivedChunks;
 use super::streams::STREAM_WINDOW_BYTES;
@@ -22,6 +22,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::{Notify, Semaphore, mpsc};
+use tokio::task::JoinHandle;
 
 /// The maximum number of connections that a worker opens concurrently.
 const MAX_CONCURRENT_CONNECTS: usize = 32;
@@ -53,7 +54,7 @@ struct Worker {
     name: String,
     reach: ServedHosts,
     key: KeyPair,
-    folder: BusFolder,
+    address: BusAddress,
     client: Client,
     /// This program's path, used as ssh's askpass helper.
     program: PathBuf,
@@ -85,7 +86,7 @@ pub async fn serve(options: WorkerOptions, ready: impl FnOnce()) -> Result<()> {
         name: options.name,
         reach: options.reach,
         key,
-        folder,
+        address: options.address,
         client,
         program,
         connecting: Semaphore::new(MAX_CONCURRENT_CONNECTS),
@@ -177,7 +178,7 @@ impl Worker {
         handshake.read_message(&hello.noise, &mut nothing).map_err(refuse)?;
         let key = handshake.get_remote_static().unwrap_or_default().to_vec();
         // Reread the file each time, so that removing a key revokes it for new connections.
-        let trusted = self.folder.controllers().map_err(|e| e.summary.clone())?;
+        let trusted = self.address.folder.controllers().map_err(|e| e.summary.clone())?;
         if !trusted.iter().any(|line: &KeyLine| line.key == key) {
             return Err(format!(
                 "it does not trust this controller: {} is not in its file `controllers`",
@@ -185,7 +186,8 @@ impl Worker {
             ));
         }
         let mut noise = vec![0; 1024];
-        let length = handshake.write_message(&[], &mut noise).map_err(refuse)?;
+        let features = encode(&Features { tests_new_connections: true });
+        let length = handshake.write_message(&features, &mut noise).map_err(refuse)?;
         noise.truncate(length);
         Ok((hello.id, noise, handshake))
     }
@@ -198,12 +200,27 @@ impl Worker {
                 let _turn = self.connecting.acquire().await;
                 Transport::open(connection, &self.program).await
             }
-            (ServedHosts::ThisHost, ConnectionKind::Bus(_)) => Ok(Transport::Local),
+            (ServedHosts::ThisHost, ConnectionKind::Bus(host)) => {
+                if host.needs_new_connection() {
+                    self.test_new_connection(&connection.host).await?;
+                }
+                Ok(Transport::Local)
+            }
             _ => Err(Box::new(Diagnostic::new(
                 Kind::Unreachable,
                 format!("`{}` does not lead to {}", self.name, connection.host),
             ))),
         }
+    }
+
+    /// Logs in to the bus as this process would after a restart. The existing connection survives
+    /// most changes to firewalls, so it proves nothing.
+    async fn test_new_connection(&self, host: &str) -> Result<()> {
+        self.address.connect(&self.name).await.map(drop).map_err(|cause| {
+            let summary = format!("{host} cannot open a new connection to the bus");
+            let error = Diagnostic::new(Kind::Unreachable, summary).note(cause.summary.clone());
+            Box::new(cause.notes.iter().cloned().fold(error, Diagnostic::note))
+        })
     }
 }
 
@@ -241,10 +258,12 @@ impl ControllerSession {
     /// Handles the controller's messages until it leaves or the tunnel closes.
     async fn listen(self: Arc<Self>, mut messages: mpsc::UnboundedReceiver<Vec<u8>>) {
         let mut received = ReceivedChunks::default();
+        let mut closing: HashMap<Connection, JoinHandle<()>> = HashMap::new();
         while let Some(message) = messages.recv().await {
             match decode(&message) {
                 Some(ToWorker::Connect { route, connection }) => {
-                    drop(tokio::spawn(self.clone().connect(route, *connection)))
+                    let previous = closing.remove(&*connection);
+                    tokio::spawn(self.clone().connect(route, *connection, previous));
                 }
                 Some(ToWorker::Start { route, channel, script }) => {
                     // Input may arrive before the command has started.
@@ -281,9 +300,10 @@ impl ControllerSession {
                 }
                 Some(ToWorker::Shut { route }) => {
                     if let Some(host_connection) = lock(&self.routes).remove(&route) {
-                        tokio::spawn(
-                            async move { host_connection.transport.lock().await.shut().await },
-                        );
+                        let connection = host_connection.connection.clone();
+                        let shut =
+                            async move { host_connection.transport.lock().await.shut().await };
+                        closing.insert(connection, tokio::spawn(shut));
                     }
                 }
                 Some(ToWorker::Leave) | None => break,
@@ -306,8 +326,17 @@ impl ControllerSession {
     }
 
     /// Connects to a host, stores the connection under `route`, and reports the outcome to the
-    /// controller.
-    async fn connect(self: Arc<Self>, route: u32, connection: Connection) {
+    /// controller. `previous` is the task that closes an earlier connection to the host.
+    async fn connect(
+        self: Arc<Self>,
+        route: u32,
+        connection: Connection,
+        previous: Option<JoinHandle<()>>,
+    ) {
+        // Otherwise the old ssh master would be reused, and then closed.
+        if let Some(previous) = previous {
+            let _ = previous.await;
+        }
         let opened = self.worker.connect(&connection).await.map(|transport| {
             lock(&self.routes).insert(
                 route,
@@ -364,14 +393,16 @@ impl ControllerSession {
             errors_window,
             output_seen.clone(),
         ));
-        let code = tokio::select! {
-            code = ending => code,
+        let exit_code = tokio::select! {
+            code = ending => Some(code),
             // A dead host produces no output at all.
-            () = async { tokio::select! { () = transport.silence() => {} () = output_seen.notified() => std::future::pending().await } } => 255,
-            () = self.tunnel.wait_closed() => 255,
+            () = async { tokio::select! { () = transport.silence() => {} () = output_seen.notified() => std::future::pending().await } } => None,
+            () = self.tunnel.wait_closed() => None,
         };
-        self.send_to_controller(&FromWorker::Ended { channel, code }).await;
-        if code == 255 {
+        let code = exit_code.unwrap_or(255);
+        let lost = exit_code.is_none() || code == 255 && !transport.alive().await;
+        self.send_to_controller(&FromWorker::Ended { channel, code, lost }).await;
+        if lost {
             output.abort();
             errors.abort();
             for stream in [Stream::Output, Stream::Errors] {

@@ -7,7 +7,7 @@
 
 use super::before::{RollbackPhase, RollbackStep};
 use super::deciding::{is_network_path, is_network_unit, is_ssh_server_path, is_ssh_server_unit};
-use super::login::{SshConnection, ssh_connection};
+use super::login::{SshConnection, bus_agent, ssh_connection};
 use super::login_state::listens;
 use std::io::Write;
 use std::process::{Command, Stdio};
@@ -20,7 +20,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// A lockout that the host can detect by itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Lockout {
-    /// Packets of the SSH connection no longer get through.
+    /// Packets of the connection to the controller or the bus no longer get through.
     ConnectionCut,
     /// No SSH server is listening.
     SshServerDown,
@@ -67,17 +67,27 @@ enum Delivery {
 /// `GRACE_PERIOD`. The kernel of a controller that is only suspended or killed still responds.
 /// Returns `None` if the kernel does not list the connection.
 pub(super) fn is_connection_cut() -> Option<bool> {
+    if let Some(process) = bus_agent() {
+        // Its keepalives serve as probes.
+        return stalls(|table| bus_delivery_in(table, &socket_inodes(process)));
+    }
     let connection = ssh_connection()?;
     // sshd forwards standard error, where the controller ignores empty lines. If that is closed,
     // the session has ended anyway.
     let _ = std::io::stderr().write_all(b"\n");
+    stalls(|table| delivery_in(table, connection.server_port, connection.client_port))
+}
+
+/// Watches a connection for `GRACE_PERIOD`, and returns true if its data stays unacknowledged.
+/// `find` looks the connection up in the kernel's table.
+fn stalls(find: impl Fn(&str) -> Option<Delivery>) -> Option<bool> {
     let (start, mut has_stalled) = (Instant::now(), false);
     while start.elapsed() < GRACE_PERIOD {
         std::thread::sleep(POLL_INTERVAL);
         // A kernel without IPv6 lacks the second table.
         let tables = ["/proc/net/tcp", "/proc/net/tcp6"]
             .map(|table| std::fs::read_to_string(table).unwrap_or_default());
-        match delivery_in(&tables.concat(), connection.server_port, connection.client_port)? {
+        match find(&tables.concat())? {
             Delivery::Acknowledged => return Some(false),
             // Any incoming packet resets the kernel's count of probes, so a stalled connection may
             // look pending at times.
@@ -107,10 +117,31 @@ pub(super) fn exit_unless_connection_cut() -> Option<String> {
 /// Looks a connection up in the format of `/proc/net/tcp` (proc_net(5)).
 fn delivery_in(table: &str, local_port: u16, remote_port: u16) -> Option<Delivery> {
     let (local, remote) = (format!(":{local_port:04X}"), format!(":{remote_port:04X}"));
+    best_delivery(table, |from, to, _| from.ends_with(&local) && to.ends_with(&remote))
+}
+
+/// Looks up the connection to the bus, given the inodes of the sockets of the process that holds it.
+fn bus_delivery_in(table: &str, inodes: &[String]) -> Option<Delivery> {
+    best_delivery(table, |_, _, inode| inodes.iter().any(|own| own == inode))
+}
+
+/// Returns the inodes of a process's sockets; none if it has exited.
+fn socket_inodes(process: u32) -> Vec<String> {
+    let descriptors = std::fs::read_dir(format!("/proc/{process}/fd")).into_iter().flatten();
+    let inode = |descriptor: std::fs::DirEntry| {
+        let target = std::fs::read_link(descriptor.path()).ok()?;
+        Some(target.to_str()?.strip_prefix("socket:[")?.strip_suffix(']')?.to_owned())
+    };
+    descriptors.flatten().filter_map(inode).collect()
+}
+
+/// Returns the best state among the connections that `is_wanted` selects by their local address,
+/// remote address and inode.
+fn best_delivery(table: &str, is_wanted: impl Fn(&str, &str, &str) -> bool) -> Option<Delivery> {
     let is_zero = |number: &str| number.bytes().all(|digit| digit == b'0');
     let of_line = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
-        [_, from, to, _, queues, _, retransmits, _, probes, ..]
-            if from.ends_with(&local) && to.ends_with(&remote) =>
+        [_, from, to, _, queues, _, retransmits, _, probes, inode, ..]
+            if is_wanted(from, to, inode) =>
         {
             // Packets that the host's own firewall drops are counted as unanswered probes, not as
             // retransmits.
@@ -178,6 +209,8 @@ mod tests {
             );
             assert_eq!(delivery_in(&table, 22, 50_000), Some(expected), "{columns}");
             assert_eq!(delivery_in(&table, 22, 50_001), None);
+            assert_eq!(bus_delivery_in(&table, &["4711".into()]), Some(expected), "{columns}");
+            assert_eq!(bus_delivery_in(&table, &["4712".into()]), None);
         }
     }
 

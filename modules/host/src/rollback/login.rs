@@ -1,4 +1,4 @@
-//! The SSH login that the controller used.
+//! The SSH login or message bus that the controller used.
 
 use crate::accounts::parse_passwd;
 use crate::state_files::run_lock::ancestors;
@@ -48,13 +48,8 @@ pub(super) struct SshConnection {
 pub(super) fn ssh_connection() -> Option<SshConnection> {
     static CONNECTION: OnceLock<Option<SshConnection>> = OnceLock::new();
     let of_process = |id: u32| {
-        let environment = fs::read(format!("/proc/{id}/environ")).ok()?;
-        let value = environment
-            .split(|byte| *byte == 0)
-            .find_map(|variable| variable.strip_prefix(b"SSH_CONNECTION="))?;
-        let [_, client_port, _, server_port] =
-            str::from_utf8(value).ok()?.split(' ').collect::<Vec<_>>()[..]
-        else {
+        let value = variable_of(id, "SSH_CONNECTION=")?;
+        let [_, client_port, _, server_port] = value.split(' ').collect::<Vec<_>>()[..] else {
             return None;
         };
         Some(SshConnection {
@@ -64,4 +59,21 @@ pub(super) fn ssh_connection() -> Option<SshConnection> {
     };
     let own = std::process::id();
     *CONNECTION.get_or_init(|| std::iter::once(own).chain(ancestors(own)).find_map(of_process))
+}
+
+/// Returns the ID of the process that connects this host to a message bus, if this agent runs
+/// under it.
+pub(super) fn bus_agent() -> Option<u32> {
+    let own = std::process::id();
+    let mut processes = std::iter::once(own).chain(ancestors(own));
+    processes.find_map(|id| variable_of(id, "ENGINE_BUS_AGENT=")?.parse().ok())
+}
+
+/// Returns the value that follows `prefix` in the environment that a process was started with.
+fn variable_of(process: u32, prefix: &str) -> Option<String> {
+    let environment = fs::read(format!("/proc/{process}/environ")).ok()?;
+    let value = environment
+        .split(|byte| *byte == 0)
+        .find_map(|variable| variable.strip_prefix(prefix.as_bytes()))?;
+    String::from_utf8(value.to_vec()).ok()
 }

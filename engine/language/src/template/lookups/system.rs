@@ -2,6 +2,7 @@
 
 use super::{Lookup, Request};
 use crate::diagnostic::{Diagnostic, Kind};
+use crate::environment;
 use crate::files::planned;
 use crate::template::filters::text::patterns;
 use crate::template::values::convert::data;
@@ -24,6 +25,7 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
         let other = || Ok::<_, Error>(r.option("default")?.unwrap_or_else(|| Value::str("")));
         r.texts()
             .map(|name| {
+                environment::record_read(&name).map_err(|error| from_diagnostic(*error))?;
                 std::env::var(name).map_or_else(|_| other(), |found| Ok(Value::from(found)))
             })
             .collect()
@@ -108,6 +110,7 @@ fn varnames(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 /// Runs a shell command on the controller, in the playbook's directory, and returns its stdout.
 /// Fails on a non-zero exit code.
 fn run_shell_command(request: &Request<'_>, command: &str) -> Result<String, Error> {
+    environment::record_references(command).map_err(|error| from_diagnostic(*error))?;
     let mut shell = Command::new("/bin/sh");
     shell.arg("-c").arg(command);
     // The last search directory is the playbook's. An empty path means the working directory, so no

@@ -160,7 +160,7 @@ fn rolled_back_error(
         .fold(Diagnostic::new(Kind::Failed, summary).at(&ctx.task.place), |error, what| {
             error.note(format!("as before: {what}"))
         });
-    Box::new(error.hint("check that the change allows SSH connections from the controller"))
+    Box::new(error.hint("check that the change allows SSH connections from the controller, or connections from an outbound-only host to the bus"))
 }
 
 #[cfg(test)]

@@ -17,7 +17,7 @@ use std::collections::HashSet;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tokio::task::JoinHandle;
-use transport::{Become, Connection};
+use transport::{Become, Connection, ConnectionKind};
 
 /// How long to retry logging in before a host is considered locked out. Its sshd may just be
 /// restarting.
@@ -83,9 +83,9 @@ impl AccessChanges {
 
 impl Run {
     /// Returns the ID under which a host keeps rollback data for changes that may lock out logins,
-    /// or `None` unless the connection is SSH.
+    /// or `None` unless the connection needs a login.
     pub(crate) fn lockout_rollback_id(&self, connection: &Connection) -> Option<String> {
-        connection.kind.ssh().map(|_| self.run_rollback_id())
+        needs_login(connection).then(|| self.run_rollback_id())
     }
 
     /// Returns true if `ALLOW_LOCKOUT` is set in a scope.
@@ -252,7 +252,10 @@ impl Run {
             return None;
         }
         let logins = logins.as_slice();
+        // Another port or account does not help a host that connects to the bus itself.
+        let uses_ssh = logins.iter().any(|(connection, _)| connection.kind.ssh().is_some());
         if may_open_port
+            && uses_ssh
             && let Some(open) = self.open_firewall_for_ssh(logins).await
             && self.try_new_login(logins, None).await.is_ok()
         {
@@ -264,7 +267,7 @@ impl Run {
         }
         // sshd listens on these ports but rejects this user, or the user cannot become root.
         let mut refusing_ports: Vec<Option<u16>> =
-            is_refusal(&why).then_some(None).into_iter().collect();
+            (uses_ssh && is_refusal(&why)).then_some(None).into_iter().collect();
         for port in self.other_ssh_ports(logins).await {
             match self.try_new_login(logins, Some(port)).await {
                 Ok(kept) if !kept.is_empty() => {
@@ -330,7 +333,7 @@ impl Run {
             if let (Some(ssh), Some(_)) = (new_connection.kind.ssh_mut(), port) {
                 ssh.port = port;
             }
-            if new_connection.kind.ssh().is_some() && !connections.contains(&new_connection) {
+            if needs_login(&new_connection) && !connections.contains(&new_connection) {
                 connections.push(new_connection);
             }
         }
@@ -468,10 +471,23 @@ impl Run {
         let error = remaining_error
             .iter()
             .fold(error, |error, why| error.note(format!("a new connection: {why}")));
-        error.hint("check that the changes allow the login user to connect over SSH from the controller").hint(format!(
+        let uses_bus = self
+            .connection_and_user(host)
+            .is_ok_and(|(connection, _)| matches!(connection.kind, ConnectionKind::Bus(_)));
+        let check = if uses_bus {
+            "check that the changes allow new connections from the host to the bus, and leave the login user its rights"
+        } else {
+            "check that the changes allow the login user to connect over SSH from the controller"
+        };
+        error.hint(check).hint(format!(
             "if the lockout is intended, set `{ALLOW_LOCKOUT}: true` for the host or the play, or pass `-e {ALLOW_LOCKOUT}=true`"
         ))
     }
+}
+
+/// Returns true if changes to the host can make it refuse this connection.
+fn needs_login(connection: &Connection) -> bool {
+    connection.kind.ssh().is_some() || matches!(connection.kind, ConnectionKind::Bus(_))
 }
 
 /// Returns true if ssh reported that the server denied the login.

@@ -150,8 +150,7 @@ impl<'a> ConnectionOptions<'a> {
             }
             "bus" => {
                 let name = self.text(&["ansible_host"], "")?.unwrap_or_else(|| host.clone());
-                let user =
-                    self.text(&["ansible_user"], "remote_user")?.unwrap_or_else(|| "root".into());
+                let user = self.login_user()?.unwrap_or_else(|| "root".into());
                 return Ok(Connection { host, kind: ConnectionKind::Bus(BusHost { name, user }) });
             }
             inside if container::KINDS.contains(&inside) => {
@@ -214,6 +213,17 @@ impl<'a> ConnectionOptions<'a> {
         )
     }
 
+    /// Resolves the user to log in as, over SSH or the bus.
+    fn login_user(&self) -> Result<Option<String>> {
+        let user = self
+            .text(&["ansible_ssh_user", "ansible_user"], "remote_user")?
+            .or_else(|| self.run.settings.user.clone());
+        if let Some(user) = &user {
+            refuse_user(user)?;
+        }
+        Ok(user)
+    }
+
     /// Resolves the SSH options for an address from the host's variables, the task's keywords and
     /// the settings, in that order of precedence.
     fn ssh(&self, address: String, settings: &Settings) -> Result<Ssh> {
@@ -224,12 +234,7 @@ impl<'a> ConnectionOptions<'a> {
             u16::from_value(&v)
                 .map_err(|why| Box::new(Diagnostic::input(format!("`ansible_port` {why}"))))
         });
-        let user = self
-            .text(&["ansible_ssh_user", "ansible_user"], "remote_user")?
-            .or_else(|| settings.user.clone());
-        if let Some(user) = &user {
-            refuse_user(user)?;
-        }
+        let user = self.login_user()?;
         let mut args = settings.ssh_args.clone();
         for name in ["ansible_ssh_common_args", "ansible_ssh_extra_args"] {
             if let Some(text) = self.text(&[name], "")? {

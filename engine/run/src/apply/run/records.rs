@@ -7,12 +7,14 @@ pub(crate) mod ledger;
 pub(crate) mod queries;
 pub(crate) mod skipped;
 pub(crate) mod takeover;
+mod takeover_inputs;
 
 use former_names::FormerNames;
 use journal::Journal;
 use ledger::RunStart;
 use queries::LedgerUse;
-use transport::bus::KeptRun;
+use std::sync::OnceLock;
+use transport::bus::{KeptRun, RunInputs};
 
 /// The controller's side of the records that hosts and the bus keep about a run.
 pub(crate) struct RunRecords {
@@ -22,6 +24,8 @@ pub(crate) struct RunRecords {
     pub(crate) journal: Journal,
     /// Announces on the bus that the run is still active.
     pub(crate) heartbeat: tokio::sync::Mutex<Option<KeptRun>>,
+    /// The inputs of the run that this one has taken over.
+    original_inputs: OnceLock<RunInputs>,
     /// Former host and project names found in the hosts' ledgers.
     pub(crate) former_names: FormerNames,
     /// Where tasks have declared resources.
@@ -35,6 +39,7 @@ impl RunRecords {
             started: RunStart::now(),
             journal: Journal::default(),
             heartbeat: tokio::sync::Mutex::default(),
+            original_inputs: OnceLock::new(),
             former_names: FormerNames::default(),
             ledger_use: LedgerUse::default(),
         }

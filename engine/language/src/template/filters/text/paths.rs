@@ -1,9 +1,10 @@
 //! Path filters and globbing.
 
 use super::{patterns, windows_paths};
+use crate::environment;
 use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter};
 use crate::template::values::convert::{argument, list_of};
-use crate::template::values::errors::template_error;
+use crate::template::values::errors::{from_diagnostic, template_error};
 use crate::template::values::{frame, sequences};
 use minijinja::{Error, Value as JinjaValue};
 use protocol::value::Value;
@@ -40,7 +41,11 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("commonpath", commonpath),
     ("relpath", relpath),
     ("expanduser", |v, _| Ok(Value::from(expand_user(&v.to_string())))),
-    ("expandvars", |v, _| Ok(Value::from(expand_variables(&v.to_string())))),
+    ("expandvars", |v, _| {
+        let text = v.to_string();
+        environment::record_references(&text).map_err(|error| from_diagnostic(*error))?;
+        Ok(Value::from(expand_variables(&text)))
+    }),
     ("fileglob", |v, _| {
         before_file_access()?;
         Ok(Value::list(

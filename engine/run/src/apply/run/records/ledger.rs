@@ -27,6 +27,11 @@ pub(crate) fn declarer(host: &str, name: &str, module: &str, place: &str) -> Str
     format!("{:.8x}", Sha256::digest([host, name, &file, line].join("\n")))
 }
 
+/// Returns how the ID of a run that started at this time begins.
+fn run_id_prefix(started_at: &str) -> String {
+    started_at.replace([':', '-'], "")
+}
+
 /// A run's ID and start time.
 pub(crate) struct RunStart {
     id: String,
@@ -40,7 +45,7 @@ impl RunStart {
         let started_at = plan::saved::now();
         let digits = std::process::id() & 0xffff;
         RunStart {
-            id: format!("{}-{digits:04x}", started_at.replace([':', '-'], "")),
+            id: format!("{}-{digits:04x}", run_id_prefix(&started_at)),
             began: started_at,
             instant: Instant::now(),
         }
@@ -133,6 +138,53 @@ impl Run {
             .filter_map(Result::err)
             .find(|error| error.kind == Kind::Failed)
             .map_or(Ok(()), |error| Err(vec![*error]))
+    }
+
+    /// Resumes the run that began to apply a saved plan, or begins to apply it if no host records
+    /// such a run. The project's last interrupted run may be another one, and resuming that would
+    /// repeat the plan's commands.
+    pub(crate) async fn resume_saved_plan(
+        &self,
+        plan: &ReviewedPlan,
+        hosts: &IndexSet<String>,
+    ) -> Result<(), Vec<Diagnostic>> {
+        let (name, project) = (plan.name(), self.settings.project.clone().unwrap_or_default());
+        let find_use = async |host: &String| -> language::diagnostic::Result<Option<PlanUse>> {
+            let (connection, _) = self.connection_and_user(host)?;
+            let _slot = self.limits.forks.acquire().await;
+            self.remotes.find_plan(&connection, &name).await
+        };
+        let uses = futures::future::join_all(hosts.iter().map(find_use)).await;
+        let interrupted = futures::future::join_all(
+            hosts.iter().map(|host| self.interrupted_runs(host, &project)),
+        )
+        .await;
+        let start_times: HashSet<String> =
+            uses.iter().flatten().flatten().map(|used| run_id_prefix(&used.when)).collect();
+        let is_of_plan = |run: &&String| start_times.iter().any(|time| run.starts_with(time));
+        let own_run = interrupted.iter().flatten().flatten().filter(is_of_plan).max().cloned();
+        if let Some(run) = own_run {
+            self.resume_run(run, project, hosts.iter().zip(&interrupted));
+            return Ok(());
+        }
+        // A host that could not be queried may still have the run.
+        let errors: Vec<Diagnostic> =
+            uses.into_iter().filter_map(Result::err).map(|error| *error).collect();
+        if !errors.is_empty() {
+            Err(errors)
+        } else if !start_times.is_empty() {
+            let refused = self.require_unapplied_plan(plan, hosts.iter().map(String::as_str)).await;
+            refused.map_err(|mut errors| {
+                for error in errors.iter_mut().filter(|error| error.kind == Kind::Stale) {
+                    error.hints = vec!["a later apply has superseded that run; plan again".into()];
+                }
+                errors
+            })
+        } else if self.live {
+            self.mark_plan_applied(plan, hosts).await
+        } else {
+            Ok(())
+        }
     }
 
     /// Fails if any reachable host among `hosts` has recorded that the saved plan was applied.

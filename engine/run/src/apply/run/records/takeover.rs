@@ -1,18 +1,21 @@
 //! Controller failover: the record of an active run that is kept on the bus, and how another
 //! controller takes the run over.
 
+use super::takeover_inputs;
 use crate::apply::run::Run;
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Kind};
 use language::files::checkout::repository;
 use language::files::project;
 use std::path::PathBuf;
-use transport::bus::RunRecord;
+use std::sync::Arc;
+use transport::ConnectionKind;
+use transport::bus::{RunInputs, RunRecord};
 
 impl Run {
     /// Stores the data that another controller needs to take over this apply on the message bus, if
     /// the bus has peers. If the run depends on interactive input, warns instead.
-    pub(crate) async fn publish_takeover_data(&self, playbooks: &[PathBuf]) {
+    pub(crate) async fn publish_takeover_data(self: &Arc<Self>, playbooks: &[PathBuf]) {
         let Some(bus) = self
             .remotes
             .bus()
@@ -28,6 +31,18 @@ impl Run {
                     .note("the run uses answers to prompts, which never leave this machine"),
             );
         }
+        // A standby that dies in turn must not pass on its own environment as the original.
+        let inputs = match self.records.original_inputs.get() {
+            Some(original) => original.clone(),
+            None => match self.hosts_of(playbooks) {
+                Ok(hosts) => self.takeover_inputs(&hosts),
+                Err(errors) => {
+                    let notes = errors.into_iter().map(|error| error.summary);
+                    return self
+                        .warn(notes.fold(Diagnostic::input(warning_text), Diagnostic::note));
+                }
+            },
+        };
         let root = repository(&command.folder).unwrap_or(&command.folder);
         let record = RunRecord {
             run: self.journal_run_id().to_owned(),
@@ -37,11 +52,51 @@ impl Run {
             folder: command.folder.strip_prefix(root).map(PathBuf::from).unwrap_or_default(),
             playbooks: playbooks.to_vec(),
             arguments: command.arguments.clone(),
+            inputs: Some(inputs),
         };
         match bus.keep(record).await {
             Ok(kept) => *self.records.heartbeat.lock().await = kept,
             Err(error) => self.warn(error.note(warning_text)),
         }
+    }
+
+    /// Returns digests of what this run depends on.
+    fn takeover_inputs(&self, hosts: &IndexSet<String>) -> RunInputs {
+        let describe = |host: &String| {
+            // The host's first task reports a connection that cannot be resolved.
+            let Ok((connection, _)) = self.connection_and_user(host) else { return host.clone() };
+            match connection.kind {
+                // Key files and other options may differ between controllers.
+                ConnectionKind::Ssh(ssh) | ConnectionKind::SshClient(_, ssh) => {
+                    format!("{host} {} {:?} {:?}", ssh.address, ssh.port, ssh.user)
+                }
+                kind => format!("{host} {kind:?}"),
+            }
+        };
+        takeover_inputs::collect(&hosts.iter().map(describe).collect())
+    }
+
+    /// Checks that this controller has the inputs that the run `run` was started with, and stops
+    /// this run if a template later reads an environment variable that differs. Returns false if
+    /// the bus has no record of the inputs.
+    async fn require_original_inputs(
+        self: &Arc<Self>,
+        run: &str,
+        hosts: &IndexSet<String>,
+    ) -> Result<bool, Box<Diagnostic>> {
+        let Some(bus) = self.remotes.bus() else { return Ok(false) };
+        let Some(original) = bus.find_run(run).await?.and_then(|record| record.inputs) else {
+            return Ok(false);
+        };
+        let changed = takeover_inputs::compare(&original, &self.takeover_inputs(hosts))?;
+        let this_run = Arc::downgrade(self);
+        language::environment::forbid(changed, move |error| {
+            if let Some(run) = this_run.upgrade().filter(|run| !run.stopped()) {
+                run.reject(error);
+            }
+        })?;
+        self.records.original_inputs.get_or_init(|| original);
+        Ok(true)
     }
 
     /// Removes this run's record from the message bus so that no other controller takes it over.
@@ -57,12 +112,13 @@ impl Run {
     /// # Errors
     /// Returns an error of kind `Applied` if no host records the run as interrupted, because it had
     /// changed nothing yet or has finished. If some hosts could not be queried, returns their
-    /// errors instead.
+    /// errors instead. The kind is `Stale` if this controller's inputs differ from the run's.
     pub(crate) async fn take_over(
-        &self,
+        self: &Arc<Self>,
         run: &str,
         hosts: &IndexSet<String>,
     ) -> Result<(), Vec<Diagnostic>> {
+        let has_inputs = self.require_original_inputs(run, hosts).await.map_err(|e| vec![*e])?;
         let project = self.settings.project.clone().unwrap_or_default();
         let found = futures::future::join_all(
             hosts.iter().map(|host| self.interrupted_runs(host, &project)),
@@ -78,6 +134,13 @@ impl Run {
                 )
             };
             return Err(if query_errors.is_empty() { vec![nothing()] } else { query_errors });
+        }
+        if !has_inputs {
+            let summary = format!("the bus has no record of the inputs of the run {run}");
+            let error = Diagnostic::new(Kind::Stale, summary)
+                .hint("both controllers need the same version of `engine`")
+                .hint("to finish the run, use `engine apply --resume` with its original inputs");
+            return Err(vec![error]);
         }
         self.resume_run(run.to_owned(), project, hosts.iter().zip(&found));
         Ok(())
