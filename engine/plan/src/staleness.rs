@@ -104,6 +104,11 @@ pub(super) fn text(planned: &PlannedField, now: &PlannedField, common: Common) -
     (!lines.is_empty()).then(|| format!("changed since the plan was made:\n{}", lines.join("\n")))
 }
 
+/// Returns true if a plan could not reach the host.
+pub fn is_unreachable(plan: &Plan, host: &str) -> bool {
+    plan.of_host(host).any(|(_, row)| row.failed && row.status == Status::Unreachable)
+}
+
 /// Returns why a host as a whole differs from the saved plan, if it joined or left the plays or its
 /// reachability changed. `is_listed` is true if the inventory has it.
 pub fn reason(saved: &Plan, new: &Plan, host: &str, is_listed: bool) -> Option<String> {

@@ -85,6 +85,9 @@ pub(super) struct Apply {
     /// Take over this run from a controller that has died (used by `engine serve`)
     #[arg(long, value_name = "RUN", hide = true, overrides_with = "take_over")]
     take_over: Option<String>,
+    /// Leave a saved plan unused while one of its hosts is unreachable (used by `engine serve`)
+    #[arg(long, hide = true)]
+    require_all_hosts: bool,
     /// Seconds to wait for a host that is locked by another apply
     #[arg(long, value_name = "SECONDS", default_value_t = super::setup::session::LOCK_TIMEOUT)]
     lock_timeout: u64,
@@ -122,6 +125,7 @@ impl Apply {
             yes,
             resume: false,
             take_over: None,
+            require_all_hosts: false,
             lock_timeout: super::setup::session::LOCK_TIMEOUT,
             hosts,
             target: TargetOptions::default(),
@@ -358,6 +362,7 @@ impl Apply {
         let ReviewedPlan { saved, extras, plan, mut session, stale } = saved::load_and_validate(
             path,
             self.resume || self.take_over.is_some(),
+            self.require_all_hosts,
             &self.hosts,
             &self.playbook,
             &self.connection,
@@ -397,9 +402,7 @@ impl Apply {
         let applied_by = Some(remote::user_at_machine());
         let applied_plan =
             Saved { applied: Some(plan::saved::now()), applied_by, digest: None, ..saved };
-        applied_plan
-            .write_annotated(&checkout::typed(path), &extras, &annotations)
-            .map_err(|e| vec![*e])?;
+        saved::update_plan_file(path, &applied_plan, &extras, &annotations)?;
         let unreported =
             extras.unreported.as_deref().map(|unreported| applied_plan.unreported_here(unreported));
         let outcome = self.apply_and_report(
@@ -413,13 +416,8 @@ impl Apply {
             Err(errors) => errors.iter().any(|error| error.kind == Kind::Applied),
         };
         if fully_applied {
-            applied_plan
-                .write_annotated(
-                    &checkout::typed(path),
-                    &Extras { whole: true, ..extras },
-                    &annotations,
-                )
-                .map_err(|e| vec![*e])?;
+            let extras = Extras { whole: true, ..extras };
+            saved::update_plan_file(path, &applied_plan, &extras, &annotations)?;
         }
         outcome
     }

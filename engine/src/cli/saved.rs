@@ -208,10 +208,12 @@ pub(super) struct ReviewedPlan {
 }
 
 /// Reads a saved plan, checks that its inputs are unchanged, and plans every host again. `resumes`
-/// is true if an earlier apply of the plan was interrupted.
+/// is true if an earlier apply of the plan was interrupted. With `needs_all_hosts`, fails if a
+/// host has become unreachable.
 pub(super) fn load_and_validate(
     path: &Path,
     resumes: bool,
+    needs_all_hosts: bool,
     hosts: &InventoryOptions,
     playbook: &PlaybookOptions,
     connection: &ConnectionOptions,
@@ -262,6 +264,7 @@ pub(super) fn load_and_validate(
     session.set_fingerprinter(fingerprinter);
     if resumes {
         session.resume();
+        session.set_saved_plan(reviewed.clone());
     }
     session.set_targets(&saved.command.target)?;
     session.set_prune(PruneOptions::from_saved(&saved.command).requested())?;
@@ -275,6 +278,14 @@ pub(super) fn load_and_validate(
     // If more variables are redacted now than in the saved plan, the texts cannot be compared. The
     // fingerprints still are.
     let planned = saved.here(&plan);
+    let has_gone = |host: &&str| {
+        staleness::is_unreachable(&plan, host) && !staleness::is_unreachable(&planned, host)
+    };
+    if needs_all_hosts && let Some(host) = planned.hosts().into_iter().find(has_gone) {
+        let why = staleness::reason(&planned, &plan, host, true).unwrap_or_default();
+        let error = Diagnostic::new(Kind::Unreachable, format!("{host} {why}"));
+        return Err(vec![error.note("nothing was changed; the plan can be applied later")]);
+    }
     let named: indexmap::IndexSet<&str> = planned.hosts().into_iter().chain(plan.hosts()).collect();
     let mut stale_hosts = Vec::new();
     let comparison = Comparison {
@@ -311,6 +322,21 @@ pub(super) fn load_and_validate(
     }
     session.set_saved_plan(reviewed);
     Ok(ReviewedPlan { session, stale: stale_hosts, plan: planned, saved, extras })
+}
+
+/// Writes a plan back to its file, unless the file has been removed or now holds another plan.
+pub(super) fn update_plan_file(
+    path: &Path,
+    saved: &Saved,
+    extras: &Extras,
+    annotations: &Annotations,
+) -> Result<(), Vec<Diagnostic>> {
+    let path = checkout::typed(path);
+    if !Saved::read(&path).is_ok_and(|current| current.key == saved.key) {
+        tracing::debug!(path = %path.display(), "the plan file was replaced, and is left as it is");
+        return Ok(());
+    }
+    saved.write_annotated(&path, extras, annotations).map_err(|e| vec![*e])
 }
 
 /// If the only error is that the plan was already applied, prints "Nothing to do" and returns exit

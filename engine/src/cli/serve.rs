@@ -2,15 +2,16 @@
 
 mod figures;
 mod jobs;
+mod plans;
 mod takeover;
 
 use super::exit::CommandResult;
 use super::setup::session::runtime;
 use figures::Metrics;
 use jobs::{Job, Work};
-use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INPUT, EXIT_STALE, EXIT_UNREACHABLE, Kind};
+use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
 use serde_json::Value as Json;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -260,53 +261,6 @@ impl Server {
         }
         (code, drifted)
     }
-
-    /// Applies each saved plan in a directory and moves it to `applied`, `stale` or `failed`. A
-    /// plan with an unreachable host is left in place. Returns the highest exit code.
-    async fn apply_saved_plans(&self, job: &str, folder: &Path) -> u8 {
-        let folder = self.folder.join(folder);
-        let found = std::fs::read_dir(&folder)
-            .map(|entries| entries.flatten().map(|entry| entry.path()).collect::<Vec<_>>());
-        let mut plans = match found {
-            Ok(paths) => paths
-                .into_iter()
-                .filter(|path| path.extension().is_some_and(|end| end == "json"))
-                .collect::<Vec<_>>(),
-            Err(error) => {
-                eprint(&format!("{job}: cannot read {}: {error}\n", folder.display()));
-                return EXIT_INPUT;
-            }
-        };
-        plans.sort();
-        let mut highest = EXIT_DONE;
-        for plan in plans {
-            if *self.shutdown_requested.borrow() {
-                break;
-            }
-            let path = std::path::absolute(&plan).unwrap_or_else(|_| plan.clone());
-            let (code, _) =
-                self.run_command(job, &["apply".to_owned(), path.display().to_string()]).await;
-            highest = highest.max(code);
-            let subdirectory = match code {
-                EXIT_DONE => "applied",
-                EXIT_UNREACHABLE => continue,
-                EXIT_STALE => "stale",
-                _ => "failed",
-            };
-            let target = folder.join(subdirectory);
-            let moved = std::fs::create_dir_all(&target).and_then(|()| {
-                std::fs::rename(&plan, target.join(plan.file_name().unwrap_or_default()))
-            });
-            if let Err(error) = moved {
-                eprint(&format!(
-                    "{job}: cannot move {} to {}: {error}\n",
-                    plan.display(),
-                    target.display()
-                ));
-            }
-        }
-        highest
-    }
 }
 
 /// Prints a line of a job's output to stderr, prefixed with the job's name, if `shown` is true.
@@ -329,12 +283,13 @@ async fn read_lines(from: Option<impl AsyncRead + Unpin>, each: impl Fn(&str)) -
     all
 }
 
-/// Counts the drifted resources per host in the output of `drift --format json`.
+/// Counts the drifted resources per host in the output of `drift --format json`. Omits a host
+/// on which none were found because it could not be inspected.
 fn count_drifted_resources(printed: &str) -> BTreeMap<String, usize> {
     let plan: Json = serde_json::from_str(printed).unwrap_or_default();
     let lists =
         |of: &Json, name: &str| of.get(name).and_then(Json::as_array).cloned().unwrap_or_default();
-    let mut counts = BTreeMap::new();
+    let (mut counts, mut uninspected) = (BTreeMap::<String, usize>::new(), BTreeSet::new());
     for play in lists(&plan, "plays") {
         for host in lists(&play, "hosts").iter().filter_map(Json::as_str) {
             counts.entry(host.to_owned()).or_default();
@@ -342,8 +297,12 @@ fn count_drifted_resources(printed: &str) -> BTreeMap<String, usize> {
         for task in lists(&play, "tasks") {
             for (host, row) in task.get("hosts").and_then(Json::as_object).into_iter().flatten() {
                 *counts.entry(host.clone()).or_default() += lists(row, "changes").len();
+                if row["failed"] == true {
+                    uninspected.insert(host.clone());
+                }
             }
         }
     }
+    counts.retain(|host, count| *count > 0 || !uninspected.contains(host));
     counts
 }

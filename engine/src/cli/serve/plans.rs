@@ -1,0 +1,123 @@
+//! The job that applies the saved plans in a directory.
+//!
+//! A plan is renamed while it is applied, so that the next one can be delivered under the same
+//! name. No plan ever replaces another.
+
+use super::Server;
+use language::diagnostic::{EXIT_DONE, EXIT_FAILED, EXIT_INPUT, EXIT_STALE, EXIT_UNREACHABLE};
+use plan::saved::Saved;
+use plan::staleness::is_unreachable;
+use std::fs::{self, File, TryLockError};
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+use terminal::output::eprint;
+
+/// Appended to a plan's name while it is applied.
+const APPLYING_EXTENSION: &str = "applying";
+
+impl Server {
+    /// Applies each saved plan in a directory and moves it to `applied`, `stale` or `failed`. A
+    /// plan with an unreachable host is left in place. Returns the highest exit code.
+    pub(super) async fn apply_saved_plans(&self, job: &str, folder: &Path) -> u8 {
+        let folder = self.folder.join(folder);
+        let (_lock, plans) = match lock_and_list(&folder) {
+            Ok(found) => found,
+            Err(error) if error.kind() == ErrorKind::WouldBlock => {
+                eprint(&format!("{job}: another job is applying {}\n", folder.display()));
+                return EXIT_UNREACHABLE;
+            }
+            Err(error) => {
+                eprint(&format!("{job}: cannot read {}: {error}\n", folder.display()));
+                return EXIT_INPUT;
+            }
+        };
+        let mut highest = EXIT_DONE;
+        for plan in plans {
+            if *self.shutdown_requested.borrow() {
+                break;
+            }
+            let code = self.apply_saved_plan(job, &folder, &plan).await.unwrap_or_else(|error| {
+                eprint(&format!("{job}: cannot move {}: {error}\n", plan.display()));
+                EXIT_FAILED
+            });
+            highest = highest.max(code);
+        }
+        highest
+    }
+
+    /// Applies one plan, files it according to the outcome, and returns the exit code.
+    async fn apply_saved_plan(&self, job: &str, folder: &Path, plan: &Path) -> io::Result<u8> {
+        let claimed = std::path::absolute(plan.with_added_extension(APPLYING_EXTENSION))?;
+        fs::rename(plan, &claimed)?;
+        let mut words =
+            vec!["apply".to_owned(), claimed.display().to_string(), "--require-all-hosts".into()];
+        if can_be_resumed(&claimed) {
+            words.push("--resume".into());
+        }
+        let (code, _) = self.run_command(job, &words).await;
+        let target = match code {
+            EXIT_DONE => folder.join("applied"),
+            EXIT_UNREACHABLE => folder.to_owned(),
+            EXIT_STALE => folder.join("stale"),
+            _ => folder.join("failed"),
+        };
+        fs::create_dir_all(&target)?;
+        move_to_free_name(&claimed, &target.join(plan.file_name().unwrap_or_default()))?;
+        Ok(code)
+    }
+}
+
+/// Locks a directory against other jobs, and returns the lock and the plans in order. Restores the
+/// names of plans that a killed server left behind.
+fn lock_and_list(folder: &Path) -> io::Result<(File, Vec<PathBuf>)> {
+    let lock = File::open(folder)?;
+    // Some network file systems cannot lock a directory. Hosts still accept each plan only once.
+    if let Err(TryLockError::WouldBlock) = lock.try_lock() {
+        return Err(ErrorKind::WouldBlock.into());
+    }
+    for claimed in files_with_extension(folder, APPLYING_EXTENSION)? {
+        move_to_free_name(&claimed, &claimed.with_extension(""))?;
+    }
+    Ok((lock, files_with_extension(folder, "json")?))
+}
+
+fn files_with_extension(folder: &Path, extension: &str) -> io::Result<Vec<PathBuf>> {
+    let mut paths = Vec::new();
+    for entry in fs::read_dir(folder)? {
+        let path = entry?.path();
+        if path.extension().is_some_and(|own| own == extension) {
+            paths.push(path);
+        }
+    }
+    paths.sort();
+    Ok(paths)
+}
+
+/// Returns true if an apply of this plan has begun and could still finish. It cannot if a host was
+/// unreachable when the plan was made.
+fn can_be_resumed(path: &Path) -> bool {
+    // `apply` reports a plan that cannot be read.
+    let Ok(saved) = Saved::read(path) else { return false };
+    saved.applied.is_some()
+        && !Saved::is_done(path)
+        && !saved.plan.hosts().into_iter().any(|host| is_unreachable(&saved.plan, host))
+}
+
+/// Moves a plan to `wanted`, or to `NAME-1.json` and so on if that exists. Those names sort before
+/// `NAME.json`, so a plan that is retried keeps its turn.
+fn move_to_free_name(from: &Path, wanted: &Path) -> io::Result<()> {
+    let stem = wanted.file_stem().unwrap_or_default().to_string_lossy();
+    let (mut target, mut number) = (wanted.to_owned(), 0_u64);
+    loop {
+        // Unlike a rename, a link fails if the name is taken.
+        match fs::hard_link(from, &target) {
+            Ok(()) => return fs::remove_file(from),
+            // Not every file system supports links, and another user's file cannot be linked.
+            Err(error) if error.kind() != ErrorKind::AlreadyExists && !target.exists() => {
+                return fs::rename(from, &target);
+            }
+            Err(_) => number += 1,
+        }
+        target = wanted.with_file_name(format!("{stem}-{number}.json"));
+    }
+}
