@@ -5,9 +5,10 @@ use crate::cli::apply::Apply;
 use crate::cli::exit::CommandResult;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 use language::diagnostic::{Diagnostic, Kind};
+use language::files::write;
 use serde_json::json;
 use std::path::PathBuf;
-use transport::bus::BusFolder;
+use transport::bus::{BusFolder, split_login};
 
 const PLAYBOOK: &str = include_str!("enroll.yaml");
 
@@ -45,15 +46,17 @@ pub(in crate::cli) struct Enroll {
 
 impl Enroll {
     pub(in crate::cli) fn run(self) -> CommandResult {
-        if self
-            .servers
-            .contains(|c: char| c.is_whitespace() || c.is_control() || "%$\"'\\".contains(c))
-        {
-            return Err(vec![Diagnostic::input(format!(
-                "`{}` is not a valid NATS server URL",
-                self.servers.escape_debug()
-            ))]);
-        }
+        // The URLs become part of a systemd unit, in which these characters are special.
+        let is_special = |c: char| c.is_whitespace() || c.is_control() || "%$\"'\\{".contains(c);
+        let Some((servers, login)) =
+            split_login(&self.servers).filter(|(urls, _)| !urls.contains(is_special))
+        else {
+            // The value is not shown, because it may contain a password.
+            let error = Diagnostic::input("`--to` is not a valid NATS server URL").hint(
+                "write it as `nats://bus.example.org:4222`, and percent-encode special characters in a password",
+            );
+            return Err(vec![error]);
+        };
         let system_error = |what: &str, e: std::io::Error| {
             vec![Diagnostic::new(Kind::System, what.to_owned()).note(e.to_string())]
         };
@@ -61,22 +64,28 @@ impl Enroll {
         let key = folder.public_key().map_err(|error| vec![*error])?;
         let executable = std::env::current_exe()
             .map_err(|e| system_error("cannot find the path of this executable", e))?;
-        let variables = json!({
-            "architecture": self.architecture.as_deref().unwrap_or(std::env::consts::ARCH),
-            "controller": format!("{} {key}", local_hostname()),
-            "own_program": self.program.unwrap_or(executable),
-            "servers": self.servers,
-            "workers": folder.file("workers"),
-        });
         let temp_dir = tempfile::tempdir()
             .map_err(|e| system_error("cannot create a temporary directory", e))?;
         let playbook = temp_dir.path().join("enroll.yaml");
         std::fs::write(&playbook, PLAYBOOK)
             .map_err(|e| system_error("cannot write the enrolment playbook", e))?;
-        let limit = match &self.hosts.limit {
-            Some(limit) => format!("{}:&{limit}", self.pattern),
-            None => self.pattern.clone(),
-        };
+        // As a variable, the login would be rendered as a template.
+        let login_file = temp_dir.path().join("login");
+        if let Some(login) = &login {
+            write::private(&login_file, login.as_bytes())
+                .map_err(|e| system_error("cannot write the login for the bus", e))?;
+        }
+        let variables = json!({
+            "architecture": self.architecture.as_deref().unwrap_or(std::env::consts::ARCH),
+            "controller": format!("{} {key}", local_hostname()),
+            "enrolled_hosts": self.pattern,
+            "login_file": login.is_some().then_some(login_file),
+            "own_program": self.program.unwrap_or(executable),
+            "servers": servers,
+            "workers": folder.file("workers"),
+        });
+        // Without `--limit`, the pattern is also the limit, so that it must match a host.
+        let limit = self.hosts.limit.clone().unwrap_or(self.pattern);
         let playbook = PlaybookOptions {
             playbooks: vec![playbook],
             extra_vars: vec![variables.to_string()],

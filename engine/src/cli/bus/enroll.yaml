@@ -1,9 +1,10 @@
 # What `engine enroll` applies: a host gets the program, a key, and a service that connects it to the bus.
-- hosts: all
+- hosts: "{{ enrolled_hosts }}"
   become: true
   vars:
     folder: /etc/engine/bus
     program: /usr/local/bin/engine
+    over_bus: "{{ ansible_connection | default('ssh') == 'bus' }}"
   tasks:
     - name: This program runs there
       assert:
@@ -24,6 +25,11 @@
       changed_when: false
     - name: Trust this controller
       lineinfile: {path: "{{ folder }}/controllers", line: "{{ controller }}", create: true, mode: "0600"}
+    - name: Store the login for the bus
+      copy: {src: "{{ login_file }}", dest: "{{ folder }}/login", mode: "0600"}
+      when: login_file is not none
+      no_log: true
+      notify: Connect anew
     - name: Describe the service
       copy:
         dest: /etc/systemd/system/engine-agent.service
@@ -57,6 +63,29 @@
       delegate_to: localhost
       become: false
   handlers:
-    # Later, since this very run may have come over the bus.
-    - name: Connect anew
-      command: systemd-run --on-active=2 systemctl restart engine-agent
+    - name: Restart the service
+      listen: Connect anew
+      systemd: {name: engine-agent, state: restarted}
+      when: not over_bus
+    # The restart ends the connection that this task runs over.
+    - name: Schedule a restart of the service
+      listen: Connect anew
+      command: systemd-run --on-active=2 --timer-property=AccuracySec=100ms systemctl restart engine-agent
+      when: over_bus
+    - name: Wait for the restart
+      listen: Connect anew
+      wait_for_connection: {delay: 5, timeout: 120}
+      when: over_bus
+    # Hosts may be enrolled before the bus exists, so this is not an error.
+    - name: Check that the host is on the bus
+      listen: Connect anew
+      shell: |
+        for attempt in $(seq 20); do
+          start=$(systemctl show -p InvocationID --value engine-agent)
+          journalctl -q -o cat "_SYSTEMD_INVOCATION_ID=$start" | grep -q 'waits for controllers' && exit 0
+          sleep 0.5
+        done
+        echo 'the host is not on the bus yet, so keep sshd running; see `journalctl -u engine-agent`' >&2
+        exit 1
+      when: not over_bus
+      ignore_errors: true
