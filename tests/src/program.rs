@@ -3,6 +3,19 @@
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::{Mutex, PoisonError};
+
+/// The variables that every program under test receives.
+static SHARED_ENVIRONMENT: Mutex<Vec<(OsString, OsString)>> = Mutex::new(Vec::new());
+
+/// Sets the variables that every program under test receives from now on.
+pub(crate) fn set_shared_environment(variables: Vec<(OsString, OsString)>) {
+    *SHARED_ENVIRONMENT.lock().unwrap_or_else(PoisonError::into_inner) = variables;
+}
+
+fn shared_environment() -> Vec<(OsString, OsString)> {
+    SHARED_ENVIRONMENT.lock().unwrap_or_else(PoisonError::into_inner).clone()
+}
 
 /// The repository's root.
 pub fn repository() -> PathBuf {
@@ -47,7 +60,7 @@ pub fn agents() -> Vec<PathBuf> {
 /// rest of the test's environment.
 pub fn engine_command(home: &Path, folder: &Path) -> Command {
     let mut command = Command::new(built("engine"));
-    command.current_dir(folder).env("HOME", home);
+    command.current_dir(folder).env("HOME", home).envs(shared_environment());
     command
 }
 
@@ -80,7 +93,8 @@ impl Program {
     ) -> Program {
         let mut line = vec![program.as_ref().to_owned()];
         line.extend(args.into_iter().map(|a| a.as_ref().to_owned()));
-        let program = Program { line, environment: Vec::new(), folder: folder.to_owned() };
+        let program =
+            Program { line, environment: shared_environment(), folder: folder.to_owned() };
         let path = std::env::var_os("PATH").unwrap_or_default();
         program.with("HOME", home).with("NO_COLOR", "1").with("LANG", "C.UTF-8").with("PATH", path)
     }

@@ -1,6 +1,6 @@
 //! `engine serve`: recurring jobs.
 
-use super::local::Folder;
+use super::local::{Folder, ended};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::time::Duration;
 
@@ -43,6 +43,64 @@ fn approved_plans_are_applied_once_and_drift_is_reported() {
         folder.engine(0, &["serve", "--once"]).contains("approved: exited with code 0"),
         "there is no plan left"
     );
+}
+
+#[test]
+fn a_plan_that_arrives_during_an_apply_is_kept() {
+    let slow = "- hosts: web\n  gather_facts: false\n  tasks:\n    - shell: cd {{ playbook_dir }}; touch began; until [ -e go ]; do sleep 0.1; done\n";
+    for command in [&["serve", "--once"][..], &["apply", "approved/plan.json"]] {
+        let folder = folder();
+        folder.write("slow.yaml", slow);
+        folder.write("wanted", "two");
+        folder.engine(0, &["plan", "slow.yaml", "--out", "approved/plan.json"]);
+        folder.engine(0, &["plan", "--out", "next.json"]);
+        folder.write("serve.yaml", "jobs: [{every: 1h, plans: approved}]\n");
+        let first = folder.start(command);
+        folder.wait_for("began");
+        std::fs::rename(folder.path("next.json"), folder.path("approved/plan.json")).unwrap();
+        folder.write("go", "");
+        assert_eq!(ended(first).0, Some(0));
+        folder.engine(0, &["serve", "--once"]);
+        assert_eq!(folder.read("out"), "two\n", "{command:?}");
+        if command[0] == "serve" {
+            assert!(folder.read("approved/applied/plan.json").contains("slow.yaml"));
+            assert!(folder.read("approved/applied/plan-1.json").contains("site.yaml"));
+        }
+    }
+}
+
+/// The host `far` is unreachable while the file `away` exists.
+const HOSTS_WITH_FAR: &str = r#"near
+far ansible_ssh_executable=false ansible_connection="{{ 'ssh' if (inventory_dir ~ '/away') is exists else 'local' }}""#;
+
+#[test]
+fn a_plan_waits_for_a_host_that_is_away() {
+    let site = "- hosts: all\n  gather_facts: false\n  tasks:\n    - shell: cd {{ playbook_dir }}; echo {{ inventory_hostname }} >>log\n";
+    let folder = Folder::new(HOSTS_WITH_FAR, &[("site.yaml", site), ("serve.yaml", JOBS)]);
+    std::fs::create_dir(folder.path("approved")).unwrap();
+    folder.engine(0, &["plan", "--out", "approved/plan.json"]);
+    folder.write("away", "");
+    folder.engine(4, &["apply", "approved/plan.json", "--require-all-hosts"]);
+    let said = folder.engine(4, &["serve", "--once"]);
+    assert!(said.contains("of near drifted") && !said.contains("of far drifted"), "{said}");
+    assert!(folder.path("approved/plan.json").exists() && folder.read("log").is_empty(), "{said}");
+
+    // The plan is also finished if it has reached only some of its hosts.
+    folder.engine(5, &["apply", "approved/plan.json"]);
+    std::fs::remove_file(folder.path("away")).unwrap();
+    folder.engine(0, &["serve", "--once"]);
+    assert!(folder.path("approved/applied/plan.json").exists());
+    assert_eq!(folder.read("log"), "near\nfar\n");
+}
+
+#[test]
+fn a_plan_that_a_killed_server_left_behind_is_applied() {
+    let folder = folder();
+    folder.write("wanted", "two");
+    folder.engine(0, &["plan", "--out", "approved/plan.json.applying"]);
+    folder.engine(0, &["serve", "--once"]);
+    assert!(folder.path("approved/applied/plan.json").exists());
+    assert_eq!(folder.read("out"), "two\n");
 }
 
 #[test]

@@ -92,15 +92,20 @@ impl Bus {
     /// Starts a bus that grants controllers and these workers only the permissions from
     /// `engine bus permissions`.
     pub fn guarded(workers: &[&str]) -> Option<Bus> {
-        Bus::with("127.0.0.1", 1, workers)
+        Bus::with("127.0.0.1", 1, workers, "")
     }
 
     /// Starts a cluster of `servers` servers.
     pub fn at(address: &str, servers: usize) -> Option<Bus> {
-        Bus::with(address, servers, &[])
+        Bus::with(address, servers, &[], "")
     }
 
-    fn with(address: &str, servers: usize, guests: &[&str]) -> Option<Bus> {
+    /// Starts a single server on loopback with this configuration file.
+    pub fn configured(configuration: &str) -> Option<Bus> {
+        Bus::with("127.0.0.1", 1, &[], configuration)
+    }
+
+    fn with(address: &str, servers: usize, guests: &[&str], configuration: &str) -> Option<Bus> {
         let server = server()?;
         // Bind all ports at the same time, so that none is assigned twice.
         let listeners: Vec<_> = (0..servers)
@@ -132,6 +137,8 @@ impl Bus {
                 .map(|name| format!("    {{\n      #{}    }}\n", worker.replace("NAME", name)))
                 .collect();
             std::fs::write(bus.path("rules"), format!("{head}{all}{tail}")).unwrap();
+        } else if !configuration.is_empty() {
+            std::fs::write(bus.path("rules"), configuration).unwrap();
         }
         (0..servers).for_each(|number| bus.start(number));
         Some(bus)
@@ -146,7 +153,7 @@ impl Bus {
             .stderr(Stdio::null());
         let name = format!("server-{number}");
         line.args(["--jetstream", "--name", &name, "--store_dir"]).arg(self.path(&name));
-        if !self.guests.is_empty() {
+        if self.path("rules").exists() {
             line.arg("--config").arg(self.path("rules"));
         }
         if self.ports.len() > 1 {

@@ -9,6 +9,7 @@ mod cloud_image;
 mod image;
 mod machine;
 mod sites;
+mod transport;
 
 use crate::program::repository;
 use machine::Machine;
@@ -17,6 +18,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::time::Duration;
+use transport::BusTransport;
 
 pub use cloud_image::cloud_image;
 pub use image::{CAROLS_PASSWORD, prepare};
@@ -220,6 +222,8 @@ pub struct Hosts {
     number: SetNumber,
     machines: Vec<Machine>,
     keep: bool,
+    /// The bus that replaces SSH in this test, if any.
+    transport: Option<BusTransport>,
 }
 
 impl Hosts {
@@ -277,7 +281,7 @@ impl Hosts {
         )?;
         call("ip", &["link", "set", &bridge, "up"])?;
         let machines = (0..count).map(|index| number.machine(index, &lower)).collect();
-        let hosts = Hosts { number, machines, keep: false };
+        let hosts = Hosts { number, machines, keep: false, transport: None };
         hosts.write_ssh_files(&lower)?;
         hosts.boot(&hosts.machines)?;
         Ok(hosts)
@@ -294,7 +298,10 @@ impl Hosts {
             return None;
         }
         match Hosts::start_with(count, packages) {
-            Ok(hosts) => Some(hosts),
+            Ok(mut hosts) => {
+                hosts.transport = BusTransport::start_if_selected(&hosts);
+                Some(hosts)
+            }
             Err(error) => panic!("{error}"),
         }
     }
@@ -334,7 +341,11 @@ impl Hosts {
             );
         }
         machine::remove_all(machines)?;
-        self.boot(machines)
+        self.boot(machines)?;
+        if let Some(transport) = &self.transport {
+            machines.iter().for_each(|machine| transport.prepare_host(self, machine.index()));
+        }
+        Ok(())
     }
 
     /// Leaves the hosts running after this process exits. `Hosts::remove_kept` removes them.
@@ -529,8 +540,10 @@ impl Hosts {
 
     /// Returns an inventory of these hosts that logs in as `user`.
     pub fn inventory(&self, user: &str) -> String {
+        let is_outbound = self.transport.as_ref().is_some_and(BusTransport::is_outbound);
+        let connection = if is_outbound { "    ansible_connection: bus\n" } else { "" };
         let mut text = format!(
-            "all:\n  vars:\n    ansible_user: {user}\n    ansible_ssh_private_key_file: {}\n    ansible_ssh_common_args: -o UserKnownHostsFile={}\n  hosts:\n",
+            "all:\n  vars:\n{connection}    ansible_user: {user}\n    ansible_ssh_private_key_file: {}\n    ansible_ssh_common_args: -o UserKnownHostsFile={}\n  hosts:\n",
             self.key().display(),
             self.known_hosts().display()
         );

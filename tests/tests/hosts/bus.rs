@@ -171,6 +171,62 @@ fn run_continues_elsewhere_if_its_controller_dies() {
 }
 
 #[test]
+fn a_standby_resumes_only_with_the_original_environment() {
+    let Some(bus) = Bus::new() else { return };
+    bus.introduce(&["desk", "spare"], &["unused"]);
+    let shop = bus.path("shop");
+    std::fs::create_dir(&shop).unwrap();
+    let site = "- hosts: all
+  gather_facts: false
+  tasks:
+    - command: 'true'
+    - shell: test -e {{ playbook_dir }}/began || { touch {{ playbook_dir }}/began; sleep 60; }
+      register: waited
+    - copy: {dest: '{{ playbook_dir }}/release', content: \"{{ lookup('env', 'RELEASE') }}\"}
+      when: waited.rc == 0
+      ignore_errors: true
+    - copy: {dest: '{{ playbook_dir }}/last', content: done}
+";
+    std::fs::write(shop.join("site.yaml"), site).unwrap();
+    std::fs::write(shop.join("hosts"), "here ansible_connection=local\n").unwrap();
+    let url = bus.url();
+    let apply = ["apply", "--yes", "--bus", &url, "-i", "hosts", "site.yaml"];
+    let state = bus.path("state");
+    let heard = bus.tap();
+    // Starts a run, kills it in its second task, and returns its ID.
+    let abandon_run = || {
+        heard.lock().unwrap().clear();
+        let mut command = tests::program::engine_command(&bus.path("desk"), &shop);
+        command.args(apply).env("RELEASE", "1.7").env("XDG_STATE_HOME", &state);
+        let mut run = command.env_remove("XDG_CONFIG_HOME").spawn().unwrap();
+        let began = soon(|| shop.join("began").exists().then_some(()));
+        run.kill().unwrap();
+        run.wait().unwrap();
+        began.expect("it is under way");
+        let traffic = String::from_utf8_lossy(&heard.lock().unwrap()).into_owned();
+        let subject = traffic.split_once("MSG $KV.engine-runs.").unwrap().1;
+        subject.split(' ').next().unwrap().to_owned()
+    };
+    let take_over = |run: &str, name: &str, value: &str| {
+        let arguments = apply.into_iter().chain(["--take-over", run]);
+        let program = Program::engine(arguments, &bus.path("spare"), &shop);
+        program.with("XDG_STATE_HOME", &state).with(name, value).run()
+    };
+    let exists = |name: &str| shop.join(name).exists();
+
+    let run = abandon_run();
+    let refused = take_over(&run, "ANSIBLE_SKIP_TAGS", "slow").expect(5);
+    assert!(refused.err.contains("variable `ANSIBLE_SKIP_TAGS`"), "{}", refused.err);
+    let stopped = take_over(&run, "RELEASE", "1.6").expect(5);
+    assert!(stopped.err.contains("variable `RELEASE`"), "{}", stopped.err);
+    assert!(!exists("release") && !exists("last"));
+
+    std::fs::remove_file(shop.join("began")).unwrap();
+    take_over(&abandon_run(), "RELEASE", "1.7").expect(0);
+    assert_eq!(std::fs::read_to_string(shop.join("release")).unwrap(), "1.7");
+}
+
+#[test]
 fn task_that_kills_an_outbound_host_is_not_repeated() {
     let Some(bus) = Bus::new() else { return };
     bus.trust(&["edge"]);
@@ -192,7 +248,7 @@ fn task_that_kills_an_outbound_host_is_not_repeated() {
 fn workers_reach_the_hosts_of_their_site() {
     let Some(hosts) = Hosts::for_case(2, &[]) else { return };
     let Some(bus) = Bus::new() else { return };
-    bus.trust(&["west-1", "west-2", "east-1"]);
+    bus.trust(&["west-1", "west-2", "east-1", "edge"]);
     let west = ["west-1", "west-2"].map(|name| bus.work(name, &["worker"]));
     let inventory = hosts.inventory("ubuntu");
     let tasks = "    - copy: {dest: ~/note, content: hello}\n    - command: cat /home/ubuntu/note\n      register: said\n\
@@ -211,6 +267,14 @@ fn workers_reach_the_hosts_of_their_site() {
         .map(|name| format!("    name-{name}: {{ansible_host: {}}}\n", hosts.address(name % 2)))
         .collect();
     bus.apply(&format!("{head}{names}"), "    - ping:\n", &[]).expect(0);
+
+    // A command's own exit code 255 is not a lost connection, so its output is complete.
+    let exits = "    - raw: (sleep 1; echo late) & exit 255\n      register: ended\n      failed_when: ended.rc != 255 or 'late' not in ended.stdout\n";
+    let outward = "all:\n  hosts:\n    edge: {ansible_connection: bus}\n";
+    let _edge = bus.work("edge", &["agent"]);
+    bus.apply(outward, exits, &[]).expect(0);
+    // A host that is lost behind a worker is unreachable.
+    bus.apply(&inventory, "    - raw: kill -9 $PPID; sleep 5\n", &["-l", "node-0"]).expect(4);
 
     let placed = inventory.replace("  vars:\n", "  vars:\n    engine_site: east\n");
     let alone = bus.apply(&placed, tasks, &[]);
@@ -243,4 +307,55 @@ fn an_enrolled_host_needs_no_login() {
     soon(|| (bus.apply(outward, tasks, &[]).code == 0).then_some(())).expect("it is there");
     assert_eq!(std::fs::read_to_string(hosts.root(0).join("root/note")).unwrap(), "hello");
     bus.apply(outward, "    - command: systemctl start ssh\n", &[]).expect(0);
+}
+
+#[test]
+fn an_enrolled_host_behaves_like_one_with_ssh() {
+    let Some(hosts) = Hosts::for_case(1, &["iptables"]) else { return };
+    let Some(bus) = Bus::at(&hosts.gateway(), 1) else { return };
+    bus.line("desk");
+    let (desk, url) = (bus.path("desk"), bus.url());
+    // `other` matches the limit but not the pattern, and could not be reached.
+    let inventory = hosts.inventory("ubuntu") + "    other: {ansible_connection: bus}\n";
+    std::fs::write(desk.join("hosts.yaml"), inventory).unwrap();
+    let to = url.replace("nats://", "nats://edge:open%40sesame@");
+    let enroll = ["enroll", "node-*", "-l", "node-0,other", "--to", &to, "-y", "-i", "hosts.yaml"];
+    let enrolled = Program::engine(enroll, &desk, &desk).run().expect(0);
+    assert!(!said(&enrolled).contains("sesame"), "{}", said(&enrolled));
+    let search = "grep -rl 'open.*sesame' /etc/engine /etc/systemd /var/lib/engine; stat -c %a /etc/engine/bus/login";
+    assert_eq!(hosts.sh(0, search), "/etc/engine/bus/login\n600\n");
+    assert_eq!(
+        hosts.sh(0, "systemctl list-timers --no-legend 'run-*'"),
+        "",
+        "a restart is pending"
+    );
+
+    // The inventory keeps the address that the host was enrolled over.
+    let outward = |user: &str| {
+        hosts.inventory(user).replace("  vars:\n", "  vars:\n    ansible_connection: bus\n")
+    };
+    let who = "    - shell: echo $(id -un) $USER $HOME >~/who\n    - raw: pwd >>~/who\n\
+               \x20   - {shell: id -un >>/home/ubuntu/who, become: true}\n";
+    bus.apply(&outward("ubuntu"), who, &[]).expect(0);
+    assert_eq!(
+        hosts.sh(0, "cat /home/ubuntu/who"),
+        "ubuntu ubuntu /home/ubuntu\n/home/ubuntu\nroot\n"
+    );
+    let refused = bus.apply(&outward("dave"), who, &[]).expect(4);
+    assert!(said(&refused).contains("as `dave`: the user does not exist"), "{}", said(&refused));
+
+    let reject = |port: &str, keywords: &str| {
+        let task = format!(
+            "    - iptables: {{chain: OUTPUT, protocol: tcp, destination_port: '{port}', syn: match, jump: REJECT}}\n{keywords}"
+        );
+        bus.apply(&outward("root"), &task, &[])
+    };
+    let port = url.rsplit(':').next().unwrap();
+    reject("23", "").expect(0);
+    for keywords in ["", "      revert_after: 3s\n"] {
+        let shut = reject(port, keywords).expect(3);
+        assert!(said(&shut).contains("as before: rule"), "{}", said(&shut));
+        let rules = hosts.sh(0, "iptables -S OUTPUT");
+        assert!(rules.contains("--dport 23 ") && !rules.contains(port), "{rules}");
+    }
 }

@@ -3,6 +3,7 @@
 mod access;
 mod agent_delivery;
 mod bus;
+mod bus_logins;
 mod connections;
 mod containers;
 mod databases;
