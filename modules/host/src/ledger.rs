@@ -29,6 +29,7 @@ mod secret_names;
 mod skipped;
 pub(crate) mod storage;
 mod tracker;
+pub mod undo;
 mod version1;
 
 pub use drift::{DriftReport, TaskDrift, UncheckedTask};

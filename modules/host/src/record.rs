@@ -230,6 +230,7 @@ impl Host {
     pub fn record(&mut self, change: Change) {
         if self.approve([&change]).is_ok() {
             self.track_external_path_change(&change);
+            self.before_external_path_change(&change);
             self.record_unchecked(change);
         }
     }
@@ -252,6 +253,7 @@ impl Host {
         }
         self.track_change(&change);
         self.persist_before_first_change();
+        self.before_change(&change);
         self.invalidate_traversal_cache(&change);
         self.forget_searches();
         // Files are backed up separately, before they are written.

@@ -87,6 +87,8 @@ pub(super) fn handle_request(
     let is_probe = Review::is_probe(&request);
     host.restrict(request.id, Review::take_from(&mut request));
     log.secrets = TaskSecrets::take_from(&mut request);
+    let traits = registry::traits(&request.module);
+    host.begin_undo_recording(&mut request, &log.secrets, traits);
     let mut response = if ledger::is_query(&request) {
         log.ledger.answer(
             host,
@@ -106,6 +108,7 @@ pub(super) fn handle_request(
         response
     };
     host.restrict(response.id, None);
+    host.end_undo_recording(&mut response);
     response.warnings.extend(store::take_notices());
     response
 }

@@ -67,8 +67,10 @@ impl Files<'_> {
         self.adjust_for_unprivileged_user(&at, &mut attributes, &Desired::default());
         if self.host.live {
             self.host.require_approval()?;
-            system::replace(&copy, &at, &content, &attributes)
-                .map_err(|e| failed("back up", path, &e))?;
+            let watched = self.host.before_path_change(&copy, true, false);
+            let result = system::replace(&copy, &at, &content, &attributes);
+            self.host.after_path_change(watched);
+            result.map_err(|e| failed("back up", path, &e))?;
         } else {
             let Attributes { uid, gid, mode, .. } = attributes;
             let node = Node {
@@ -117,6 +119,7 @@ impl Files<'_> {
         let attributes =
             self.attributes(&at, &Desired::default(), before.as_ref(), FileKind::File)?;
         self.host.require_approval()?;
+        self.host.before_path_change(&at, true, false);
         system::write(&at, content, &attributes).map_err(|e| failed("write", path, &e))
     }
 

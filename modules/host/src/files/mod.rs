@@ -28,6 +28,7 @@ use content::read_cache::ReadCache;
 pub use content::wanted::shown_path;
 use std::path::PathBuf;
 pub use syncing::{sync_directories, sync_new_files};
+pub(crate) use system::open as open_for_reading;
 
 /// Provides access to a host's files.
 pub struct Files<'a> {

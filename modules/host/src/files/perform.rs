@@ -68,6 +68,8 @@ impl Files<'_> {
         let children = self.host.children();
         let _writing = children.write()?;
         self.host.persist_before_first_change();
+        let sets_content = !matches!(act, StepAction::SetAttributes { .. });
+        let watched = self.host.before_path_change(at, sets_content, attributes.flags.is_some());
         let result = match act {
             StepAction::Write(_) => match new {
                 PreparedContent::Bytes(bytes) => system::write(at, &bytes, attributes),
@@ -83,6 +85,7 @@ impl Files<'_> {
             }
             StepAction::Remove => remove(at),
         };
+        self.host.after_path_change(watched);
         result.map_err(|e| failed(act.description(), at, &e))
     }
 

@@ -96,7 +96,7 @@ pub(super) fn stat(path: &Path) -> io::Result<Option<Stat>> {
 }
 
 /// Opens a file for reading, without updating its access time if the system allows that.
-pub(super) fn open(path: &Path) -> io::Result<File> {
+pub(crate) fn open(path: &Path) -> io::Result<File> {
     match OpenOptions::new().read(true).custom_flags(calls::no_atime_flag()).open(path) {
         // Only a file's owner may use `O_NOATIME`.
         Err(e) if e.raw_os_error() == Some(1) => File::open(path),

@@ -230,6 +230,7 @@ impl Firewall<'_> {
             if permanent && state.permanent != open {
                 change = change.field("permanent", state.permanent, open);
             }
+            self.host.before_port_change(&change, opening, backend, zone);
             self.host.record(change);
             todo.push((opening.clone(), state));
         }

@@ -35,6 +35,8 @@ pub(super) struct RecordedRun {
     pub(super) run: version1::Run,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) commit: Option<Commit>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) is_undo: bool,
 }
 
 /// The git commit that a run was started from.

@@ -6,6 +6,7 @@
 use super::model::Commit;
 use super::prune::Orphan;
 use super::skipped::SkippedTasks;
+use super::undo::{Recording, StepRequest};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use protocol::ledger::{Known, Name, Run};
@@ -47,6 +48,10 @@ pub enum Query {
     Accounts,
     /// Supplies the run report for the `Close` message that follows.
     Finish(RunReport),
+    /// Returns the [`UndoHistory`](super::undo::UndoHistory) of a project on an inventory host.
+    UndoHistory(Name),
+    /// Plans or performs a step of an undo, and returns its [`StepAnswer`](super::undo::StepAnswer).
+    Undo(StepRequest),
 }
 
 /// The details of a run on one host that only the controller has.
@@ -73,6 +78,12 @@ pub struct RunReport {
     /// The only role that the run covers. The tasks of all other roles remain declared.
     #[serde(default)]
     pub role: Option<String>,
+    /// The run under which undo data is kept.
+    #[serde(default)]
+    pub recording: Option<Recording>,
+    /// Descriptions of the tasks whose effects no agent could record for an undo.
+    #[serde(default)]
+    pub irreversible: Vec<String>,
 }
 
 /// The ledger data that `ReadLedger` does not return.
@@ -83,6 +94,9 @@ pub struct Summary {
     pub commits: BTreeMap<String, Commit>,
     /// The users that each project's tasks became.
     pub users: BTreeMap<String, BTreeSet<String>>,
+    /// The IDs of the runs that were undos.
+    #[serde(default)]
+    pub undos: BTreeSet<String>,
 }
 
 /// A ledger's view of the current run.
@@ -160,7 +174,7 @@ pub(super) fn encode(value: &impl Serialize) -> Value {
     STANDARD.encode(rmp_serde::to_vec_named(value).unwrap_or_default()).into()
 }
 
-fn decode<T: DeserializeOwned>(value: Option<&Value>) -> Result<T, String> {
+pub(super) fn decode<T: DeserializeOwned>(value: Option<&Value>) -> Result<T, String> {
     let bytes = STANDARD
         .decode(value.and_then(Value::as_str).unwrap_or_default())
         .map_err(|error| error.to_string())?;
@@ -174,7 +188,7 @@ impl Query {
     pub fn request(&self, id: u64, live: bool) -> Request {
         let mut request = Request { id, module: "ping".into(), live, ..Request::default() };
         request.args.insert(QUERY_ARGUMENT.into(), encode(self));
-        if matches!(self, Query::Drift(..) | Query::Remove { .. }) {
+        if matches!(self, Query::Drift(..) | Query::Remove { .. } | Query::Undo(_)) {
             request.args.insert(FULL_AGENT_ARGUMENT.into(), true.into());
         }
         request
@@ -190,6 +204,11 @@ impl Query {
             Status::Unknown(why) => Err(why.clone()),
             _ => decode(response.returns.get(ANSWER)),
         }
+    }
+
+    /// Extracts the answer from a response, even if the request has failed or is incomplete.
+    pub fn partial_answer<T: DeserializeOwned>(response: &Response) -> Option<T> {
+        decode(response.returns.get(ANSWER)).ok()
     }
 
     pub(super) fn of(request: &Request) -> Result<Query, String> {

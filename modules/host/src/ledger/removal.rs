@@ -120,14 +120,21 @@ fn prepare_user(host: &mut Host, orphan: &Orphan) -> Result<Step, ModuleError> {
 }
 
 fn prepare_group(host: &mut Host, orphan: &Orphan) -> Result<Step, ModuleError> {
+    if has_members(host, &orphan.change_name)? {
+        return Ok(Step::Keep(Retention::for_now("it still has members")));
+    }
+    Ok(Step::Run("group".into(), absent(&*orphan.change_name)))
+}
+
+/// Returns true if a group is the primary or a supplementary group of any user.
+pub(super) fn has_members(host: &mut Host, name: &str) -> Result<bool, ModuleError> {
     let read = |host: &mut Host, file| {
         Ok::<_, ModuleError>(encoding::lossless(
             &host.files().read_if_exists(Path::new(file))?.unwrap_or_default(),
         ))
     };
-    let group = parse_group(&read(host, "/etc/group")?)
-        .into_iter()
-        .find(|group| group.name == orphan.change_name);
+    let group =
+        parse_group(&read(host, "/etc/group")?).into_iter().find(|group| group.name == name);
     if let Some(group) = group {
         let users = crate::accounts::parse_passwd(&read(host, "/etc/passwd")?);
         for member in users
@@ -140,11 +147,11 @@ fn prepare_group(host: &mut Host, orphan: &Orphan) -> Result<Step, ModuleError> 
             if host.accounts().user(&member)?.is_some_and(|user| {
                 user.entry.gid == group.gid || user.groups.contains(&group.name)
             }) {
-                return Ok(Step::Keep(Retention::for_now("it still has members")));
+                return Ok(true);
             }
         }
     }
-    Ok(Step::Run("group".into(), absent(&*orphan.change_name)))
+    Ok(false)
 }
 
 /// Prepares to run the task with its inverse argument, provided that this changes nothing but the

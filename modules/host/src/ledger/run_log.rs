@@ -12,7 +12,8 @@ use super::queries::{
 use super::replay::ModuleRegistry;
 use super::secret_names::TaskSecrets;
 use super::tracker::{Declaration, TrackedTask};
-use super::{conflicts, removal, storage, version1};
+use super::undo::{LedgerRun, Recording, Restore, StepAnswer, StepRequest, UndoHistory};
+use super::{conflicts, removal, storage, undo, version1};
 use crate::Host;
 use crate::state_files::{pending_handlers, store};
 use protocol::ledger::{Name, Run};
@@ -98,7 +99,14 @@ impl RunLog {
             Query::Accounts => {
                 Ok(with_answer(response, &self.accounts(&storage::read().unwrap_or_default())))
             }
+            Query::UndoHistory(owner) => {
+                Ok(with_answer(response, &storage::read()?.undo_history(host, &owner)))
+            }
+            Query::Undo(step) => Ok(undo_step(host, modules, request, step)),
             Query::Finish(report) => {
+                if let Err(why) = undo::finish_run(&report) {
+                    store::queue_notice(format!("the undo data of this run is incomplete: {why}"));
+                }
                 self.report = Some(report);
                 Ok(with_answer(response, &()))
             }
@@ -242,12 +250,7 @@ impl RunLog {
             .map_or(result, |failure| Err(failure.into()));
         self.declarations
             .extend(host.take_tracked().and_then(|task| task.finish(&request.args, true, false)));
-        let status = match result {
-            Ok(_) => Status::Done,
-            Err(ModuleError::Unknown(why)) if !request.live => Status::Unknown(why),
-            Err(ModuleError::Unknown(why)) => Status::Failed(Failure::new(why)),
-            Err(ModuleError::Failed(failure)) => Status::Failed(*failure),
-        };
+        let status = status_of(result, request.live);
         if request.live && matches!(status, Status::Done) {
             let settled = orphans
                 .iter()
@@ -260,18 +263,7 @@ impl RunLog {
             .enumerate()
             .filter_map(|(index, kept)| Some(KeptResource { index, reason: kept?.reason }))
             .collect();
-        let changes = host.finish();
-        (
-            Response {
-                id: request.id,
-                status,
-                changes,
-                access: host.take_access(),
-                warnings: host.take_warnings(),
-                ..Response::default()
-            },
-            kept,
-        )
+        (finish_module_run(host, request, status), kept)
     }
 
     /// Prunes a task of format 1, for programs that send `Request::undo`.
@@ -344,6 +336,49 @@ impl RunLog {
     }
 }
 
+fn status_of(result: Result<Outcome, ModuleError>, is_live: bool) -> Status {
+    match result {
+        Ok(_) => Status::Done,
+        Err(ModuleError::Unknown(why)) if !is_live => Status::Unknown(why),
+        Err(ModuleError::Unknown(why)) => Status::Failed(Failure::new(why)),
+        Err(ModuleError::Failed(failure)) => Status::Failed(*failure),
+    }
+}
+
+fn finish_module_run(host: &mut Host, request: &Request, status: Status) -> Response {
+    let changes = host.finish();
+    Response {
+        id: request.id,
+        status,
+        changes,
+        access: host.take_access(),
+        warnings: host.take_warnings(),
+        ..Response::default()
+    }
+}
+
+fn undo_step(
+    host: &mut Host,
+    modules: ModuleRegistry<'_>,
+    request: &Request,
+    step: StepRequest,
+) -> Response {
+    let restore = Restore::prepare(host, modules, step);
+    host.begin(request.live, Vec::new());
+    host.is_awaited = false;
+    host.reviewed.clone_from(&request.packages);
+    request.access.iter().for_each(|run| host.enable_lockout_protection(run.clone()));
+    let mut answer = StepAnswer::default();
+    let result = host.run_checked(&request.module, |host| restore.perform(host, &mut answer));
+    let result = match crate::files::sync_new_files() {
+        Err(error) if result.is_ok() => {
+            Err(ModuleError::failed(format!("some written data was not flushed to disk: {error}")))
+        }
+        _ => result,
+    };
+    with_answer(finish_module_run(host, request, status_of(result, request.live)), &answer)
+}
+
 /// How a run has ended on this host.
 #[derive(Clone, Copy)]
 pub(super) enum Ending<'a> {
@@ -395,6 +430,32 @@ impl Ledger {
             users: deployments
                 .map(|deployment| (deployment.project.clone(), deployment.users.clone()))
                 .collect(),
+            undos: self
+                .runs
+                .iter()
+                .filter(|recorded| recorded.is_undo)
+                .map(|recorded| recorded.run.id.clone())
+                .collect(),
+        }
+    }
+
+    fn undo_history(&self, host: &mut Host, owner: &Name) -> UndoHistory {
+        let own_runs = self.runs.iter().filter(|recorded| recorded.run.project == owner.project);
+        let recorded = own_runs.filter_map(|RecordedRun { run, is_undo, .. }| {
+            let own = run.hosts.iter().find(|own| own.host == owner.host)?;
+            Some(LedgerRun { id: run.id.clone(), has_changed: own.changed > 0, is_undo: *is_undo })
+        });
+        let deployments = self.deployments.iter().filter(|deployment| {
+            deployment.project == owner.project && deployment.host == owner.host
+        });
+        let user = rustix::process::geteuid();
+        UndoHistory {
+            user: host.names().user_name(user.as_raw()).unwrap_or_default(),
+            stored: undo::stored_runs(owner),
+            recorded: recorded.collect(),
+            users: deployments.flat_map(|deployment| deployment.users.iter().cloned()).collect(),
+            root_has_data: !user.is_root()
+                && std::fs::exists("/var/lib/engine/undo").unwrap_or(false),
         }
     }
 
@@ -462,7 +523,12 @@ impl Ledger {
             // Another agent of this user may have recorded it.
             self.runs
                 .retain(|recorded| recorded.run.id != run.id || recorded.run.hosts != run.hosts);
-            self.runs.push(RecordedRun { run: run.clone(), commit: report.commit.clone() });
+            let is_undo = report.recording.as_ref().is_some_and(Recording::is_undo);
+            self.runs.push(RecordedRun {
+                run: run.clone(),
+                commit: report.commit.clone(),
+                is_undo,
+            });
             self.trim_history();
         }
     }

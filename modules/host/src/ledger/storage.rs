@@ -60,6 +60,23 @@ pub(super) fn update<T>(change: impl FnOnce(&mut Ledger) -> T) -> Result<Option<
     Ok(result)
 }
 
+/// Records that a managed file holds a secret again.
+pub(super) fn mark_secret(path: &Path) -> Result<(), String> {
+    let id = ResourceId::of_path(path);
+    update(|ledger| {
+        let entries = ledger.deployments.iter_mut().filter_map(|own| own.resources.get_mut(&id));
+        entries.for_each(|entry| entry.secret = true);
+    })
+    .map(drop)
+}
+
+/// Returns true if a task has written a secret into any crontab, or the ledger cannot be read.
+pub(super) fn has_secret_cron_entries() -> bool {
+    let Ok(ledger) = read() else { return true };
+    let mut entries = ledger.deployments.iter().flat_map(|deployment| &deployment.resources);
+    entries.any(|(id, entry)| entry.secret && id.container().is_some_and(|own| !own.is_path()))
+}
+
 struct NoContent;
 
 impl Blobs for NoContent {

@@ -25,6 +25,7 @@ impl Host {
         if !self.is_live() {
             self.overlay().set_state(KIND, name, Value::str(value));
         }
+        self.before_parameter_change(name);
         self.perform(&Command::new(["sysctl".to_string(), "-w".into(), format!("{name}={value}")]))
     }
 

@@ -166,6 +166,13 @@ fn converge_item(
         Some(value) => format!("--{verb}-{}={value}", item.kind),
         None => format!("--{verb}-{}", item.kind),
     };
+    let zone = own.zone.unwrap_or("default zone");
+    let name = format!(
+        "{zone} {}{}",
+        item.kind,
+        item.value.as_ref().map(|v| format!(" {v}")).unwrap_or_default()
+    );
+    let setting = Setting { kind: "firewalld", name: &name, field: own.config_name() };
     let look = own.command(&[word("query")]);
     let observe = |host: &mut Host| {
         let mut output = host.query(&look)?;
@@ -175,6 +182,10 @@ fn converge_item(
             host.activate_zone(zone)?;
             output = host.query(&look)?;
         }
+        if output.success() != on {
+            let commands = ["query", "add", "remove"].map(|verb| own.command(&[word(verb)]));
+            host.before_flag_change(setting, !on, commands);
+        }
         Ok(if output.success() { present_value.clone() } else { Value::Null })
     };
     let act = |_: &Value| {
@@ -183,19 +194,7 @@ fn converge_item(
         let verb = if wanted == Value::Null { "remove" } else { "add" };
         vec![own.command(&[vec![word(verb)], timed.into_iter().collect()].concat())]
     };
-    let zone = own.zone.unwrap_or("default zone");
-    let name = format!(
-        "{zone} {}{}",
-        item.kind,
-        item.value.as_ref().map(|v| format!(" {v}")).unwrap_or_default()
-    );
-    host.converge_setting(
-        Setting { kind: "firewalld", name: &name, field: own.config_name() },
-        &wanted,
-        observe,
-        act,
-    )
-    .map(|_| ())
+    host.converge_setting(setting, &wanted, observe, act).map(|_| ())
 }
 
 /// Creates or deletes the zone itself if the task names nothing in it, or sets its `target`.

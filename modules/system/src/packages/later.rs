@@ -3,6 +3,7 @@
 
 use host::Host;
 use host::ledger::TaskSecrets;
+use host::ledger::undo::Recording;
 use host::packages::Manager;
 use protocol::messages::{Request, ToAgent};
 use protocol::review::REVIEW_ARGUMENT;
@@ -61,6 +62,7 @@ fn split_install_args(request: &Request) -> Option<(Map, Vec<String>)> {
         names.iter().map(|name| name.trim().to_string()).filter(|name| !name.is_empty()).collect();
     how.shift_remove(REVIEW_ARGUMENT);
     how.shift_remove(TaskSecrets::ARGUMENT);
+    how.shift_remove(Recording::ARGUMENT);
     let state = how.shift_remove(&Value::str("state")).map(|state| state.to_string());
     let installs = state.is_none_or(|state| matches!(&*state, "present" | "installed"));
     how.retain(|name, value| {

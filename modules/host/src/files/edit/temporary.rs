@@ -43,7 +43,10 @@ impl Host {
                     .map(drop),
             };
             match created {
-                Ok(()) => return Ok(Some(path)),
+                Ok(()) => {
+                    self.after_temporary_path(&path);
+                    return Ok(Some(path));
+                }
                 Err(e) if e.kind() == ErrorKind::AlreadyExists => {}
                 Err(e) => {
                     return Err(ModuleError::failed(format!(

@@ -76,6 +76,7 @@ const KIND: &str = "unit";
 impl Host {
     /// Returns a handle for managing systemd units.
     pub fn units(&mut self, scope: Scope) -> Units<'_> {
+        self.set_unit_scope(scope);
         Units { host: self, scope }
     }
 

@@ -1,0 +1,23 @@
+//! Undo data: the state of each resource before and after a run changed it.
+//!
+//! While a task runs, `capture` appends these states to the run's log in the `store`. For an undo,
+//! `history` reads the logs of the runs to revert and follows each resource back through them, and
+//! `restore` converges the resource to the result.
+//!
+//! An undo is recorded like any other run. Repeating it therefore does only what is left, and
+//! reverting it needs no separate mechanism.
+
+mod capture;
+mod history;
+mod messages;
+mod model;
+mod observe;
+mod restore;
+mod store;
+
+pub use messages::{
+    LedgerRun, Recording, RunEnd, StepAnswer, StepRequest, StoredRun, UndoHistory, UndoLimits,
+    UndoStep,
+};
+pub(super) use restore::Restore;
+pub(super) use store::{finish_run, stored_runs};

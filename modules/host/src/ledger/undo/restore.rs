@@ -1,0 +1,209 @@
+//! Plans or performs one step of an undo.
+
+mod accounts;
+mod firewall;
+mod packages;
+mod paths;
+mod services;
+mod settings;
+
+use super::history::{History, ResourceHistory, Target};
+use super::messages::{StepAnswer, StepRequest, UndoStep};
+use super::model::{CONTENT, Fields, Resource, State, field};
+use super::observe::{Detail, observe};
+use super::store;
+use crate::Host;
+use crate::ledger::replay::ModuleRegistry;
+use crate::state_files::store::{LAST_ROLLBACK_FILE, state_file_path};
+use packages::PackagePlan;
+use protocol::change::{Action, Change};
+use protocol::outcome::{ModuleError, Outcome};
+use protocol::protection::Protection;
+
+/// Why a resource is not restored.
+enum Obstacle {
+    /// It is left alone on purpose, or its previous state is missing.
+    Reason(String),
+    Error(ModuleError),
+}
+
+impl From<ModuleError> for Obstacle {
+    fn from(error: ModuleError) -> Obstacle {
+        Obstacle::Error(error)
+    }
+}
+
+impl From<&str> for Obstacle {
+    fn from(reason: &str) -> Obstacle {
+        Obstacle::Reason(reason.to_owned())
+    }
+}
+
+type Restored = Result<(), Obstacle>;
+
+/// One step of an undo, with everything that has to be read before its module run starts.
+pub(in crate::ledger) struct Restore<'a> {
+    request: StepRequest,
+    modules: ModuleRegistry<'a>,
+    history: History,
+    packages: PackagePlan,
+}
+
+/// One attempt at a step. A restricted step may be rehearsed before it is performed.
+struct Attempt<'a> {
+    host: &'a mut Host,
+    history: &'a History,
+    protection: &'a Protection,
+    answer: &'a mut StepAnswer,
+    /// The first error. The other resources are still restored.
+    error: Option<ModuleError>,
+}
+
+impl<'a> Restore<'a> {
+    /// Reads the undo data. This may plan modules, so it must be called before the step's module run
+    /// starts.
+    pub(in crate::ledger) fn prepare(
+        host: &mut Host,
+        modules: ModuleRegistry<'a>,
+        request: StepRequest,
+    ) -> Restore<'a> {
+        let history = History::read(&request.owner, &request.runs);
+        let packages = PackagePlan::of(host, modules, &history, &request);
+        Restore { request, modules, history, packages }
+    }
+
+    /// Restores the step's resources, and lists in `answer` those that it does not restore.
+    pub(in crate::ledger) fn perform(
+        &self,
+        host: &mut Host,
+        answer: &mut StepAnswer,
+    ) -> Result<Outcome, ModuleError> {
+        *answer = StepAnswer::default();
+        let (history, protection) = (&self.history, &self.request.protection);
+        let mut attempt = Attempt { host, history, protection, answer, error: None };
+        match &self.request.step {
+            UndoStep::StopServices => {
+                attempt.note_rollback();
+                attempt.each(&mut Attempt::stop_service)?;
+            }
+            UndoStep::RemovePaths => {
+                attempt.each(&mut Attempt::remove_crontab)?;
+                attempt.remove_paths()?;
+            }
+            UndoStep::RestoreAccounts => {
+                attempt.each(&mut Attempt::restore_group)?;
+                attempt.each(&mut Attempt::restore_user)?;
+            }
+            UndoStep::RestorePaths => attempt.restore_paths()?,
+            UndoStep::RestoreSettings => attempt.each(&mut Attempt::restore_setting)?,
+            UndoStep::RestorePackages | UndoStep::RemovePackages(_) => {
+                attempt.change_packages(self.modules, &self.packages)?;
+            }
+            UndoStep::StartServices(restarts) => attempt.start_services(*restarts)?,
+            UndoStep::RestoreFirewall(reloads) => attempt.restore_firewall(*reloads)?,
+            UndoStep::RemoveUser(name) => {
+                let result = attempt.remove_user(name);
+                attempt.note(&Resource::User(name.clone()).label(), result)?;
+            }
+            UndoStep::RemoveGroups => {
+                attempt.each(&mut Attempt::remove_group)?;
+                attempt.list_irreversible();
+            }
+        }
+        attempt.error.map_or_else(|| Ok(Outcome::new()), Err)
+    }
+}
+
+impl Attempt<'_> {
+    /// Calls `restore` for each resource, from the last changed to the first.
+    fn each(
+        &mut self,
+        restore: &mut dyn FnMut(&mut Self, &Resource, &ResourceHistory) -> Restored,
+    ) -> Result<(), ModuleError> {
+        let history = self.history;
+        history.resources.iter().rev().try_for_each(|(resource, own)| {
+            let result = restore(self, resource, own);
+            self.note(&resource.label(), result)
+        })
+    }
+
+    /// Lists a resource that was not restored.
+    ///
+    /// # Errors
+    /// A change was refused because the reviewed plan does not have it.
+    fn note(&mut self, label: &str, result: Restored) -> Result<(), ModuleError> {
+        self.host.require_not_refused()?;
+        let reason = match result {
+            Ok(()) => return Ok(()),
+            Err(Obstacle::Reason(reason)) => reason,
+            Err(Obstacle::Error(ModuleError::Failed(failure))) => {
+                let reason = failure.message.clone();
+                // One resource that cannot be planned must not prevent the whole undo.
+                if self.host.is_live() {
+                    self.error.get_or_insert(ModuleError::Failed(failure));
+                }
+                reason
+            }
+            Err(Obstacle::Error(unknown)) => {
+                self.error.get_or_insert(unknown);
+                return Ok(());
+            }
+        };
+        self.answer.remains.push((label.to_owned(), reason));
+        Ok(())
+    }
+
+    fn list_irreversible(&mut self) {
+        self.answer.remains.extend(self.history.irreversible.iter().cloned());
+    }
+
+    /// Makes `apply --resume` check the tasks that an interrupted run had finished.
+    fn note_rollback(&mut self) {
+        let mark = state_file_path(LAST_ROLLBACK_FILE).filter(|_| self.host.is_live());
+        if let Some(Err(error)) = mark.map(std::fs::File::create) {
+            tracing::debug!(%error, "cannot record the time of the undo");
+        }
+    }
+
+    /// Returns a resource's current state, and the state to restore.
+    fn locate(
+        &mut self,
+        resource: &Resource,
+        history: &ResourceHistory,
+    ) -> Result<(State, Target), ModuleError> {
+        let detail =
+            Detail { content: history.has_field(CONTENT), flags: history.has_field("flags") };
+        let current = observe(self.host, resource, detail)?.state;
+        let target = history.target(&current);
+        Ok((current, target))
+    }
+
+    /// Returns the content of a state from the store.
+    fn content(&self, state: &Fields, history: &ResourceHistory) -> Result<Vec<u8>, Obstacle> {
+        store::read_content(&self.history.directories, field(state, CONTENT)).ok_or_else(|| {
+            history.unsaved.as_deref().unwrap_or("its saved content is missing or damaged").into()
+        })
+    }
+
+    /// Fails if `engine_protect` forbids removing a resource.
+    fn require_removable(&self, kind: &str, name: &str) -> Restored {
+        require_removable(self.protection, kind, name)
+    }
+}
+
+fn require_removable(protection: &Protection, kind: &str, name: &str) -> Restored {
+    match crate::protection::refusal(protection, &Change::new(Action::Delete, kind, name)) {
+        Some(_) => Err("`engine_protect` forbids removing it".into()),
+        None => Ok(()),
+    }
+}
+
+/// Reports the obstacle of a target, after whatever could be restored has been.
+fn require_original(target: &Target) -> Restored {
+    target.obstacle.map_or(Ok(()), |reason| Err(reason.into()))
+}
+
+/// Returns a boolean field, if it was recorded.
+fn flag(fields: &Fields, name: &str) -> Option<bool> {
+    fields.get(name).map(|value| value == "true")
+}

@@ -1,0 +1,120 @@
+//! Restores users and groups.
+
+use super::{Attempt, Restored, flag, require_original};
+use crate::accounts::{Ageing, DesiredGroup, DesiredUser};
+use crate::files::encoding;
+use crate::ledger::removal::has_members;
+use crate::ledger::undo::history::ResourceHistory;
+use crate::ledger::undo::model::{CONTENT, Resource, field};
+
+const SECONDS_PER_DAY: f64 = 86_400.0;
+
+impl Attempt<'_> {
+    pub(super) fn restore_group(
+        &mut self,
+        resource: &Resource,
+        history: &ResourceHistory,
+    ) -> Restored {
+        let Resource::Group(name) = resource else { return Ok(()) };
+        let (current, target) = self.locate(resource, history)?;
+        if let Some(wanted) = target.state.as_ref().filter(|_| target.state != current) {
+            let gid = field(wanted, "gid").parse().ok();
+            self.host
+                .accounts()
+                .converge_group(name, &DesiredGroup { gid, ..Default::default() })?;
+        }
+        require_original(&target)
+    }
+
+    pub(super) fn remove_group(
+        &mut self,
+        resource: &Resource,
+        history: &ResourceHistory,
+    ) -> Restored {
+        let Resource::Group(name) = resource else { return Ok(()) };
+        let (current, target) = self.locate(resource, history)?;
+        if current.is_none() || target.state.is_some() {
+            return Ok(());
+        }
+        self.require_removable("group", name)?;
+        if has_members(self.host, name)? {
+            return Err("it still has members".into());
+        }
+        Ok(self.host.accounts().remove_group(name, &DesiredGroup::default())?)
+    }
+
+    pub(super) fn restore_user(
+        &mut self,
+        resource: &Resource,
+        history: &ResourceHistory,
+    ) -> Restored {
+        let Resource::User(name) = resource else { return Ok(()) };
+        let (current, target) = self.locate(resource, history)?;
+        if target.state == current {
+            return require_original(&target);
+        }
+        let Some(wanted) = &target.state else {
+            self.require_removable("user", name)?;
+            self.answer.new_users.push(name.clone());
+            return require_original(&target);
+        };
+        let changed = |name: &str| {
+            let is_same = current.as_ref().is_some_and(|now| now.get(name) == wanted.get(name));
+            wanted.get(name).filter(|_| !is_same).cloned()
+        };
+        // An empty field means no limit, which the account tools write as -1.
+        let days = |name: &str| changed(name).map(|days| days.parse::<i64>().unwrap_or(-1));
+        let is_locked = flag(wanted, "locked") == Some(true);
+        let hash = changed(CONTENT).map(|_| self.content(wanted, history)).transpose();
+        let password = hash.as_ref().ok().and_then(Option::as_deref).map(|hash| {
+            format!("{}{}", if is_locked { "!" } else { "" }, encoding::lossless(hash))
+        });
+        let desired = DesiredUser {
+            uid: changed("uid").and_then(|uid| uid.parse().ok()),
+            group: changed("group"),
+            groups: changed("groups").map(|groups| {
+                groups.split(',').filter(|group| !group.is_empty()).map(str::to_owned).collect()
+            }),
+            comment: changed("comment"),
+            home: changed("home"),
+            shell: changed("shell"),
+            password,
+            // Unlocking must not enable a password other than the previous one.
+            locked: changed("locked").map(|_| is_locked).filter(|locks| *locks || hash.is_ok()),
+            expires: days("expires").map(|days| days as f64 * SECONDS_PER_DAY),
+            ageing: Ageing {
+                least: days("min_days"),
+                most: days("max_days"),
+                warn: days("warn_days"),
+            },
+            inactive: days("inactive_days"),
+            ..DesiredUser::default()
+        };
+        self.host.accounts().converge_user(name, &desired)?;
+        if hash.is_err() {
+            return Err("the previous password was not kept (see `undo_secrets`)".into());
+        }
+        require_original(&target)
+    }
+
+    pub(super) fn remove_user(&mut self, name: &str) -> Restored {
+        let (history, user) = (self.history, Resource::User(name.to_owned()));
+        let Some(own) = history.resources.get(&user) else { return Ok(()) };
+        let (_, target) = self.locate(&user, own)?;
+        if target.state.is_some() {
+            return require_original(&target);
+        }
+        let group = self.host.accounts().group(name)?.filter(|group| group.name == name);
+        self.host.accounts().remove_user(name, false, false, false)?;
+        // `userdel` also removes a group of the same name that existed before the user.
+        let is_new = history
+            .resources
+            .get(&Resource::Group(name.to_owned()))
+            .is_some_and(|group| group.original().is_none());
+        if let Some(group) = group.filter(|_| !is_new) {
+            let desired = DesiredGroup { gid: group.gid, ..DesiredGroup::default() };
+            self.host.accounts().converge_group(name, &desired)?;
+        }
+        Ok(())
+    }
+}

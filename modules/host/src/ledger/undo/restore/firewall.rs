@@ -1,0 +1,162 @@
+//! Restores firewall rules.
+
+use super::{Attempt, Restored, flag, require_original};
+use crate::files::encoding;
+use crate::firewall::{Backend, OpenPorts};
+use crate::ledger::undo::history::ResourceHistory;
+use crate::ledger::undo::model::Resource;
+use crate::ledger::undo::observe::{Detail, observe};
+use crate::system::settings::Setting;
+use crate::{Command, Host};
+use protocol::change::{Action, Change};
+use protocol::outcome::ModuleError;
+use protocol::value::Value;
+use std::path::Path;
+
+const BACKENDS: [Backend; 4] =
+    [Backend::Firewalld, Backend::Ufw, Backend::Nftables, Backend::Iptables];
+
+impl Attempt<'_> {
+    pub(super) fn restore_firewall(&mut self, reloads: bool) -> Result<(), ModuleError> {
+        if reloads && self.history.restarts.contains_key(&Resource::Ufw) {
+            let result = self.reload_ufw();
+            self.note(&Resource::Ufw.label(), result)?;
+        }
+        self.each(&mut |attempt, resource, history| match resource {
+            Resource::Iptables(program) => attempt.restore_iptables(program, resource, history),
+            Resource::Port { name, backend, zone } => {
+                attempt.restore_port(name, backend, zone.as_deref(), history)
+            }
+            Resource::Flag { kind, name, field, commands } => {
+                attempt.restore_flag(Setting { kind, name, field }, commands, history)
+            }
+            _ => Ok(()),
+        })
+    }
+
+    /// Makes ufw's active rules match its restored files.
+    fn reload_ufw(&mut self) -> Restored {
+        let settings = self.host.files().read_if_exists(Path::new("/etc/ufw/ufw.conf"))?;
+        let settings = encoding::lossless(&settings.unwrap_or_default());
+        let is_enabled = settings.lines().any(|line| line.trim() == "ENABLED=yes");
+        let status = Command {
+            environment: vec![("LC_ALL".into(), "C".into())],
+            ..Command::new(["ufw", "status"])
+        };
+        let is_active = self.host.query(&status)?.text().contains("Status: active");
+        let (after, verb) = match (is_active, is_enabled) {
+            // Disabling it again would reset the policies of another firewall.
+            (false, false) => return Ok(()),
+            (false, true) => ("enabled", "enable"),
+            (true, false) => ("disabled", "disable"),
+            (true, true) => ("reloaded", "reload"),
+        };
+        let before = if is_active { "enabled" } else { "disabled" };
+        self.host
+            .record(Change::new(Action::Update, "firewall", "ufw").field("state", before, after));
+        Ok(self.host.run_unrecorded(&[Command::new(["ufw", "--force", verb])])?)
+    }
+
+    fn restore_iptables(
+        &mut self,
+        program: &str,
+        resource: &Resource,
+        history: &ResourceHistory,
+    ) -> Restored {
+        let current = observe(self.host, resource, Detail::CONTENT)?;
+        let target = history.target(&current.state);
+        if target.state != current.state {
+            let wanted = target.state.as_ref().map(|state| self.content(state, history));
+            let wanted = encoding::lossless(&wanted.transpose()?.unwrap_or_default());
+            let rules = encoding::lossless(&current.content.unwrap_or_default());
+            let stdin = Some(encoding::restored(&with_emptied_tables(&wanted, &rules)));
+            let change = Change::new(Action::Update, "chain", format!("{program} rules"));
+            self.host.record(change.field("content", rules, wanted));
+            let restore = Command { stdin, ..Command::new([format!("{program}-restore")]) };
+            self.host.run_unrecorded(&[restore])?;
+        }
+        require_original(&target)
+    }
+
+    fn restore_port(
+        &mut self,
+        name: &str,
+        backend: &str,
+        zone: Option<&str>,
+        history: &ResourceHistory,
+    ) -> Restored {
+        let wanted = history.flags_to_restore();
+        if wanted.is_empty() {
+            return Ok(());
+        }
+        let (ports, source) =
+            name.split_once(" from ").map_or((name, None), |(ports, from)| (ports, Some(from)));
+        let ports = OpenPorts::parse(ports, source).map_err(ModuleError::failed)?;
+        let backend = BACKENDS.into_iter().find(|known| known.name() == backend);
+        let (Some(backend), Some(is_open)) = (backend, flag(&wanted, "open")) else {
+            return Err("undo cannot change only whether it is open after a reboot".into());
+        };
+        let is_permanent = flag(&wanted, "permanent") == Some(is_open);
+        Ok(self.host.firewall().converge(backend, &[ports], is_open, is_permanent, zone)?)
+    }
+
+    fn restore_flag(
+        &mut self,
+        setting: Setting<'_>,
+        commands: &[Vec<String>; 3],
+        history: &ResourceHistory,
+    ) -> Restored {
+        let Some(is_on) = flag(&history.flags_to_restore(), "on") else { return Ok(()) };
+        let commands = commands.clone().map(Command::new);
+        let value = |is_on: bool| if is_on { Value::str("enabled") } else { Value::Null };
+        let query = |host: &mut Host| -> Result<Value, ModuleError> {
+            Ok(value(host.query(&commands[0])?.success()))
+        };
+        if query(self.host)? != value(is_on) {
+            self.host.before_flag_change(setting, !is_on, commands.clone());
+            let change = |_: &Value| vec![commands[if is_on { 1 } else { 2 }].clone()];
+            self.host.converge_setting(setting, &value(is_on), query, change)?;
+        }
+        Ok(())
+    }
+}
+
+/// Returns the input for `iptables-restore` that replaces the `current` rules with the `wanted`
+/// ones. That program leaves a table alone unless its input has it.
+fn with_emptied_tables(wanted: &str, current: &str) -> String {
+    let (mut input, mut is_obsolete) = (String::new(), false);
+    for line in current.lines() {
+        if line.starts_with('*') {
+            is_obsolete = wanted.lines().all(|own| own != line);
+        }
+        let chain = line.split_once(' ').filter(|_| line.starts_with(':'));
+        match chain {
+            _ if !is_obsolete || line.starts_with('-') => {}
+            // Only built-in chains have a policy.
+            Some((_, "-")) => {}
+            Some((chain, _)) => input.extend([chain, " ACCEPT [0:0]\n"]),
+            None => input.extend([line, "\n"]),
+        }
+    }
+    for line in wanted.lines() {
+        input.extend([line, if line.starts_with(':') { " [0:0]\n" } else { "\n" }]);
+    }
+    input
+}
+
+#[cfg(test)]
+mod tests {
+    use super::with_emptied_tables;
+
+    #[test]
+    fn a_table_that_had_no_rules_is_emptied() {
+        let current = "*filter\n:INPUT DROP\n:own -\n-A INPUT -j own\nCOMMIT\n\
+                       *nat\n:OUTPUT ACCEPT\n-A OUTPUT -j RETURN\n-A OUTPUT -j ACCEPT\nCOMMIT\n";
+        let wanted = "*nat\n:OUTPUT ACCEPT\n-A OUTPUT -j RETURN\nCOMMIT\n";
+        assert_eq!(
+            with_emptied_tables(wanted, current),
+            "*filter\n:INPUT ACCEPT [0:0]\nCOMMIT\n\
+             *nat\n:OUTPUT ACCEPT [0:0]\n-A OUTPUT -j RETURN\nCOMMIT\n"
+        );
+    }
+}

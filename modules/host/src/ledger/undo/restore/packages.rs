@@ -1,0 +1,161 @@
+//! Removes new packages, and returns the others to their previous versions.
+
+use super::{Attempt, Obstacle, require_removable};
+use crate::Host;
+use crate::ledger::model::TaskRecord;
+use crate::ledger::replay::{self, ModuleRegistry};
+use crate::ledger::undo::history::History;
+use crate::ledger::undo::messages::{StepRequest, UndoStep};
+use crate::ledger::undo::model::{Resource, field, fields};
+use crate::packages::{Manager, without_architecture};
+use protocol::change::{Action, Change};
+use protocol::outcome::ModuleError;
+use protocol::value::{Map, Value};
+
+/// The one transaction of a step, and the packages that it leaves out.
+#[derive(Default)]
+pub(super) struct PackagePlan {
+    /// The module and its arguments.
+    call: Option<(&'static str, Map)>,
+    remains: Vec<(String, String)>,
+}
+
+/// A package to change.
+struct Package<'a> {
+    name: &'a str,
+    /// The name, with the version to install if there is one.
+    argument: String,
+}
+
+/// Returns the installed version of a package, given the result of `package_facts`.
+fn installed_version(facts: &Value, name: &str) -> Option<String> {
+    let architecture = name.split_once(':').map(|(_, architecture)| architecture);
+    let versions = facts.get("packages")?.get(without_architecture(name))?.as_list()?;
+    let is_own = |version: &&Value| {
+        architecture.is_none_or(|own| version.get("arch").and_then(Value::as_str) == Some(own))
+    };
+    Some(versions.iter().find(is_own)?.get("version")?.to_string())
+}
+
+impl PackagePlan {
+    pub(super) fn of(
+        host: &mut Host,
+        modules: ModuleRegistry<'_>,
+        history: &History,
+        request: &StepRequest,
+    ) -> PackagePlan {
+        let mut plan = PackagePlan::default();
+        let is_removal = match request.step {
+            UndoStep::RemovePackages(_) => true,
+            UndoStep::RestorePackages => false,
+            _ => return plan,
+        };
+        let recorded: Vec<_> = history
+            .resources
+            .iter()
+            .filter_map(|(resource, own)| match resource {
+                Resource::Package(name) => Some((name.as_str(), own)),
+                _ => None,
+            })
+            .filter(|(_, own)| own.original().is_none() == is_removal)
+            .collect();
+        if recorded.is_empty() {
+            return plan;
+        }
+        let facts = (modules.run)(host, "package_facts", &Map::default());
+        let Some(facts) = facts.ok().and_then(|facts| facts.returns.get("ansible_facts").cloned())
+        else {
+            recorded.iter().for_each(|(name, _)| plan.keep(name, "cannot list the packages"));
+            return plan;
+        };
+        let mut packages = Vec::new();
+        for (name, own) in recorded {
+            let version = installed_version(&facts, name);
+            if is_removal {
+                if version.is_none() {
+                    continue;
+                }
+                match require_removable(&request.protection, "package", name) {
+                    _ if request.step != UndoStep::RemovePackages(true) => {
+                        plan.keep(name, "new packages are removed with `--remove-packages`");
+                    }
+                    Err(Obstacle::Reason(reason)) => plan.keep(name, &reason),
+                    _ => packages.push(Package { name, argument: name.to_owned() }),
+                }
+            } else if Manager::detect() == Some(Manager::Apt) {
+                let current = version.map(|version| fields([("version", version)]));
+                let target = own.target(&current);
+                target.obstacle.into_iter().for_each(|reason| plan.keep(name, reason));
+                if let Some(wanted) = target.state.as_ref().filter(|_| target.state != current) {
+                    let argument = format!("{name}={}", field(wanted, "version"));
+                    packages.push(Package { name, argument });
+                }
+            } else {
+                plan.keep(name, "previous versions are restored only with apt");
+            }
+        }
+        plan.select(host, modules, packages, is_removal);
+        plan
+    }
+
+    fn keep(&mut self, name: &str, reason: &str) {
+        self.remains.push((format!("package {name}"), reason.to_owned()));
+    }
+
+    /// Finds a transaction for as many of the packages as possible that removes no other package.
+    fn select(
+        &mut self,
+        host: &mut Host,
+        modules: ModuleRegistry<'_>,
+        packages: Vec<Package<'_>>,
+        is_removal: bool,
+    ) {
+        let (module, option, reason): (&'static str, (&str, Value), &str) = if is_removal {
+            ("package", ("state", "absent".into()), "another package depends on it")
+        } else {
+            ("apt", ("allow_downgrade", true.into()), "its previous version cannot be installed")
+        };
+        let arguments = |selection: &[&Package<'_>]| {
+            let names = Value::list(selection.iter().map(|package| Value::str(&package.argument)));
+            Map::from_iter([("name".into(), names), (option.0.into(), option.1.clone())])
+        };
+        // Tests a selection. It may remove only the `allowed` packages.
+        let mut is_possible = |selection: &[&Package<'_>], allowed: &[&Package<'_>]| {
+            let is_allowed = |change: &Change| {
+                change.action != Action::Delete
+                    || is_removal && allowed.iter().any(|package| package.name == change.name)
+            };
+            let task = TaskRecord::default();
+            !selection.is_empty()
+                && replay::simulate(host, modules, &task, module, &arguments(selection))
+                    .is_ok_and(|changes| changes.iter().all(is_allowed))
+        };
+        let all: Vec<&Package<'_>> = packages.iter().collect();
+        let mut selection = all.clone();
+        if !is_possible(&selection, &all) {
+            selection.retain(|package| is_possible(&[*package], &all));
+            if !is_possible(&selection, &selection) {
+                selection.clear();
+            }
+        }
+        for package in &all {
+            if selection.iter().all(|selected| selected.name != package.name) {
+                self.keep(package.name, reason);
+            }
+        }
+        self.call = (!selection.is_empty()).then(|| (module, arguments(&selection)));
+    }
+}
+
+impl Attempt<'_> {
+    pub(super) fn change_packages(
+        &mut self,
+        modules: ModuleRegistry<'_>,
+        plan: &PackagePlan,
+    ) -> Result<(), ModuleError> {
+        self.answer.remains.extend(plan.remains.iter().cloned());
+        let Some((module, arguments)) = &plan.call else { return Ok(()) };
+        let result = (modules.run)(self.host, module, arguments).map(drop);
+        self.note("packages", result.map_err(Obstacle::Error))
+    }
+}

@@ -1,0 +1,174 @@
+//! Restores files, directories and links.
+
+use super::{Attempt, Obstacle, Restored, require_original};
+use crate::files::{Content, Desired, Entry, FileKind, Flags, Mode, shown_path};
+use crate::ledger::model::to_path;
+use crate::ledger::storage;
+use crate::ledger::undo::history::{ResourceHistory, Target};
+use crate::ledger::undo::model::{CONTENT, Fields, Resource, State, field};
+use protocol::arguments::FromValue;
+use protocol::outcome::ModuleError;
+use protocol::value::Value;
+use std::path::{Path, PathBuf};
+
+/// The maximum number of entries to name when a directory is not empty.
+const MAX_NAMED_ENTRIES: usize = 3;
+
+impl<'a> Attempt<'a> {
+    /// Returns the paths and mounts, with each directory before its mount and its content.
+    fn paths_top_down(&self) -> Vec<(PathBuf, &'a Resource, &'a ResourceHistory)> {
+        let history = self.history;
+        let located = history.resources.iter().filter_map(|(resource, own)| match resource {
+            Resource::Path(path) | Resource::Mount(path) => Some((to_path(path), resource, own)),
+            _ => None,
+        });
+        let mut all: Vec<_> = located.collect();
+        let is_mount = |resource: &Resource| matches!(resource, Resource::Mount(_));
+        all.sort_by(|a, b| (&a.0, is_mount(a.1)).cmp(&(&b.0, is_mount(b.1))));
+        all
+    }
+
+    pub(super) fn remove_paths(&mut self) -> Result<(), ModuleError> {
+        for (path, resource, history) in self.paths_top_down().into_iter().rev() {
+            let result = match resource {
+                Resource::Mount(_) => self.unmount(resource, history),
+                _ => self.remove_new_path(&path, resource, history),
+            };
+            self.note(&resource.label(), result)?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn restore_paths(&mut self) -> Result<(), ModuleError> {
+        for (path, resource, history) in self.paths_top_down() {
+            if matches!(resource, Resource::Path(_)) {
+                let result = self.restore_path(&path, resource, history);
+                self.note(&resource.label(), result)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns true if all parents of a path are directories. If one has become a link, the path
+    /// leads to something that the run did not change.
+    fn has_real_parent(&mut self, path: &Path) -> Result<bool, ModuleError> {
+        let Some(parent) = path.parent() else { return Ok(true) };
+        let (files, mut links) = (self.host.files(), Vec::new());
+        files.resolve_recording_links(parent, true, &mut links)?;
+        let is_directory =
+            files.stat_resolved(parent)?.is_some_and(|stat| stat.kind == FileKind::Directory);
+        Ok(links.is_empty() && is_directory)
+    }
+
+    fn locate_path(
+        &mut self,
+        path: &Path,
+        resource: &Resource,
+        history: &ResourceHistory,
+    ) -> Result<(State, Target), ModuleError> {
+        if self.has_real_parent(path)? {
+            self.locate(resource, history)
+        } else {
+            Ok((None, history.target(&None)))
+        }
+    }
+
+    fn remove_new_path(
+        &mut self,
+        path: &Path,
+        resource: &Resource,
+        history: &ResourceHistory,
+    ) -> Restored {
+        match self.locate_path(path, resource, history)? {
+            (Some(current), Target { state: None, .. }) => self.remove(path, &current),
+            _ => Ok(()),
+        }
+    }
+
+    /// Removes a file, a link or an empty directory.
+    fn remove(&mut self, path: &Path, current: &Fields) -> Restored {
+        let kind = field(current, "kind");
+        if kind == "directory" {
+            let mut names = self.host.files().list(path)?.unwrap_or_default();
+            let more = if names.len() > MAX_NAMED_ENTRIES { ", …" } else { "" };
+            names.truncate(MAX_NAMED_ENTRIES);
+            if !names.is_empty() {
+                return Err(Obstacle::Reason(format!("it holds {}{more}", names.join(", "))));
+            }
+        }
+        self.require_removable(kind, &shown_path(path))?;
+        self.make_writable(path, current)?;
+        let absent = Desired { entry: Some(Entry::Absent), ..Desired::default() };
+        self.host.files().converge(path, &absent)?;
+        Ok(())
+    }
+
+    /// Clears the immutable and append-only attributes that a run has set.
+    fn make_writable(&mut self, path: &Path, current: &Fields) -> Result<(), ModuleError> {
+        if field(current, "flags").contains(['i', 'a']) {
+            let flags = Flags::from_value(&Value::str("-ia")).ok();
+            self.host.files().converge(path, &Desired { flags, ..Desired::default() })?;
+        }
+        Ok(())
+    }
+
+    fn restore_path(
+        &mut self,
+        path: &Path,
+        resource: &Resource,
+        history: &ResourceHistory,
+    ) -> Restored {
+        let (current, target) = self.locate_path(path, resource, history)?;
+        let Some(wanted) = target.state.as_ref().filter(|_| target.state != current) else {
+            return require_original(&target);
+        };
+        if !self.has_real_parent(path)? {
+            return Err("its directory is gone, or has become a link".into());
+        }
+        let differs = |name: &str| {
+            current.as_ref().is_none_or(|current| current.get(name) != wanted.get(name))
+        };
+        let entry = match field(wanted, "kind") {
+            "file" if differs("kind") || differs(CONTENT) => {
+                Some(Entry::File(Content::of(self.content(wanted, history)?)))
+            }
+            "directory" => Some(Entry::Directory),
+            "link" => Some(Entry::Link(to_path(field(wanted, "target")))),
+            _ if differs("kind") => return Err("undo cannot create special files".into()),
+            _ => None,
+        };
+        if let Some(current) = &current {
+            let has_directory =
+                [current, wanted].iter().any(|own| field(own, "kind") == "directory");
+            if differs("kind") && has_directory {
+                self.remove(path, current)?;
+            } else {
+                if differs("kind") {
+                    self.require_removable(field(current, "kind"), &shown_path(path))?;
+                }
+                self.make_writable(path, current)?;
+            }
+        }
+        if history.is_secret && entry.is_some() && self.host.is_live() {
+            // The last apply may have left it without secrets, and later plans would then show it.
+            storage::mark_secret(path).map_err(ModuleError::failed)?;
+        }
+        let flags = wanted.get("flags").map(|letters| Value::from(format!("={letters}")));
+        let has_flags = |state: &Fields| !field(state, "flags").is_empty();
+        let desired = Desired {
+            entry,
+            owner: wanted.get("uid").cloned(),
+            group: wanted.get("gid").cloned(),
+            mode: u32::from_str_radix(field(wanted, "mode"), 8).ok().map(Mode::Bits),
+            flags: flags
+                .filter(|_| has_flags(wanted) || current.as_ref().is_some_and(has_flags))
+                .and_then(|flags| Flags::from_value(&flags).ok()),
+            secret: history.is_secret,
+            // A file that cannot be replaced, such as a bind mount, was written in place.
+            in_place: Some(true),
+            ..Desired::default()
+        };
+        self.host.files().converge(path, &desired)?;
+        require_original(&target)
+    }
+}

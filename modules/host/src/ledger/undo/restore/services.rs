@@ -1,0 +1,155 @@
+//! Restores the state of services, and restarts those that the runs have restarted.
+
+use super::{Attempt, Restored, flag};
+use crate::Command;
+use crate::ledger::model::to_path;
+use crate::ledger::undo::history::ResourceHistory;
+use crate::ledger::undo::model::{Resource, ServiceManager};
+use crate::services::init_scripts::{Init, Service};
+use crate::services::systemd::{DesiredUnit, Run, Scope};
+use protocol::change::{Action, Change};
+use protocol::outcome::ModuleError;
+
+fn scope_of(manager: ServiceManager) -> Option<Scope> {
+    match manager {
+        ServiceManager::System => Some(Scope::System),
+        ServiceManager::User => Some(Scope::User),
+        ServiceManager::InitScripts => None,
+    }
+}
+
+impl Attempt<'_> {
+    fn converge_service(
+        &mut self,
+        manager: ServiceManager,
+        name: &str,
+        desired: &DesiredUnit,
+    ) -> Result<(), ModuleError> {
+        match scope_of(manager) {
+            Some(scope) => self.host.units(scope).converge(name, desired).map(drop),
+            None => {
+                let init = Init::detect();
+                let runlevels = (init == Init::Openrc).then(|| "default".to_owned());
+                self.host.converge_service(&Service {
+                    init,
+                    name: name.to_owned(),
+                    run: desired.run,
+                    enabled: desired.enabled,
+                    runlevels: runlevels.into_iter().collect(),
+                    pattern: None,
+                    arguments: Vec::new(),
+                    pause: None,
+                })
+            }
+        }
+    }
+
+    pub(super) fn stop_service(
+        &mut self,
+        resource: &Resource,
+        history: &ResourceHistory,
+    ) -> Restored {
+        let Resource::Service(manager, name) = resource else { return Ok(()) };
+        let wanted = history.flags_to_restore();
+        let desired = DesiredUnit {
+            run: (flag(&wanted, "running") == Some(false)).then_some(Run::Stopped),
+            enabled: flag(&wanted, "enabled").filter(|enabled| !enabled),
+            ..DesiredUnit::default()
+        };
+        if desired.run.is_none() && desired.enabled.is_none() {
+            return Ok(());
+        }
+        if let Some(scope) = scope_of(*manager) {
+            let unit = self.host.units(scope).observe(name)?;
+            if !unit.exists() && !unit.stoppable() {
+                return Ok(());
+            }
+        }
+        Ok(self.converge_service(*manager, name, &desired)?)
+    }
+
+    pub(super) fn start_services(&mut self, restarts: bool) -> Result<(), ModuleError> {
+        let history = self.history;
+        if restarts {
+            let result = self.reload_managers();
+            self.note("the unit files of systemd", result)?;
+        }
+        for (resource, own) in &history.resources {
+            let result = self.start_service(resource, own);
+            self.note(&resource.label(), result)?;
+        }
+        for (resource, is_reload) in history.restarts.iter().filter(|_| restarts) {
+            // A service that is started or stopped by this undo needs no restart.
+            let own = history.resources.get(resource);
+            if own.is_none_or(|own| !own.flags_to_restore().contains_key("running")) {
+                let result = self.restart_service(resource, *is_reload);
+                self.note(&resource.label(), result)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Makes systemd read the restored unit files. Plans do not list this.
+    fn reload_managers(&mut self) -> Restored {
+        let history = self.history;
+        for (directory, scope) in [("systemd/system", Scope::System), ("systemd/user", Scope::User)]
+        {
+            let is_unit_file = |resource: &Resource| {
+                matches!(resource, Resource::Path(path)
+                    if to_path(path).ancestors().any(|parent| parent.ends_with(directory)))
+            };
+            let is_own_manager = rustix::process::geteuid().is_root() == (scope == Scope::System);
+            if is_own_manager
+                && self.host.runs_systemd()
+                && history.resources.keys().any(is_unit_file)
+            {
+                let result = self.host.unrestricted(|host| host.units(scope).reload_manager());
+                // A user's manager runs only while that user is logged in.
+                if scope == Scope::System {
+                    result?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn start_service(&mut self, resource: &Resource, history: &ResourceHistory) -> Restored {
+        let Resource::Service(manager, name) = resource else { return Ok(()) };
+        let wanted = history.flags_to_restore();
+        let desired = DesiredUnit {
+            run: (flag(&wanted, "running") == Some(true)).then_some(Run::Started),
+            enabled: flag(&wanted, "enabled").filter(|enabled| *enabled),
+            masked: flag(&wanted, "masked"),
+            ..DesiredUnit::default()
+        };
+        if desired.run.is_some() || desired.enabled.is_some() || desired.masked.is_some() {
+            self.converge_service(*manager, name, &desired)?;
+        }
+        Ok(())
+    }
+
+    fn restart_service(&mut self, resource: &Resource, is_reload: bool) -> Restored {
+        let Resource::Service(manager, name) = resource else { return Ok(()) };
+        if let Some(scope) = scope_of(*manager) {
+            let unit = self.host.units(scope).observe(name)?;
+            if !unit.exists() {
+                return Ok(());
+            }
+            // A failed service was probably broken by the run, but a stopped one was stopped on
+            // purpose.
+            if !unit.running() && !unit.failed() {
+                return Err("it is not running, so it is not restarted".into());
+            }
+            if unit.failed() && scope == Scope::System {
+                let change = Change::new(Action::Update, "unit", name.as_str());
+                self.host.record(change.field("state", "failed", "started"));
+                // Without the reset, its start limit may still apply.
+                let commands = ["reset-failed", "start"]
+                    .map(|verb| Command::new(["systemctl", verb, "--", name.as_str()]));
+                return Ok(self.host.run_unrecorded(&commands)?);
+            }
+        }
+        let run = Some(if is_reload { Run::Reloaded } else { Run::Restarted });
+        Ok(self.converge_service(*manager, name, &DesiredUnit { run, ..DesiredUnit::default() })?)
+    }
+}
