@@ -5,7 +5,7 @@ use super::origins::Owner;
 use super::{PlaybookVars, UnreadableVars, Var, Vars};
 use indexmap::IndexMap;
 use language::diagnostic::{Diagnostic, Result};
-use language::vault::Vault;
+use language::vault::{SopsVars, Vault};
 use language::yaml;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -14,40 +14,35 @@ use std::sync::Arc;
 /// The extensions of variable files. If several files exist for a name, the first extension wins.
 const EXTENSIONS: [&str; 4] = ["", ".yml", ".yaml", ".json"];
 
-/// The extensions of SOPS-encrypted files. They are read after the plain file and override its
-/// values.
-const SOPS_EXTENSIONS: [&str; 3] = [".sops.yaml", ".sops.yml", ".sops.json"];
-
 /// The files of one `group_vars/` and one `host_vars/`, by group and host.
 #[derive(Debug, Clone, Default)]
 pub(super) struct VarsDirs {
     groups: IndexMap<String, Vec<PathBuf>>,
     hosts: IndexMap<String, Vec<PathBuf>>,
     vault: Arc<Vault>,
+    sops: SopsVars,
 }
 
 impl VarsDirs {
     /// Lists the files in a directory's `group_vars/` and `host_vars/`, without reading them.
     pub(super) fn beside(folder: &Path, vault: &Arc<Vault>) -> Result<VarsDirs> {
+        let sops = SopsVars::configured()?;
         Ok(VarsDirs {
-            groups: files_by_name(&folder.join("group_vars"))?,
-            hosts: files_by_name(&folder.join("host_vars"))?,
+            groups: files_by_name(&folder.join("group_vars"), &sops)?,
+            hosts: files_by_name(&folder.join("host_vars"), &sops)?,
             vault: vault.clone(),
+            sops,
         })
     }
 
     /// Reads a group's variables, appending any warnings to `warnings`.
     pub(super) fn group(&self, name: &str, warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
-        self.groups
-            .get(name)
-            .map_or(Ok(Vars::default()), |paths| read_all(paths, &self.vault, warnings))
+        self.groups.get(name).map_or(Ok(Vars::default()), |paths| self.read_all(paths, warnings))
     }
 
     /// Reads a host's variables, appending any warnings to `warnings`.
     pub(super) fn host(&self, name: &str, warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
-        self.hosts
-            .get(name)
-            .map_or(Ok(Vars::default()), |paths| read_all(paths, &self.vault, warnings))
+        self.hosts.get(name).map_or(Ok(Vars::default()), |paths| self.read_all(paths, warnings))
     }
 
     /// Returns the definitions of one variable in the files of a host or group, in reading order.
@@ -57,12 +52,12 @@ impl VarsDirs {
             Owner::Group(group) => self.groups.get(group),
         };
         let mut found = Vec::new();
-        for path in paths.into_iter().flatten() {
-            visit_files(path, &mut |file| {
-                // The warnings were reported when the file was first read.
-                found.extend(read_file(file, &self.vault, &mut Vec::new())?.get(name).cloned());
-                Ok(())
-            })?;
+        // The warnings were reported when the files were first read.
+        let mut warnings = Vec::new();
+        for file in
+            self.files_in_order(paths.map(Vec::as_slice).unwrap_or_default(), &mut warnings)?
+        {
+            found.extend(read_file(&file, &self.vault, &mut warnings)?.get(name).cloned());
         }
         Ok(found)
     }
@@ -76,13 +71,50 @@ impl VarsDirs {
             (&self.hosts, &mut vars.hosts, &mut unreadable.hosts),
         ] {
             for (name, paths) in files {
-                match read_all(paths, &self.vault, &mut vars.warnings) {
+                match self.read_all(paths, &mut vars.warnings) {
                     Ok(found) => _ = read.insert(name.clone(), Arc::new(found)),
                     Err(error) => _ = errors.insert(name.clone(), *error),
                 }
             }
         }
         (vars, unreadable)
+    }
+
+    /// Reads the variables in the files and directories of one group or host.
+    fn read_all(&self, paths: &[PathBuf], warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
+        let mut vars = Vars::default();
+        for file in self.files_in_order(paths, warnings)? {
+            vars.extend(read_file(&file, &self.vault, warnings)?);
+        }
+        Ok(vars)
+    }
+
+    /// Returns the files of one group or host; later files take precedence. In Ansible, a separate
+    /// plugin reads SOPS files, so their names do not decide whether they override plain files.
+    fn files_in_order(
+        &self,
+        paths: &[PathBuf],
+        warnings: &mut Vec<Diagnostic>,
+    ) -> Result<Vec<PathBuf>> {
+        let (mut plain, mut sops_beside, mut sops_inside) = (Vec::new(), Vec::new(), Vec::new());
+        for path in paths {
+            visit_files(path, &mut |file| {
+                let is_inside = file != path.as_path();
+                let name = file.file_name().unwrap_or_default().to_string_lossy();
+                if self.sops.stem(&name).is_none() {
+                    plain.push(file.to_owned());
+                } else if self.sops.includes(file, is_inside, warnings)? {
+                    let list = if is_inside { &mut sops_inside } else { &mut sops_beside };
+                    list.push(file.to_owned());
+                }
+                Ok(())
+            })?;
+        }
+        Ok(if self.sops.yields_to_plain_files() {
+            [sops_beside, sops_inside, plain].concat()
+        } else {
+            [plain, sops_beside, sops_inside].concat()
+        })
     }
 }
 
@@ -117,7 +149,7 @@ pub(super) fn entries(folder: &Path) -> Result<Vec<String>> {
 
 /// Maps each group or host name in a directory to its files: the first of `web`, `web.yml`,
 /// `web.yaml` and `web.json`, followed by any SOPS-encrypted files.
-fn files_by_name(folder: &Path) -> Result<IndexMap<String, Vec<PathBuf>>> {
+fn files_by_name(folder: &Path, sops: &SopsVars) -> Result<IndexMap<String, Vec<PathBuf>>> {
     let mut best: IndexMap<String, (usize, PathBuf)> = IndexMap::new();
     let names = entries(folder)?;
     let mut offer = |name: &str, rank: usize, file: &str| {
@@ -128,11 +160,7 @@ fn files_by_name(folder: &Path) -> Result<IndexMap<String, Vec<PathBuf>>> {
     };
     let mut sealed: IndexMap<String, Vec<PathBuf>> = IndexMap::new();
     for file in names.iter().filter(|n| !n.starts_with('.') && !n.ends_with('~')) {
-        if let Some(name) = SOPS_EXTENSIONS
-            .iter()
-            .find_map(|ending| file.strip_suffix(ending))
-            .filter(|name| !name.is_empty())
-        {
+        if let Some(name) = sops.stem(file) {
             sealed.entry(name.to_owned()).or_default().push(folder.join(file));
             continue;
         }
@@ -146,18 +174,6 @@ fn files_by_name(folder: &Path) -> Result<IndexMap<String, Vec<PathBuf>>> {
         best.into_iter().map(|(name, (_, path))| (name, vec![path])).collect();
     sealed.into_iter().for_each(|(name, paths)| found.entry(name).or_default().extend(paths));
     Ok(found)
-}
-
-/// Reads the variables in several files. Later files take precedence.
-fn read_all(paths: &[PathBuf], vault: &Vault, warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
-    let mut vars = Vars::default();
-    for path in paths {
-        visit_files(path, &mut |file| {
-            vars.extend(read_file(file, vault, warnings)?);
-            Ok(())
-        })?;
-    }
-    Ok(vars)
 }
 
 /// Calls `visit` for a file, or for each variable file below a directory, in order.

@@ -7,6 +7,7 @@
 pub mod collections;
 pub mod commands;
 mod compat;
+pub mod configuration;
 pub mod confinement;
 pub mod diagnostic;
 pub mod environment;

@@ -17,6 +17,7 @@ pub use password::{Ask, Wanted, collect};
 use protocol::byte_text;
 use protocol::value::Value;
 pub use redaction::{REDACTED, Redaction};
+pub use sops::vars_plugin::SopsVars;
 use std::collections::{BTreeSet, HashMap};
 use std::fmt;
 use std::path::Path;

@@ -13,6 +13,7 @@ use aes_gcm::{AesGcm, aes::Aes256};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use data_key::data_key;
+use protocol::byte_text;
 use protocol::value::{Map, Value};
 use ring::digest::{Context, SHA256, SHA512, digest};
 
@@ -30,8 +31,19 @@ pub fn metadata(file: &Value) -> Option<&Value> {
 /// # Errors
 /// No available key decrypts the file, or the file was modified without its key.
 pub fn decrypt_document(file: &Value, around: &Environment) -> Result<Value> {
-    let about =
-        metadata(file).ok_or_else(|| Box::new(Failure::new("it is not encrypted by SOPS")))?;
+    Ok(decrypt_documents(std::slice::from_ref(file), around)?.pop().unwrap_or_default())
+}
+
+/// Decrypts all documents of a SOPS file, as [`decrypt_document`] does for one. They share one key
+/// and one MAC.
+///
+/// # Errors
+/// As [`decrypt_document`].
+pub fn decrypt_documents(documents: &[Value], around: &Environment) -> Result<Vec<Value>> {
+    let about = documents
+        .first()
+        .and_then(metadata)
+        .ok_or_else(|| Box::new(Failure::new("it is not encrypted by SOPS")))?;
     let key = data_key(about, around)?;
     let text = |name: &str| about.get(name).map(ToString::to_string).unwrap_or_default();
     let rules = Rules::of(about)?;
@@ -40,21 +52,18 @@ pub fn decrypt_document(file: &Value, around: &Environment) -> Result<Value> {
         // Keeps this MAC distinct from a MAC over all values.
         opener.code.update(digest(&SHA256, b"sops").as_ref());
     }
-    let mut path = Vec::new();
-    let mut data = Map::default();
-    for (name, value) in
-        file.as_map().into_iter().flatten().filter(|(name, _)| name.as_str() != Some("sops"))
-    {
-        path.push(name.to_string());
-        data.insert(name.clone(), opener.value(value, &mut path)?);
-        path.pop();
+    let mut decrypted = Vec::new();
+    for document in documents {
+        let mut data = document.as_map().cloned().unwrap_or_default();
+        data.shift_remove("sops");
+        decrypted.push(opener.value(&data.into(), &mut Vec::new())?);
     }
     let found: String =
         opener.code.finish().as_ref().iter().map(|byte| format!("{byte:02X}")).collect();
     let wanted =
         decrypt_value(&text("mac"), &key, &text("lastmodified")).map(|value| value.to_string());
     match wanted {
-        Ok(wanted) if wanted == found => Ok(data.into()),
+        Ok(wanted) if wanted == found => Ok(decrypted),
         _ => Err(Box::new(
             Failure::new("it was changed without SOPS: its MAC does not match")
                 .hint("review the change; if it is legitimate, `sops --ignore-mac` opens it to be saved again"),
@@ -90,7 +99,7 @@ impl Rules {
         {
             return Err(Box::new(Failure::new(
                 "it selects the values to encrypt by comments, and its MAC does not cover the unencrypted values",
-            )));
+            ).hint("install `sops`, which can verify such files")));
         }
         Ok(Rules {
             encrypted_only,
@@ -132,9 +141,11 @@ impl Decryptor<'_> {
                 }
                 Ok(data.into())
             }
-            // List items share the path of the list.
+            // List items share the path of the list. A comment between items is stored as an item,
+            // but is neither data nor part of the MAC.
             Value::List(items) => items
                 .iter()
+                .filter(|item| !item.as_str().is_some_and(is_encrypted_comment))
                 .map(|item| self.value(item, path))
                 .collect::<Result<Vec<_>>>()
                 .map(Value::list),
@@ -171,13 +182,17 @@ impl Decryptor<'_> {
                     Value::Bool(true) => b"True".to_vec(),
                     Value::Bool(false) => b"False".to_vec(),
                     Value::Float(number) => format!("{number}").into_bytes(),
-                    other => other.to_string().into_bytes(),
+                    other => byte_text::restored(&other.to_string()),
                 }
                 .as_slice(),
             );
         }
         Ok(if sealed { opened.into_secret() } else { opened })
     }
+}
+
+fn is_encrypted_comment(text: &str) -> bool {
+    text.starts_with("ENC[AES256_GCM,") && text.ends_with(",type:comment]")
 }
 
 /// Decrypts `ENC[AES256_GCM,data:…,iv:…,tag:…,type:str]` to a value of its type; `key_path` is the
@@ -203,10 +218,15 @@ fn decrypt_value(text: &str, key: &[u8], key_path: &str) -> Result<Value> {
     let plain = cipher
         .decrypt(nonce.as_slice().into(), Payload { msg: &data, aad: key_path.as_bytes() })
         .map_err(|_| damaged())?;
-    let plain = String::from_utf8_lossy(&plain).into_owned();
+    let plain = byte_text::lossless(&plain);
     Ok(match part("type:")? {
         "int" => plain.parse().map_or_else(|_| Value::str(&plain), Value::Int),
-        "float" => plain.parse().map_or_else(|_| Value::str(&plain), Value::Float),
+        // Every number in a JSON file has this type, and SOPS prints whole ones as integers.
+        "float" => match (plain.parse(), plain.parse()) {
+            (Ok(whole), _) if plain != "-0" => Value::Int(whole),
+            (_, Ok(number)) => Value::Float(number),
+            _ => Value::str(&plain),
+        },
         "bool" => Value::Bool(plain.eq_ignore_ascii_case("true")),
         _ => Value::from(plain),
     })

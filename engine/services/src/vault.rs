@@ -3,10 +3,12 @@
 //! Source: <https://developer.hashicorp.com/vault/api-docs>.
 
 use crate::{Environment, Failure, Result, retry};
-use host::clients::http::{Request, Response};
+use host::clients::http::{self, Redirects, Request, Response};
 use serde_json::{Value as Json, json};
 use std::path::PathBuf;
 use std::time::Duration;
+
+const MAX_REDIRECTS: usize = 10;
 
 /// Connection settings for a Vault server.
 #[derive(Clone, Default)]
@@ -70,6 +72,20 @@ impl Session<'_> {
         self.send("GET", path.trim_start_matches('/'), None)
     }
 
+    /// Sends a request, and repeats it with its token if a standby node redirects it to the active
+    /// node: <https://developer.hashicorp.com/vault/docs/concepts/ha#client-redirection>.
+    fn follow_redirects(&self, mut request: Request) -> Result<Response> {
+        for _ in 0..MAX_REDIRECTS {
+            let response = retry::send_with_retries(&request, self.around, is_sealed, |_| false)?;
+            match redirect_target(&request.url, &response)? {
+                Some(url) => request.url = url,
+                None => return Ok(response),
+            }
+        }
+        let failure = Failure::new(format!("the vault at {} keeps redirecting", self.server.url));
+        Err(Box::new(failure.hint("check `api_addr` on its nodes")))
+    }
+
     /// Sends an API request for a path below `/v1/` and returns the JSON response. Returns `None`
     /// for an empty body, or a 404 without `data`.
     fn send(&self, method: &str, path: &str, body: Option<Json>) -> Result<Option<Json>> {
@@ -91,15 +107,10 @@ impl Session<'_> {
             ca_path: self.server.ca.clone(),
             client_certificate: self.server.certificate.clone(),
             timeout: self.server.timeout.unwrap_or(Duration::from_secs(30)),
+            redirects: Redirects::None,
             ..Request::get(&endpoint)
         };
-        // A sealed vault returns 503, and retrying does not unseal it:
-        // https://developer.hashicorp.com/vault/api-docs#http-status-codes
-        let is_sealed = |response: &Response| {
-            response.status == Some(503)
-                && String::from_utf8_lossy(&response.body).contains("sealed")
-        };
-        let response = retry::send_with_retries(&request, self.around, is_sealed, |_| false)?;
+        let response = self.follow_redirects(request)?;
         if is_sealed(&response) {
             let failure = Failure {
                 status: response.status,
@@ -144,5 +155,54 @@ impl Session<'_> {
             400 if path.starts_with("auth/") => failure.hint("check the login credentials and the auth method's mount point"),
             _ => failure,
         }))
+    }
+}
+
+/// Returns true for the 503 of a sealed vault, which retrying does not unseal:
+/// <https://developer.hashicorp.com/vault/api-docs#http-status-codes>.
+fn is_sealed(response: &Response) -> bool {
+    response.status == Some(503) && String::from_utf8_lossy(&response.body).contains("sealed")
+}
+
+/// Returns the URL at which a request is to be repeated, if the response redirects it.
+///
+/// # Errors
+/// The credentials must not be sent there: the redirect drops TLS, or it leads to another host and
+/// is not Vault's 307.
+fn redirect_target(url: &str, response: &Response) -> Result<Option<String>> {
+    let (Some(status @ (301 | 302 | 307 | 308)), Some(location)) =
+        (response.status, response.header("location"))
+    else {
+        return Ok(None);
+    };
+    let target = http::joined(url, &location);
+    let has_tls = |url: &str| url.to_ascii_lowercase().starts_with("https://");
+    if http::same_place(url, &target) || status == 307 && (has_tls(&target) || !has_tls(url)) {
+        return Ok(Some(target));
+    }
+    let failure = Failure::new(format!(
+        "the vault redirects to {}, where its credentials are not sent",
+        http::without_password(&target)
+    ));
+    Err(Box::new(Failure { status: Some(status), ..failure.hint("set `url` to the active node") }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_safe_redirects_are_followed() {
+        let is_followed = |status: u16, from: &str, to: &str| {
+            let headers = vec![("location".to_owned(), to.to_owned())];
+            let response = Response { status: Some(status), headers, ..Response::default() };
+            redirect_target(from, &response).is_ok_and(|target| target.is_some())
+        };
+        assert!(is_followed(307, "https://standby/v1/a", "https://active/v1/a"));
+        assert!(is_followed(307, "http://standby/v1/a", "http://active/v1/a"));
+        assert!(is_followed(301, "https://vault/v1/a/", "/v1/a"));
+        assert!(!is_followed(307, "https://standby/v1/a", "http://active/v1/a"));
+        assert!(!is_followed(307, "https://vault/v1/a", "http://vault/v1/a"));
+        assert!(!is_followed(302, "https://vault/v1/a", "https://portal/login"));
     }
 }

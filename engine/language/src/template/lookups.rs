@@ -1,11 +1,13 @@
 //! Lookups: `lookup`, `query` and `with_NAME`.
 
+mod config;
 mod files;
 mod inline;
 mod lists;
 mod password;
 mod secrets;
 mod sequence;
+mod settings;
 mod system;
 mod tables;
 mod url;
@@ -52,6 +54,7 @@ const LOOKUPS: &[&[(&str, Lookup)]] = &[
     files::LOOKUPS,
     tables::LOOKUPS,
     system::LOOKUPS,
+    config::LOOKUPS,
     password::LOOKUPS,
     secrets::LOOKUPS,
     url::LOOKUPS,

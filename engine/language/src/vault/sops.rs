@@ -1,44 +1,77 @@
-//! Decrypts SOPS-encrypted files.
+//! Decrypts SOPS-encrypted files, with the built-in decryption or an installed `sops`.
 
+pub(crate) mod options;
+mod program;
+pub(super) mod vars_plugin;
+mod yaml;
+
+use crate::configuration;
 use crate::diagnostic::{Diagnostic, Result};
 use crate::source::{Place, Source};
+use crate::yaml::writer::Layout;
+use options::Options;
 use protocol::value::Value;
-use services::sops::{decrypt_document, metadata};
-use services::{Environment, Failure};
+use serde::Serialize;
+use serde_json::ser::{PrettyFormatter, Serializer};
+use services::Failure;
+use services::sops::{decrypt_documents, metadata};
 use std::path::Path;
 
 /// A SOPS input or output format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Format {
-    /// YAML.
     Yaml,
-    /// JSON.
     Json,
     /// Arbitrary data, which is wrapped in JSON while encrypted.
     Binary,
+    Dotenv,
+    Ini,
 }
 
 impl Format {
-    /// Parses a SOPS format name: `yaml`, `json` or `binary`.
+    /// Parses the name that SOPS has for a format.
     pub(crate) fn from_name(name: &str) -> Option<Format> {
-        match name {
-            "yaml" => Some(Format::Yaml),
-            "json" => Some(Format::Json),
-            "binary" => Some(Format::Binary),
-            _ => None,
+        let all = [Format::Yaml, Format::Json, Format::Binary, Format::Dotenv, Format::Ini];
+        all.into_iter().find(|format| format.name() == name)
+    }
+
+    fn name(self) -> &'static str {
+        match self {
+            Format::Yaml => "yaml",
+            Format::Json => "json",
+            Format::Binary => "binary",
+            Format::Dotenv => "dotenv",
+            Format::Ini => "ini",
         }
     }
 
-    fn of_file(path: &Path) -> services::Result<Format> {
-        match path.extension().unwrap_or_default().to_string_lossy().to_lowercase().as_str() {
-            "yaml" | "yml" => Ok(Format::Yaml),
-            "json" => Ok(Format::Json),
-            kind @ ("env" | "ini") => Err(Box::new(Failure::new(format!(
-                "SOPS files that end with `.{kind}` are not supported"
-            )))),
-            _ => Ok(Format::Binary),
+    fn of_file(path: &Path) -> Format {
+        // Unlike `Path::extension`, this also recognises a file that is named `.env`.
+        match path.to_string_lossy().rsplit('.').next() {
+            Some("yaml" | "yml") => Format::Yaml,
+            Some("json") => Format::Json,
+            Some("env") => Format::Dotenv,
+            Some("ini") => Format::Ini,
+            _ => Format::Binary,
         }
     }
+
+    fn unsupported(self) -> Box<Failure> {
+        let failure =
+            Failure::new(format!("the format `{}` needs the program `sops`", self.name()));
+        Box::new(failure.hint("install `sops`"))
+    }
+}
+
+/// What to return from a file.
+#[derive(Debug)]
+pub(crate) struct Selection {
+    /// The file's format, if its extension should not decide it.
+    pub(crate) input: Option<Format>,
+    /// The result's format, if it differs from the file's.
+    pub(crate) output: Option<Format>,
+    /// The path of the part to return, such as `["key"][0]`.
+    pub(crate) extract: Option<String>,
 }
 
 /// Quickly checks whether text looks SOPS-encrypted. Only parsing can confirm it.
@@ -46,39 +79,50 @@ pub(super) fn may_be_encrypted(text: &str) -> bool {
     text.contains("ENC[AES256_GCM,") && text.contains("sops")
 }
 
-/// Decrypts a SOPS variables file to a secret source in JSON; `None` if it has no SOPS metadata.
+/// Decrypts a SOPS variables file to a secret source; `None` if it has no SOPS metadata.
 pub(super) fn decrypt_variables(source: &Source) -> Result<Option<Source>> {
-    let Some(file) = crate::yaml::parse(source)?
-        .nodes
-        .first()
-        .map(crate::yaml::Node::raw)
-        .filter(|file| metadata(file).is_some())
-    else {
+    let nodes = crate::yaml::parse(source)?.nodes;
+    if nodes.first().is_none_or(|root| metadata(&root.raw()).is_none()) {
         return Ok(None);
+    }
+    let options = Options::read(
+        |origins| Ok(configuration::first(origins).map(Value::from)),
+        |message| Box::new(Diagnostic::input(message)),
+    )?;
+    let is_json = source.text().trim_start().starts_with('{');
+    let format = if is_json { Format::Json } else { Format::Yaml };
+    let built_in = || {
+        let documents = decrypt_built_in(source, format, &options)?;
+        // JSON is valid YAML.
+        let text = |document: &Value| {
+            let data = if is_json { document.clone() } else { yaml::apply_merge_keys(document) };
+            data.to_json().to_string()
+        };
+        Ok(documents.iter().map(text).collect::<Vec<_>>().join("\n---\n"))
     };
-    let plain = decrypt_document(&file, &Environment::of_process()).map_err(|failure| {
-        let place = Place { source: source.clone(), line: 1, column: 1, length: 0 };
-        let error =
-            Diagnostic::input(format!("SOPS has encrypted this file, and {}", failure.summary))
-                .at(&place);
-        let error = failure.notes.into_iter().fold(error, Diagnostic::note);
-        Box::new(failure.hint.into_iter().fold(error, Diagnostic::hint))
-    })?;
-    // JSON is valid YAML.
-    Ok(Some(Source::secret(source.path(), plain.revealed().to_json().to_string())))
+    let installed = || program::decrypt(source.text(), (format, format), None, &options);
+    // The built-in decryption returns timestamps as strings.
+    let prefers_program = source.text().contains(",type:time]");
+    let text =
+        first_success(built_in, installed, prefers_program, &options).map_err(|failure| {
+            let place = Place { source: source.clone(), line: 1, column: 1, length: 0 };
+            let error =
+                Diagnostic::input(format!("SOPS has encrypted this file, and {}", failure.summary))
+                    .at(&place);
+            let error = failure.notes.into_iter().fold(error, Diagnostic::note);
+            Box::new(failure.hint.into_iter().fold(error, Diagnostic::hint))
+        })?;
+    Ok(Some(Source::secret(source.path(), text)))
 }
 
-/// Decrypts a SOPS file and returns its text in the `output` format, or only the part at the path
-/// `extract`, such as `["key"][0]`.
+/// Decrypts a SOPS file and returns the selected text.
 ///
 /// # Errors
 /// The file is not encrypted by SOPS, or no available key decrypts it.
 pub(crate) fn decrypt_file(
     path: &Path,
-    input: Option<Format>,
-    output: Option<Format>,
-    extract: Option<&str>,
-    around: &Environment,
+    selection: &Selection,
+    options: &Options,
 ) -> services::Result<String> {
     let named = |failure: Box<Failure>| {
         Box::new(Failure {
@@ -86,36 +130,92 @@ pub(crate) fn decrypt_file(
             ..*failure
         })
     };
-    let wrong = |why: String| named(Box::new(Failure::new(why)));
-    let source = Source::read(path).map_err(|error| wrong(error.summary.clone()))?;
-    let input = input.map_or_else(|| Format::of_file(path), Ok)?;
-    let file = match input {
-        Format::Yaml => crate::yaml::parse(&source)
-            .map_err(|error| wrong(error.summary.clone()))?
-            .nodes
-            .first()
-            .map(crate::yaml::Node::raw),
-        Format::Json | Format::Binary => Some(
+    let source =
+        Source::read(path).map_err(|error| named(Box::new(Failure::new(error.summary.clone()))))?;
+    let input = selection.input.unwrap_or_else(|| Format::of_file(path));
+    let output = selection.output.unwrap_or(input);
+    let extract = selection.extract.as_deref();
+    let built_in =
+        || format_documents(&decrypt_built_in(&source, input, options)?, output, extract);
+    let installed = || program::decrypt(source.text(), (input, output), extract, options);
+    // The text may be copied to a host, and only `sops` restores the comments and layout of YAML.
+    first_success(built_in, installed, output == Format::Yaml, options).map_err(named)
+}
+
+/// Tries the built-in decryption and an installed `sops`, and returns the first result. If both
+/// fail, the error has the reasons of both.
+fn first_success(
+    built_in: impl Fn() -> services::Result<String>,
+    installed: impl Fn() -> Option<services::Result<String>>,
+    prefers_program: bool,
+    options: &Options,
+) -> services::Result<String> {
+    let is_required = options.needs_program.is_some();
+    let early_failure = match (prefers_program || is_required).then(&installed) {
+        Some(Some(result)) if result.is_ok() || is_required => return result,
+        early => early,
+    };
+    built_in().or_else(|own| match early_failure.unwrap_or_else(installed) {
+        Some(result) => result.map_err(|other| Box::new(own.note(other.to_string()))),
+        None => Err(own),
+    })
+}
+
+/// Returns the decrypted documents of a file.
+fn decrypt_built_in(
+    source: &Source,
+    format: Format,
+    options: &Options,
+) -> services::Result<Vec<Value>> {
+    let documents = match format {
+        Format::Yaml => yaml::documents(source).map_err(Failure::new)?,
+        Format::Json | Format::Binary => vec![
             Value::parse_json(source.text())
-                .map_err(|e| wrong(format!("it is not valid JSON: {e}")))?,
-        ),
+                .map_err(|e| Failure::new(format!("it is not valid JSON: {e}")))?,
+        ],
+        Format::Dotenv | Format::Ini => return Err(format.unsupported()),
     };
-    let plain = decrypt_document(&file.unwrap_or_default(), around).map_err(named)?.revealed();
-    let found = match extract {
-        Some(key_path) => value_at(&plain, key_path)
-            .ok_or_else(|| wrong(format!("there is nothing at {key_path}")))?,
-        None => plain,
-    };
-    match (&found, output.unwrap_or(input)) {
-        (Value::Map(_), Format::Binary) => {
-            Ok(found.get("data").map(ToString::to_string).unwrap_or_default())
-        }
-        (Value::Map(_) | Value::List(_), Format::Yaml) => Ok(crate::yaml::to_yaml(&found)),
-        (Value::Map(_) | Value::List(_), _) => {
-            serde_json::to_string_pretty(&found.to_json()).map_err(|e| wrong(e.to_string()))
-        }
-        (text, _) => Ok(text.to_string()),
+    Ok(decrypt_documents(&documents, &options.around)?.iter().map(Value::revealed).collect())
+}
+
+/// Formats decrypted documents, or the part of the first at the path `extract`, as SOPS prints them.
+fn format_documents(
+    documents: &[Value],
+    format: Format,
+    extract: Option<&str>,
+) -> services::Result<String> {
+    let mut first = documents.first().cloned().unwrap_or_default();
+    if let Some(key_path) = extract {
+        first = value_at(&first, key_path)
+            .ok_or_else(|| Failure::new(format!("there is nothing at {key_path}")))?;
     }
+    match (&first, format) {
+        (Value::Str(text), _) => Ok(text.to_string()),
+        (_, Format::Dotenv | Format::Ini) => Err(format.unsupported()),
+        (Value::Map(_), Format::Binary) => {
+            let data = first.get("data").and_then(Value::as_str).map(str::to_owned);
+            data.ok_or_else(|| {
+                Box::new(Failure::new("it has no binary data").hint("set `output_type`"))
+            })
+        }
+        (Value::Map(_) | Value::List(_), Format::Yaml) => {
+            let layout = Layout { indent: 4, width: -1, sort_keys: false, ..Layout::default() };
+            let all = if extract.is_some() { std::slice::from_ref(&first) } else { documents };
+            let text = |document: &Value| layout.text(&yaml::apply_merge_keys(document));
+            Ok(all.iter().map(text).collect::<Vec<_>>().join("---\n"))
+        }
+        _ => json_text(&first),
+    }
+}
+
+/// Formats JSON as SOPS does: indented with tabs, and with the escapes of Go's encoder.
+fn json_text(value: &Value) -> services::Result<String> {
+    let mut bytes = Vec::new();
+    let mut writer = Serializer::with_formatter(&mut bytes, PrettyFormatter::with_indent(b"\t"));
+    value.to_json().serialize(&mut writer).map_err(|e| Failure::new(e.to_string()))?;
+    let text = format!("{}\n", String::from_utf8_lossy(&bytes));
+    let escape = |text: String, c: char| text.replace(c, &format!("\\u{:04x}", u32::from(c)));
+    Ok(['<', '>', '&', '\u{2028}', '\u{2029}'].into_iter().fold(text, escape))
 }
 
 /// Returns the value at a path such as `["key"][0]`.

@@ -20,9 +20,12 @@ pub(super) fn data_key(about: &Value, around: &Environment) -> Result<Vec<u8>> {
         |kind: &str| about.get(kind).and_then(Value::as_list).unwrap_or_default().to_vec();
     let message = |entry: &Value| entry.get("enc").map(ToString::to_string).unwrap_or_default();
     if about.get("shamir_threshold").and_then(Value::as_int).unwrap_or(0) > 1 {
-        return Err(Box::new(Failure::new(
-            "its key is split across key groups (`shamir_threshold`), which is not supported",
-        )));
+        return Err(Box::new(
+            Failure::new(
+                "its key is split across key groups (`shamir_threshold`), which is not supported",
+            )
+            .hint("install `sops`, which supports key groups"),
+        ));
     }
     let mut tried = Vec::new();
     let (age, pgp) = (entries("age"), entries("pgp"));
@@ -65,11 +68,11 @@ pub(super) fn data_key(about: &Value, around: &Environment) -> Result<Vec<u8>> {
         .filter(|kind| !entries(kind).is_empty())
         .collect();
     if !others.is_empty() {
-        tried.push(format!("keys of {} are not supported", others.join(", ")));
+        tried.push(format!("keys of {} need the program `sops`", others.join(", ")));
     }
     let failure =
         tried.into_iter().fold(Failure::new("no available key can decrypt it"), Failure::note);
-    Err(Box::new(failure.hint("set SOPS_AGE_KEY_FILE, or import the PGP key into gpg")))
+    Err(Box::new(failure.hint("set SOPS_AGE_KEY_FILE, or import the PGP key into gpg; SSH keys, age plugins and other key types need the program `sops`")))
 }
 
 /// Decrypts the data key in a `kms` entry with AWS KMS.

@@ -36,6 +36,7 @@ impl Config {
             }
             None => Config::default(),
         };
+        language::configuration::set_file(config.file.clone(), config.values.clone());
         config.configure_templates();
         playbook::library::also(config.paths("ANSIBLE_LIBRARY", "defaults", "library"));
         for kind in language::plugins::Kind::ALL {

@@ -72,7 +72,11 @@ const UNSUPPORTED_SETTINGS: &[UnsupportedSetting] = &[
         )
     },
     UnsupportedSetting {
-        supported_values: &["host_group_vars", "ansible.builtin.host_group_vars"],
+        supported_values: &[
+            "host_group_vars",
+            "ansible.builtin.host_group_vars",
+            "community.sops.sops",
+        ],
         ..unsupported(
             "defaults",
             "vars_plugins_enabled",

@@ -4,7 +4,7 @@ use super::{Lookup, Request};
 use crate::files::planned::{self, Found};
 use crate::source::{Place, Source};
 use crate::template::filters::text::paths::{self, glob};
-use crate::template::filters::text::patterns::glob_to_regex;
+use crate::template::filters::text::patterns::{compile_pattern, glob_to_regex};
 use crate::template::rendering::evaluate::evaluate_with;
 use crate::template::scope::configured;
 use crate::template::syntax::delimiters::Syntax;
@@ -221,6 +221,12 @@ fn fileglob(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 }
 
 fn filetree(request: &Request<'_>) -> Result<Vec<Value>, Error> {
+    let exclude = request.text("exclude")?.filter(|pattern| !pattern.is_empty());
+    let exclude = exclude.map(|pattern| compile_pattern(&format!("^(?:{pattern})"), false, false));
+    let exclude = exclude.transpose()?;
+    let is_excluded = |name: &str| {
+        exclude.as_ref().is_some_and(|pattern| pattern.is_match(name).unwrap_or(false))
+    };
     let mut out = Vec::new();
     for name in request.texts() {
         let root = candidate_paths(request, &name, "files")
@@ -228,20 +234,29 @@ fn filetree(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             .map(|place| planned::at(place, false))
             .find(|found| *found != Found::Missing);
         if let Some(root) = found_path(root.unwrap_or(Found::Missing))? {
-            walk_filetree(&root, &root, &mut out)?;
+            walk_filetree(&root, &root, &is_excluded, &mut out)?;
         }
     }
+    // If several trees have a path, the first tree wins.
+    let mut seen = std::collections::HashSet::new();
+    out.retain(|entry| seen.insert(entry.get("path").map(ToString::to_string)));
     Ok(out)
 }
 
 /// Appends a `filetree` entry to `out` for everything below `folder`, recursively, with paths
 /// relative to `root`.
-fn walk_filetree(root: &Path, folder: &Path, out: &mut Vec<Value>) -> Result<(), Error> {
+fn walk_filetree(
+    root: &Path,
+    folder: &Path,
+    is_excluded: &dyn Fn(&str) -> bool,
+    out: &mut Vec<Value>,
+) -> Result<(), Error> {
     use std::os::unix::fs::MetadataExt;
     let wrong =
         |e: std::io::Error| template_error(format!("cannot read {}: {e}", folder.display()));
     let mut entries: Vec<PathBuf> =
         std::fs::read_dir(folder).map_err(wrong)?.flatten().map(|e| e.path()).collect();
+    entries.retain(|path| !is_excluded(&path.file_name().unwrap_or_default().to_string_lossy()));
     entries.sort();
     for path in entries {
         let status = path.symlink_metadata().map_err(wrong)?;
@@ -271,7 +286,7 @@ fn walk_filetree(root: &Path, folder: &Path, out: &mut Vec<Value>) -> Result<(),
             ("mtime", Value::Int(status.mtime())),
         ]));
         if state == "directory" {
-            walk_filetree(root, &path, out)?;
+            walk_filetree(root, &path, is_excluded, out)?;
         }
     }
     Ok(())

@@ -4,21 +4,23 @@
 
 mod aws;
 mod azure;
+mod bitwarden;
 mod google;
 mod hashi_vault;
-mod programs;
+mod onepassword;
+mod passwordstore;
+mod program;
 mod sops;
 
 use super::{Lookup, Request};
 use crate::diagnostic::{Diagnostic, Kind};
 use crate::template::rendering::plugins;
-use crate::template::values::convert::argument;
-use crate::template::values::errors::{from_diagnostic, template_error};
+use crate::template::values::errors::from_diagnostic;
 use crate::template::values::lazy_value::LazyValue;
 use crate::template::values::{frame, taint};
 use minijinja::Error;
 use protocol::value::Value;
-use services::{Environment, Failure};
+use services::Failure;
 use std::collections::HashMap;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -37,9 +39,9 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
     ("gcp_secret_manager", google::secrets),
     ("azure_keyvault_secret", azure::secrets),
     ("sops", sops::decrypt_files),
-    ("passwordstore", programs::passwordstore),
-    ("onepassword", programs::onepassword),
-    ("bitwarden", programs::bitwarden),
+    ("passwordstore", passwordstore::entries),
+    ("onepassword", onepassword::fields),
+    ("bitwarden", bitwarden::items),
 ];
 
 /// The responses cached in this run, keyed by request.
@@ -144,71 +146,4 @@ fn delegate_to_collection(
     taint::mark_secret();
     let found = plugins::run(&plugin, name, &request.terms, request.options)?;
     Ok(found.as_list().unwrap_or_default().to_vec())
-}
-
-/// The sources of a lookup's options, in addition to the call itself.
-struct Settings<'a> {
-    request: &'a Request<'a>,
-    around: Environment,
-    /// Options given inline in the term: `secret/hello token=…`.
-    term: HashMap<String, String>,
-}
-
-impl<'a> Settings<'a> {
-    fn new(request: &'a Request<'a>) -> Settings<'a> {
-        Settings { request, around: Environment::of_process(), term: HashMap::new() }
-    }
-
-    /// Returns a setting from the first source that has it: the term or the call's options
-    /// (`names`), Ansible `variables`, then the `environment`.
-    fn value(
-        &self,
-        names: &[&str],
-        variables: &[&str],
-        environment: &[&str],
-    ) -> Result<Option<Value>, Error> {
-        let is_set =
-            |value: &Value| !matches!(value.reveal(), Value::Null) && value.as_str() != Some("");
-        if let Some(text) = names.iter().find_map(|name| self.term.get(*name)) {
-            return Ok(Some(Value::str(text)));
-        }
-        for name in names {
-            if let Some(value) = self.request.option(name)?.filter(is_set) {
-                return Ok(Some(value));
-            }
-        }
-        for name in variables {
-            if let Some(value) = self
-                .request
-                .frame
-                .lookup(name)
-                .map(|value| argument(&value))
-                .transpose()?
-                .filter(is_set)
-            {
-                return Ok(Some(value));
-            }
-        }
-        Ok(self.around.first(environment).map(Value::str))
-    }
-
-    /// Like `value`, but returns the setting as a string.
-    fn text(
-        &self,
-        names: &[&str],
-        variables: &[&str],
-        environment: &[&str],
-    ) -> Result<Option<String>, Error> {
-        Ok(self.value(names, variables, environment)?.map(|value| value.to_string()))
-    }
-
-    fn flag(&self, name: &str, default: bool) -> Result<bool, Error> {
-        let Some(value) = self.value(&[name], &[], &[])? else { return Ok(default) };
-        protocol::arguments::FromValue::from_value(&value).map_err(|_| {
-            template_error(format!(
-                "the option `{name}` must be a boolean, not {}",
-                value.redacted()
-            ))
-        })
-    }
 }

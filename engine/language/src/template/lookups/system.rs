@@ -11,7 +11,6 @@ use crate::template::values::frame::use_volatile;
 use crate::template::values::taint;
 use host::formats::command_line::{is_volatile, words};
 use minijinja::{Error, Value as JinjaValue};
-use protocol::arguments::FromValue;
 use protocol::byte_text;
 use protocol::value::Value;
 use std::io::Write;
@@ -41,7 +40,6 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
         Ok(out)
     }),
     ("inventory_hostnames", inventory_hostnames),
-    ("config", config),
 ];
 
 fn vars(request: &Request<'_>) -> Result<Vec<Value>, Error> {
@@ -207,111 +205,4 @@ fn hosts_matching_glob(pattern: &str, groups: &Value, all: &[Value]) -> Vec<Valu
     let members: Vec<Value> =
         of_groups.flat_map(|(_, m)| m.as_list().unwrap_or_default().to_vec()).collect();
     all.iter().filter(|h| fits(h) || members.contains(h)).cloned().collect()
-}
-
-/// Returns the default value of an Ansible configuration setting, or `None` if the setting is not
-/// supported.
-fn default_setting(name: &str) -> Option<Value> {
-    let home = |path: &str| {
-        std::env::var("HOME").map_or_else(|_| format!("~/{path}"), |home| format!("{home}/{path}"))
-    };
-    Some(match name {
-        "ALLOW_BROKEN_CONDITIONALS"
-        | "ANY_ERRORS_FATAL"
-        | "DEFAULT_ASK_PASS"
-        | "DEFAULT_BECOME"
-        | "DEFAULT_BECOME_ASK_PASS" => false.into(),
-        "DEFAULT_DEBUG"
-        | "DEFAULT_FORCE_HANDLERS"
-        | "DEFAULT_KEEP_REMOTE_FILES"
-        | "DEFAULT_NO_LOG" => false.into(),
-        "ANSIBLE_PIPELINING"
-        | "DEFAULT_PRIVATE_ROLE_VARS"
-        | "DIFF_ALWAYS"
-        | "RETRY_FILES_ENABLED" => false.into(),
-        "DEFAULT_JINJA2_NATIVE" | "DISPLAY_SKIPPED_HOSTS" | "ERROR_ON_MISSING_HANDLER" => {
-            true.into()
-        }
-        "HOST_KEY_CHECKING" | "INJECT_FACTS_AS_VARS" => true.into(),
-        "DEFAULT_VERBOSITY" | "TASK_TIMEOUT" => 0.into(),
-        "DEFAULT_EXECUTABLE" => "/bin/sh".into(),
-        "DEFAULT_MANAGED_STR" => "Ansible managed".into(),
-        "DEFAULT_HOST_LIST" => Value::list(["/etc/ansible/hosts".into()]),
-        "DEFAULT_LOG_PATH" => Value::Null,
-        "DEFAULT_BECOME_EXE"
-        | "DEFAULT_BECOME_FLAGS"
-        | "DEFAULT_PRIVATE_KEY_FILE"
-        | "DEFAULT_REMOTE_PORT"
-        | "DEFAULT_REMOTE_USER" => Value::Null,
-        "DEFAULT_VAULT_PASSWORD_FILE" => Value::Null,
-        "ANSIBLE_HOME" => home(".ansible").into(),
-        "DEFAULT_BECOME_USER" => "root".into(),
-        "DEFAULT_BECOME_METHOD" => "sudo".into(),
-        "DEFAULT_GATHERING" => "implicit".into(),
-        "DEFAULT_HASH_BEHAVIOUR" => "replace".into(),
-        "DEFAULT_STRATEGY" => "linear".into(),
-        "DEFAULT_TRANSPORT" => "ssh".into(),
-        "DEFAULT_FORKS" => 5.into(),
-        "DEFAULT_TIMEOUT" => 10.into(),
-        "COLLECTIONS_PATHS" => Value::list([
-            home(".ansible/collections").into(),
-            "/usr/share/ansible/collections".into(),
-        ]),
-        "DEFAULT_ROLES_PATH" => Value::list([
-            home(".ansible/roles").into(),
-            "/usr/share/ansible/roles".into(),
-            "/etc/ansible/roles".into(),
-        ]),
-        _ => return None,
-    })
-}
-
-/// Parses a setting's text as the type of its default; it stays a string if that fails.
-fn parse_as_type_of(default: &Value, text: String) -> Value {
-    match default {
-        Value::Bool(_) => {
-            bool::from_value(&Value::from(text.as_str())).map_or_else(|_| text.into(), Value::Bool)
-        }
-        Value::Int(_) => text.parse().map_or_else(|_| text.into(), Value::Int),
-        Value::List(_) => Value::list(text.split(':').map(Value::str)),
-        _ => text.into(),
-    }
-}
-
-/// Implements the `config` lookup: returns Ansible settings from the environment, or else their
-/// defaults.
-fn config(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let missing = request.text("on_missing")?.unwrap_or_else(|| "error".into());
-    if !matches!(missing.as_str(), "error" | "skip" | "warn") {
-        return Err(template_error(format!(
-            "Invalid value '{missing}' for config 'on_missing' for 'config' lookup plugin."
-        )));
-    }
-    if request.option("plugin_type")?.is_some() != request.option("plugin_name")?.is_some() {
-        return Err(template_error(
-            "Both plugin_type and plugin_name are required, cannot use one without the other.",
-        ));
-    }
-    if let Some(term) = request.terms.iter().find(|term| term.as_str().is_none()) {
-        let kind = term.python_type();
-        return Err(template_error(format!(
-            "Invalid setting identifier, {term} is not a <class 'str'>, its a <class '{kind}'>."
-        )));
-    }
-    let setting = |name: String| match default_setting(&name) {
-        Some(default) => {
-            let variable = format!(
-                "ANSIBLE_{}",
-                name.trim_start_matches("DEFAULT_").trim_start_matches("ANSIBLE_")
-            );
-            Ok(Some(
-                std::env::var(variable)
-                    .map_or_else(|_| default.clone(), |text| parse_as_type_of(&default, text)),
-            ))
-        }
-        None if missing != "error" => Ok(None),
-        None => Err(template_error(format!("No config definition exists for '{name}'."))),
-    };
-    let found: Result<Vec<Option<Value>>, Error> = request.texts().map(setting).collect();
-    Ok(found?.into_iter().flatten().collect())
 }

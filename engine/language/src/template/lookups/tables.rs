@@ -1,6 +1,6 @@
 //! Lookups in INI, properties and CSV files.
 
-use super::files::{read_bytes, read_text};
+use super::files::read_bytes;
 use super::inline::InlineTerm;
 use super::{Lookup, Request};
 use crate::template::filters::text::charset::decode_bytes;
@@ -246,11 +246,15 @@ fn csvfile(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             })
         };
         let (delimiter, quote) = (single("delimiter", '\t')?, single("quotechar", '"')?);
-        let (_, text) = read_text(
+        let (_, bytes) = read_bytes(
             request,
             &inline.text(request, "file")?.unwrap_or_else(|| "ansible.csv".into()),
             "files",
         )?;
+        let text = match inline.text(request, "encoding")? {
+            Some(encoding) => decode_bytes(&bytes, &encoding)?,
+            None => protocol::byte_text::lossless(&bytes),
+        };
         let row = parse_csv(&text, delimiter, quote)
             .into_iter()
             .find(|row| row.get(key).is_some_and(|k| *k == inline.key));

@@ -1,22 +1,62 @@
 //! The `url` lookup: fetches a URL from the controller.
 
+use super::settings::Settings;
 use super::{Lookup, Request};
-use crate::template::values::convert::argument;
+use crate::configuration::Origin::{self, Argument, Env, Ini, Variable};
 use crate::template::values::errors::template_error;
 use host::clients::http;
 use minijinja::Error;
 use protocol::byte_text;
 use protocol::value::Value;
-use std::path::PathBuf;
 use std::time::Duration;
 
 pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[("url", url)];
 
+/// Expands to the origins of an option, given its name, the suffix of its variable and key, and the
+/// suffix of its environment variable.
+macro_rules! origins {
+    ($name:literal, $key:literal, $env:literal) => {
+        &[
+            Argument($name),
+            Variable(concat!("ansible_lookup_url_", $key)),
+            Env(concat!("ANSIBLE_LOOKUP_URL_", $env)),
+            Ini("url_lookup", $key),
+        ]
+    };
+}
+
+type Origins = &'static [Origin<'static>];
+
+const AGENT: Origins = origins!("http_agent", "agent", "AGENT");
+const CA_PATH: Origins = origins!("ca_path", "ca_path", "CA_PATH");
+const CIPHERS: Origins = origins!("ciphers", "ciphers", "CIPHERS");
+const FOLLOW_REDIRECTS: Origins =
+    origins!("follow_redirects", "follow_redirects", "FOLLOW_REDIRECTS");
+const FORCE: Origins = origins!("force", "force", "FORCE");
+const FORCE_BASIC_AUTH: Origins =
+    origins!("force_basic_auth", "force_basic_auth", "FORCE_BASIC_AUTH");
+const TIMEOUT: Origins = origins!("timeout", "timeout", "TIMEOUT");
+const UNIX_SOCKET: Origins = origins!("unix_socket", "unix_socket", "UNIX_SOCKET");
+const UNREDIRECTED_HEADERS: Origins =
+    origins!("unredirected_headers", "unredirected_headers", "UNREDIR_HEADERS");
+const USE_GSSAPI: Origins = origins!("use_gssapi", "use_gssapi", "USE_GSSAPI");
+const USE_NETRC: Origins = origins!("use_netrc", "use_netrc", "USE_NETRC");
+
 fn url(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let whole = !flag(request, "split_lines", true)?;
+    let settings = Settings::new(request);
+    for (name, is_set) in [
+        ("ciphers", settings.value(CIPHERS)?.is_some_and(|value| value.truthy())),
+        ("unix_socket", settings.text(UNIX_SOCKET)?.is_some()),
+        ("use_gssapi", settings.typed::<bool>(USE_GSSAPI)? == Some(true)),
+    ] {
+        if is_set {
+            return Err(template_error(format!("the option `{name}` is not supported")));
+        }
+    }
+    let whole = !settings.flag("split_lines", true)?;
     let mut out = Vec::new();
     for address in request.texts() {
-        let body = fetch(request, &address)?;
+        let body = fetch(&settings, &address)?;
         let text = byte_text::lossless(&body);
         match whole {
             true => out.push(Value::str(&text)),
@@ -28,38 +68,41 @@ fn url(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 
 /// Fetches a URL, including `file://`, with the lookup's options and returns the body. Fails on an
 /// HTTP status of 300 or above.
-fn fetch(request: &Request<'_>, address: &str) -> Result<Vec<u8>, Error> {
+fn fetch(settings: &Settings<'_>, address: &str) -> Result<Vec<u8>, Error> {
     let failed = |why: String| {
         template_error(format!("Failed lookup url for {}: {why}", http::without_password(address)))
     };
     if let Some(path) = address.strip_prefix("file://") {
         return std::fs::read(path).map_err(|e| failed(format!("<urlopen error {e}>")));
     }
-    let text = |name| setting(request, name).map(|v| v.map(|v| v.to_string()));
-    let seconds =
-        text("timeout")?.and_then(|t| t.parse().ok()).filter(|t: &f64| *t > 0.0).unwrap_or(10.0);
-    let headers = setting(request, "headers")?.unwrap_or_default();
-    let login = text("username")?
-        .map(|user| Ok::<_, Error>((user, text("password")?.unwrap_or_default())))
-        .transpose()?;
+    let seconds = settings.typed::<f64>(TIMEOUT)?.filter(|seconds| *seconds > 0.0).unwrap_or(10.0);
+    let mut headers = settings
+        .value(&[Argument("headers")])?
+        .and_then(|it| it.as_map().cloned())
+        .unwrap_or_default();
+    if settings.typed::<bool>(FORCE)? == Some(true) {
+        headers.entry(Value::str("Cache-Control")).or_insert_with(|| Value::str("no-cache"));
+    }
+    let password = settings.argument(&["password"])?.unwrap_or_default();
+    let redirects = ["urllib2", "all", "safe", "yes", "True", "none", "no", "False"];
     let http_request = http::Request {
         headers: headers
-            .as_map()
-            .into_iter()
-            .flatten()
-            .map(|(k, v)| (k.to_string(), v.to_string()))
+            .iter()
+            .map(|(name, value)| (name.to_string(), value.to_string()))
             .collect(),
         timeout: Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX),
-        validate_certs: flag(request, "validate_certs", true)?,
-        use_proxy: flag(request, "use_proxy", true)?,
-        redirects: match text("follow_redirects")?.as_deref() {
-            Some("no" | "none" | "False") => http::Redirects::None,
+        validate_certs: settings.flag("validate_certs", true)?,
+        use_proxy: settings.flag("use_proxy", true)?,
+        redirects: match settings.choice(FOLLOW_REDIRECTS, &redirects)? {
+            "no" | "none" | "False" => http::Redirects::None,
             _ => http::Redirects::All,
         },
-        login,
-        ca_path: text("ca_path")?.map(PathBuf::from),
-        use_netrc: flag(request, "use_netrc", true)?,
-        agent: text("http_agent")?.unwrap_or_else(|| "ansible-httpget".into()),
+        unredirected: settings.list(UNREDIRECTED_HEADERS)?.unwrap_or_default(),
+        login: settings.argument(&["username"])?.map(|user| (user, password)),
+        eager_login: settings.typed(FORCE_BASIC_AUTH)?.unwrap_or(false),
+        ca_path: settings.path(CA_PATH)?,
+        use_netrc: settings.typed(USE_NETRC)?.unwrap_or(true),
+        agent: settings.text(AGENT)?.unwrap_or_else(|| "ansible-httpget".into()),
         ..http::Request::get(address)
     };
     let answer = http::ask(&http_request).map_err(|error| match error {
@@ -76,27 +119,4 @@ fn fetch(request: &Request<'_>, address: &str) -> Result<Vec<u8>, Error> {
         }
         _ => Ok(answer.body.into_vec()),
     }
-}
-
-/// Returns an option from the call, falling back to the variable `ansible_lookup_url_NAME`.
-fn setting(request: &Request<'_>, name: &str) -> Result<Option<Value>, Error> {
-    if let Some(given) = request.option(name)? {
-        return Ok(Some(given).filter(|v| *v != Value::Null));
-    }
-    // The variable for `http_agent` has a different name.
-    let name = if name == "http_agent" { "agent" } else { name };
-    request.frame.lookup(&format!("ansible_lookup_url_{name}")).map(|v| argument(&v)).transpose()
-}
-
-/// Returns a boolean option, from the call or the variable `ansible_lookup_url_NAME`, or `other` if
-/// it is not set.
-fn flag(request: &Request<'_>, name: &str, other: bool) -> Result<bool, Error> {
-    use protocol::arguments::FromValue;
-    setting(request, name)?.map_or(Ok(other), |v| {
-        bool::from_value(&v).map_err(|_| {
-            template_error(format!(
-                "the option `{name}` of the url lookup must be a boolean, not {v}"
-            ))
-        })
-    })
 }

@@ -5,8 +5,10 @@
 //! <https://docs.aws.amazon.com/systems-manager/latest/APIReference/API_GetParameter.html>,
 //! <https://docs.aws.amazon.com/secretsmanager/latest/apireference/API_GetSecretValue.html>.
 
-use super::{Settings, cached_response, store_error};
+use super::{Answer, cached_response, store_error};
+use crate::configuration::Origin::{Argument, Env};
 use crate::template::lookups::Request;
+use crate::template::lookups::settings::Settings;
 use crate::template::values::errors::template_error;
 use data_encoding::BASE64;
 use minijinja::Error;
@@ -15,6 +17,39 @@ use protocol::value::{Map, Value};
 use serde_json::{Value as Json, json};
 use services::aws::{Chain, Chosen, Client, endpoint};
 use services::{Failure, Result as Asked};
+
+const ACCESS_KEY: &[&str] = &["access_key", "aws_access_key_id", "aws_access_key"];
+const SECRET_KEY: &[&str] = &["secret_key", "aws_secret_access_key", "aws_secret_key"];
+const SESSION_TOKEN: &[&str] = &["session_token", "aws_session_token", "aws_security_token"];
+const PROFILE: &[&str] = &["profile", "aws_profile", "boto_profile"];
+const REGION: &[&str] = &["region", "aws_region"];
+const ENDPOINT_URL: &[&str] = &["endpoint_url", "aws_endpoint_url"];
+
+/// Returns the credentials that the options select. Each part of a key may come from an argument or
+/// from the environment.
+fn chosen_credentials(settings: &Settings<'_>) -> Result<Chosen, Error> {
+    if let Some(profile) = settings.argument(PROFILE)? {
+        if settings.argument(ACCESS_KEY)?.is_some() || settings.argument(SECRET_KEY)?.is_some() {
+            return Err(template_error("set `profile` or `access_key`, not both"));
+        }
+        return Ok(Chosen { profile: Some(profile), ..Chosen::default() });
+    }
+    let part = |names: &[&str], variables: &[&str]| {
+        let arguments = names.iter().map(|name| Argument(name));
+        settings.text(&arguments.chain(variables.iter().map(|name| Env(name))).collect::<Vec<_>>())
+    };
+    let key = part(ACCESS_KEY, &["AWS_ACCESS_KEY", "AWS_ACCESS_KEY_ID"])?;
+    let secret = part(SECRET_KEY, &["AWS_SECRET_KEY", "AWS_SECRET_ACCESS_KEY"])?;
+    let token = part(SESSION_TOKEN, &["AWS_SESSION_TOKEN", "AWS_SECURITY_TOKEN"])?;
+    match (key, secret) {
+        (Some(key), Some(secret)) => {
+            Ok(Chosen { key: Some((key, secret, token)), ..Chosen::default() })
+        }
+        (None, None) => Ok(Chosen::default()),
+        // Other credentials could belong to another account.
+        _ => Err(template_error("set both `access_key` and `secret_key`, or neither")),
+    }
+}
 
 /// An AWS service and the credentials used to call it.
 struct AwsService<'a> {
@@ -27,26 +62,41 @@ struct AwsService<'a> {
 }
 
 impl<'a> AwsService<'a> {
-    fn new(request: &'a Request<'a>, name: &'static str) -> Result<AwsService<'a>, Error> {
+    /// Reads the options of a lookup. `own_options` are those that the other AWS lookup lacks.
+    fn new(
+        request: &'a Request<'a>,
+        name: &'static str,
+        lookup: &str,
+        own_options: &[&str],
+    ) -> Result<AwsService<'a>, Error> {
         let settings = Settings::new(request);
-        let text = |names: &[&str], environment: &[&str]| settings.text(names, &[], environment);
-        let key = text(&["access_key", "aws_access_key_id", "aws_access_key"], &[])?;
-        let secret = text(&["secret_key", "aws_secret_access_key", "aws_secret_key"], &[])?;
-        let token = text(&["session_token", "aws_session_token", "aws_security_token"], &[])?;
-        let profile = text(&["profile", "aws_profile", "boto_profile"], &[])?;
-        let chosen = Chosen {
-            key: key.zip(secret).map(|(key, secret)| (key, secret, token)),
-            profile,
-            role: None,
+        let shared: &[&str] = &["bypath", "on_missing", "on_denied"];
+        settings.warn_of_unknown(
+            lookup,
+            &[
+                ACCESS_KEY,
+                SECRET_KEY,
+                SESSION_TOKEN,
+                PROFILE,
+                REGION,
+                ENDPOINT_URL,
+                shared,
+                own_options,
+            ],
+        );
+        let text = |names: &[&str], variables: &[&str]| {
+            let in_environment = || settings.around.first(variables).map(str::to_owned);
+            Ok::<_, Error>(settings.argument(names)?.or_else(in_environment))
         };
+        let chosen = chosen_credentials(&settings)?;
         let chain = Chain::new(&settings.around, "");
         let of_profile = || chain.profiles.get(chain.profile(&chosen), "region").map(str::to_owned);
-        let region = text(&["region", "aws_region"], &["AWS_REGION", "AWS_DEFAULT_REGION"])?.or_else(of_profile).ok_or_else(|| {
+        let region = text(REGION, &["AWS_REGION", "AWS_DEFAULT_REGION"])?.or_else(of_profile).ok_or_else(|| {
             let failure = Failure::new("the AWS region is not set").hint("set the option `region`, or AWS_REGION");
             let words = "plugin requires a region and none was found in configuration, environment variables or module parameters";
             store_error(failure, Some(format!("The lookup {words}")))
         })?;
-        let url = text(&["endpoint_url", "aws_endpoint_url"], &["AWS_URL"])?;
+        let url = text(ENDPOINT_URL, &["AWS_URL"])?;
         Ok(AwsService { settings, name, chosen, region, url })
     }
 
@@ -56,7 +106,7 @@ impl<'a> AwsService<'a> {
         &self,
         question: &str,
         ask: impl FnOnce(&Client<'_>) -> Asked<Value>,
-    ) -> Result<super::Answer, Error> {
+    ) -> Result<Answer, Error> {
         let identity = format!(
             "{} {} {:?} {:?} {:?}",
             self.name, self.region, self.url, self.chosen.key, self.chosen.profile
@@ -85,39 +135,44 @@ impl<'a> AwsService<'a> {
 
     /// Applies `on_missing`, `on_denied` and `on_deleted` to a response. Returns `None` for a
     /// failure whose option is `skip` or `warn`; otherwise returns the value or an error.
-    fn apply_error_options(
-        &self,
-        answer: super::Answer,
-        what: &str,
-    ) -> Result<Option<Value>, Error> {
+    fn apply_error_options(&self, answer: Answer, what: &str) -> Result<Option<Value>, Error> {
         let failure = match answer {
             Ok(value) => return Ok(Some(value)),
             Err(failure) => failure,
         };
-        let (option, ansible_message) = match failure.code.as_deref() {
-            Some("ParameterNotFound" | "ResourceNotFoundException") => {
-                ("on_missing", Some(format!("Failed to find {what} (ResourceNotFound)")))
-            }
-            Some("AccessDeniedException" | "AccessDenied") => {
-                ("on_denied", Some(format!("Failed to access {what} (AccessDenied)")))
-            }
-            Some("InvalidRequestException")
-                if failure
-                    .notes
-                    .iter()
-                    .any(|note| note.contains("marked") && note.contains("delet")) =>
-            {
-                ("on_deleted", Some(format!("Failed to find {what} (marked for deletion)")))
-            }
-            _ => return Err(store_error(failure, None)),
+        let Some((option, problem)) = tolerable(&failure) else {
+            return Err(store_error(failure, None));
         };
-        match self.settings.text(&[option], &[], &[])?.as_deref() {
-            Some("skip" | "warn") => Ok(None),
-            None | Some("error") => Err(store_error(failure, ansible_message)),
-            Some(other) => Err(template_error(format!(
-                "the option `{option}` must be error, skip or warn, not {other}"
-            ))),
+        if self.skips(option, format!("skipped {what}: {}", failure.summary))? {
+            return Ok(None);
         }
+        let verb = if option == "on_denied" { "access" } else { "find" };
+        Err(store_error(failure, Some(format!("Failed to {verb} {what} ({problem})"))))
+    }
+
+    /// Returns true if an option such as `on_missing` is `skip` or `warn`, and warns if it should.
+    fn skips(&self, option: &str, warning: String) -> Result<bool, Error> {
+        let action = self.settings.choice(&[Argument(option)], &["error", "skip", "warn"])?;
+        if action == "warn" {
+            self.settings.warn(warning);
+        }
+        Ok(action != "error")
+    }
+}
+
+/// Returns the option that decides whether a failure is an error, and Ansible's term for the failure.
+fn tolerable(failure: &Failure) -> Option<(&'static str, &'static str)> {
+    // A pending deletion has no code of its own.
+    let is_deleted = |note: &String| note.contains("marked") && note.contains("delet");
+    match failure.code.as_deref()? {
+        "ParameterNotFound" | "ResourceNotFoundException" => {
+            Some(("on_missing", "ResourceNotFound"))
+        }
+        "AccessDeniedException" | "AccessDenied" => Some(("on_denied", "AccessDenied")),
+        "InvalidRequestException" if failure.notes.iter().any(is_deleted) => {
+            Some(("on_deleted", "marked for deletion"))
+        }
+        _ => None,
     }
 }
 
@@ -151,7 +206,12 @@ fn string_field(json: &Json, name: &str) -> String {
 
 /// Implements `ssm_parameter`: returns a parameter, or with `bypath` all parameters under a path.
 pub(super) fn parameters(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let store = AwsService::new(request, "ssm")?;
+    let store = AwsService::new(
+        request,
+        "ssm",
+        "ssm_parameter",
+        &["decrypt", "recursive", "shortnames", "droppath"],
+    )?;
     let flag = |name: &str, default_value: bool| store.settings.flag(name, default_value);
     let (decrypt, by_path, recursive) =
         (flag("decrypt", true)?, flag("bypath", false)?, flag("recursive", false)?);
@@ -196,12 +256,12 @@ pub(super) fn parameters(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         let Some(found) =
             store.apply_error_options(answer, &format!("SSM parameter path {term}"))?
         else {
-            out.push(Value::Null);
+            out.push(Map::default().into());
             continue;
         };
         let renamed = |name: &Value| match (name.to_string(), short, drop) {
             (name, true, _) => name.rsplit('/').next().unwrap_or_default().to_owned(),
-            (name, _, true) => name.strip_prefix(term.as_str()).unwrap_or(&name).to_owned(),
+            (name, _, true) => name.replace(term.as_str(), ""),
             (name, ..) => name,
         };
         let found: Map = found
@@ -218,32 +278,27 @@ pub(super) fn parameters(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 /// Implements `secretsmanager_secret`: returns a secret, a value inside it (`nested`), or all
 /// secrets under a path (`bypath`).
 pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let store = AwsService::new(request, "secrets manager")?;
+    let store = AwsService::new(
+        request,
+        "secrets manager",
+        "secretsmanager_secret",
+        &["nested", "join", "on_deleted", "version_id", "version_stage"],
+    )?;
     let flag = |name: &str| store.settings.flag(name, false);
     let (by_path, nested, join) = (flag("bypath")?, flag("nested")?, flag("join")?);
-    let version = |name: &str| store.settings.text(&[name], &[], &[]);
+    if by_path {
+        return request.texts().map(|path| secrets_below(&store, &path)).collect();
+    }
+    let version = |name: &str| store.settings.argument(&[name]);
     let (id, stage) = (version("version_id")?, version("version_stage")?);
     let mut out = Vec::new();
     for term in request.texts() {
-        if by_path {
-            let answer = store.cached_request(&format!("below {term}"), |client| {
-                let body = json!({"Filters": [{"Key": "name", "Values": [term]}]});
-                let names =
-                    fetch_all_pages(client, "secretsmanager.ListSecrets", body, "SecretList")?;
-                let names: Vec<String> =
-                    names.iter().map(|secret| string_field(secret, "Name")).collect();
-                let found = services::side_by_side(&names, |name| {
-                    get_secret_value(client, &json!({"SecretId": name}))
-                })?;
-                Ok(Value::map(names.into_iter().zip(found)))
-            })?;
-            out.extend(store.apply_error_options(answer, &format!("secret path {term}"))?);
-            continue;
-        }
-        let (name, key_path) = if nested {
-            term.split_once('.').unwrap_or((term.as_str(), ""))
-        } else {
-            (term.as_str(), "")
+        let (name, key_path) = match term.split_once('.') {
+            _ if !nested => (term.as_str(), ""),
+            Some(parts) => parts,
+            None => {
+                return Err(template_error("with `nested`, a term must look like `secret.key`"));
+            }
         };
         let mut body = json!({"SecretId": name});
         for (field, value) in [("VersionId", &id), ("VersionStage", &stage)] {
@@ -256,18 +311,9 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         let Some(found) = store.apply_error_options(answer, &format!("secret {term}"))? else {
             continue;
         };
-        if key_path.is_empty() {
-            out.push(found);
-            continue;
-        }
-        let inside = Value::parse_json(&found.to_string())
-            .map_err(|_| template_error(format!("the secret {name} does not contain JSON")))?;
-        let value = key_path.split('.').try_fold(inside, |at, key| at.get(key).cloned());
-        out.push(value.ok_or_else(|| {
-            template_error(format!(
-                "Successfully retrieved secret but there exists no key {key_path} in the secret"
-            ))
-        })?);
+        let found =
+            if nested { nested_value(&store, name, &found, key_path)? } else { Some(found) };
+        out.extend(found.filter(Value::truthy));
     }
     Ok(if join {
         vec![Value::from(out.iter().map(ToString::to_string).collect::<String>())]
@@ -276,13 +322,65 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     })
 }
 
+/// Returns the value at a dotted path inside a JSON secret, as a string. Returns `None` if it is
+/// missing and `on_missing` allows that.
+fn nested_value(
+    store: &AwsService<'_>,
+    name: &str,
+    secret: &Value,
+    key_path: &str,
+) -> Result<Option<Value>, Error> {
+    let root = Value::parse_json(&secret.to_string())
+        .map_err(|_| template_error(format!("the secret {name} does not contain JSON")))?;
+    match key_path.split('.').try_fold(&root, |at, key| at.get(key)) {
+        Some(value) => Ok(Some(Value::from(value.to_string()))),
+        None if store.skips(
+            "on_missing",
+            format!("skipped {key_path}: the secret {name} has no such key"),
+        )? =>
+        {
+            Ok(None)
+        }
+        None => Err(template_error(format!(
+            "Successfully retrieved secret but there exists no key {key_path} in the secret"
+        ))),
+    }
+}
+
+/// Returns the secrets whose names start with `path`, by name. One that is skipped is null.
+fn secrets_below(store: &AwsService<'_>, path: &str) -> Result<Value, Error> {
+    let answer = store.cached_request(&format!("below {path}"), |client| {
+        let body = json!({"Filters": [{"Key": "name", "Values": [path]}]});
+        let listed = fetch_all_pages(client, "secretsmanager.ListSecrets", body, "SecretList")?;
+        let names: Vec<String> = listed.iter().map(|secret| string_field(secret, "Name")).collect();
+        let values = services::side_by_side(&names, |name| {
+            match get_secret_value(client, &json!({"SecretId": name})) {
+                Err(failure) if tolerable(&failure).is_some() => Ok(Value::Null),
+                result => result,
+            }
+        })?;
+        Ok(Value::map(names.into_iter().zip(values)))
+    })?;
+    let found = answer.map_err(|failure| store_error(failure, None))?;
+    let mut secrets = found.as_map().cloned().unwrap_or_default();
+    // Failures are not cached, so ask again to apply the options of this call to them.
+    for (name, value) in secrets.iter_mut().filter(|(_, value)| matches!(value, Value::Null)) {
+        let body = json!({"SecretId": name.to_string()});
+        let answer =
+            store.cached_request(&body.to_string(), |client| get_secret_value(client, &body))?;
+        *value = store.apply_error_options(answer, &format!("secret {name}"))?.unwrap_or_default();
+    }
+    Ok(secrets.into())
+}
+
 /// Calls `GetSecretValue` and returns the secret's string, or its binary value decoded as text.
 fn get_secret_value(client: &Client<'_>, body: &Json) -> Asked<Value> {
     let response = client.json("secretsmanager.GetSecretValue", body)?;
     if let Some(text) = response.get("SecretString").and_then(Json::as_str) {
         return Ok(Value::str(text));
     }
-    let bytes =
-        BASE64.decode(string_field(&response, "SecretBinary").as_bytes()).unwrap_or_default();
+    let bytes = BASE64
+        .decode(string_field(&response, "SecretBinary").as_bytes())
+        .map_err(|e| Failure::new("the binary secret is not valid Base64").note(e.to_string()))?;
     Ok(Value::from(byte_text::lossless(&bytes)))
 }

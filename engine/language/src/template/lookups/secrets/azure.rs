@@ -6,49 +6,83 @@
 //! <https://learn.microsoft.com/en-us/rest/api/keyvault/secrets/get-secret/get-secret> for the
 //! service.
 
-use super::{Settings, cached_response, store_error};
+use super::{cached_response, store_error};
+use crate::configuration::Origin::{Argument, Env};
 use crate::template::lookups::Request;
+use crate::template::lookups::settings::Settings;
 use crate::template::values::errors::template_error;
 use minijinja::Error;
 use protocol::value::Value;
 use services::azure::{Account, Chosen, FIELDS};
-use services::{Failure, encoded};
+use services::{Api, Environment, Failure, encoded};
+use std::collections::BTreeMap;
+
+const OPTIONS: &[&str] =
+    &["auth_source", "cloud_type", "tenant_id", "use_cli", "use_msi", "vault_url"];
+
+/// Returns the logins to try, in order. The machine's managed identity comes first if `use_msi` is
+/// set. By default it comes last, because probing for it is slow outside Azure.
+fn logins(settings: &Settings<'_>) -> Result<Vec<Chosen>, Error> {
+    let source = settings.text(&[Argument("auth_source"), Env("ANSIBLE_AZURE_AUTH_SOURCE")])?;
+    let mut chosen = Chosen { source, ..Chosen::default() };
+    for (name, _) in FIELDS {
+        let names: &[&str] = if name == "tenant" { &["tenant", "tenant_id"] } else { &[name] };
+        chosen.fields.extend(settings.argument(names)?.map(|value| (name, value)));
+    }
+    if settings.flag("use_cli", false)? {
+        chosen.source = Some("cli".into());
+    }
+    let mut machine = Chosen { source: Some("msi".into()), ..chosen.clone() };
+    if settings.choice(&[Argument("cloud_type")], &["azure", "usgovcloudapi"])? == "usgovcloudapi" {
+        machine.fields.insert("cloud_environment", "AzureUSGovernment".into());
+    }
+    let is_automatic = chosen.source.as_deref().is_none_or(|source| source == "auto");
+    Ok(match settings.typed::<bool>(&[Argument("use_msi")])? {
+        Some(true) => vec![machine, chosen],
+        None if is_automatic => vec![chosen, machine],
+        _ => vec![chosen],
+    })
+}
+
+/// Returns a client for a key vault, with the first login that succeeds.
+fn connect<'a>(logins: &[Chosen], url: &str, around: &'a Environment) -> services::Result<Api<'a>> {
+    let mut failure: Option<Failure> = None;
+    for chosen in logins {
+        match (Account::find(chosen, around).and_then(|account| account.vault(url)), failure) {
+            (Ok(api), _) => return Ok(api),
+            (Err(first), None) => failure = Some(*first),
+            (Err(next), Some(first)) => failure = Some(first.note(next.summary)),
+        }
+    }
+    Err(Box::new(failure.unwrap_or_default()))
+}
 
 /// Implements `azure_keyvault_secret`. Each term is a secret name, or `name/version` for a version
 /// other than the latest.
 pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let settings = Settings::new(request);
-    let text = |names: &[&str]| settings.text(names, &[], &[]);
-    let url =
-        text(&["vault_url"])?.ok_or_else(|| template_error("Failed to get valid vault url."))?;
-    let mut chosen = Chosen { source: text(&["auth_source"])?, ..Chosen::default() };
-    for (name, _) in FIELDS {
-        let names: &[&str] = if name == "tenant" { &["tenant", "tenant_id"] } else { &[name] };
-        chosen.fields.extend(text(names)?.map(|value| (name, value)));
-    }
-    if settings.flag("use_cli", false)? {
-        chosen.source = Some("cli".into());
-    }
+    settings.warn_of_unknown("azure_keyvault_secret", &[OPTIONS, &FIELDS.map(|(name, _)| name)]);
+    let url = settings.argument(&["vault_url"])?;
+    let url = url.ok_or_else(|| template_error("Failed to get valid vault url."))?;
+    let logins = logins(&settings)?;
+    let identity: Vec<_> = logins
+        .iter()
+        .map(|chosen| (&chosen.source, chosen.fields.iter().collect::<BTreeMap<_, _>>()))
+        .collect();
     let mut out = Vec::new();
     for term in request.texts() {
         let path = format!(
             "/secrets/{}?api-version=7.4",
             term.split('/').map(encoded).collect::<Vec<_>>().join("/")
         );
-        let mut identity: Vec<_> = chosen.fields.iter().collect();
-        identity.sort();
-        let answer = cached_response(
-            request,
-            &format!("azure {url} {path} {:?} {identity:?}", chosen.source),
-            || {
-                let response = Account::find(&chosen, &settings.around)?.vault(&url)?.get(&path)?;
-                let value = response.get("value").and_then(serde_json::Value::as_str);
-                let value = value.ok_or_else(|| {
-                    Failure::new(format!("the key vault returned no value for `{term}`"))
-                })?;
-                Ok((Value::str(value), None))
-            },
-        )?;
+        let answer = cached_response(request, &format!("azure {url} {path} {identity:?}"), || {
+            let response = connect(&logins, &url, &settings.around)?.get(&path)?;
+            let value = response.get("value").and_then(serde_json::Value::as_str);
+            let value = value.ok_or_else(|| {
+                Failure::new(format!("the key vault returned no value for `{term}`"))
+            })?;
+            Ok((Value::str(value), None))
+        })?;
         match answer {
             Ok(secret) => out.push(secret),
             Err(failure) => {

@@ -6,8 +6,10 @@
 //! <https://cloud.google.com/secret-manager/docs/reference/rest/v1/projects.secrets.versions/access>
 //! for the service.
 
-use super::{Settings, cached_response, store_error};
+use super::{cached_response, store_error};
+use crate::configuration::Origin::{Argument, Env};
 use crate::template::lookups::Request;
+use crate::template::lookups::settings::Settings;
 use crate::template::values::errors::template_error;
 use data_encoding::BASE64;
 use minijinja::Error;
@@ -16,15 +18,33 @@ use protocol::value::Value;
 use services::google::{self, Chosen};
 use services::{Api, Failure, Result as Asked, encoded};
 
+const KEY: &[&str] = &["key", "name", "secret", "secret_id"];
+const OPTIONS: &[&str] = &[
+    "access_token",
+    "auth_kind",
+    "location",
+    "on_error",
+    "project",
+    "scopes",
+    "service_account_contents",
+    "service_account_email",
+    "service_account_file",
+    "service_account_info",
+    "version",
+];
+
 /// Implements `gcp_secret_manager`: returns the secrets named by the terms and the `key` option.
 pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let settings = Settings::new(request);
-    let text = |names: &[&str], environment: &[&str]| settings.text(names, &[], environment);
-    let contents = settings.value(
-        &["service_account_contents", "service_account_info"],
-        &[],
-        &["GCP_SERVICE_ACCOUNT_CONTENTS"],
-    )?;
+    settings.warn_of_unknown("gcp_secret_manager", &[KEY, OPTIONS]);
+    // In this collection, an empty argument falls back to the environment.
+    let text = |names: &[&str], variables: &[&str]| {
+        let in_environment = || settings.around.first(variables).map(str::to_owned);
+        Ok::<_, Error>(settings.argument(names)?.or_else(in_environment))
+    };
+    let contents = settings
+        .non_empty(&[Argument("service_account_contents"), Argument("service_account_info")])?
+        .or(settings.non_empty(&[Env("GCP_SERVICE_ACCOUNT_CONTENTS")])?);
     let chosen = Chosen {
         kind: text(&["auth_kind"], &["GCP_AUTH_KIND"])?,
         file: text(&["service_account_file"], &["GCP_SERVICE_ACCOUNT_FILE"])?,
@@ -38,13 +58,9 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         }),
         email: text(&["service_account_email"], &["GCP_SERVICE_ACCOUNT_EMAIL"])?,
         token: text(&["access_token"], &["GCP_ACCESS_TOKEN"])?,
-        scopes: match settings.value(&["scopes"], &[], &[])? {
-            Some(scopes) => scopes.as_list().map_or_else(
-                || vec![scopes.to_string()],
-                |all| all.iter().map(ToString::to_string).collect(),
-            ),
-            None => vec!["https://www.googleapis.com/auth/cloud-platform".into()],
-        },
+        scopes: settings
+            .list(&[Argument("scopes")])?
+            .unwrap_or_else(|| vec!["https://www.googleapis.com/auth/cloud-platform".into()]),
     };
     let project = text(&["project"], &["GCP_PROJECT"])?;
     let project = project.ok_or_else(|| {
@@ -56,14 +72,9 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     })?;
     let version = text(&["version"], &[])?.unwrap_or_else(|| "latest".into());
     let location = text(&["location"], &[])?;
-    let on_error = text(&["on_error"], &[])?.unwrap_or_else(|| "strict".into());
-    if !matches!(on_error.as_str(), "strict" | "warn" | "ignore") {
-        return Err(template_error(format!(
-            "the option `on_error` must be strict, warn or ignore, not {on_error}"
-        )));
-    }
+    let on_error = settings.choice(&[Argument("on_error")], &["strict", "warn", "ignore"])?;
     let mut names: Vec<String> = request.texts().collect();
-    names.extend(text(&["key", "name", "secret", "secret_id"], &[])?);
+    names.extend(text(KEY, &[])?);
     if names.is_empty() {
         return Err(template_error("the lookup `gcp_secret_manager` needs the `key` of a secret"));
     }
@@ -115,7 +126,14 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             })?;
         match answer {
             Ok(secret) => out.push(secret),
-            Err(_) if on_error != "strict" => out.push(Value::str("")),
+            // Only the service's refusal is tolerated, not a missing login or a network failure.
+            Err(failure) if on_error != "strict" && failure.status.is_some() => {
+                if on_error == "warn" {
+                    settings
+                        .warn(format!("the secret `{name}` is left empty: {}", failure.summary));
+                }
+                out.push(Value::str(""));
+            }
             Err(failure) => {
                 let code = failure.status.map(|status| {
                     format!(
@@ -140,7 +158,10 @@ fn newest_enabled_version(api: &Api<'_>, latest: &str) -> Asked<String> {
         .flatten()
         .filter_map(|one| one["name"].as_str()?.rsplit('/').next()?.parse().ok());
     let newest: Option<u64> = numbers.max();
-    newest
-        .map(|number| format!("{root}/{number}:access"))
-        .ok_or_else(|| Box::new(Failure::new("all versions of the secret are disabled")))
+    newest.map(|number| format!("{root}/{number}:access")).ok_or_else(|| {
+        Box::new(Failure {
+            status: Some(400),
+            ..Failure::new("all versions of the secret are disabled")
+        })
+    })
 }

@@ -2,44 +2,52 @@
 //!
 //! Source: <https://docs.ansible.com/ansible/latest/collections/community/sops/sops_lookup.html>.
 
-use super::{Settings, cached_response, store_error};
+use super::{cached_response, store_error};
+use crate::configuration::Origin::Argument;
 use crate::template::lookups::Request;
 use crate::template::lookups::files::find_file;
+use crate::template::lookups::settings::Settings;
 use crate::template::values::errors::template_error;
-use crate::vault::sops::{Format, decrypt_file};
+use crate::vault::sops::options::Options;
+use crate::vault::sops::{Format, Selection, decrypt_file};
 use minijinja::Error;
 use protocol::byte_text;
 use protocol::value::Value;
 
-/// Each key option, the Ansible variable that sets it for all lookups, and the environment variable
-/// that SOPS reads.
-const KEY_OPTIONS: [(&str, &str, &str); 3] = [
-    ("age_key", "sops_age_key", "SOPS_AGE_KEY"),
-    ("age_keyfile", "sops_age_keyfile", "SOPS_AGE_KEY_FILE"),
-    ("age_key_cmd", "sops_age_key_cmd", "SOPS_AGE_KEY_CMD"),
+/// The options that only the lookup has. Results are secret whatever `register_result_as_secret`
+/// is set to.
+const LOOKUP_OPTIONS: &[&str] = &[
+    "base64",
+    "empty_on_not_exist",
+    "extract",
+    "input_type",
+    "output_type",
+    "register_result_as_secret",
+    "rstrip",
 ];
 
 /// Implements the `sops` lookup: returns the decrypted content of each file.
 pub(super) fn decrypt_files(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let settings = Settings::new(request);
-    let mut around = settings.around.clone();
-    for (option, variable, name) in KEY_OPTIONS {
-        let own = format!("ANSIBLE_SOPS_{}", option.to_uppercase());
-        if let Some(value) = settings.text(&[option], &[variable], &[&own])? {
-            around.set(name, &value);
-        }
-    }
-    let format = |name: &str| {
-        settings
-            .text(&[name], &[], &[])?
-            .map(|name| {
-                Format::from_name(&name)
-                    .ok_or_else(|| template_error(format!("SOPS has no format {name}")))
+    settings.warn_of_unknown("sops", &[LOOKUP_OPTIONS, &Options::names()]);
+    let options = Options::read(|origins| settings.non_empty(origins), template_error)?;
+    let format = |option: &str| {
+        let name = settings.text(&[Argument(option)])?;
+        let parse = |name: String| {
+            Format::from_name(&name).ok_or_else(|| {
+                template_error(format!(
+                    "the option `{option}` is invalid: SOPS has no format {name}"
+                ))
             })
-            .transpose()
+        };
+        name.map(parse).transpose()
     };
-    let (input, output) = (format("input_type")?, format("output_type")?);
-    let extract = settings.text(&["extract"], &[], &[])?;
+    let selection = Selection {
+        input: format("input_type")?,
+        output: format("output_type")?,
+        extract: settings.argument(&["extract"])?,
+    };
+    let strips = settings.flag("rstrip", true)?;
     let mut out = Vec::new();
     for term in request.texts() {
         let Some(path) = find_file(request, &term, "files")? else {
@@ -52,20 +60,18 @@ pub(super) fn decrypt_files(request: &Request<'_>) -> Result<Vec<Value>, Error> 
         // A task may rewrite the file.
         let version =
             path.metadata().ok().map(|metadata| (metadata.modified().ok(), metadata.len()));
-        let question =
-            format!("sops {} {version:?} {input:?} {output:?} {extract:?}", path.display());
+        let question = format!("sops {} {version:?} {selection:?}", path.display());
         let answer = cached_response(request, &question, || {
-            decrypt_file(&path, input, output, extract.as_deref(), &around)
-                .map(|text| (Value::from(text), None))
+            decrypt_file(&path, &selection, &options).map(|text| (Value::from(text), None))
         })?;
         let text = answer.map_err(|failure| store_error(failure, None))?.to_string();
-        let text = if settings.flag("rstrip", true)? { text.trim_end().to_owned() } else { text };
-        let text = if settings.flag("base64", false)? {
-            data_encoding::BASE64.encode(&byte_text::restored(&text))
+        out.push(if settings.flag("base64", false)? {
+            let bytes = byte_text::restored(&text);
+            let bytes = if strips { bytes.trim_ascii_end() } else { bytes.as_slice() };
+            Value::from(data_encoding::BASE64.encode(bytes))
         } else {
-            text
-        };
-        out.push(Value::from(text));
+            Value::str(if strips { text.trim_end() } else { text.as_str() })
+        });
     }
     Ok(out)
 }

@@ -1,0 +1,51 @@
+//! Runs the command-line program of a password manager.
+
+use super::{Answer, cached_response};
+use crate::template::lookups::Request;
+use minijinja::Error;
+use protocol::byte_text;
+use protocol::value::Value;
+use services::Failure;
+use std::process::{Command, Stdio};
+
+/// A password manager's program.
+pub(super) struct Program<'a> {
+    pub(super) request: &'a Request<'a>,
+    pub(super) name: &'static str,
+    /// Additional environment variables. Credentials go here, because arguments are visible in
+    /// `ps`.
+    pub(super) variables: Vec<(&'static str, String)>,
+    /// The hint that is shown if the program cannot be started.
+    pub(super) install_hint: &'static str,
+    /// Identifies the state of the store. Output is cached only for the same state.
+    pub(super) state: String,
+}
+
+impl Program<'_> {
+    /// Runs the program and returns its stdout, which is cached for the run. A failure's note is
+    /// its stderr.
+    pub(super) fn stdout(&self, args: &[&str]) -> Result<Answer, Error> {
+        let Program { request, name, variables, install_hint, state } = self;
+        cached_response(request, &format!("{name} {args:?} {variables:?} {state}"), || {
+            let mut command = Command::new(name);
+            command.args(args).envs(variables.iter().cloned()).stdin(Stdio::null());
+            let output = command.output().map_err(|e| {
+                Failure::new(format!("cannot start `{name}`"))
+                    .note(e.to_string())
+                    .hint(*install_hint)
+            })?;
+            if output.status.success() {
+                return Ok((Value::from(byte_text::lossless(&output.stdout)), None));
+            }
+            let stderr = String::from_utf8_lossy(&output.stderr).trim().to_owned();
+            let details = if stderr.is_empty() { output.status.to_string() } else { stderr };
+            Err(Box::new(Failure::new(format!("`{name}` failed")).note(details)))
+        })
+    }
+}
+
+/// Returns true if a failed program printed `text`. These programs use one exit code for all
+/// errors.
+pub(super) fn reports(failure: &Failure, text: &str) -> bool {
+    failure.notes.iter().any(|note| note.contains(text))
+}
