@@ -2,5 +2,6 @@
 //! ansible-core.
 
 pub mod installed;
+pub(crate) mod plugin_names;
 pub mod redirects;
 pub mod runtime;

@@ -235,6 +235,7 @@ fn filters_and_tests_must_exist() {
       --> site.yml:4:14
        4 |     - debug: msg="{{ 1 | too_json }} {{ 2 | some.where.else }}"
          |              ^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^
+    hint: `engine galaxy collection install some.where` installs its collection
 
     error: there is no test `ood`
       --> site.yml:5:13

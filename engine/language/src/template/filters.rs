@@ -22,6 +22,8 @@ use minijinja::{Environment, Error, State, Value as JinjaValue};
 use protocol::value::Value;
 use text::{encoding, paths, patterns, strings};
 
+/// A filter is listed by its short name, or by its fully qualified name if a different filter has
+/// the same short name.
 const DATA_FILTERS: &[&[(&str, DataFilter)]] = &[
     certificates::FILTERS,
     dates::FILTERS,
@@ -93,9 +95,10 @@ pub(crate) fn filter_names() -> impl Iterator<Item = &'static str> {
     on_data.chain(VALUE_FILTERS.iter().flat_map(|t| t.iter().map(|(n, _)| *n)))
 }
 
-/// Attributes an error to the filter `ansible.builtin.NAME`.
+/// Attributes an error to a filter. A short name is reported as `ansible.builtin.NAME`.
 fn filter_error(name: &str, error: Error) -> Error {
-    plugin_error("filter", &format!("ansible.builtin.{name}"), error)
+    let prefix = if name.contains('.') { "" } else { "ansible.builtin." };
+    plugin_error("filter", &format!("{prefix}{name}"), error)
 }
 
 /// Registers all built-in filters in a Jinja environment.

@@ -3,6 +3,7 @@
 
 mod ansible_output;
 mod cache;
+mod collection_names;
 mod contexts;
 mod exact_values;
 mod generated;

@@ -19,7 +19,7 @@ use super::values::call_arguments::{self, Call};
 use super::values::convert::{self, argument, to_jinja};
 use super::values::errors::{
     diagnose, from_diagnostic, plugin_error, record_missing_variable, template_error,
-    undefined_cause,
+    undefined_cause, with_plugin_hint,
 };
 use super::values::frame::{self, Frame};
 use super::values::{containers, lazy_value, taint};
@@ -151,16 +151,15 @@ pub(crate) fn lookup_names() -> impl Iterator<Item = &'static str> {
 /// Finds a lookup by name, preferring a user's plugin to a built-in. Fails if there is none.
 fn find(name: &str) -> std::result::Result<Implementation, Error> {
     let native: Vec<&str> = lookup_names().collect();
-    let now = plugins::current_name(PluginKind::Lookup, name, &native);
-    let short = now.rsplit('.').next().unwrap_or(name);
-    let own = builtin_lookups().find(|(n, _)| *n == short).map(|(_, lookup)| *lookup);
+    let own = plugins::builtin_name(PluginKind::Lookup, name, &native)
+        .and_then(|short| builtin_lookups().find(|(n, _)| short == *n).map(|(_, lookup)| *lookup));
     if let Some(plugin) = plugins::find(PluginKind::Lookup, name, &native)? {
         return Ok(Implementation::User(plugin));
     }
     let wrong = || {
-        Diagnostic::new(Kind::Template, format!("there is no lookup `{name}`"))
-            .with_ansible_message(format!("The lookup plugin '{name}' was not found."))
-            .nearest(short, lookup_names())
+        let error = Diagnostic::new(Kind::Template, format!("there is no lookup `{name}`"))
+            .with_ansible_message(format!("The lookup plugin '{name}' was not found."));
+        with_plugin_hint(error, PluginKind::Lookup, name, &native)
     };
     own.map(Implementation::Own).ok_or_else(|| from_diagnostic(wrong()))
 }

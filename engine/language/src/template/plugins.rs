@@ -1,11 +1,12 @@
 //! Resolves filter, test and lookup names to built-ins or users' plugins.
 
 use super::rendering::plugins as user_plugins;
-use super::syntax::rewrite::{BY_NAME, PluginResolver, unqualified_name};
+use super::syntax::rewrite::{BY_NAME, PluginResolver};
 use super::values::call_arguments::Call;
+use super::values::errors::with_plugin_hint;
 use super::{filters, jinja_tests, lookups};
 use crate::diagnostic::{Diagnostic, Kind as ErrorKind};
-use crate::plugins::{self, Kind};
+use crate::plugins::Kind;
 use minijinja::value::{Rest, ValueOrKwargs};
 use minijinja::{Environment, Error, Value as JinjaValue};
 use std::borrow::Cow;
@@ -32,17 +33,17 @@ pub fn missing(kind: Kind, name: &str) -> Option<Diagnostic> {
         Ok(name) => name,
         Err(problem) => return Some(*problem),
     };
-    if native.contains(&unqualified_name(&name)) {
+    if user_plugins::builtin_name(kind, &name, native).is_some() {
         return None;
     }
-    match plugins::find(kind, &name, false) {
+    match user_plugins::find_python_plugin(kind, &name, false) {
         Ok(Some(_)) => None,
         Ok(None) => {
             let error = Diagnostic::new(
                 ErrorKind::Template,
                 format!("there is no {} `{name}`", kind.word()),
             );
-            Some(error.nearest(unqualified_name(&name), native.iter().copied()))
+            Some(with_plugin_hint(error, kind, &name, native))
         }
         Err(problem) => Some(*problem),
     }
@@ -56,8 +57,8 @@ impl PluginResolver for Resolver {
         user_plugins::is_of_user(kind, name, native_names(kind))
     }
 
-    fn current_name<'n>(&self, kind: Kind, name: &'n str) -> Cow<'n, str> {
-        user_plugins::current_name(kind, name, native_names(kind))
+    fn builtin_name<'n>(&self, kind: Kind, name: &'n str) -> Option<Cow<'n, str>> {
+        user_plugins::builtin_name(kind, name, native_names(kind))
     }
 }
 

@@ -2,12 +2,11 @@
 //! while running.
 
 use super::{evaluate, files};
-use crate::collections::redirects;
+use crate::collections::{plugin_names, redirects};
 use crate::diagnostic::{Diagnostic, Kind as ErrorKind};
 use crate::plugins::{self, Kind, Plugin, Question};
 use crate::source::Place;
 use crate::template::scope::{cache, guess};
-use crate::template::syntax::rewrite::unqualified_name;
 use crate::template::values::call_arguments::Call;
 use crate::template::values::convert::{argument, to_jinja};
 use crate::template::values::errors::{diagnose, from_diagnostic, plugin_error, template_error};
@@ -37,11 +36,57 @@ pub(crate) fn native_names(kind: Kind) -> &'static [&'static str] {
 pub(crate) fn find(kind: Kind, name: &str, native: &[&str]) -> Result<Option<Plugin>, Error> {
     let name =
         &*follow_redirects(kind, name, native).map_err(|problem| from_diagnostic(*problem))?;
-    let is_native = native.contains(&unqualified_name(name));
+    let is_native = registered_name(kind, name, native).is_some();
     if is_native && is_of_native_collection(name) {
         return Ok(None);
     }
-    plugins::find(kind, name, is_native).map_err(|problem| from_diagnostic(*problem))
+    find_python_plugin(kind, name, is_native).map_err(|problem| from_diagnostic(*problem))
+}
+
+/// Finds a Python plugin by its name or, if it moved from Ansible into a collection, by its name in
+/// that collection.
+///
+/// # Errors
+/// A file that may define the plugin cannot be loaded.
+pub(crate) fn find_python_plugin(
+    kind: Kind,
+    name: &str,
+    is_native: bool,
+) -> crate::diagnostic::Result<Option<Plugin>> {
+    let found = plugins::find(kind, name, is_native)?;
+    if found.is_some() || is_native {
+        return Ok(found);
+    }
+    match plugin_names::moved_name(kind.word(), name) {
+        Some(moved) => plugins::find(kind, &moved, false),
+        None => Ok(None),
+    }
+}
+
+/// Returns the entry of `native` that a name refers to, without following redirects. A collection's
+/// plugin is distinct from a built-in that only shares its short name.
+fn registered_name<'n>(kind: Kind, name: &'n str, native: &[&str]) -> Option<&'n str> {
+    if native.contains(&name) {
+        return Some(name);
+    }
+    let (collection, short) = name.rsplit_once('.').filter(|(_, short)| native.contains(short))?;
+    // A mix-up such as `community.general.ipaddr` is tolerated unless that plugin exists.
+    let is_mix_up = || {
+        plugin_names::is_partly_built_in(collection)
+            && matches!(plugins::find(kind, name, false), Ok(None))
+    };
+    (plugin_names::is_built_in(kind.word(), collection, short) || is_mix_up()).then_some(short)
+}
+
+/// Returns the entry of `native` that a name refers to after redirects, even if a user's plugin
+/// overrides it.
+pub(crate) fn builtin_name<'n>(kind: Kind, name: &'n str, native: &[&str]) -> Option<Cow<'n, str>> {
+    match current_name(kind, name, native) {
+        Cow::Borrowed(name) => registered_name(kind, name, native).map(Cow::Borrowed),
+        Cow::Owned(name) => {
+            registered_name(kind, &name, native).map(|name| Cow::Owned(name.to_owned()))
+        }
+    }
 }
 
 /// Finds a lookup in an installed collection, even if there is a built-in with the same name.
@@ -69,7 +114,7 @@ pub(crate) fn follow_redirects<'n>(
     native: &[&str],
 ) -> crate::diagnostic::Result<Cow<'n, str>> {
     if name.split('.').count() < 3
-        || is_of_native_collection(name) && native.contains(&unqualified_name(name))
+        || is_of_native_collection(name) && registered_name(kind, name, native).is_some()
     {
         return Ok(name.into());
     }
@@ -86,15 +131,14 @@ pub(crate) fn follow_redirects<'n>(
 
 /// Returns a plugin's name after redirects. If they are broken, returns the name unchanged; the
 /// error is reported when the plugin is called.
-pub(crate) fn current_name<'n>(kind: Kind, name: &'n str, native: &[&str]) -> Cow<'n, str> {
+fn current_name<'n>(kind: Kind, name: &'n str, native: &[&str]) -> Cow<'n, str> {
     follow_redirects(kind, name, native).unwrap_or_else(|_| name.into())
 }
 
 /// Returns true if a filter or test is dispatched through [`call`], because it is not built in or a
 /// user's plugin overrides it.
 pub(crate) fn is_of_user(kind: Kind, name: &str, native: &[&str]) -> bool {
-    !native.contains(&unqualified_name(&current_name(kind, name, native)))
-        || !matches!(find(kind, name, native), Ok(None))
+    builtin_name(kind, name, native).is_none() || !matches!(find(kind, name, native), Ok(None))
 }
 
 /// Calls a user's filter or test.
@@ -102,7 +146,7 @@ pub(crate) fn call(kind: Kind, name: &str, call: &Call) -> Result<JinjaValue, Er
     let current = follow_redirects(kind, name, native_names(kind))
         .map_err(|problem| from_diagnostic(*problem))?;
     let Some(plugin) =
-        plugins::find(kind, &current, false).map_err(|problem| from_diagnostic(*problem))?
+        find_python_plugin(kind, &current, false).map_err(|problem| from_diagnostic(*problem))?
     else {
         let unknown = if kind == Kind::Filter {
             JinjaErrorKind::UnknownFilter

@@ -26,8 +26,8 @@ use std::ops::Range;
 pub(crate) trait PluginResolver {
     /// Returns true if this name refers to a user's plugin.
     fn is_of_user(&self, kind: Kind, name: &str) -> bool;
-    /// Returns a collection plugin's name after redirects.
-    fn current_name<'n>(&self, kind: Kind, name: &'n str) -> Cow<'n, str>;
+    /// Returns the name under which the built-in that this name refers to is registered.
+    fn builtin_name<'n>(&self, kind: Kind, name: &'n str) -> Option<Cow<'n, str>>;
 }
 
 /// Replaces `start..end` in the source with `text`. Among edits at the same offset, closing edits
@@ -327,11 +327,13 @@ impl Rewriter<'_> {
         }
     }
 
-    /// Replaces a fully qualified filter or test name at offset `at` by its last part, after
-    /// following redirects.
+    /// Replaces a fully qualified filter or test name at offset `at` by the name of the built-in
+    /// that it refers to.
     fn shorten_plugin_name(&mut self, kind: Kind, name: &str, at: usize) {
-        if name.contains('.') {
-            let text = unqualified_name(&self.plugins.current_name(kind, name)).to_owned();
+        if name.contains('.')
+            && let Some(builtin) = self.plugins.builtin_name(kind, name)
+        {
+            let text = builtin.into_owned();
             self.edits.push(Edit { start: at, end: at + name.len(), rank: 2, order: 0, text });
         }
     }

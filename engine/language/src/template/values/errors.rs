@@ -3,6 +3,7 @@
 use super::frame::{Engine, Frame};
 use super::location::locate;
 use super::taint;
+use crate::collections::plugin_names;
 use crate::diagnostic::{Diagnostic, Kind};
 use crate::plugins::Kind as PluginKind;
 use crate::source::Place;
@@ -235,7 +236,7 @@ fn error_summary(error: &Error) -> String {
     }
 }
 
-/// Returns the diagnostic for an unknown filter or test, with a "did you mean" hint.
+/// Returns the diagnostic for an unknown filter or test, with a hint.
 fn unknown_plugin_diagnostic(error: &Error, engine: &dyn Engine) -> Diagnostic {
     let detail = error.detail().unwrap_or_default();
     let name = detail.split(' ').nth(1).unwrap_or(detail);
@@ -244,10 +245,27 @@ fn unknown_plugin_diagnostic(error: &Error, engine: &dyn Engine) -> Diagnostic {
     } else {
         PluginKind::Test
     };
-    let (what, known) = (kind.word(), engine.native_names(kind).iter().copied());
-    Diagnostic::new(Kind::Template, format!("there is no {what} `{name}`"))
-        .with_ansible_message(format!("No {what} named '{name}'."))
-        .nearest(name, known)
+    let what = kind.word();
+    let error = Diagnostic::new(Kind::Template, format!("there is no {what} `{name}`"))
+        .with_ansible_message(format!("No {what} named '{name}'."));
+    with_plugin_hint(error, kind, name, engine.native_names(kind))
+}
+
+/// Adds a hint to the error for an unknown filter, test or lookup: the closest of the built-in
+/// names in `native`, and the collection to install.
+pub(crate) fn with_plugin_hint(
+    error: Diagnostic,
+    kind: PluginKind,
+    name: &str,
+    native: &[&str],
+) -> Diagnostic {
+    let short = name.rsplit('.').next().unwrap_or(name);
+    // A built-in with the same short name is a different plugin, and no correction.
+    let is_namesake = native.contains(&short);
+    let known = native.iter().copied().filter(|known| !is_namesake && !known.contains('.'));
+    let error = error.nearest(short, known);
+    let install_hint = plugin_names::install_hint(kind.word(), name, &crate::plugins::bases());
+    install_hint.into_iter().fold(error, Diagnostic::hint)
 }
 
 /// Extracts the expression from a MiniJinja message of the form "`a.b` is undefined".

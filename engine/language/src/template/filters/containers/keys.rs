@@ -1,17 +1,24 @@
 //! Filters from `ansible.utils` and `community.general` that work on keys, data paths and multiple
 //! lists.
 
-use crate::template::filters::text::{patterns, versions};
+use crate::template::filters::text::versions;
 use crate::template::values::call_arguments::{Call, DataFilter};
 use crate::template::values::convert::list_of;
 use crate::template::values::errors::template_error;
+use host::formats::python_regex::{Flags, Pattern};
 use minijinja::Error;
 use protocol::value::{Map, Value};
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("keep_keys", |v, c| KeyMatcher::from_call(c)?.keep_keys(v).map(Option::unwrap_or_default)),
     ("remove_keys", |v, c| Ok(KeyMatcher::from_call(c)?.remove_keys(v))),
-    ("replace_keys", replace_keys),
+    ("replace_keys", |v, c| KeyReplacements::from_call(c)?.replace_keys(v)),
+    ("community.general.keep_keys", |v, c| select_top_level_keys(v, c, true)),
+    ("community.general.remove_keys", |v, c| select_top_level_keys(v, c, false)),
+    ("community.general.replace_keys", |v, c| {
+        let replacements = KeyReplacements::from_call(c)?;
+        map_top_level_keys(v, |key| replacements.new_key(key).map(Some))
+    }),
     ("to_paths", |v, c| {
         let mut out = Map::default();
         collect_leaves(v, c.text(0, "prepend")?.unwrap_or_default(), &mut out);
@@ -93,8 +100,10 @@ impl KeyMatcher {
             let hit = match self.how.as_str() {
                 "starts_with" => key.starts_with(target.as_str()),
                 "ends_with" => key.ends_with(target.as_str()),
+                // The pattern must match at the start of the key, as with Python's `re.match`.
                 "regex" => {
-                    patterns::compile_pattern(target, false, false)?.is_match(&key).unwrap_or(false)
+                    let flags = Flags { ignorecase: false, multiline: false, dotall: false };
+                    Pattern::at_start(target, flags).map_err(template_error)?.found(&key)
                 }
                 _ => key == *target,
             };
@@ -149,46 +158,81 @@ impl KeyMatcher {
     }
 }
 
-fn replace_keys(value: &Value, call: &Call) -> Result<Value, Error> {
-    let mut pairs = Vec::new();
-    for pair in list_of(&call.required_data(0, "target")?)? {
-        let part = |name: &str| {
-            pair.get(name)
-                .map(Value::to_string)
-                .ok_or_else(|| template_error(format!("replace_keys needs `{name}` in {pair}")))
-        };
-        pairs.push((part("before")?, part("after")?));
+/// The `before` and `after` pairs of `replace_keys`.
+struct KeyReplacements(Vec<(KeyMatcher, String)>);
+
+impl KeyReplacements {
+    fn from_call(call: &Call) -> Result<KeyReplacements, Error> {
+        let how = call.text(1, "matching_parameter")?.unwrap_or_else(|| "equality".into());
+        let mut pairs = Vec::new();
+        for pair in list_of(&call.required_data(0, "target")?)? {
+            let part = |name: &str| {
+                pair.get(name)
+                    .map(Value::to_string)
+                    .ok_or_else(|| template_error(format!("replace_keys needs `{name}` in {pair}")))
+            };
+            let matcher = KeyMatcher { targets: vec![part("before")?], how: how.clone() };
+            pairs.push((matcher, part("after")?));
+        }
+        Ok(KeyReplacements(pairs))
     }
-    let how = call.text(1, "matching_parameter")?.unwrap_or_else(|| "equality".into());
-    fn rename_keys(value: &Value, pairs: &[(String, String)], how: &str) -> Result<Value, Error> {
+
+    /// Returns the replacement of the first pair that matches the key, or else the key itself.
+    fn new_key(&self, key: &Value) -> Result<Value, Error> {
+        for (before, after) in &self.0 {
+            if before.matches_key(key)? {
+                return Ok(Value::str(after));
+            }
+        }
+        Ok(key.clone())
+    }
+
+    /// Returns the value with its keys replaced, at any depth.
+    fn replace_keys(&self, value: &Value) -> Result<Value, Error> {
         match value {
             Value::List(items) => {
-                Ok(Value::list(items.iter().map(|v| rename_keys(v, pairs, how)).collect::<Result<
-                    Vec<_>,
-                    _,
-                >>(
-                )?))
+                let replaced = items.iter().map(|item| self.replace_keys(item));
+                Ok(Value::list(replaced.collect::<Result<Vec<_>, _>>()?))
             }
             Value::Map(map) => {
                 let mut out = Map::default();
                 for (key, item) in map.iter() {
-                    let mut name = key.clone();
-                    for (before, after) in pairs {
-                        let chooser =
-                            KeyMatcher { targets: vec![before.clone()], how: how.to_owned() };
-                        if chooser.matches_key(key)? {
-                            name = Value::str(after);
-                            break;
-                        }
-                    }
-                    out.insert(name, rename_keys(item, pairs, how)?);
+                    out.insert(self.new_key(key)?, self.replace_keys(item)?);
                 }
                 Ok(Value::from(out))
             }
             other => Ok(other.clone()),
         }
     }
-    rename_keys(value, &pairs, &how)
+}
+
+/// Applies `new_key` to the top-level keys of each dictionary in a list, as the filters of
+/// `community.general` do. An entry is dropped if `new_key` returns `None`.
+fn map_top_level_keys(
+    value: &Value,
+    new_key: impl Fn(&Value) -> Result<Option<Value>, Error>,
+) -> Result<Value, Error> {
+    let wrong_type = |wanted: &str, found: &Value| {
+        template_error(format!("the input must be {wanted}, not {}", found.python_type()))
+    };
+    let mut mapped = Vec::new();
+    for item in value.as_list().ok_or_else(|| wrong_type("a list", value))? {
+        let map = item.as_map().ok_or_else(|| wrong_type("a list of dictionaries", item))?;
+        let mut out = Map::default();
+        for (key, inner) in map.iter() {
+            if let Some(key) = new_key(key)? {
+                out.insert(key, inner.clone());
+            }
+        }
+        mapped.push(Value::from(out));
+    }
+    Ok(Value::list(mapped))
+}
+
+/// Implements `keep_keys` (`keep` is true) and `remove_keys` of `community.general`.
+fn select_top_level_keys(value: &Value, call: &Call, keep: bool) -> Result<Value, Error> {
+    let matcher = KeyMatcher::from_call(call)?;
+    map_top_level_keys(value, |key| Ok((matcher.matches_key(key)? == keep).then(|| key.clone())))
 }
 
 /// Collects every leaf value, keyed by its path.

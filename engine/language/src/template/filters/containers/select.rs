@@ -190,9 +190,8 @@ fn map(state: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
             .collect::<Result<Vec<_>, _>>()
             .map(list);
     }
-    let name = plugins::current_name(Kind::Filter, name, native);
-    let name = name.rsplit('.').next().unwrap_or(&name);
-    let changed = items.into_iter().map(|item| state.apply_filter(name, &call.apply_to(item, 1)));
+    let name = plugins::builtin_name(Kind::Filter, name, native).unwrap_or_else(|| name.into());
+    let changed = items.into_iter().map(|item| state.apply_filter(&name, &call.apply_to(item, 1)));
     changed.collect::<Result<Vec<_>, _>>().map(list)
 }
 
@@ -244,11 +243,9 @@ fn select_items(
                 plugins::call(Kind::Test, name, &call.with_input(looked_at, skip + 1))?.is_true()
             }
             Some(name) => {
-                let name = plugins::current_name(Kind::Test, name, native);
-                state.perform_test(
-                    name.rsplit('.').next().unwrap_or(&name),
-                    &call.apply_to(looked_at, skip + 1),
-                )?
+                let name =
+                    plugins::builtin_name(Kind::Test, name, native).unwrap_or_else(|| name.into());
+                state.perform_test(&name, &call.apply_to(looked_at, skip + 1))?
             }
         };
         if holds == wanted {

@@ -28,6 +28,8 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
 pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[
     ("to_yaml", |_, c| yaml_text(c, 2, None)),
     ("to_nice_yaml", |_, c| yaml_text(c, c.int(0, "indent")?.unwrap_or(4), Some(false))),
+    ("community.general.to_yaml", |_, c| general_yaml_text(c, None)),
+    ("community.general.to_nice_yaml", |_, c| general_yaml_text(c, Some(false))),
 ];
 
 /// The keyword arguments of PyYAML's dumper.
@@ -83,6 +85,17 @@ fn yaml_text(call: &Call, indent: i64, flow_style: Option<bool>) -> Result<Jinja
         shared: yaml_aliases::share_repeated(&call.value, &mut value),
     };
     Ok(JinjaValue::from(layout.text(&value)))
+}
+
+/// Implements the filters of `community.general`, which indent by two and have
+/// `redact_sensitive_values` instead of `vault_behavior`.
+fn general_yaml_text(call: &Call, flow_style: Option<bool>) -> Result<JinjaValue, Error> {
+    const REDACT: &str = "redact_sensitive_values";
+    let mut named: Vec<_> = call.named.iter().filter(|(name, _)| name != REDACT).cloned().collect();
+    if flag(call, REDACT, false)? {
+        named.insert(0, ("vault_behavior".to_owned(), JinjaValue::from("redact")));
+    }
+    yaml_text(&Call { value: call.value.clone(), positions: Vec::new(), named }, 2, flow_style)
 }
 
 fn version(call: &Call) -> Result<Option<VersionDirective>, Error> {
