@@ -5,6 +5,7 @@ use host::traits::ModuleTraits;
 use protocol::arguments::FromValue;
 use protocol::hash_map::HashMap;
 use protocol::value::{Map, Value};
+use std::borrow::Cow;
 use std::sync::OnceLock;
 
 /// Declares `MODULES` and `TRAITS` from the paths of the modules' files.
@@ -221,22 +222,39 @@ register! {
     system::packages::sources::zypper_repository,
 }
 
-/// The namespaces between whose collections modules have moved, keeping their names.
-const ANSIBLE_NAMESPACES: &[&str] = &["ansible", "community"];
+/// The collections that took over Ansible's modules when it was split, and that redirect to them.
+/// Each qualifies the short name of any built-in module.
+const UMBRELLA_COLLECTIONS: &[&str] =
+    &["ansible.builtin", "ansible.legacy", "ansible.posix", "community.general"];
+
+/// Collections that were renamed: the name in the modules' declarations, and the other name.
+const RENAMED_COLLECTIONS: &[(&str, &str)] =
+    &[("community.mysql", "ansible.mysql"), ("kubernetes.core", "community.kubernetes")];
 
 /// Returns the module with this short or fully qualified name (`file`, `ansible.builtin.file`,
-/// `systemd_service`). A module in a third-party collection is a different module, even if it has
-/// the same short name.
+/// `systemd_service`). A module in another collection is a different module, even if it has the
+/// same short name.
 pub fn find(name: &str) -> Option<&'static Module> {
-    let short = name.rsplit('.').next().unwrap_or(name);
-    let space = name.split_once('.').map(|(space, _)| space);
-    let is_in_namespace = |m: &&Module| {
-        space.is_none_or(|space| {
-            ANSIBLE_NAMESPACES.contains(&space) || m.collection.split('.').next() == Some(space)
-        })
+    let Some((collection, short)) = name.rsplit_once('.') else {
+        return by_name().get(name)?.first().copied();
     };
-    let mut named = by_name().get(short)?.iter().copied();
-    named.find(is_in_namespace)
+    by_name().get(short)?.iter().copied().find(|module| {
+        module.collection == collection
+            || UMBRELLA_COLLECTIONS.contains(&collection)
+            || RENAMED_COLLECTIONS.contains(&(module.collection, collection))
+            // This project's own modules have a namespace, but no collection name.
+            || collection.split('.').next() == Some(module.collection)
+    })
+}
+
+/// Returns the shortest name for which [`find`] returns this module. It is fully qualified only if
+/// the short name means another module.
+pub fn unambiguous_name(module: &Module) -> Cow<'static, str> {
+    if find(module.name).is_some_and(|first| first.collection != module.collection) {
+        Cow::Owned(format!("{}.{}", module.collection, module.name))
+    } else {
+        Cow::Borrowed(module.name)
+    }
 }
 
 /// Returns the traits of the module with this short name or alias. Any other name has no traits,
@@ -313,7 +331,15 @@ fn by_name() -> &'static Names {
 
 #[cfg(test)]
 mod tests {
-    use super::find;
+    use super::{MODULES, find, unambiguous_name};
+
+    #[test]
+    fn a_request_names_the_module_that_the_task_called() {
+        for module in MODULES {
+            let found = find(&unambiguous_name(module)).map(|found| (found.collection, found.name));
+            assert_eq!(found, Some((module.collection, module.name)));
+        }
+    }
 
     #[test]
     fn modules_of_other_collections_are_distinct() {
@@ -324,6 +350,12 @@ mod tests {
             ("debops.debops.dpkg_divert", true),
             ("debops.debops.file", false),
             ("me.mine.file", false),
+            ("community.routeros.command", false),
+            ("community.hrobot.firewall", false),
+            ("ansible.windows.setup", false),
+            ("ansible.mysql.mysql_db", true),
+            ("community.kubernetes.k8s", true),
+            ("engine.builtin.firewall", true),
         ] {
             assert_eq!(find(name).is_some(), found, "{name}");
         }

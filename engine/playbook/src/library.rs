@@ -1,6 +1,8 @@
 //! Finds external modules: in `library` directories, in collections, and in an installed
 //! ansible-core.
 
+pub(crate) mod namesakes;
+pub mod originals;
 pub mod routes;
 pub mod search;
 
@@ -46,6 +48,9 @@ pub fn find_among(
     }
     if let Some(short) = name.strip_prefix(LIBRARY_OVERRIDE_PREFIX) {
         return loaded_module_dirs().iter().find_map(|folder| find_module_file(folder, short));
+    }
+    if let Some(original) = originals::marked_name(name) {
+        return originals::find(original, near);
     }
     let builtin =
         name.strip_prefix("ansible.builtin.").or_else(|| name.strip_prefix("ansible.legacy."));
@@ -108,8 +113,8 @@ static MODULE_FILE_NAMES: Mutex<BTreeMap<usize, Arc<BTreeSet<String>>>> =
     Mutex::new(BTreeMap::new());
 
 /// Returns the task with its module name resolved: to a user's module or action plugin that
-/// overrides a built-in one (never for `ansible.builtin.NAME`), or to where a collection redirects
-/// it.
+/// overrides a built-in one (never for `ansible.builtin.NAME`), to the installed original of a
+/// built-in module that lacks one of the task's arguments, or to where a collection redirects it.
 pub fn resolve_task(task: &Arc<Task>) -> Arc<Task> {
     resolve_task_among(task, &global_collections())
 }
@@ -122,7 +127,11 @@ pub fn resolve_task_among(task: &Arc<Task>, collections: &[String]) -> Arc<Task>
             .filter(|_| !known_module(module) && find(module, &[], &task.path).is_none())?;
         Some(routes::resolve_name(&full, &task.path).ok()?.module.name)
     };
-    let Some(module) = override_name(module, collections).or_else(elsewhere) else {
+    let resolved = override_name(module, collections)
+        .or_else(|| namesakes::module_name(module, &task.path, collections))
+        .or_else(|| originals::fallback_name(task))
+        .or_else(elsewhere);
+    let Some(module) = resolved else {
         return task.clone();
     };
     let mut resolved_task = Task::clone(task);
@@ -168,11 +177,11 @@ fn override_name(name: &str, collections: &[String]) -> Option<String> {
     .then(|| format!("{LIBRARY_OVERRIDE_PREFIX}{short}"))
 }
 
-/// Returns a module's name without the `library.` or `action.` prefix that marks an override.
+/// Returns a module's name without the prefix that marks an override or a fallback.
 pub fn plain_name(name: &str) -> &str {
     name.strip_prefix(LIBRARY_OVERRIDE_PREFIX)
         .or_else(|| name.strip_prefix(ACTION_OVERRIDE_PREFIX))
-        .unwrap_or(name)
+        .unwrap_or_else(|| originals::unmarked_name(name))
 }
 
 /// Collections that every play in the process searches.
@@ -218,14 +227,18 @@ pub fn collection_of(file: &Path) -> Option<(String, String)> {
 
 /// Returns the collections that short names of modules, actions and groups are looked up in, in
 /// order: those of the nearest `collections` keyword, then those of the whole process.
-/// `ansible.builtin` needs no entry.
+/// `ansible.builtin` is listed only if it takes precedence over another collection.
 pub fn searched_collections(keyword: Option<&Node>) -> Vec<String> {
     let mut all = valid_collection_names(keyword);
     all.extend(global_collections());
+    while all.last().is_some_and(|last| last == "ansible.builtin") {
+        all.pop();
+    }
     all
 }
 
-/// Returns the valid names in a `collections` keyword, except those in the `ansible` namespace.
+/// Returns the valid names in a `collections` keyword. Of the `ansible` namespace, only
+/// `ansible.builtin` is kept.
 fn valid_collection_names(keyword: Option<&Node>) -> Vec<String> {
     let one = keyword.filter(|node| node.as_str().is_some());
     let names = keyword
@@ -235,7 +248,8 @@ fn valid_collection_names(keyword: Option<&Node>) -> Vec<String> {
         .chain(one)
         .filter_map(Node::as_str);
     names
-        .filter(|name| name.split('.').count() == 2 && !name.starts_with("ansible."))
+        .filter(|name| name.split('.').count() == 2)
+        .filter(|name| *name == "ansible.builtin" || !name.starts_with("ansible."))
         .map(str::to_owned)
         .collect()
 }
@@ -326,6 +340,9 @@ pub fn action(name: &str) -> Option<Plugin> {
 /// Finds the Python action plugin for a task's module name as `action` does, also searching
 /// `collections` for a short name.
 pub fn action_among(name: &str, collections: &[String]) -> Option<Plugin> {
+    if originals::marked_name(name).is_some() {
+        return None;
+    }
     let name = name.strip_prefix(ACTION_OVERRIDE_PREFIX).unwrap_or(name);
     // An installed Ansible never overrides a built-in action.
     let native = known_module(name);

@@ -136,6 +136,22 @@ impl Loader {
         role::find(&self.files, &self.roles_path, name, playbook_dir, near)
     }
 
+    /// Finds and reads a role as [`Loader::role`] does, first searching `collections` for a short
+    /// name.
+    ///
+    /// # Errors
+    /// If the role is not found, or if its files have errors.
+    pub fn role_among(
+        &self,
+        name: &str,
+        playbook_dir: &Path,
+        near: Option<&Path>,
+        collections: &[String],
+    ) -> Result<Arc<Role>> {
+        let qualified = role::qualified_name(name, playbook_dir, near, collections);
+        self.role(qualified.as_deref().unwrap_or(name), playbook_dir, near)
+    }
+
     /// Returns true if `text` occurs verbatim in any file read so far.
     pub fn has_read(&self, text: &str) -> bool {
         self.files.any_file_contains(text)

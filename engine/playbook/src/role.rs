@@ -2,6 +2,7 @@
 
 use super::files::{Files, sorted_entry_names};
 use super::keywords::{Owner, kind};
+use super::library::namesakes::{bundled_collection_dir, listed_collection_dirs};
 use super::reader::Reader;
 use super::{Item, RoleUse, Table, Vars, library};
 use galaxy::requirements::{Kind, how_to_install};
@@ -297,6 +298,24 @@ fn variable_files_under(folder: &Path) -> Vec<PathBuf> {
     files
 }
 
+/// Returns the fully qualified name of a role in the first of `collections` that has it.
+pub(super) fn qualified_name(
+    short: &str,
+    playbook_dir: &Path,
+    near: Option<&Path>,
+    collections: &[String],
+) -> Option<String> {
+    if short.is_empty() || short.contains(['/', '.']) {
+        return None;
+    }
+    let has_role = |collection: &&String| {
+        let bases = near.into_iter().chain([playbook_dir]);
+        let mut folders = bases.flat_map(|base| listed_collection_dirs(collection, base));
+        folders.any(|folder| folder.join("roles").join(short).is_dir())
+    };
+    collections.iter().find(has_role).map(|collection| format!("{collection}.{short}"))
+}
+
 /// Finds and reads a role.
 pub(super) fn find(
     files: &Arc<Files>,
@@ -309,7 +328,9 @@ pub(super) fn find(
     let in_collection = collection_role_paths(name, playbook_dir, near);
     let plain = folders.iter().map(|folder| folder.join(expand_home(name)));
     let candidates = in_collection.iter().cloned().chain(plain).chain([expand_home(name)]);
-    let Some(path) = candidates.into_iter().find(|path| path.is_dir()) else {
+    let nearby = candidates.into_iter().find(|path| path.is_dir());
+    let is_bundled = nearby.is_none();
+    let Some(path) = nearby.or_else(|| bundled_role_path(name)) else {
         let error = role_not_found_error(name, &folders);
         let playbook = playbook_dir.join("playbook");
         let install_hint = library::how_to_install_collection(name, &playbook)
@@ -320,7 +341,7 @@ pub(super) fn find(
         return Ok(role);
     }
     let folder_name = path.file_name().map(|name| name.to_string_lossy().into_owned());
-    let shown = if in_collection.contains(&path) {
+    let shown = if is_bundled || in_collection.contains(&path) {
         name.to_string()
     } else {
         folder_name.unwrap_or_else(|| name.to_string())
@@ -364,21 +385,28 @@ fn role_search_dirs(
     once
 }
 
+/// Splits `namespace.collection.role` into the collection's name and the role's path within it.
+fn split_role_name(name: &str) -> Option<(String, PathBuf)> {
+    let mut parts = name.splitn(3, '.');
+    let (namespace, collection, role) = (parts.next()?, parts.next()?, parts.next()?);
+    if name.contains('/') || [namespace, collection, role].contains(&"") {
+        return None;
+    }
+    Some((format!("{namespace}.{collection}"), Path::new("roles").join(role.replace('.', "/"))))
+}
+
 /// Returns the candidate paths for a collection's role (`namespace.collection.role`).
 fn collection_role_paths(name: &str, playbook_dir: &Path, near: Option<&Path>) -> Vec<PathBuf> {
-    let mut parts = name.splitn(3, '.');
-    let (Some(namespace), Some(collection), Some(role)) =
-        (parts.next(), parts.next(), parts.next())
-    else {
-        return Vec::new();
-    };
-    if name.contains('/') || [namespace, collection, role].contains(&"") {
-        return Vec::new();
-    }
-    let collection = format!("{namespace}.{collection}");
+    let Some((collection, role)) = split_role_name(name) else { return Vec::new() };
     let from = |near: &Path| library::collection_folders(&collection, near);
     let folders = near.map(from).unwrap_or_default().into_iter().chain(from(playbook_dir));
-    folders.map(|folder| folder.join("roles").join(role.replace('.', "/"))).collect()
+    folders.map(|folder| folder.join(&role)).collect()
+}
+
+/// Returns the directory of a role in a collection that is installed with the `ansible` package.
+fn bundled_role_path(name: &str) -> Option<PathBuf> {
+    let (collection, role) = split_role_name(name)?;
+    Some(bundled_collection_dir(&collection)?.join(role)).filter(|path| path.is_dir())
 }
 
 /// Expands a leading `~/` in a path.

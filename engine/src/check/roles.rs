@@ -8,7 +8,7 @@ use super::walk::{
 use language::diagnostic::{Diagnostic, Result};
 use language::source::Place;
 use language::yaml::{Data, Node};
-use playbook::{Role, RoleUse, Task};
+use playbook::{Role, RoleUse, Task, library};
 use run::graph::check::has_template;
 use std::collections::HashSet;
 use std::path::Path;
@@ -171,9 +171,10 @@ impl Walk<'_> {
             self.warn_not_checked("role", name);
         }
         let near = search_path.role.as_ref().map(|role| parent_directory(&role.path));
+        let collections = library::searched_collections(search_path.collections.as_ref());
         let mut roles = Vec::new();
         for text in &resolved.names {
-            match self.loader.role(text, &play_scope.dir, near.as_deref()) {
+            match self.loader.role_among(text, &play_scope.dir, near.as_deref(), &collections) {
                 Ok(role) => roles.push(role),
                 Err(error) if is_template => {
                     self.report_missing(error.at(name.place()), name, task, search_path, play_scope)

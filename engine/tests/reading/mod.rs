@@ -5,6 +5,7 @@ mod before_2_19;
 mod check;
 mod check_files;
 mod clouds;
+mod collection_names;
 mod config_file;
 mod explain;
 mod language;

@@ -37,10 +37,11 @@ pub fn short_name(name: &str) -> &str {
     // A module from another collection, or a user's action plugin, is distinct from the built-in
     // module of the same name.
     let collection = |name: &str| registry::find(name).map(|module| module.collection);
-    let own = collection(short);
-    let other = own.is_some() && own != collection(name)
-        || name.starts_with(library::ACTION_OVERRIDE_PREFIX);
-    if other { name } else { short }
+    let is_namesake = match collection(short) {
+        Some(own) => collection(name) != Some(own),
+        None => CONTROLLER_ACTIONS.contains(&short) && controller_action(name).is_none(),
+    };
+    if is_namesake || name.starts_with(library::ACTION_OVERRIDE_PREFIX) { name } else { short }
 }
 
 /// Returns the controller action with this name, which may be short or prefixed with

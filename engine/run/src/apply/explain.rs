@@ -63,7 +63,9 @@ impl Run {
             let (_, name) =
                 task.action.args.iter().find(|(key, _)| key == "name" || key == "role")?;
             let near = step.context.role.as_ref().and_then(|role| role.role.path.parent());
-            let role = self.compiler.loader.role(name.as_str()?, dir, near).ok()?;
+            let collections = step.context.collections();
+            let role =
+                self.compiler.loader.role_among(name.as_str()?, dir, near, &collections).ok()?;
             role.argument_specs.clone()
         };
         let specs = specs();

@@ -27,6 +27,7 @@ use contract::module::Effects;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::template::{Binding, Scope};
 use language::vault::REDACTED;
+use modules::registry::unambiguous_name;
 use plan::event::Status;
 use playbook::short_name;
 use protocol::arguments::FromValue;
@@ -151,15 +152,14 @@ pub(crate) async fn on_host(
     } else {
         target(ctx, scope)?
     };
-    let traits = modules::registry::traits(known.name);
+    let (name, traits) = (unambiguous_name(known), modules::registry::traits(known.name));
     if traits.plan_has_side_effects && must_not_execute() {
         return Ok(ActionResult::unknown(NOT_IN_CHECK_MODE));
     }
     let job = background::async_settings(ctx, scope)?;
     if let Some(async_options) = job.filter(|_| ctx.run.live && ctx.targeted_resources().is_none())
     {
-        return Box::pin(background::run(ctx, scope, &target, known.name, args, async_options))
-            .await;
+        return Box::pin(background::run(ctx, scope, &target, &name, args, async_options)).await;
     }
     // `creates` and `removes` depend only on files, so even a plan can determine whether the
     // command would run.
@@ -171,7 +171,7 @@ pub(crate) async fn on_host(
     args.extend(gaps.map(|what| (PLACEHOLDERS_ARGUMENT.into(), what)));
     args.extend(redacted_content.map(|text| (REDACTED_CONTENT_ARGUMENT.into(), text)));
     let asked = packages::names(&args);
-    let mut response = send(ctx, scope, &target, known.name, args)
+    let mut response = send(ctx, scope, &target, &name, args)
         .await
         .map_err(|error| not_in_inventory(ctx, &target, error))?;
     packages::mark_dependencies(&mut response.changes, &asked);
@@ -243,7 +243,7 @@ pub(crate) async fn on_target(
     if let Err(error) = (known.check)(&args) {
         return Ok(ActionResult::task_error(&at_argument(ctx, error)));
     }
-    let response = send(ctx, scope, target, known.name, args).await?;
+    let response = send(ctx, scope, target, &unambiguous_name(known), args).await?;
     if ctx.targeted_resources().is_some() {
         return Ok(ctx.selected_result(response, target));
     }
@@ -301,7 +301,11 @@ pub(crate) async fn leave_open(ctx: &TaskContext<'_>, scope: &HostScope, args: &
         let _ = match known.zip(args) {
             Some((known, args)) => {
                 let args = args.into_iter().map(|(name, value)| (name, value.revealed())).collect();
-                let request = Request { module: known.name.to_owned(), args, ..Request::default() };
+                let request = Request {
+                    module: unambiguous_name(known).into_owned(),
+                    args,
+                    ..Request::default()
+                };
                 ctx.run.remotes.may_run(connection, user, Box::new(request), what).await
             }
             None => ctx.run.remotes.mark_content_unknown(connection, user, path, what).await,

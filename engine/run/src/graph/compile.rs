@@ -130,7 +130,7 @@ impl Compiler {
         // Role variables are visible to the whole play, so load them before the first task.
         let mut roles = Vec::new();
         for role in &written.roles {
-            unfold.resolve_role(role, &context, None, false, &mut roles)?;
+            unfold.resolve_role(role, &context, None, None, &mut roles)?;
         }
         let of_roles = take(&mut unfold.out.handlers);
         unfold.items(&written.pre_tasks, &context)?;

@@ -245,7 +245,7 @@ pub(crate) fn resolve_include(
                 .run
                 .compiler
                 .loader
-                .role(&call.name, &ctx.batch.instance.dir, near)
+                .role_among(&call.name, &ctx.batch.instance.dir, near, &context.collections())
                 .map_err(|e| e.at(&call.place))?;
             let tasks = role.tasks(&call.tasks_from).map_err(LoadError::from_parser)?;
             role.handlers(&call.handlers_from).map_err(LoadError::from_parser)?;

@@ -6,7 +6,7 @@ use crate::vars::{RoleInstance, RoleRun};
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::{read, write};
 use language::source::Place;
-use playbook::{RoleUse, Table, Task};
+use playbook::{Role, RoleUse, Table, Task, library};
 use protocol::arguments::FromValue;
 use std::sync::{Arc, RwLock};
 
@@ -94,9 +94,28 @@ impl PlayExpander<'_> {
         name: &str,
         context: &Context,
         place: &Place,
-    ) -> Result<Arc<playbook::Role>> {
+    ) -> Result<Arc<Role>> {
         let near = context.role.as_ref().and_then(|r| r.role.path.parent());
-        self.compiler.loader.role(name, &self.play.dir, near).map_err(|e| e.at(place).into())
+        let role =
+            self.compiler.loader.role_among(name, &self.play.dir, near, &context.collections());
+        role.map_err(|e| e.at(place).into())
+    }
+
+    /// Loads a dependency of the role `owner`, searching the owner's collections and the roles
+    /// next to it. If it is not found there, searches as `context` does.
+    fn load_dependency(
+        &self,
+        name: &str,
+        owner: &Role,
+        context: &Context,
+        place: &Place,
+    ) -> Result<Arc<Role>> {
+        let collections = library::searched_collections(owner.collections.as_ref());
+        let near = owner.path.parent();
+        match self.compiler.loader.role_among(name, &self.play.dir, near, &collections) {
+            Ok(role) => Ok(role),
+            Err(error) => self.load_role(name, context, place).map_err(|_| error.at(place).into()),
+        }
     }
 
     /// Expands an imported or included role into steps: its dependencies, the check of its
@@ -109,7 +128,7 @@ impl PlayExpander<'_> {
         let role = self.load_role(&call.name, context, &call.place)?;
         let mut before = Vec::new();
         for dependency in &role.dependencies {
-            self.resolve_role(dependency, context, context.role.clone(), true, &mut before)?;
+            self.resolve_role(dependency, context, context.role.clone(), Some(&role), &mut before)?;
         }
         let before_roles = before.iter().map(|(instance, _)| instance.role.clone()).collect();
         for (instance, context) in before {
@@ -177,13 +196,13 @@ impl PlayExpander<'_> {
 
     /// Loads a role listed in `roles:` or as a dependency, and appends it to `into` after its own
     /// dependencies. Each role runs once, unless its parameters or keywords differ or it allows
-    /// duplicates.
+    /// duplicates. `owner` is the role that has it as a dependency.
     pub(super) fn resolve_role(
         &mut self,
         used: &RoleUse,
         outer: &Context,
         parent: Option<Arc<RoleInstance>>,
-        dependency: bool,
+        owner: Option<&Role>,
         into: &mut Vec<(Arc<RoleInstance>, Context)>,
     ) -> Result<()> {
         self.depth += 1;
@@ -192,7 +211,11 @@ impl PlayExpander<'_> {
             return Err(recursion_error(&name).at(&used.place).into());
         }
         let near = Context { role: parent.clone(), ..outer.clone() };
-        let role = self.load_role(&name, &near, used.name.place())?;
+        let role = match owner {
+            Some(owner) => self.load_dependency(&name, owner, &near, used.name.place())?,
+            None => self.load_role(&name, &near, used.name.place())?,
+        };
+        let dependency = owner.is_some();
         let mut context = self.inherit(outer, &used.keywords)?;
         let mut instance = RoleInstance {
             name,
@@ -215,7 +238,7 @@ impl PlayExpander<'_> {
         }
         let instance = Arc::new(instance);
         for dependency in &role.dependencies {
-            self.resolve_role(dependency, &context, Some(instance.clone()), true, into)?;
+            self.resolve_role(dependency, &context, Some(instance.clone()), Some(&role), into)?;
         }
         if let Some(parent) = instance.parent.as_ref().filter(|_| dependency) {
             parent.depends_on(&role);

@@ -173,7 +173,7 @@ impl IncludeSearch<'_> {
 
     fn role(&mut self, name: &str, tasks_from: &str, context: &Context, play: &PlayInstance) {
         let near = context.role.as_ref().and_then(|instance| instance.role.path.parent());
-        let Ok(role) = self.loader.role(name, &play.dir, near) else {
+        let Ok(role) = self.loader.role_among(name, &play.dir, near, &context.collections()) else {
             self.is_complete = false;
             return;
         };

@@ -7,6 +7,7 @@ use indexmap::IndexMap;
 use language::diagnostic::Result;
 use language::template::{Binding, Scope};
 use playbook::in_group_among;
+use playbook::library::originals::unmarked_name;
 use playbook::library::plain_name;
 use playbook::library::routes::is_same;
 use playbook::{known_module, short_name};
@@ -101,6 +102,7 @@ fn defaults_apply_to(name: &str, called: &str, near: &Path) -> bool {
 /// Returns a module's `module_defaults`. Entries under its own name override those under its
 /// groups, and inner entries override outer ones. An empty dictionary clears the outer entries.
 pub(crate) fn defaults(ctx: &TaskContext<'_>, scope: &HostScope, called: &str) -> Result<Map> {
+    let called = unmarked_name(called);
     let (mut of_groups, mut own) = (IndexMap::<&str, Map>::new(), Map::default());
     let collections = ctx.inherited.collections();
     let nodes = ctx.inherited.others.get("module_defaults").into_iter().flatten();

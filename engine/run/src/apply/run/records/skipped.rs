@@ -81,7 +81,8 @@ fn describe(task: &Task, name: &str, place: &str) -> SkippedTask {
     let mut skipped = SkippedTask::default();
     (skipped.name, skipped.is_named, skipped.place) =
         (name.to_owned(), task.name.is_some(), place.to_owned());
-    skipped.module = modules::registry::find(module).map(|module| module.name.to_owned());
+    skipped.module = modules::registry::find(module)
+        .map(|module| modules::registry::unambiguous_name(module).into_owned());
     skipped.target = argument(task, &["path", "dest", "name"])
         .map(wildcard)
         .filter(is_specific)

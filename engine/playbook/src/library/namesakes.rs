@@ -1,0 +1,52 @@
+//! Resolves short names through the `collections` keyword, which takes precedence over built-in
+//! modules and over the roles path.
+
+use super::{NON_OVERRIDABLE_ACTIONS, collection_folders, installed};
+use crate::actions::known_module;
+use modules::registry;
+use std::path::{Path, PathBuf};
+
+/// Returns the fully qualified name of a module that one of `collections` has under the same short
+/// name as a built-in module.
+pub(super) fn module_name(short: &str, near: &Path, collections: &[String]) -> Option<String> {
+    if collections.is_empty()
+        || short.contains('.')
+        || NON_OVERRIDABLE_ACTIONS.contains(&short)
+        || !known_module(short)
+    {
+        return None;
+    }
+    let own = registry::find(short).map_or("ansible.builtin", |module| module.collection);
+    for collection in collections.iter().take_while(|collection| *collection != own) {
+        let name = format!("{collection}.{short}");
+        let has_file =
+            |folder: &PathBuf| folder.join(format!("plugins/modules/{short}.py")).is_file();
+        match registry::find(&name) {
+            Some(module) if module.collection == collection.as_str() => return Some(name),
+            None if listed_collection_dirs(collection, near).iter().any(has_file) => {
+                return Some(name);
+            }
+            _ => {}
+        }
+    }
+    None
+}
+
+/// Returns the directories of a collection that a `collections` keyword lists.
+pub(crate) fn listed_collection_dirs(collection: &str, near: &Path) -> Vec<PathBuf> {
+    let mut folders = collection_folders(collection, near);
+    folders.retain(|folder| folder.is_dir());
+    // Locating Ansible starts Python. That is not worthwhile for the collections of built-in
+    // modules, which have neither roles nor namesakes.
+    let is_built_in = || registry::MODULES.iter().any(|module| module.collection == collection);
+    if folders.is_empty() && !is_built_in() {
+        folders.extend(bundled_collection_dir(collection));
+    }
+    folders
+}
+
+/// Returns the directory of a collection that is installed with the `ansible` package.
+pub(crate) fn bundled_collection_dir(collection: &str) -> Option<PathBuf> {
+    let root = installed()?.package.parent()?.join("ansible_collections");
+    Some(root.join(collection.replace('.', "/"))).filter(|folder| folder.is_dir())
+}

@@ -1,0 +1,106 @@
+//! Falls back to the Python original of a built-in module, if a task uses an argument or choice
+//! that only the original has.
+
+use super::{find_among, installed};
+use crate::Task;
+use crate::actions::{controller_action, short_name};
+use language::source::Source;
+use language::yaml::{self, Node};
+use modules::registry;
+use protocol::arguments::{Argument, check_choices};
+use protocol::value::{Map, Value};
+use std::path::{Path, PathBuf};
+
+/// The prefix of a module name that means the installed original. A fully qualified name follows.
+pub(super) const PREFIX: &str = "original.";
+
+/// Returns a module's name without the prefix that marks a fallback to the original.
+pub fn unmarked_name(name: &str) -> &str {
+    marked_name(name).unwrap_or(name)
+}
+
+/// Returns the fully qualified name after the prefix, if `name` marks a fallback to the original.
+pub(super) fn marked_name(name: &str) -> Option<&str> {
+    name.strip_prefix(PREFIX).filter(|rest| rest.matches('.').count() == 2)
+}
+
+/// Returns the marked name of the original, if the built-in module would reject the task's
+/// arguments and the installed original documents all those that it rejects.
+pub(super) fn fallback_name(task: &Task) -> Option<String> {
+    let action = &task.action;
+    let module = registry::find(&action.module)?;
+    let declared = (module.arguments)();
+    let gaps: Vec<&(String, Node)> = action
+        .args
+        .iter()
+        .filter(|(name, value)| is_gap(module.name, declared, name, value))
+        .collect();
+    // These originals depend on an action plugin.
+    let needs_action = registry::traits(module.name).runs_partly_on_controller
+        || controller_action(short_name(&action.module)).is_some();
+    if gaps.is_empty() || needs_action || action.free_form.is_some() {
+        return None;
+    }
+    let short = action.module.rsplit('.').next()?;
+    let name = format!("{}.{short}", module.collection);
+    let documentation = documentation(&find(&name, &task.path)?)?;
+    let options = documentation.get("options")?.as_map()?;
+    let is_documented = gaps.iter().all(|(name, value)| documents(options, name, value));
+    is_documented.then(|| format!("{PREFIX}{name}"))
+}
+
+/// Finds the file of the original with this fully qualified name.
+pub(super) fn find(name: &str, near: &Path) -> Option<PathBuf> {
+    match name.strip_prefix("ansible.builtin.") {
+        Some(short) => Some(installed()?.package.join(format!("modules/{short}.py")))
+            .filter(|file| file.is_file()),
+        None => find_among(name, &[], near, &[]),
+    }
+}
+
+/// Returns true if the built-in module certainly rejects this argument or its value.
+fn is_gap(module: &str, declared: &[Argument], name: &str, value: &Node) -> bool {
+    let has_name = |argument: &&Argument| argument.name == name || argument.aliases.contains(&name);
+    let template = value.as_str().filter(|text| text.contains("{{"));
+    match declared.iter().find(has_name) {
+        // The built-in module accepts any argument whose value is omitted.
+        None => !name.contains("{{") && !template.is_some_and(|text| text.contains("omit")),
+        Some(argument) if argument.choices.is_empty() || template.is_some() => false,
+        Some(argument) => {
+            let given: Map = [(Value::str(name), value.raw())].into_iter().collect();
+            check_choices(module, &given, std::slice::from_ref(argument)).is_err()
+        }
+    }
+}
+
+/// Returns the parsed `DOCUMENTATION` of a Python module; `None` if the file has none, or has no
+/// code because an action plugin implements the module.
+fn documentation(path: &Path) -> Option<Node> {
+    let file = Source::read(path).ok()?;
+    let (_, assignment) = file.text().split_once("\nDOCUMENTATION")?;
+    let start = assignment.find(['"', '\''])?;
+    let quotes = assignment.get(start..start + 3)?;
+    let (text, code) = assignment[start + 3..].split_once(quotes)?;
+    if !file.text().contains("module_utils") || !code.contains("__main__") {
+        return None;
+    }
+    yaml::parse(&Source::new(path, text)).ok()?.nodes.into_iter().next()
+}
+
+/// Returns true if the documented `options` have this argument and allow its value.
+fn documents(options: &[(Node, Node)], name: &str, value: &Node) -> bool {
+    let is_template = value.as_str().is_some_and(|text| text.contains("{{"));
+    options.iter().any(|(key, option)| {
+        let aliases = option.get("aliases").and_then(Node::as_list).unwrap_or_default();
+        let has_name = std::iter::once(key).chain(aliases).any(|key| key.as_str() == Some(name));
+        let Some(choices) = option.get("choices") else { return has_name };
+        // Choices are a list, or a dictionary with a description of each.
+        let described = choices.as_map().unwrap_or_default().iter().map(|(choice, _)| choice);
+        let mut choices = choices.as_list().unwrap_or_default().iter().chain(described);
+        let given = value.raw().to_string();
+        has_name
+            && (is_template
+                || value.as_list().is_some()
+                || choices.any(|choice| choice.raw().to_string() == given))
+    })
+}
