@@ -2,7 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use crate::support::galaxy::{Galaxy, Site, role_archive, write};
+use crate::support::galaxy::{Galaxy, IMPORT_ID, Site, role_archive, write};
 use crate::support::launcher;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -410,6 +410,55 @@ fn repositories_archives_and_folders_are_sources_too() {
 }
 
 #[test]
+fn dependencies_may_be_in_repositories() {
+    let server = site().start();
+    let project = Project::new(&server, "collections: [{name: top, type: dir}]\n");
+    let url = repository(&project.at("repository"));
+    let about = format!(
+        "namespace: acme\nname: top\nversion: 1.0.0\ndependencies:\n  '{url}#/sets/one': 1.0.0\n  '{url}#/sets/two': origin/main\n"
+    );
+    write(&project.at("top"), &[("galaxy.yml", &about)]);
+    let assert_installed = || {
+        for (name, version) in [("one", "1.0.0"), ("two", "2.0.0"), ("base", "2.0.0")] {
+            let manifest = project.read(&format!("{COLLECTION}/{name}/MANIFEST.json"));
+            assert!(
+                manifest.contains(&format!("\"version\": \"{version}\"")),
+                "{name}: {manifest}"
+            );
+        }
+    };
+    project.install("");
+    assert_installed();
+    project.forget_installed();
+    project.install("--locked");
+    assert_installed();
+}
+
+#[test]
+fn service_accounts_log_in_with_their_secret() {
+    let mut site = site();
+    (site.token, site.client_secret) = (Some("issued".into()), Some("right".into()));
+    let server = site.start();
+    let project = Project::new(&server, "collections: [acme.base]\n");
+    let base = project.read("ansible.cfg");
+    let configure = |secret: &str| {
+        let config = format!(
+            "{base}auth_url = {}/token\nclient_id = ci\nclient_secret = {secret}\n",
+            server.url
+        );
+        std::fs::write(project.at("ansible.cfg"), config).unwrap();
+    };
+    configure("wrong");
+    let error = project.refused("");
+    assert!(error.contains("invalid_client") && error.contains("`client_secret`"), "{error}");
+    configure("right");
+    project.install("");
+    assert!(project.at(&format!("{COLLECTION}/base/MANIFEST.json")).exists());
+    let logins = server.requests().iter().filter(|request| *request == "/token").count();
+    assert_eq!(logins, 2, "one for each run");
+}
+
+#[test]
 fn local_edits_are_preserved() {
     let server = site().start();
     let project = Project::new(&server, "roles: [acme.common]\n");
@@ -522,6 +571,19 @@ fn servers_receive_builds_and_role_deletions() {
         asked.iter().any(|request| request.starts_with("/api/v1/notification_secrets/4/")),
         "{asked:?}"
     );
+}
+
+#[test]
+fn role_imports_are_followed_by_their_exact_id() {
+    let server = site().start();
+    let project = Project::new(&server, "");
+    let said = project.called("ansible-galaxy", "role import me web");
+    let expected = format!("Successfully submitted import request {IMPORT_ID}\nread\n");
+    assert_eq!((said.code, said.out), (0, expected), "{}", said.err);
+    let said = project.called("ansible-galaxy", "role import --status me web");
+    assert_eq!((said.code, said.out.as_str()), (0, "read\n"), "{}", said.err);
+    let asked = server.requests();
+    assert!(asked.iter().any(|request| request.ends_with("&order_by=-created")), "{asked:?}");
 }
 
 #[test]

@@ -173,10 +173,19 @@ pub fn git(url: &str, version: Option<&str>, folder: Option<&str>) -> Result<Che
     let name = match git(&["fetch", "--quiet", "--depth=1", "--no-tags", "--", url, wanted])? {
         Ok(_) => "FETCH_HEAD",
         Err(error_text) => {
-            let all = ["+refs/heads/*:refs/heads/*", "+refs/tags/*:refs/tags/*"];
-            git(&["fetch", "--quiet", "--", url, all[0], all[1]])?
-                .map_err(|_| refused(error_text.clone()))?;
-            wanted
+            let mut words = vec![
+                "fetch",
+                "--quiet",
+                "--",
+                url,
+                "+refs/heads/*:refs/heads/*",
+                "+refs/tags/*:refs/tags/*",
+            ];
+            // Provide the names that a clone would have, such as `origin/main`.
+            words.push("+refs/heads/*:refs/remotes/origin/*");
+            words.extend((wanted == "HEAD").then_some("+HEAD:refs/default"));
+            git(&words)?.map_err(|_| refused(error_text.clone()))?;
+            if wanted == "HEAD" { "refs/default" } else { wanted }
         }
     };
     let commit = git(&["rev-parse", "--verify", "--quiet", &format!("{name}^{{commit}}")])?;

@@ -149,25 +149,8 @@ impl Installer<'_> {
     fn collections(&self, wanted: &[Requirement]) -> Result<Vec<Package>> {
         let (on_galaxy, elsewhere): (Vec<_>, Vec<_>) =
             wanted.iter().partition(|wanted| matches!(wanted.origin, Origin::Galaxy(..)));
-        let first = self
-            .servers
-            .first()
-            .ok_or_else(|| Box::new(Diagnostic::input("no galaxy server is configured")))?;
-        let fetched = parallel_map(&elsewhere, |wanted| {
-            if let Some(mut locked) = self.locked_with_dependencies(wanted) {
-                // Keep only the packages from this source. Their dependencies are resolved below.
-                let (how, source) = lock::origin(wanted);
-                locked.retain(|package| {
-                    package.locked.how == how
-                        && package.locked.source == host::clients::http::without_password(&source)
-                });
-                return Ok(locked);
-            }
-            self.report_fetching(&wanted.origin, &wanted.shown());
-            direct(wanted, None, first).map_err(|error| add_requirement_context(*error, wanted))
-        });
-        let mut packages: Vec<Package> =
-            fetched.into_iter().collect::<Result<Vec<_>>>()?.into_iter().flatten().collect();
+        let mut packages =
+            self.collections_by_location(elsewhere.into_iter().cloned().collect())?;
         let mut wants = Vec::new();
         for wanted in &on_galaxy {
             let Origin::Galaxy(_, name) = &wanted.origin else { continue };
@@ -193,6 +176,9 @@ impl Installer<'_> {
             for (name, range) in
                 package.locked.dependencies.iter().filter(|_| !self.no_dependencies)
             {
+                if requirements::of_dependency(&package.locked.name, name, range)?.is_some() {
+                    continue;
+                }
                 let range = version::Range::parse(range).map_err(|why| {
                     Box::new(Diagnostic::input(format!(
                         "`{}` needs `{name}`: {why}",
@@ -231,6 +217,52 @@ impl Installer<'_> {
                 .flat_map(|wanted| wanted.signatures.clone());
             let signatures = signatures.collect();
             packages.push(self.package_for_choice(name, choice, &preferred, signatures)?);
+        }
+        Ok(packages)
+    }
+
+    /// Fetches the collections that are named by their location, and those that they depend on by
+    /// location, breadth first. If several locations have a collection, uses the first.
+    fn collections_by_location(&self, mut current_level: Vec<Requirement>) -> Result<Vec<Package>> {
+        let first = self.first()?;
+        let mut packages: Vec<Package> = Vec::new();
+        let mut seen = BTreeSet::new();
+        while !current_level.is_empty() {
+            current_level.retain(|wanted| {
+                seen.insert((lock::origin(wanted), wanted.name.clone(), wanted.version.clone()))
+            });
+            let fetched = parallel_map(&current_level, |wanted| {
+                if let Some(mut locked) = self.locked_with_dependencies(wanted) {
+                    // Keep only the packages from this source. Their dependencies are resolved later.
+                    let (how, source) = lock::origin(wanted);
+                    locked.retain(|package| {
+                        package.locked.how == how
+                            && package.locked.source
+                                == host::clients::http::without_password(&source)
+                    });
+                    return Ok(locked);
+                }
+                self.report_fetching(&wanted.origin, &wanted.shown());
+                direct(wanted, None, &first)
+                    .map_err(|error| add_requirement_context(*error, wanted))
+            });
+            current_level.clear();
+            for package in fetched.into_iter().collect::<Result<Vec<_>>>()?.into_iter().flatten() {
+                let name = &package.locked.name;
+                if let Some(earlier) = packages.iter().find(|other| other.locked.name == *name) {
+                    if earlier.locked.content != package.locked.content {
+                        let warning = Diagnostic::input(format!(
+                            "the collection `{name}` is required in several versions: the first is installed"
+                        ));
+                        self.warn(warning.note(format!("it comes from {}", earlier.locked.source)));
+                    }
+                    continue;
+                }
+                if !self.no_dependencies {
+                    current_level.extend(dependencies_by_location(&package.locked)?);
+                }
+                packages.push(package);
+            }
         }
         Ok(packages)
     }
@@ -416,6 +448,14 @@ impl Installer<'_> {
     /// # Errors
     /// Fails if a package cannot be fetched or its digest differs from the lock file.
     pub fn load(&self, packages: &mut [Package], wanted: &[Requirement]) -> Result<()> {
+        // A dependency's URL may have a user name, which its own lock entry lacks.
+        let mut wanted = wanted.to_vec();
+        for package in packages
+            .iter()
+            .filter(|package| package.kind == Kind::Collection && !self.no_dependencies)
+        {
+            wanted.extend(dependencies_by_location(&package.locked)?);
+        }
         let mut missing = Vec::new();
         for package in
             packages.iter_mut().filter(|package| package.content.is_none() && !package.is_kept)
@@ -426,7 +466,7 @@ impl Installer<'_> {
                 missing.push(package);
             }
         }
-        let loaded = parallel_map(&missing, |package| self.content(package, wanted));
+        let loaded = parallel_map(&missing, |package| self.content(package, &wanted));
         for (package, loaded) in missing.into_iter().zip(loaded) {
             let loaded = loaded?;
             if package.locked.content.is_some() && package.locked.content != loaded.locked.content {
@@ -591,6 +631,34 @@ impl Installer<'_> {
         }
         if errors.is_empty() { Ok(done) } else { Err(errors) }
     }
+}
+
+/// Returns the dependencies of a collection that are named by their location.
+///
+/// # Errors
+/// Fails if a collection from elsewhere depends on a local file or directory, because its author must
+/// not be able to make the installer read those.
+fn dependencies_by_location(collection: &Locked) -> Result<Vec<Requirement>> {
+    let is_local = matches!(collection.how.as_str(), "file" | "dir" | "subdirs");
+    let mut found = Vec::new();
+    for (location, version) in &collection.dependencies {
+        let Some(needed) = requirements::of_dependency(&collection.name, location, version)? else {
+            continue;
+        };
+        let is_remote = match &needed.origin {
+            Origin::Git(..) => true,
+            Origin::Url(url) => !url.starts_with("file://"),
+            _ => false,
+        };
+        if !is_local && !is_remote {
+            return Err(Box::new(Diagnostic::input(format!(
+                "the collection `{}` depends on a local file: `{location}`",
+                collection.name
+            ))));
+        }
+        found.push(needed);
+    }
+    Ok(found)
 }
 
 /// Adds the requirement's source position to an error or, if it has none, a note saying what

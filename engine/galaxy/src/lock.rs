@@ -186,7 +186,15 @@ impl Lock {
         for package in packages {
             let entries =
                 if package.kind == Kind::Role { &mut lock.roles } else { &mut lock.collections };
-            entries.push(package.locked.clone());
+            let dependencies = package.locked.dependencies.iter();
+            // Lock files are shared, and a dependency's URL may contain a password or token.
+            let dependencies = dependencies.map(|(name, version)| {
+                let is_web = name.trim_start_matches("git+").starts_with("http");
+                let name =
+                    if is_web { host::clients::http::without_password(name) } else { name.clone() };
+                (name, version.clone())
+            });
+            entries.push(Locked { dependencies: dependencies.collect(), ..package.locked.clone() });
         }
         lock.collections.sort_by(|one, other| one.name.cmp(&other.name));
         lock.roles.sort_by(|one, other| one.name.cmp(&other.name));
@@ -240,6 +248,26 @@ impl Lock {
                 continue;
             }
             for (name, range) in &entry.dependencies {
+                if kind == Kind::Collection
+                    && let Ok(Some(source)) =
+                        super::requirements::of_dependency(&entry.name, name, range)
+                {
+                    let before = found.len();
+                    let entries = self.collections.iter();
+                    found.extend(
+                        entries
+                            .filter(|other| other.satisfies(&source, previews))
+                            .map(|other| (kind, other)),
+                    );
+                    if found.len() == before {
+                        return Err(format!(
+                            "collection `{}`, which `{}` needs",
+                            source.shown(),
+                            entry.name
+                        ));
+                    }
+                    continue;
+                }
                 let range = if kind == Kind::Collection { Range::parse(range).ok() } else { None };
                 let fits = |other: &&Locked| {
                     other.name == *name

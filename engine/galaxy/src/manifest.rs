@@ -1,8 +1,11 @@
 //! Collection metadata: `MANIFEST.json`, `FILES.json` and signatures in archives, and `galaxy.yml`
 //! in source directories.
 
+mod directives;
+
 use super::archive::{self, Entry, Tree, files_below};
 use data_encoding::HEXLOWER;
+use directives::Directives;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use protocol::wildcard;
 use serde::{Deserialize, Serialize};
@@ -161,20 +164,33 @@ pub fn check(tree: &mut Tree) -> Result<Collection, String> {
     Ok(info)
 }
 
+/// Returns the path and the text of a collection's `galaxy.yml`, or `None` if there is none.
+fn read_galaxy_file(folder: &Path) -> Result<Option<(PathBuf, String)>> {
+    let mut paths = ["galaxy.yml", "galaxy.yaml"].iter().map(|name| folder.join(name));
+    let Some(path) = paths.find(|path| path.is_file()) else { return Ok(None) };
+    let text = language::source::Source::read(&path)?.text().to_owned();
+    Ok(Some((path, text)))
+}
+
+/// Returns the directives in the key `manifest` of `galaxy.yml`, if it has that key.
+fn manifest_directives(folder: &Path, info: &Collection) -> Result<Option<Directives>> {
+    let Some((path, text)) = read_galaxy_file(folder)? else { return Ok(None) };
+    let invalid = |why: String| {
+        Box::new(Diagnostic::input(format!("`manifest` in `{}` is invalid: {why}", path.display())))
+    };
+    let file: serde_yaml::Value =
+        serde_yaml::from_str(&text).map_err(|error| invalid(error.to_string()))?;
+    file.get("manifest")
+        .map(|value| Directives::parse(value.clone(), info).map_err(invalid))
+        .transpose()
+}
+
 /// Reads a collection's `galaxy.yml`, or returns `None` if there is none.
 ///
 /// # Errors
 /// Fails if the file is invalid or lacks required fields.
 pub fn source(folder: &Path) -> Result<Option<Collection>> {
-    let Some(path) = ["galaxy.yml", "galaxy.yaml"]
-        .iter()
-        .map(|name| folder.join(name))
-        .find(|path| path.is_file())
-    else {
-        return Ok(None);
-    };
-    let text = std::fs::read_to_string(&path)
-        .map_err(|error| language::files::unreadable(&path, &error))?;
+    let Some((path, text)) = read_galaxy_file(folder)? else { return Ok(None) };
     let info: Collection = serde_yaml::from_str(&text).map_err(|error| {
         Box::new(
             Diagnostic::input(format!("`{}` is not valid collection metadata", path.display()))
@@ -197,7 +213,7 @@ pub fn source(folder: &Path) -> Result<Option<Collection>> {
 /// Builds a reproducible collection archive from its source directory.
 ///
 /// # Errors
-/// Fails if a file cannot be read.
+/// Fails if a file cannot be read, or `manifest` in `galaxy.yml` is invalid.
 pub fn build(folder: &Path, info: &Collection) -> Result<Vec<u8>> {
     let failed = |error: std::io::Error| {
         Box::new(Diagnostic::input(format!("`{}` cannot be read: {error}", folder.display())))
@@ -219,7 +235,15 @@ pub fn build(folder: &Path, info: &Collection) -> Result<Vec<u8>> {
             .chain(info.build_ignore.iter().map(String::as_str))
             .any(|pattern| wildcard::matches(pattern.trim_end_matches('/'), path))
     };
-    let mut files = files_below(folder, &ignored).map_err(failed)?;
+    let mut files = match manifest_directives(folder, info)? {
+        Some(directives) => {
+            let is_generated = |path: &str| matches!(path, "MANIFEST.json" | "FILES.json");
+            let mut files = files_below(folder, &is_generated).map_err(failed)?;
+            files.retain(|name, path| path.is_file() && directives.includes(name));
+            files
+        }
+        None => files_below(folder, &ignored).map_err(failed)?,
+    };
     // A symlink to a directory outside the collection cannot be packed.
     files.retain(|_, path| {
         path.is_file() || path.read_link().is_ok_and(|target| target.is_relative() && path.is_dir())
@@ -446,6 +470,19 @@ mod tests {
         assert_eq!(
             tree.entries.keys().collect::<Vec<_>>(),
             ["FILES.json", "MANIFEST.json", "plugins/modules/greet.py"]
+        );
+    }
+
+    #[test]
+    fn manifest_keeps_files_out_of_the_archive() {
+        let folder = sources();
+        let about = "\u{feff}namespace: acme\r\nname: tools\r\nmanifest:\r\n  directives: [graft notes, prune plugins]\r\n";
+        std::fs::write(folder.path().join("galaxy.yml"), about).unwrap();
+        let built = build(folder.path(), &source(folder.path()).unwrap().unwrap()).unwrap();
+        let tree = Tree::read(&built).unwrap();
+        assert_eq!(
+            tree.entries.keys().collect::<Vec<_>>(),
+            ["FILES.json", "MANIFEST.json", "notes/x"]
         );
     }
 

@@ -268,6 +268,28 @@ pub fn of_word(kind: Kind, word: &str) -> Result<Requirement> {
     Ok(requirement)
 }
 
+/// Parses a collection's dependency that is named by its location, such as `git+https://…`, and
+/// not by its name on Galaxy. For a repository, `version` is a branch, tag or commit. Returns `None`
+/// for a name.
+///
+/// # Errors
+/// Fails if the location is invalid.
+pub(crate) fn of_dependency(
+    parent: &str,
+    location: &str,
+    version: &str,
+) -> Result<Option<Requirement>> {
+    if is_collection_name(location) {
+        return Ok(None);
+    }
+    let mut requirement = of_word(Kind::Collection, location)?;
+    if matches!(requirement.origin, Origin::Git(..)) && !matches!(version, "" | "*") {
+        requirement.version.get_or_insert_with(|| version.to_owned());
+    }
+    requirement.asked_by = format!("collection `{parent}`");
+    Ok(Some(requirement).filter(|requirement| !matches!(requirement.origin, Origin::Galaxy(..))))
+}
+
 /// A requirements file being parsed. As in Ansible, its source paths are relative to the working
 /// directory.
 struct File<'a> {
@@ -428,7 +450,8 @@ impl File<'_> {
             let (url, folder) = address
                 .split_once('#')
                 .map_or((address, None), |(url, folder)| (url, Some(folder)));
-            version = asked.or(version.take()).filter(|version| version != "*");
+            version =
+                asked.or(version.take()).filter(|version| !matches!(version.as_str(), "" | "*"));
             Origin::Git(
                 url.to_owned(),
                 folder

@@ -3,11 +3,12 @@
 
 use host::clients::http::{self, HttpError, Request, Response, same_place, without_password};
 use language::diagnostic::{Diagnostic, Kind, Result};
+use language::locks::lock;
 use serde_json::Value as Json;
 use std::fmt;
 use std::path::Path;
-use std::sync::OnceLock;
-use std::time::Duration;
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
 
 /// The default server.
 pub const PUBLIC: &str = "https://galaxy.ansible.com";
@@ -26,7 +27,7 @@ pub enum Login {
     /// A user name and password.
     Password(String, String),
     /// A refresh token that is exchanged for short-lived access tokens, as Automation Hub requires:
-    /// the token URL, client ID and token.
+    /// the token URL, client ID and token. For a service account, the last is the client's secret.
     Exchanged(String, String, String),
 }
 
@@ -34,6 +35,26 @@ pub enum Login {
 impl fmt::Debug for Login {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(if *self == Login::None { "None" } else { "…" })
+    }
+}
+
+/// The OAuth grant with which `Login::Exchanged` obtains access tokens.
+#[derive(Debug, Clone, Copy)]
+enum Grant {
+    RefreshToken,
+    /// A service account: the credential is the client's secret.
+    ClientCredentials,
+}
+
+/// An access token, or the reason why there is none.
+struct AccessToken {
+    value: Result<String>,
+    expires: Option<Instant>,
+}
+
+impl fmt::Debug for AccessToken {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("…")
     }
 }
 
@@ -47,8 +68,9 @@ pub struct Server {
     login: Login,
     validate_certs: bool,
     timeout: Duration,
-    /// The access token obtained for the refresh token, fetched on first use.
-    exchanged_token: OnceLock<Result<String>>,
+    grant: Grant,
+    /// The access token of `Login::Exchanged`, fetched on first use and when it expires.
+    access_token: Mutex<Option<AccessToken>>,
 }
 
 /// The server options from the command line.
@@ -101,24 +123,35 @@ pub fn configured(setting: Setting<'_>, options: &Options) -> Result<Vec<Server>
                     .hint(format!("write `url = https://…` below `[{section}]` in `ansible.cfg`")),
             ));
         };
-        let token = options
-            .token
-            .clone()
-            .filter(|_| options.server.as_deref() == Some(name))
-            .or_else(|| of("token"));
-        let login = match (token, of("auth_url"), of("username")) {
-            (Some(token), Some(at), _) => Login::Exchanged(
-                at,
-                of("client_id").unwrap_or_else(|| "cloud-services".into()),
-                token,
-            ),
-            (Some(token), None, _) => Login::Token(token),
-            (None, _, Some(user)) => Login::Password(user, of("password").unwrap_or_default()),
-            (None, _, None) => Login::None,
-        };
+        let given_token = options.token.clone().filter(|_| options.server.as_deref() == Some(name));
+        // In the configuration, a user name takes precedence over a client secret, and that over a
+        // token.
+        let configured = |key: &str| of(key).filter(|_| given_token.is_none());
+        let client = of("client_id").unwrap_or_else(|| "cloud-services".into());
+        let token = given_token.clone().or_else(|| of("token"));
+        let mut grant = Grant::RefreshToken;
+        let login =
+            match (configured("username"), of("auth_url"), configured("client_secret"), token) {
+                (Some(user), ..) => Login::Password(user, of("password").unwrap_or_default()),
+                (_, Some(at), Some(secret), _) => {
+                    grant = Grant::ClientCredentials;
+                    Login::Exchanged(at, client, secret)
+                }
+                (_, Some(at), _, Some(token)) => Login::Exchanged(at, client, token),
+                (_, _, _, Some(token)) => Login::Token(token),
+                (_, None, Some(_), _) => {
+                    let error = Diagnostic::input(format!(
+                        "the galaxy server `{name}` has a `client_secret`, but no `auth_url`"
+                    ));
+                    return Err(Box::new(
+                        error.hint("set `auth_url` to the URL that issues its tokens"),
+                    ));
+                }
+                _ => Login::None,
+            };
         let validate_certs = !ignores && of("validate_certs").is_none_or(is_true);
         let timeout = Duration::from_secs(of("timeout").and_then(seconds).unwrap_or(timeout));
-        servers.push(Server::new(name, &url, login, validate_certs, timeout));
+        servers.push(Server { grant, ..Server::new(name, &url, login, validate_certs, timeout) });
     }
     let token = || {
         options.token.clone().or_else(|| stored_token(setting)).map_or(Login::None, Login::Token)
@@ -172,7 +205,8 @@ impl Server {
             login,
             validate_certs,
             timeout,
-            exchanged_token: OnceLock::new(),
+            grant: Grant::RefreshToken,
+            access_token: Mutex::default(),
         }
     }
 
@@ -238,24 +272,56 @@ impl Server {
                     request.login = Some((user.clone(), password.clone()));
                     None
                 }
-                Login::Exchanged(at, client, token) => Some(format!(
-                    "Bearer {}",
-                    self.exchanged_token
-                        .get_or_init(|| self.exchange_refresh_token(at, client, token))
-                        .clone()?
-                )),
+                Login::Exchanged(at, client, credential) => {
+                    Some(format!("Bearer {}", self.current_access_token(at, client, credential)?))
+                }
             };
             request.headers.extend(header.map(|value| ("Authorization".to_owned(), value)));
         }
         Ok(request)
     }
 
-    /// Exchanges the refresh token `token` for a short-lived access token at the OAuth endpoint
-    /// `at`.
-    fn exchange_refresh_token(&self, at: &str, client: &str, token: &str) -> Result<String> {
-        let form =
-            [("grant_type", "refresh_token"), ("client_id", client), ("refresh_token", token)];
-        let body = form.map(|(name, value)| format!("{name}={}", escaped(value))).join("&");
+    /// Returns the cached access token, or a new one if it is about to expire.
+    fn current_access_token(&self, at: &str, client: &str, credential: &str) -> Result<String> {
+        let mut cached = lock(&self.access_token);
+        cached.take_if(|token| token.expires.is_some_and(|time| time <= Instant::now()));
+        let request = || match self.request_access_token(at, client, credential) {
+            Ok((token, expires)) => AccessToken { value: Ok(token), expires },
+            Err(error) => AccessToken { value: Err(error), expires: None },
+        };
+        cached.get_or_insert_with(request).value.clone()
+    }
+
+    /// Exchanges a refresh token or client secret for a short-lived access token at the OAuth
+    /// endpoint `at`. Returns it with the time at which to renew it.
+    fn request_access_token(
+        &self,
+        at: &str,
+        client: &str,
+        credential: &str,
+    ) -> Result<(String, Option<Instant>)> {
+        let (form, hint) = match self.grant {
+            Grant::RefreshToken => (
+                vec![
+                    ("grant_type", "refresh_token"),
+                    ("client_id", client),
+                    ("refresh_token", credential),
+                ],
+                "the `token` may have expired: request a new one from its issuer",
+            ),
+            Grant::ClientCredentials => (
+                vec![
+                    ("grant_type", "client_credentials"),
+                    ("client_id", client),
+                    ("client_secret", credential),
+                    ("scope", "api.console"),
+                ],
+                "check `client_id` and `client_secret`",
+            ),
+        };
+        let fields: Vec<String> =
+            form.iter().map(|(name, value)| format!("{name}={}", escaped(value))).collect();
+        let body = fields.join("&");
         let headers =
             vec![("Content-Type".to_owned(), "application/x-www-form-urlencoded".to_owned())];
         let request = Request {
@@ -272,11 +338,18 @@ impl Server {
         })?;
         let json: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
         match json["access_token"].as_str().filter(|_| answer.status == Some(200)) {
-            Some(token) => Ok(token.to_owned()),
-            None => Err(Box::new(
-                self.http_error(at, &answer)
-                    .hint("the `token` may have expired: request a new one from its issuer"),
-            )),
+            Some(token) => {
+                let lifetime = json["expires_in"]
+                    .as_u64()
+                    .map(|seconds| Duration::from_secs(seconds - seconds / 10));
+                Ok((token.to_owned(), lifetime.and_then(|time| Instant::now().checked_add(time))))
+            }
+            None => {
+                // The hint of `http_error` is about the Galaxy server's token.
+                let error = Diagnostic { hints: Vec::new(), ..self.http_error(at, &answer) };
+                let reason = json["error_description"].as_str().or(json["error"].as_str());
+                Err(Box::new(reason.into_iter().fold(error, Diagnostic::note).hint(hint)))
+            }
         }
     }
 

@@ -13,6 +13,9 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+/// The ID of every role import.
+pub(crate) const IMPORT_ID: u128 = 0x0193_a1b2_c3d4_7e5f_8a6b_7c8d_9e0f_1a2b;
+
 /// A server's content and behaviour.
 #[derive(Default)]
 pub(crate) struct Site {
@@ -20,6 +23,8 @@ pub(crate) struct Site {
     roles: BTreeMap<String, Vec<(String, Vec<u8>)>>,
     /// If set, every request except downloads requires this token.
     pub(crate) token: Option<String>,
+    /// If set, `/token` issues `token` as a bearer token to the client `ci` with this secret.
+    pub(crate) client_secret: Option<String>,
     /// How many requests to each URL fail before one succeeds.
     pub(crate) failures: usize,
     /// The delay before each response.
@@ -147,12 +152,25 @@ impl Site {
             *times <= self.failures
         };
         let is_download = target.starts_with("/download/");
-        let (status, more, content) = if fails {
+        let scheme = if self.client_secret.is_some() { "Bearer" } else { "Token" };
+        let (status, more, content) = if target == "/token" {
+            let form = String::from_utf8_lossy(&body);
+            let secret =
+                format!("client_secret={}", self.client_secret.as_deref().unwrap_or_default());
+            let wanted = ["grant_type=client_credentials", "client_id=ci", secret.as_str()];
+            let (status, json) =
+                if wanted.iter().all(|field| form.split('&').any(|given| given == *field)) {
+                    ("200 OK", json!({"access_token": self.token, "expires_in": 900}))
+                } else {
+                    ("401 Unauthorized", json!({"error": "invalid_client"}))
+                };
+            (status, String::new(), json.to_string().into_bytes())
+        } else if fails {
             ("503 Busy", "Retry-After: 0\r\n".to_owned(), Vec::new())
         } else if self
             .token
             .as_ref()
-            .is_some_and(|token| !is_download && authorization != format!("Token {token}"))
+            .is_some_and(|token| !is_download && authorization != format!("{scheme} {token}"))
         {
             (
                 "401 Unauthorized",
@@ -245,12 +263,20 @@ impl Site {
             ["api", "v1", "removerole"] => {
                 json!({ "deleted_roles": [{ "namespace": "acme", "name": query.get("github_repo")? }] })
             }
-            ["api", "v1", "imports"] if body.is_empty() => {
-                let messages = json!([{ "message_type": "INFO", "message_text": "read" }]);
-                json!({ "results": [{ "id": 5, "state": "SUCCESS", "summary_fields": { "task_messages": messages } }] })
-            }
+            // In galaxy_ng, the ID of an import is its UUID as a 128-bit integer.
             ["api", "v1", "imports"] => {
-                json!({ "results": [{ "id": 5, "asked": String::from_utf8_lossy(body) }] })
+                let id = IMPORT_ID.to_string();
+                let details = match query.get("id") {
+                    Some(asked) if *asked == id => {
+                        r#""summary_fields": {"task_messages": [{"message_type": "INFO", "message_text": "read"}]}"#
+                    }
+                    Some(_) => return None,
+                    None => r#""pulp_id": "0193a1b2-c3d4-7e5f-8a6b-7c8d9e0f1a2b""#,
+                };
+                return Some(
+                    format!(r#"{{"results": [{{"id": {id}, "state": "SUCCESS", {details}}}]}}"#)
+                        .into_bytes(),
+                );
             }
             ["api", "v1", "roles"] => {
                 let name = format!("{}.{}", query.get("owner__username")?, query.get("name")?);

@@ -195,21 +195,41 @@ impl Api {
     /// # Errors
     /// Fails if the server has no such import.
     pub fn imports(&self, which: &ImportQuery<'_>) -> Result<Vec<Json>> {
-        let root = self.roles_url()?;
-        let url = match which {
-            ImportQuery::Number(number) => format!("{root}imports?id={number}"),
-            ImportQuery::Of(user, repository) => format!(
-                "{root}imports?github_user={}&github_repo={}",
+        match which {
+            ImportQuery::Number(number) => self.import(u128::from(*number)),
+            // By default, the oldest import comes first.
+            ImportQuery::Of(user, repository) => self.find_imports(&format!(
+                "github_user={}&github_repo={}&order_by=-created",
                 escaped(user),
                 escaped(repository)
-            ),
-        };
-        let json = self.server.json(&url)?.unwrap_or_default();
-        let found = json["results"].as_array().filter(|results| !results.is_empty()).cloned();
+            )),
+        }
+    }
+
+    /// Returns the status of the role import with an ID from [`import_id`].
+    ///
+    /// # Errors
+    /// Fails if the server has no such import.
+    pub fn import(&self, id: u128) -> Result<Vec<Json>> {
+        self.find_imports(&format!("id={id}"))
+    }
+
+    fn find_imports(&self, query: &str) -> Result<Vec<Json>> {
+        let json =
+            self.server.json(&format!("{}imports?{query}", self.roles_url()?))?.unwrap_or_default();
+        let found = json["results"].as_array().or_else(|| json["data"].as_array());
+        let found = found.filter(|results| !results.is_empty()).cloned();
         found.ok_or_else(|| {
             Box::new(Diagnostic::input(format!("{} has no such import", self.server.name)))
         })
     }
+}
+
+/// Returns the ID in the record of an import. The IDs of galaxy_ng are UUIDs written as integers,
+/// which JSON parsing rounds, so they are taken from `pulp_id`.
+pub fn import_id(record: &Json) -> Option<u128> {
+    let from_uuid = || u128::from_str_radix(&record["pulp_id"].as_str()?.replace('-', ""), 16).ok();
+    record["id"].as_u64().map(u128::from).or_else(from_uuid)
 }
 
 /// Selects role imports.

@@ -4,7 +4,7 @@ use super::requirements::{ServerOptions, install_directories};
 use crate::cli::exit::CommandResult;
 use crate::cli::setup::config::Config;
 use galaxy::api::Api;
-use galaxy::api::roles::{ImportQuery, Search};
+use galaxy::api::roles::{ImportQuery, Search, import_id};
 use galaxy::place::installed;
 use galaxy::requirements::Kind;
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INPUT, Kind as ErrorKind};
@@ -173,7 +173,7 @@ impl Import {
         };
         let number = begun
             .first()
-            .and_then(|import| import["id"].as_u64())
+            .and_then(import_id)
             .ok_or_else(|| vec![Diagnostic::input("the server did not return an import ID")])?;
         if !self.status {
             print(&format!("Successfully submitted import request {number}\n"));
@@ -183,8 +183,7 @@ impl Import {
         }
         let mut printed = 0;
         loop {
-            let import =
-                api.imports(&ImportQuery::Number(number))?.into_iter().next().unwrap_or_default();
+            let import = api.import(number)?.into_iter().next().unwrap_or_default();
             let messages =
                 import["summary_fields"]["task_messages"].as_array().cloned().unwrap_or_default();
             for message in messages.iter().skip(printed) {
@@ -196,7 +195,7 @@ impl Import {
             printed = printed.max(messages.len());
             match import["state"].as_str().map(str::to_uppercase).as_deref() {
                 Some("SUCCESS" | "COMPLETED") => return Ok(EXIT_DONE),
-                Some("FAILED") => return Ok(EXIT_INPUT),
+                Some("FAILED" | "CANCELED") => return Ok(EXIT_INPUT),
                 _ if self.status => return Ok(EXIT_DONE),
                 _ => std::thread::sleep(Duration::from_secs(2)),
             }
