@@ -32,6 +32,8 @@ pub struct MailEnvelope {
     pub cc: Vec<String>,
     /// The recipients that no header lists.
     pub bcc: Vec<String>,
+    /// The domain in the `Message-ID` header, if it is not this machine's name.
+    pub message_id_domain: Option<String>,
 }
 
 /// Extracts the address from `Name <address>`.
@@ -104,7 +106,15 @@ impl MailEnvelope {
         if !self.cc.is_empty() {
             head.push_str(&format!("Cc: {}\r\n", format_addresses(&self.cc)));
         }
-        let date = format_date(Timestamp::now());
+        let now = Timestamp::now();
+        let machine = || rustix::system::uname().nodename().to_string_lossy().into_owned();
+        let domain = encode_header(&self.message_id_domain.clone().unwrap_or_else(machine));
+        head.push_str(&format!(
+            "Message-ID: <{}.{}@{domain}>\r\n",
+            now.as_nanosecond(),
+            std::process::id()
+        ));
+        let date = format_date(now);
         let encoded = STANDARD.encode(body);
         let lines: Vec<&str> = encoded
             .as_bytes()
@@ -220,6 +230,7 @@ mod tests {
             to: vec!["b@example.org".into()],
             cc: Vec::new(),
             bcc: Vec::new(),
+            message_id_domain: Some("ids.example.org".into()),
         };
         let text = letter.build_message("Failed: x\r\nBcc: c@example.org", ".\r\nQUIT\r\n");
         assert!(
@@ -234,6 +245,7 @@ mod tests {
             "{text}"
         );
         assert!(text.ends_with("\r\n\r\nLg0KUVVJVA0K\r\n"), "{text}");
+        assert!(text.contains("@ids.example.org>\r\nSubject: "), "{text}");
         let invalid = MailEnvelope { to: vec!["b@example.org\r\nRCPT TO: c".into()], ..letter };
         assert!(
             invalid.send("s", "b").is_err_and(|why| why.contains("is not a valid email address"))

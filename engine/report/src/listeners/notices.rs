@@ -1,7 +1,9 @@
 //! End-of-run notifications by webhook, Slack or email.
 
 use super::mail::MailEnvelope;
-use super::slack::{escape_for_slack, format_stats_table, has_failed};
+use super::slack::{
+    code_block, escape_for_slack, format_short_stats_table, format_stats_table, has_failed,
+};
 use super::{JobEvent, Listener, post_json, qualified_task_name, string_field, warn_failure};
 use language::locks::lock;
 use serde_json::{Map, Value as Json, json};
@@ -11,6 +13,9 @@ use std::sync::Mutex;
 const MAX_MESSAGE_CHARS: usize = 500;
 /// The maximum number of failures listed.
 const MAX_LISTED_FAILURES: usize = 20;
+/// The space for failures in a Slack message. With the table, it stays below the 4,000 characters
+/// at which Slack splits a message.
+const MAX_SLACK_FAILURE_BYTES: usize = 2000;
 
 /// Which runs trigger a notification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,6 +53,23 @@ fn run_status(data: &Map<String, Json>) -> &'static str {
         (false, true) => "changed",
         _ => "ok",
     }
+}
+
+/// Formats a Slack message: the first failures, then the hosts.
+fn slack_text(title: &str, failures: &[String], data: &Map<String, Json>) -> String {
+    let mut text = String::new();
+    for failure in failures {
+        if !text.is_empty() && text.len() + failure.len() > MAX_SLACK_FAILURE_BYTES {
+            text.push_str("…\n");
+            break;
+        }
+        text.push_str(failure);
+    }
+    if !text.is_empty() {
+        text.push('\n');
+    }
+    text.push_str(&format_short_stats_table(data));
+    format!("*{}*\n{}", escape_for_slack(title), code_block(&text))
 }
 
 impl Notices {
@@ -92,7 +114,7 @@ impl Notices {
             if run_status(data) == "ok" { "changed nothing" } else { run_status(data) }
         );
         let failures = document["failures"].as_array().into_iter().flatten();
-        let failures: String = failures
+        let failures: Vec<String> = failures
             .map(|failure| {
                 ["host", "task", "message"]
                     .map(|name| failure[name].as_str().unwrap_or_default())
@@ -105,17 +127,18 @@ impl Notices {
         {
             warn_failure("the webhook notification could not be sent", &why);
         }
-        let message = || json!({"text": format!("*{}*\n```\n{}{}```", escape_for_slack(&title), escape_for_slack(&format_stats_table(data)), escape_for_slack(&failures))});
+        let message = || json!({"text": slack_text(&title, &failures, data)});
         if let Some(Err(why)) =
             self.slack.as_ref().map(|url| post_json(url, &message(), agent, true))
         {
             warn_failure("the chat notification could not be sent", &why);
         }
-        if let Some(Err(why)) = self
-            .mail
-            .as_ref()
-            .map(|letter| letter.send(&title, &format!("{}\n{failures}", format_stats_table(data))))
-        {
+        if let Some(Err(why)) = self.mail.as_ref().map(|letter| {
+            letter.send(
+                &title,
+                format!("{}\n{}", failures.concat(), format_stats_table(data)).trim_start(),
+            )
+        }) {
             warn_failure("the email notification could not be sent", &why);
         }
     }
@@ -158,6 +181,21 @@ impl Listener for Notices {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn slack_messages_are_short_and_start_with_failures() {
+        let hosts: Map<String, Json> =
+            (0..700).map(|number| (format!("web{number}"), json!(1))).collect();
+        let data = json!({"processed": hosts, "failures": {"web699": 1}, "changed": {"web5": 2}});
+        let failures =
+            vec![format!("web699: t: ```<!here> {}\n", "x".repeat(MAX_MESSAGE_CHARS)); 20];
+        let text = slack_text("p failed", &failures, data.as_object().unwrap());
+        assert!(text.starts_with("*p failed*\n```\nweb699: t: ") && text.len() < 4000, "{text}");
+        assert!(text.matches("```").count() == 2 && !text.contains('<'), "{text}");
+        let rows: Vec<&str> = text.lines().skip_while(|line| !line.starts_with("host ")).collect();
+        assert!(rows[1].starts_with("web699 ") && rows[2].starts_with("web5 "), "{text}");
+        assert_eq!(rows[3], "not listed: 0 failed, 0 changed, 698 unchanged");
+    }
 
     #[test]
     fn only_unrecovered_failures_are_listed() {

@@ -4,6 +4,10 @@ use super::{JobEvent, Listener, post_json, string_field, warn_failure};
 use serde_json::{Map, Value as Json, json};
 use std::fmt::Write;
 
+/// Slack splits a message after 4,000 characters and cuts it at 40,000, so a message has at most
+/// this many hosts.
+const MAX_TABLE_ROWS: usize = 20;
+
 /// Posts messages to a Slack or Slack-compatible webhook.
 pub struct Slack {
     /// The webhook's URL.
@@ -23,15 +27,63 @@ pub(super) fn escape_for_slack(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }
 
-/// Formats the counts per host of a `playbook_on_stats` event as a plain-text table.
+/// Formats text as a code block that the text cannot close.
+pub(super) fn code_block(text: &str) -> String {
+    format!("```\n{}```", escape_for_slack(text).replace("``", "`\u{200b}`\u{200b}"))
+}
+
+/// What happened on a host, most important first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Outcome {
+    Failed,
+    Changed,
+    Unchanged,
+}
+
+/// Returns the hosts of a `playbook_on_stats` event, sorted by their outcome.
+fn hosts_by_outcome(data: &Map<String, Json>) -> Vec<(Outcome, &String)> {
+    let outcome = |host: &String| {
+        let has = |name: &str| {
+            data.get(name).and_then(|of| of.get(host)?.as_u64()).is_some_and(|count| count > 0)
+        };
+        if has("failures") || has("dark") {
+            Outcome::Failed
+        } else if has("changed") {
+            Outcome::Changed
+        } else {
+            Outcome::Unchanged
+        }
+    };
+    let hosts = data.get("processed").and_then(Json::as_object).into_iter().flatten();
+    let mut hosts: Vec<_> = hosts.map(|(host, _)| (outcome(host), host)).collect();
+    hosts.sort_by_key(|(outcome, _)| *outcome);
+    hosts
+}
+
+/// Formats the counts of all hosts of a `playbook_on_stats` event as a plain-text table.
 pub(super) fn format_stats_table(data: &Map<String, Json>) -> String {
-    let hosts: Vec<&String> = data
-        .get("processed")
-        .and_then(Json::as_object)
-        .into_iter()
-        .flatten()
-        .map(|(host, _)| host)
-        .collect();
+    format_rows(data, &hosts_by_outcome(data))
+}
+
+/// Like `format_stats_table`, but if there are many hosts, lists only the first that failed or
+/// changed, and counts the others.
+pub(super) fn format_short_stats_table(data: &Map<String, Json>) -> String {
+    let hosts = hosts_by_outcome(data);
+    if hosts.len() <= MAX_TABLE_ROWS {
+        return format_rows(data, &hosts);
+    }
+    let with_news = hosts.partition_point(|(outcome, _)| *outcome != Outcome::Unchanged);
+    let (listed, others) = hosts.split_at(with_news.min(MAX_TABLE_ROWS));
+    let [failed, changed, unchanged] = [Outcome::Failed, Outcome::Changed, Outcome::Unchanged]
+        .map(|wanted| others.iter().filter(|(outcome, _)| *outcome == wanted).count());
+    format!(
+        "{}not listed: {failed} failed, {changed} changed, {unchanged} unchanged\n",
+        format_rows(data, listed)
+    )
+}
+
+fn format_rows(data: &Map<String, Json>, hosts: &[(Outcome, &String)]) -> String {
+    let hosts: Vec<&String> = hosts.iter().map(|(_, host)| *host).collect();
     let width = hosts.iter().map(|host| host.chars().count()).max().unwrap_or_default().max(4);
     let mut out =
         format!("{:width$}  ok  changed  unreachable  failed  rescued  ignored\n", "host");
@@ -87,8 +139,8 @@ impl Listener for Slack {
                 };
                 self.send(
                     &format!(
-                        "*Playbook Complete*\n\n*{word}*\n```\n{}```",
-                        escape_for_slack(&format_stats_table(&event.data))
+                        "*Playbook Complete*\n\n*{word}*\n{}",
+                        code_block(&format_short_stats_table(&event.data))
                     ),
                     colour,
                 );

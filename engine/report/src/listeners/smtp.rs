@@ -40,9 +40,36 @@ pub(super) fn send(
     text: &str,
 ) -> Result<(), String> {
     let tls_options = Request::get(&format!("https://{server}/"));
-    connect(server, port, &tls_options)
+    let connection = if login.is_some() || port == IMPLICIT_TLS_PORT {
+        connect(server, port, &tls_options)
+    } else {
+        connect_opportunistically(server, port)
+    };
+    connection
         .and_then(|connection| deliver(connection, login, from, to, text))
         .map_err(|error| format!("{server}:{port}: {error}"))
+}
+
+/// Connects with STARTTLS if that works, and else without. The certificate is not verified: local
+/// servers make their own, and the alternative is no encryption at all (RFC 7435).
+fn connect_opportunistically(server: &str, port: u16) -> Result<SmtpConnection, Box<dyn Error>> {
+    let (tls, client) = (unverified_tls(server)?, client_id());
+    let open =
+        || SmtpConnection::connect((server, port), Some(DELIVERY_TIMEOUT), &client, None, None);
+    let mut connection = open()?;
+    if connection.can_starttls() && connection.starttls(&tls, &client).is_err() {
+        connection = open()?;
+    }
+    Ok(connection)
+}
+
+/// Returns TLS parameters that check only the handshake's signature.
+fn unverified_tls(server: &str) -> Result<TlsParameters, Box<dyn Error>> {
+    Ok(TlsParameters::builder(server.to_owned())
+        .certificate_store(CertificateStore::None)
+        .dangerous_accept_invalid_certs(true)
+        .dangerous_accept_invalid_hostnames(true)
+        .build()?)
 }
 
 /// Connects to a server. If it supports TLS, the connection is encrypted and the server's
@@ -55,11 +82,7 @@ fn connect(
     // lettre accepts no custom verifier, and its own rejects a trusted certificate made with
     // `openssl req -x509`. So it only checks the handshake's signature, and the certificate is
     // verified below, when nothing but `EHLO` has been sent.
-    let tls = TlsParameters::builder(server.to_owned())
-        .certificate_store(CertificateStore::None)
-        .dangerous_accept_invalid_certs(true)
-        .dangerous_accept_invalid_hostnames(true)
-        .build()?;
+    let tls = unverified_tls(server)?;
     let client = client_id();
     let implicit_tls = (port == IMPLICIT_TLS_PORT).then_some(&tls);
     let mut connection = SmtpConnection::connect(
@@ -100,7 +123,15 @@ fn deliver(
             return Err("the server does not support TLS, so the password was not sent".into());
         }
         let credentials = Credentials::new(user.clone(), password.clone());
-        completed(connection.command(Auth::new(Mechanism::Plain, credentials, None)?)?)?;
+        let server = connection.server_info();
+        // Microsoft's servers offer only `LOGIN`.
+        let needs_login = server.supports_auth_mechanism(Mechanism::Login)
+            && !server.supports_auth_mechanism(Mechanism::Plain);
+        completed(if needs_login {
+            connection.auth(&[Mechanism::Login], &credentials)?
+        } else {
+            connection.command(Auth::new(Mechanism::Plain, credentials, None)?)?
+        })?;
     }
     // lettre's `Envelope` rejects addresses without a domain, such as the default recipient `root`.
     completed(connection.command(format!("MAIL FROM:<{from}>\r\n"))?)?;
@@ -132,6 +163,8 @@ mod tests {
     use std::net::TcpListener;
     use std::sync::Arc;
 
+    const BOTH: &str = "AUTH LOGIN PLAIN";
+
     /// Creates a self-signed CA certificate, as `openssl req -x509` does.
     fn self_signed(name: &str) -> (Certificate, KeyPair) {
         let mut params = CertificateParams::new([name.to_owned()]).unwrap();
@@ -141,7 +174,8 @@ mod tests {
     }
 
     /// Answers commands until `STARTTLS` or the end of the stream, and returns the lines received.
-    fn serve(stream: impl Read + Write, offers_tls: bool) -> Vec<String> {
+    fn serve(stream: impl Read + Write, extension: &str) -> Vec<String> {
+        let greeting = format!("250-mail\r\n250 {extension}\r\n");
         let mut stream = BufReader::new(stream);
         let (mut received, mut in_message) = (Vec::new(), false);
         loop {
@@ -154,7 +188,9 @@ mod tests {
                 "DATA" => "354 continue\r\n",
                 "STARTTLS" => "220 ready\r\n",
                 _ if in_message && line != "." => "",
-                _ if offers_tls && line.starts_with("EHLO") => "250-mail\r\n250 STARTTLS\r\n",
+                _ if line.starts_with("EHLO") => greeting.as_str(),
+                "AUTH LOGIN" => "334 VXNlcm5hbWU6\r\n",
+                "dQ==" => "334 UGFzc3dvcmQ6\r\n",
                 _ => "250 ok\r\n",
             };
             in_message = line == "DATA" || (in_message && line != ".");
@@ -167,12 +203,12 @@ mod tests {
         }
     }
 
-    /// Sends a message with a login to a server that offers STARTTLS if it has a certificate.
-    /// Returns whether that succeeded, and the lines after the last `EHLO` that the server received.
-    fn send_with_login(
+    /// Starts a server that offers STARTTLS if it has a certificate, and then `extension`. Returns
+    /// its port, and a thread that returns the lines of the last session.
+    fn start_server(
         own: Option<&(Certificate, KeyPair)>,
-        trusted: &Certificate,
-    ) -> (bool, Vec<String>) {
+        extension: &'static str,
+    ) -> (u16, std::thread::JoinHandle<Vec<String>>) {
         let config = own.map(|(certificate, key)| {
             ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
                 .with_safe_default_protocol_versions()
@@ -189,11 +225,23 @@ mod tests {
         let server = std::thread::spawn(move || {
             let (mut stream, _) = listener.accept().unwrap();
             stream.write_all(b"220 ready\r\n").unwrap();
-            let received = serve(&mut stream, config.is_some());
+            let received =
+                serve(&mut stream, if config.is_some() { "STARTTLS" } else { extension });
             let Some(config) = config else { return received };
             let session = ServerConnection::new(Arc::new(config)).unwrap();
-            serve(StreamOwned::new(session, stream), false)
+            serve(StreamOwned::new(session, stream), extension)
         });
+        (port, server)
+    }
+
+    /// Sends a message with a login. Returns whether that succeeded, and the lines after the last
+    /// `EHLO` that the server received.
+    fn send_with_login(
+        own: Option<&(Certificate, KeyPair)>,
+        trusted: &Certificate,
+        extension: &'static str,
+    ) -> (bool, Vec<String>) {
+        let (port, server) = start_server(own, extension);
         let ca_file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(ca_file.path(), trusted.pem()).unwrap();
         let mut tls_options = Request::get("https://127.0.0.1/");
@@ -208,16 +256,35 @@ mod tests {
     #[test]
     fn credentials_are_sent_only_to_a_trusted_server() {
         let (own, other) = (self_signed("127.0.0.1"), self_signed("mail.example.org"));
-        let (is_sent, received) = send_with_login(Some(&own), &own.0);
+        let (is_sent, received) = send_with_login(Some(&own), &own.0, BOTH);
         assert!(is_sent, "{received:?}");
         assert_eq!(
             received[..3],
             ["AUTH PLAIN AHUAcA==", "MAIL FROM:<a@example.org>", "RCPT TO:<root>"]
         );
         let refused = (false, Vec::<String>::new());
-        assert_eq!(send_with_login(Some(&own), &other.0), refused, "an untrusted certificate");
-        assert_eq!(send_with_login(Some(&other), &other.0), refused, "a wrong name");
-        assert_eq!(send_with_login(None, &own.0), refused, "no TLS");
+        assert_eq!(
+            send_with_login(Some(&own), &other.0, BOTH),
+            refused,
+            "an untrusted certificate"
+        );
+        assert_eq!(send_with_login(Some(&other), &other.0, BOTH), refused, "a wrong name");
+        assert_eq!(send_with_login(None, &own.0, BOTH), refused, "no TLS");
+    }
+
+    #[test]
+    fn auth_login_is_used_if_plain_is_not_offered() {
+        let own = self_signed("127.0.0.1");
+        let (is_sent, received) = send_with_login(Some(&own), &own.0, "AUTH LOGIN XOAUTH2");
+        assert!(is_sent, "{received:?}");
+        assert_eq!(received[..3], ["AUTH LOGIN", "dQ==", "cA=="]);
+    }
+
+    #[test]
+    fn any_certificate_is_accepted_without_a_login() {
+        let (port, server) = start_server(Some(&self_signed("mail.example.org")), BOTH);
+        send("127.0.0.1", port, None, "a@example.org", &["root"], "x\r\n").unwrap();
+        assert_eq!(server.join().unwrap()[1], "MAIL FROM:<a@example.org>");
     }
 
     #[test]

@@ -321,6 +321,7 @@ fn builtin_callback(config: &Config, name: &str) -> Option<Option<Box<dyn Listen
                 to,
                 cc: list("cc"),
                 bcc: list("bcc"),
+                message_id_domain: config.text("", "callback_mail", "message_id_domain"),
             })))
         }
         _ => return None,
@@ -374,7 +375,14 @@ fn configured_notifications(config: &Config) -> Option<Notices> {
             .and_then(|(name, port)| Some((name, port.parse().ok()?)))
             .unwrap_or((&server, DEFAULT_SMTP_PORT));
         let password = setting("smtp_password_file")
-            .and_then(|path| std::fs::read_to_string(config.path(&path)).ok())
+            .and_then(|path| {
+                let warn = |error: &std::io::Error| {
+                    eprint(&format!(
+                        "[WARNING]: `smtp_password_file` cannot be read: {path}: {error}\n"
+                    ))
+                };
+                std::fs::read_to_string(config.path(&path)).inspect_err(warn).ok()
+            })
             .unwrap_or_default();
         let login = setting("smtp_user").map(|user| Login {
             user,
@@ -385,8 +393,14 @@ fn configured_notifications(config: &Config) -> Option<Notices> {
     let from = setting("mail_from").unwrap_or_else(|| {
         format!("engine@{}", rustix::system::uname().nodename().to_string_lossy())
     });
-    let mail =
-        (!to.is_empty()).then(|| MailEnvelope { way, from, to, cc: Vec::new(), bcc: Vec::new() });
+    let mail = (!to.is_empty()).then(|| MailEnvelope {
+        way,
+        from,
+        to,
+        cc: Vec::new(),
+        bcc: Vec::new(),
+        message_id_domain: None,
+    });
     Some(Notices {
         when,
         webhook,
