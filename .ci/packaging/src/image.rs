@@ -34,6 +34,15 @@ pub(crate) fn make(machine: &str, base: Option<Vec<u8>>, contents: &Contents) ->
         "rootfs": {"type": "layers", "diff_ids": unpacked},
     });
     let config = keep("config.v1+json", serde_json::to_vec(&config)?);
+    // Docker's classic image store ignores `index.json`, and reads this instead.
+    let blob_path = |about: &Value| {
+        format!("blobs/{}", about["digest"].as_str().unwrap_or_default().replace(':', "/"))
+    };
+    let docker_manifest = json!([{
+        "Config": blob_path(&config),
+        "RepoTags": [format!("engine:{VERSION}")],
+        "Layers": layers.iter().map(blob_path).collect::<Vec<_>>(),
+    }]);
     let manifest = json!({
         "schemaVersion": 2,
         "mediaType": "application/vnd.oci.image.manifest.v1+json",
@@ -52,6 +61,32 @@ pub(crate) fn make(machine: &str, base: Option<Vec<u8>>, contents: &Contents) ->
     };
     blobs.sort_by(|one, other| one.path.cmp(&other.path));
     blobs.push(file("index.json", &index)?);
+    blobs.push(file("manifest.json", &docker_manifest)?);
     blobs.push(file("oci-layout", &json!({"imageLayoutVersion": "1.0.0"}))?);
     archive::tree("", &blobs, contents.date)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::HashMap;
+    use std::io::Read;
+
+    #[test]
+    fn docker_manifest_names_the_blobs() {
+        let program = Item { path: "bin/engine".into(), mode: 0o755, bytes: b"x".to_vec() };
+        let packed = make("amd64", None, &Contents { items: vec![program], date: 7 }).unwrap();
+        let mut files = HashMap::new();
+        for entry in tar::Archive::new(&packed[..]).entries().unwrap() {
+            let (mut entry, mut bytes) = (entry.unwrap(), Vec::new());
+            entry.read_to_end(&mut bytes).unwrap();
+            files.insert(entry.path().unwrap().display().to_string(), bytes);
+        }
+        let manifest: Value = serde_json::from_slice(&files["manifest.json"]).unwrap();
+        let blob = |path: &Value| files[path.as_str().unwrap()].clone();
+        let config: Value = serde_json::from_slice(&blob(&manifest[0]["Config"])).unwrap();
+        assert_eq!(config["architecture"], "amd64");
+        assert!(blob(&manifest[0]["Layers"][0]).starts_with(&[0x1f, 0x8b]));
+        assert_eq!(manifest[0]["RepoTags"][0], format!("engine:{VERSION}"));
+    }
 }
