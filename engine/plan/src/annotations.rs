@@ -36,6 +36,35 @@ pub struct Annotations {
     /// The results of the rules that were checked.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub verdicts: Vec<Verdict>,
+    /// Set if the plan is that of an undo.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub undo: Option<UndoSummary>,
+}
+
+/// What an undo reverts, and what it does not.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct UndoSummary {
+    /// The IDs of the runs, oldest first.
+    pub runs: Vec<String>,
+    /// `--remove-packages`.
+    pub removes_packages: bool,
+    /// Descriptions of what is not undone. Each starts with its hosts.
+    pub remains: Vec<String>,
+    /// The resources whose restoration may grant access again. Each starts with its hosts.
+    pub access_warnings: Vec<String>,
+}
+
+impl UndoSummary {
+    /// Returns both lists as warnings for a plan.
+    pub fn warnings(&self) -> Vec<String> {
+        let access = self.access_warnings.iter();
+        let access = access.map(|text| format!("may restore access that was revoked on {text}"));
+        access
+            .chain(self.remains.iter().map(|text| format!("cannot be undone on {text}")))
+            .collect()
+    }
 }
 
 /// The revision that a plan or diff is relative to.

@@ -34,6 +34,7 @@ pub use run::batch::prompts::{Ask, Prompts};
 pub use run::confirmation::Confirmation;
 pub use run::destroy::Destroy;
 pub use run::progress::{HostExit, Progress};
+pub use run::records::undo::{Undo, UndoTarget};
 pub use run::selection::TargetFilter;
 pub use run::settings::{CommandLine, MoreSettings, Prune, ReviewedPlan, Settings};
 pub use run::{Listing, PlayUse, Run, Setup};

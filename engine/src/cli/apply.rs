@@ -12,6 +12,7 @@ use super::setup::options::{
     TargetOptions,
 };
 use super::setup::session::{Session, runtime};
+use super::undo::{self, UndoOnFailure};
 use indexmap::IndexMap;
 use language::diagnostic::{
     Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, EXIT_STALE, EXIT_UNREACHABLE, Kind,
@@ -82,6 +83,16 @@ pub(super) struct Apply {
     /// repeated
     #[arg(long)]
     resume: bool,
+    /// If the run fails, undo it without confirmation, as `engine undo` does
+    #[arg(
+        long,
+        value_enum,
+        value_name = "HOSTS",
+        num_args = 0..=1,
+        require_equals = true,
+        default_missing_value = "failed"
+    )]
+    undo_on_failure: Option<UndoOnFailure>,
     /// Take over this run from a controller that has died (used by `engine serve`)
     #[arg(long, value_name = "RUN", hide = true, overrides_with = "take_over")]
     take_over: Option<String>,
@@ -124,6 +135,7 @@ impl Apply {
             report: None,
             yes,
             resume: false,
+            undo_on_failure: None,
             take_over: None,
             require_all_hosts: false,
             lock_timeout: super::setup::session::LOCK_TIMEOUT,
@@ -136,6 +148,12 @@ impl Apply {
             profile: ProfileOptions::default(),
             is_part: true,
         }
+    }
+
+    /// Creates the apply of the undo that follows this apply's failure.
+    pub(super) fn for_undo(&self) -> Apply {
+        let (hosts, connection) = (self.hosts.clone(), self.connection.clone());
+        Apply::for_playbooks(PlaybookOptions::default(), hosts, connection, true)
     }
 
     pub(super) fn run(&self) -> CommandResult {
@@ -359,14 +377,15 @@ impl Apply {
             print(&text::verdicts(&annotations.verdicts, Paint::stdout()));
             return Ok(self.rejected());
         }
-        let ReviewedPlan { saved, extras, plan, mut session, stale } = saved::load_and_validate(
-            path,
-            self.resume || self.take_over.is_some(),
-            self.require_all_hosts,
-            &self.hosts,
-            &self.playbook,
-            &self.connection,
-        )?;
+        let ReviewedPlan { saved, extras, plan, mut session, stale, undo } =
+            saved::load_and_validate(
+                path,
+                self.resume || self.take_over.is_some(),
+                self.require_all_hosts,
+                &self.hosts,
+                &self.playbook,
+                &self.connection,
+            )?;
         session.set_lock_timeout(self.lock_timeout);
         self.take_over.iter().for_each(|run| session.take_over(run));
         session.record_command_for_takeover();
@@ -387,7 +406,10 @@ impl Apply {
             return Ok(if stale.is_empty() { EXIT_DONE } else { EXIT_STALE });
         }
         if self.needs_confirmation() {
+            let summary = undo.as_ref().map(|(_, summary)| summary);
+            print(&summary.map(undo::format_heading).unwrap_or_default());
             print(&(text::render(&plan, Paint::stdout()) + &format_commit_line(&extras)));
+            print(&summary.map(undo::format_summary).unwrap_or_default());
             if !confirm_plan(
                 "Apply these changes?",
                 &plan,
@@ -419,7 +441,10 @@ impl Apply {
             let extras = Extras { whole: true, ..extras };
             saved::update_plan_file(path, &applied_plan, &extras, &annotations)?;
         }
-        outcome
+        match undo {
+            Some((scope, _)) => undo::report_end(&scope, outcome),
+            None => outcome,
+        }
     }
 
     /// Runs the apply, prints its summary and returns the exit code. If there is a `reviewed` plan,
@@ -455,7 +480,7 @@ impl Apply {
         observers.extend(listeners.clone().map(|listeners| listeners as Arc<dyn Observer>));
         let run = session.run(true, Arc::new(Observers(observers)))?;
         run.claim_hosts();
-        if run.is_destroy() {
+        if run.is_destroy() || run.is_undo() {
             // A task's name describes what it created, not its removal.
             live.list_changes();
         }
@@ -513,6 +538,10 @@ impl Apply {
             );
         }
         self.profile.print_profile(profiler.as_deref(), &run)?;
+        let may_undo = !run.is_undo() && !interrupted.load(Ordering::Relaxed);
+        if let Some(hosts) = self.undo_on_failure.filter(|_| may_undo) {
+            hosts.revert(self, session, &run, outcome.is_err());
+        }
         rules::report_if_rejected(&run, outcome)?;
         if let Some(error) = run.unmatched_start().filter(|_| !run.is_rejected()) {
             return Err(vec![error]);
@@ -581,11 +610,13 @@ pub(super) async fn run_apply(
 ) -> Result<(), Vec<Diagnostic>> {
     let outcome = if run.is_destroy() {
         run.destroy(playbooks).await
+    } else if run.is_undo() {
+        run.undo(playbooks).await
     } else {
         run.playbooks(playbooks).await
     };
     let mut pending = None;
-    if outcome.is_ok() && !run.is_destroy() {
+    if outcome.is_ok() && !run.is_destroy() && !run.is_undo() {
         pending = Some(run.begin_recognising().await);
         run.prune().await;
     }

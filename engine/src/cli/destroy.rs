@@ -7,10 +7,8 @@ use super::machines::{self, MachineScope};
 use super::plan::{run_exit_code, without_repeated_failures};
 use super::rules::{EXIT_REJECTED, InventoryRules, object_to_yes};
 use super::saved;
-use super::setup::config::Config;
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
-use super::setup::playbooks::default_playbook;
-use super::setup::session::{LOCK_TIMEOUT, Session, inventory_sources, runtime};
+use super::setup::session::{LOCK_TIMEOUT, Session, runtime};
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INTERRUPTED};
 use plan::event::Observers;
 use plan::fingerprint::Fingerprinter;
@@ -171,23 +169,7 @@ impl Destroy {
             project: self.project.clone(),
             ..PlaybookOptions::default()
         };
-        let mut missing_playbook = None;
-        if self.playbooks.is_empty() && self.project.is_none() {
-            let sources = inventory_sources(&self.hosts, &Config::read());
-            missing_playbook = default_playbook(&sources).err();
-        }
-        for error in missing_playbook.iter_mut().flatten() {
-            error.hints = vec!["pass the project's playbook, or `--project NAME`".to_owned()];
-        }
-        // With only `--project`, a `site.yaml` may belong to another project.
-        let has_playbook =
-            !self.playbooks.is_empty() || self.project.is_none() && missing_playbook.is_none();
-        let session = if has_playbook {
-            Session::open(&self.hosts, &options, &self.connection, true)?
-        } else {
-            Session::for_project(&self.hosts, &options, &self.connection)?
-        };
-        Ok((session, missing_playbook))
+        Session::for_playbook_or_project(&self.hosts, &options, &self.connection)
     }
 
     /// Returns true if `--yes` is given or the user confirms the plan.

@@ -20,6 +20,7 @@ mod serve;
 mod setup;
 mod terraform;
 mod test;
+mod undo;
 mod vault;
 
 use inspection::{check, explain, facts, graph, inventory, schema};
@@ -39,7 +40,7 @@ const EXIT_CODES: &str = "\
 Exit codes:
   0    Success, or nothing to do
   1    Invalid usage or input
-  2    Changes are pending (`plan --detailed-exitcode`), or hosts have drifted (`drift`)
+  2    Changes are pending (`plan --detailed-exitcode`), hosts have drifted, or an undo is partial
   3    A task failed
   4    A host was unreachable
   5    The saved plan is stale
@@ -64,6 +65,7 @@ enum Command {
     Plan(plan::Plan),
     Diff(diff::Diff),
     Apply(apply::Apply),
+    Undo(undo::Undo),
     Destroy(destroy::Destroy),
     Run(adhoc::RunTask),
     Show(saved::Show),
@@ -170,6 +172,7 @@ pub fn main() -> ExitCode {
     // output could not be written.
     let output_is_result = match &cli.command {
         Command::Apply(command) => !command.may_change_hosts(),
+        Command::Undo(command) => !command.may_change_hosts(),
         Command::Destroy(command) => !command.may_change_hosts(),
         Command::Enroll(_) => false,
         Command::Test(_) => false,
@@ -181,6 +184,7 @@ pub fn main() -> ExitCode {
         Command::Diff(command) => command.run(),
         Command::Evaluate => diff::evaluate(),
         Command::Apply(command) => command.run(),
+        Command::Undo(command) => command.run(),
         Command::Destroy(command) => command.run(),
         Command::Run(command) => command.run(),
         Command::Show(command) => command.run(),

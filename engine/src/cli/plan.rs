@@ -10,6 +10,7 @@ use super::setup::options::{
     TargetOptions,
 };
 use super::setup::session::{Session, runtime};
+use super::undo;
 use language::diagnostic::{
     Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_PENDING, EXIT_STALE, EXIT_UNREACHABLE,
 };
@@ -120,7 +121,10 @@ impl ShowOptions {
         let overview = Overview::new(saved, extras, annotations);
         print(&match self.format {
             Format::Text => {
-                text::render_overview(&overview, Style::stdout(all))
+                let undo = annotations.undo.as_ref();
+                undo.map(undo::format_heading).unwrap_or_default()
+                    + &text::render_overview(&overview, Style::stdout(all))
+                    + &undo.map(undo::format_summary).unwrap_or_default()
                     + &format_commit_line(extras)
                     + &unreported::text(unreported, host_count, Paint::stdout())
                     + &text::verdicts(&annotations.verdicts, Paint::stdout())
@@ -243,7 +247,7 @@ impl Plan {
 }
 
 /// Describes what applying the newly saved plan would do.
-fn saved_message(path: &Path, plan: &plan::Plan, is_rejected: bool) -> String {
+pub(super) fn saved_message(path: &Path, plan: &plan::Plan, is_rejected: bool) -> String {
     let command = format!("`engine apply {}`", legible::line(&quote(&path.display().to_string())));
     let (totals, hosts) = (plan.totals(), plan.hosts().len());
     if is_rejected {
@@ -280,10 +284,16 @@ pub(super) fn run_plan<T>(
     let run = session.plan(Arc::new(Observers(observers)))?;
     let runtime = runtime()?;
     let outcome = runtime.block_on(async {
-        let outcome = run.playbooks(&session.playbooks).await;
+        let outcome = if run.is_undo() {
+            run.undo(&session.playbooks).await
+        } else {
+            run.playbooks(&session.playbooks).await
+        };
         if outcome.is_ok() {
-            run.recognise().await;
-            run.prune().await;
+            if !run.is_undo() {
+                run.recognise().await;
+                run.prune().await;
+            }
             run.warn_about_lockouts().await;
         }
         run.remotes.close().await;

@@ -8,15 +8,17 @@ use super::setup::options::{
     VaultOptions,
 };
 use super::setup::session::{Session, runtime};
+use super::undo;
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
 use language::files::project::Project;
 use language::files::{checkout, inputs};
 use language::vault::Vault;
-use plan::annotations::Annotations;
+use plan::annotations::{Annotations, UndoSummary};
 use plan::compare::{Comparison, Deviation};
 use plan::fingerprint::Fingerprinter;
 use plan::saved::{Command, Extra, Extras, FORMAT, Saved, VERSION};
 use plan::staleness;
+use run::apply::Undo;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use terminal::output::{eprint, print};
@@ -205,6 +207,8 @@ pub(super) struct ReviewedPlan {
     pub(super) session: Session,
     /// Hosts whose state no longer matches the reviewed plan.
     pub(super) stale: Vec<String>,
+    /// For the plan of an undo: its scope, and what it would leave undone now.
+    pub(super) undo: Option<(Arc<Undo>, UndoSummary)>,
 }
 
 /// Reads a saved plan, checks that its inputs are unchanged, and plans every host again. `resumes`
@@ -238,6 +242,7 @@ pub(super) fn load_and_validate(
             extras.whole,
         )]);
     }
+    let saved_undo = Annotations::read(path)?.undo;
     enter_plan_directory(path, &saved.command);
     let changed_inputs = saved.stale_inputs();
     if !changed_inputs.is_empty() {
@@ -260,7 +265,12 @@ pub(super) fn load_and_validate(
         playbook.sensitive.iter().any(|name| !saved.command.sensitive.contains(name));
     let (hosts, playbook, connection) =
         restore_options(&saved.command, hosts, playbook, connection, &fingerprinter)?;
-    let mut session = Session::open(&hosts, &playbook, &connection, true)?;
+    let mut session = if saved_undo.is_some() && playbook.playbooks.is_empty() {
+        Session::for_project(&hosts, &playbook, &connection)?
+    } else {
+        Session::open(&hosts, &playbook, &connection, true)?
+    };
+    let scope = saved_undo.map(|saved| undo::restore_scope(&mut session, &saved)).transpose()?;
     session.set_fingerprinter(fingerprinter);
     if resumes {
         session.resume();
@@ -321,7 +331,8 @@ pub(super) fn load_and_validate(
         stale_hosts.push(host.to_string());
     }
     session.set_saved_plan(reviewed);
-    Ok(ReviewedPlan { session, stale: stale_hosts, plan: planned, saved, extras })
+    let undo = scope.map(|scope| (scope.clone(), scope.take_summary()));
+    Ok(ReviewedPlan { session, stale: stale_hosts, plan: planned, saved, extras, undo })
 }
 
 /// Writes a plan back to its file, unless the file has been removed or now holds another plan.

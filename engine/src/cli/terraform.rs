@@ -45,12 +45,13 @@ pub(super) fn explain(error: &clap::Error) -> Option<Diagnostic> {
     let Some(ContextValue::String(word)) = rejected else { return None };
     let no_option = || Diagnostic::new(Kind::Usage, format!("this command has no option `{word}`"));
     match word.as_str() {
-        "rollback" | "undo" => Some(
+        "rollback" => Some(
             Diagnostic::new(Kind::Usage, format!("there is no command `{word}`"))
-                .hint("to return to an earlier state, check out its commit and run `engine apply --prune`; `engine history` lists the applied commits")
+                .hint("to revert the last apply, run `engine undo`; with `--to RUN` it returns to an earlier run")
+                .hint("to apply an earlier version of the playbook instead, check out its commit and run `engine apply --prune`; `engine history` lists the applied commits")
                 .hint("to remove everything that the project created, run `engine destroy`"),
         ),
-        "--dry-run" => Some(no_option().hint("for a dry run, use `engine plan`, or pass `--check` to `apply`, `destroy` or `run`")),
+        "--dry-run" => Some(no_option().hint("for a dry run, use `engine plan`, or pass `--check` to `apply`, `undo`, `destroy` or `run`")),
         "--auto-approve" => {
             Some(no_option().hint("to apply without confirmation, run `engine apply --yes`"))
         }

@@ -27,6 +27,7 @@ fn other_words_name_their_replacement() {
         ("plan -destroy", "`engine destroy`"),
         ("plan --dry-run", "`engine plan`"),
         ("plan --auto-approve", "`engine apply --yes`"),
+        ("rollback", "`engine undo`"),
         ("rollback", "`engine apply --prune`"),
     ] {
         let error = project.run(1, arguments);

@@ -1,10 +1,11 @@
-//! Operations on ledgers rather than playbooks: checking for drift, pruning, and disturbing hosts
-//! for `engine test`.
+//! Operations on ledgers rather than playbooks: checking for drift, pruning, undoing, and
+//! disturbing hosts for `engine test`.
 
 pub(crate) mod disturb;
 pub(crate) mod drift;
 pub(crate) mod ledgers;
 pub(crate) mod prune;
+mod undo;
 
 use crate::apply::run::Run;
 use plan::event::{Event, TaskName, TaskResult};

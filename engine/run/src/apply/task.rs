@@ -5,6 +5,7 @@ mod failed_task;
 pub(crate) mod failure;
 pub(crate) mod handlers;
 pub(crate) mod include;
+mod irreversible;
 pub(crate) mod loops;
 pub(crate) mod offline;
 pub(crate) mod retries;
@@ -269,6 +270,7 @@ fn apply_outcome(
     result.seals =
         sealer.map(|sealer| sealer.seals(&outcome.changes, outcome.hidden)).unwrap_or_default();
     ctx.report_unreported(&outcome);
+    irreversible::note(ctx, &outcome);
     if outcome.is_failure() {
         result.rescued =
             failure::fail(ctx, step, &outcome, runs_once || step.applies_to_whole_play());

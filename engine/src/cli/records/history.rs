@@ -85,6 +85,10 @@ fn commit_of<'a>(run: &Run, ledgers: &'a [UserLedger]) -> Option<&'a Commit> {
     ledgers.iter().find_map(|ledger| ledger.summary.commits.get(&run.id))
 }
 
+fn is_undo(run: &Run, ledgers: &[UserLedger]) -> bool {
+    ledgers.iter().any(|ledger| ledger.summary.undos.contains(&run.id))
+}
+
 /// Formats the history of hosts as text, grouping hosts with the same runs. `all` adds the tasks
 /// that each run last applied.
 fn format_history(histories: &[(String, Vec<UserLedger>)], paint: Paint, all: bool) -> String {
@@ -113,9 +117,12 @@ fn format_host_runs(host: &str, user_ledgers: &[UserLedger], paint: Paint, all: 
         count_labels.extend(
             (host_run.failed > 0).then(|| paint.red(&format!("{} failed", host_run.failed))),
         );
-        // A failure already implies that the run was incomplete.
-        count_labels
-            .extend((!host_run.complete && host_run.failed == 0).then(|| paint.dim("in part")));
+        if is_undo(run, user_ledgers) {
+            count_labels.push("undo".to_owned());
+        } else if !host_run.complete && host_run.failed == 0 {
+            // A failure already implies that the run was incomplete.
+            count_labels.push(paint.dim("in part"));
+        }
         let commit = commit_of(run, user_ledgers)
             .map(|commit| format!("  commit {}", line(&commit.to_string())))
             .unwrap_or_default();
@@ -161,6 +168,7 @@ fn history_json(
                 "id": run.id, "project": run.project, "by": run.by, "began": run.began, "ended": run.ended,
                 "ok": host_run.ok, "changed": host_run.changed, "failed": host_run.failed, "complete": host_run.complete,
                 "commit": commit.map(|commit| &commit.id), "dirty": commit.and_then(|commit| commit.dirty),
+                "undo": is_undo(run, user_ledgers),
             })
         });
         (host.clone(), serde_json::Value::from(runs.collect::<Vec<_>>()))

@@ -21,6 +21,7 @@ use remote::{Contents, Remotes};
 use report::listeners::JobEventEmitter;
 use run::apply::{
     CommandLine, Destroy, MoreSettings, Prune, ReviewedPlan, Run, Settings, Setup, TargetFilter,
+    Undo,
 };
 use run::declarations::{Collector, SnapshotRecorder};
 use run::explain::Inspector;
@@ -43,6 +44,7 @@ pub(crate) const LOCK_TIMEOUT: u64 = 60;
 const TAKEOVER_LOCK_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Everything that a run needs. Several runs, such as a plan and its apply, can share one session.
+#[derive(Clone)]
 pub(crate) struct Session {
     inventory: Inventory,
     /// The inventory sources.
@@ -140,6 +142,32 @@ impl Session {
         let mut session = Session::build(hosts, playbook, connection, true, &Config::read())?;
         session.settings.project.clone_from(&playbook.project);
         Ok(session)
+    }
+
+    /// Opens a session for the project that the playbooks or `--project` identify. If nothing does,
+    /// also returns the error about that.
+    pub(crate) fn for_playbook_or_project(
+        hosts: &InventoryOptions,
+        playbook: &PlaybookOptions,
+        connection: &ConnectionOptions,
+    ) -> Result<(Session, Option<Vec<Diagnostic>>), Vec<Diagnostic>> {
+        let mut missing_playbook = None;
+        if playbook.playbooks.is_empty() && playbook.project.is_none() {
+            let sources = inventory_sources(hosts, &Config::read());
+            missing_playbook = default_playbook(&sources).err();
+        }
+        for error in missing_playbook.iter_mut().flatten() {
+            error.hints = vec!["pass the project's playbook, or `--project NAME`".to_owned()];
+        }
+        // With only `--project`, a `site.yaml` may belong to another project.
+        let has_playbook = !playbook.playbooks.is_empty()
+            || playbook.project.is_none() && missing_playbook.is_none();
+        let session = if has_playbook {
+            Session::open(hosts, playbook, connection, true)?
+        } else {
+            Session::for_project(hosts, playbook, connection)?
+        };
+        Ok((session, missing_playbook))
     }
 
     /// Builds a session: reads the vault passwords, the inventory and the settings, and prints
@@ -337,6 +365,23 @@ impl Session {
         self.settings.prune = Some(Prune { most: Some(usize::MAX), packages, reviewed: None });
         self.more.destroy = Some(destroy);
         self.disable_prompts();
+    }
+
+    /// Makes runs revert earlier runs instead of running tasks. The options of an apply that has used
+    /// this session no longer apply.
+    pub(crate) fn set_undo(&mut self, undo: Arc<Undo>) {
+        self.more.undo = Some(undo);
+        // An undo declares nothing, so the ledger must not conclude that all tasks are gone.
+        self.settings.whole = false;
+        (self.settings.prune, self.settings.start_at) = (None, None);
+        (self.more.plan, self.more.playbook) = (None, None);
+        self.settings.aims.clear();
+        self.disable_prompts();
+    }
+
+    /// Limits runs to these hosts.
+    pub(crate) fn limit_to(&mut self, hosts: &[String]) {
+        self.settings.limit = Some(hosts.join(","));
     }
 
     /// Returns the project's name in the hosts' ledgers.

@@ -4,6 +4,7 @@ use super::config::Config;
 use super::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 use super::passwords::{Passwords, read_answer};
 use super::session::LOCK_TIMEOUT;
+use host::ledger::undo::UndoLimits;
 use language::diagnostic::Diagnostic;
 use run::apply::{MoreSettings, Prompts, Settings};
 use std::io::IsTerminal;
@@ -52,6 +53,7 @@ pub(super) fn resolve_settings(
         .map(std::time::Duration::from_secs);
     more.lockstep =
         c.lockstep || config.flag("ENGINE_LOCKSTEP", "engine", "lockstep") == Some(true);
+    more.undo_limits = undo_limits(config)?;
     let settings = Settings {
         connection: c.connection.clone().or_else(|| {
             config.text("ANSIBLE_TRANSPORT", "defaults", "transport").filter(|kind| kind != "smart")
@@ -119,4 +121,28 @@ pub(super) fn resolve_settings(
         sealer: None,
     };
     Ok((settings, more))
+}
+
+/// Reads how much undo data hosts keep.
+///
+/// # Errors
+/// Fails if a limit is not a number. Ignoring it would keep data that the user does not want kept.
+fn undo_limits(config: &Config) -> Result<UndoLimits, Vec<Diagnostic>> {
+    let number = |variable: &str, key: &str| {
+        let Some(text) = config.text(variable, "engine", key) else { return Ok(None) };
+        text.trim().parse::<u32>().map(Some).map_err(|_| {
+            let summary = format!("`{key}` (`{variable}`) must be a whole number, not `{text}`");
+            vec![Diagnostic::input(summary)]
+        })
+    };
+    let mut limits = UndoLimits::default();
+    if let Some(runs) = number("ENGINE_UNDO_RUNS", "undo_runs")? {
+        limits.runs = runs as usize;
+    }
+    if let Some(megabytes) = number("ENGINE_UNDO_MEGABYTES", "undo_megabytes")? {
+        limits.bytes = u64::from(megabytes) << 20;
+    }
+    limits.keeps_secrets =
+        config.flag("ENGINE_UNDO_SECRETS", "engine", "undo_secrets") == Some(true);
+    Ok(limits)
 }

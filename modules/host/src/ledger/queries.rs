@@ -81,9 +81,9 @@ pub struct RunReport {
     /// The run under which undo data is kept.
     #[serde(default)]
     pub recording: Option<Recording>,
-    /// Descriptions of the tasks whose effects no agent could record for an undo.
+    /// The tasks whose effects no agent could record for an undo, each with the reason.
     #[serde(default)]
-    pub irreversible: Vec<String>,
+    pub irreversible: Vec<(String, String)>,
 }
 
 /// The ledger data that `ReadLedger` does not return.

@@ -279,6 +279,7 @@ impl HostPrune<'_> {
         request.module.clone_from(&name.module);
         request.owes = self.notifications.pending(run, self.host, orphans);
         request.access = run.lockout_rollback_id(connection);
+        run.keep_undo_data(self.host, &mut request);
         if let Some(account) =
             orphans.iter().find_map(|orphan| orphan.user().filter(|_| orphan.retention.is_none()))
         {
@@ -321,6 +322,7 @@ impl HostPrune<'_> {
                 self.notifications.notify(self.run, self.host, orphan, self.warnings)
             });
         }
+        self.run.check_undo_data(self.host, &orphans[0].task.name, &mut response);
         response.returns.clear();
         for redactor in [&ledger.redactor].into_iter().chain(&self.run.host_secrets.of(self.host)) {
             redactor.redact_response(&mut response);

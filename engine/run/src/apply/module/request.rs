@@ -175,6 +175,10 @@ pub(crate) async fn send_as(
     if request.record.as_ref().is_some_and(|record| record.secret) {
         TaskSecrets::attach(&mut request, redactor.texts(), scope.hidden);
     }
+    let is_delegated = target.connection.host != ctx.host;
+    if live && !is_delegated && !modules::registry::only_reads(module) {
+        ctx.run.keep_undo_data(ctx.host, &mut request);
+    }
     let throttle = throttle(ctx, scope)?;
     let _turn = match &throttle {
         Some(semaphore) => semaphore.acquire().await.ok(),
@@ -231,11 +235,17 @@ pub(crate) async fn send_as(
     };
     // The delegate may be the same machine. Its ledger then contains the task although the host's
     // own agent did not run it.
-    if may_declare && (has_failed || !is_recorded || target.connection.host != ctx.host) {
+    if may_declare && (has_failed || !is_recorded || is_delegated) {
         ctx.note_unevaluated();
     }
     let mut response = sent?;
     rules::note_refusal(ctx, &response);
+    ctx.run.check_undo_data(ctx.host, &ctx.name.name, &mut response);
+    if live && module == STARTER {
+        ctx.run.note_irreversible(ctx.host, &ctx.name.name, "background tasks are not undone");
+    } else if live && is_delegated && response.changes.iter().any(|change| !change.may_be_none()) {
+        ctx.run.note_irreversible(ctx.host, &ctx.name.name, "delegated tasks are not undone");
+    }
     if !ctx.run.live && !live {
         controller_files::record_planned_changes(ctx, target, words, secret, &response).await;
     }

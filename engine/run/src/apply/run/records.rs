@@ -8,6 +8,7 @@ pub(crate) mod queries;
 pub(crate) mod skipped;
 pub(crate) mod takeover;
 mod takeover_inputs;
+pub(crate) mod undo;
 
 use former_names::FormerNames;
 use journal::Journal;

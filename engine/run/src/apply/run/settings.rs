@@ -3,9 +3,11 @@
 use super::batch::prompts::Prompts;
 use super::confirmation::Confirmation;
 use super::destroy::Destroy;
+use super::records::undo::Undo;
 use super::selection::TargetFilter;
 use crate::declarations::{Collector, SnapshotRecorder};
 use crate::explain::Inspector;
+use host::ledger::undo::UndoLimits;
 use plan::Plan;
 use std::collections::HashSet;
 use std::path::PathBuf;
@@ -121,6 +123,10 @@ pub struct MoreSettings {
     pub takes_over: Option<String>,
     /// The scope of `engine destroy`. [`Settings::prune`] must also be set.
     pub destroy: Option<Arc<Destroy>>,
+    /// The scope of `engine undo`.
+    pub undo: Option<Arc<Undo>>,
+    /// How much undo data hosts keep.
+    pub undo_limits: UndoLimits,
     /// Makes a plan offline: it contacts no host, and passes what tasks declare to this collector.
     /// For an untrusted project, the process must be confined (see `language::confinement`).
     pub offline: Option<Arc<Collector>>,

@@ -434,7 +434,8 @@ impl Recorder<'_> {
         match (&resource, &before, &mut state) {
             (Resource::Path(_), None, Some(after)) => {
                 is_new_directory = field(after, "kind") == "directory";
-                if !self.capture.owns_files && content.is_some_and(|new| has_private_key(&new)) {
+                let is_generated = !self.capture.owns_files && !self.writer.recording.is_undo;
+                if is_generated && content.is_some_and(|new| has_private_key(&new)) {
                     // Without the record of its new state, an undo leaves it alone.
                     return self.add_irreversible(&label, GENERATED_KEY);
                 }

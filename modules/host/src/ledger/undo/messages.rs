@@ -116,8 +116,8 @@ pub struct RunEnd {
     pub has_reported: bool,
     /// True if no task failed and the run was not interrupted.
     pub has_succeeded: bool,
-    /// Descriptions of the tasks whose effects no agent could record.
-    pub irreversible: Vec<String>,
+    /// The tasks whose effects no agent could record, each with the reason.
+    pub irreversible: Vec<(String, String)>,
     /// The users that its tasks became.
     pub users: BTreeSet<String>,
 }

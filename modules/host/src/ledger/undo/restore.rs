@@ -84,6 +84,7 @@ impl<'a> Restore<'a> {
         match &self.request.step {
             UndoStep::StopServices => {
                 attempt.note_rollback();
+                attempt.list_irreversible();
                 attempt.each(&mut Attempt::stop_service)?;
             }
             UndoStep::RemovePaths => {
@@ -105,10 +106,7 @@ impl<'a> Restore<'a> {
                 let result = attempt.remove_user(name);
                 attempt.note(&Resource::User(name.clone()).label(), result)?;
             }
-            UndoStep::RemoveGroups => {
-                attempt.each(&mut Attempt::remove_group)?;
-                attempt.list_irreversible();
-            }
+            UndoStep::RemoveGroups => attempt.each(&mut Attempt::remove_group)?,
         }
         attempt.error.map_or_else(|| Ok(Outcome::new()), Err)
     }

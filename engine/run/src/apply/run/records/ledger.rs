@@ -15,7 +15,8 @@ use remote::LockingRun;
 use sha2::{Digest, Sha256};
 use std::collections::HashSet;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::{Duration, Instant, SystemTime};
 
 /// Returns a task ID that is stable across runs and controllers. It is derived from the host, the
 /// task name and the file name, and from the line if the task is unnamed.
@@ -37,17 +38,23 @@ pub(crate) struct RunStart {
     id: String,
     began: String,
     instant: Instant,
+    microseconds: u64,
 }
 
 impl RunStart {
     /// Creates the ID and start time for a run that starts now.
     pub(crate) fn now() -> RunStart {
         let started_at = plan::saved::now();
-        let digits = std::process::id() & 0xffff;
+        // An apply and its undo may start in the same process and second.
+        static COUNT: AtomicU32 = AtomicU32::new(0);
+        let offset = COUNT.fetch_add(1, Ordering::Relaxed).wrapping_mul(0x1001);
+        let digits = std::process::id().wrapping_add(offset) & 0xffff;
+        let since_epoch = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
         RunStart {
             id: format!("{}-{digits:04x}", run_id_prefix(&started_at)),
             began: started_at,
             instant: Instant::now(),
+            microseconds: since_epoch.as_micros() as u64,
         }
     }
 }
@@ -56,6 +63,11 @@ impl RunStart {
     /// The ID of the run.
     pub(crate) fn id(&self) -> &str {
         &self.id
+    }
+
+    /// The start time in microseconds since 1970.
+    pub(crate) fn microseconds(&self) -> u64 {
+        self.microseconds
     }
 
     pub(crate) fn elapsed(&self) -> Duration {
@@ -337,6 +349,8 @@ impl Run {
     async fn send_report(&self, host: &str) {
         let Some(mut report) = self.report_of(host) else { return };
         report.commit = self.commit.get();
+        report.recording = self.recording(host);
+        report.irreversible = self.records.ledger_use.irreversible(host);
         let (query, running) = (Query::Finish(report), self.remotes.agent_targets(host));
         // A reboot or `reset_connection` has ended these agents. Their declarations are in the
         // journal.

@@ -4,6 +4,7 @@
 use crate::apply::run::Run;
 use crate::apply::run::connection_options::Target;
 use host::ledger::{Inspection, Query, RunReport};
+use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
 use protocol::hash_map::HashMap;
@@ -26,6 +27,8 @@ struct HostUse {
     logins: Vec<Login>,
     delegated_tasks: BTreeSet<String>,
     plays: BTreeSet<String>,
+    /// The tasks that an undo cannot revert, each with the reason.
+    irreversible: IndexSet<(String, String)>,
 }
 
 impl LedgerUse {
@@ -46,6 +49,15 @@ impl LedgerUse {
         {
             own.logins.push((target.connection.clone(), target.user.clone()));
         }
+    }
+
+    pub(crate) fn note_irreversible(&self, host: &str, task: String, reason: String) {
+        lock(&self.0).entry(host.to_owned()).or_default().irreversible.insert((task, reason));
+    }
+
+    pub(crate) fn irreversible(&self, host: &str) -> Vec<(String, String)> {
+        let hosts = lock(&self.0);
+        hosts.get(host).map(|own| own.irreversible.iter().cloned().collect()).unwrap_or_default()
     }
 
     pub(crate) fn logins(&self, host: &str) -> Vec<Login> {

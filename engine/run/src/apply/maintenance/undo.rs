@@ -1,0 +1,299 @@
+//! `engine undo`: reverts runs from the undo data on the hosts. No task or handler runs.
+
+mod access;
+mod histories;
+mod timeline;
+
+use super::{recorded_task_name, report_result};
+use crate::apply::outcome::action_result::result_from_response;
+use crate::apply::run::Run;
+use crate::apply::run::progress::HostExit;
+use crate::apply::run::records::queries::Login;
+use crate::apply::run::records::undo::{Undo, UndoTarget};
+use crate::apply::task::statistics;
+use crate::vars::HostScope;
+use futures::future::{BoxFuture, join_all};
+use histories::HostHistory;
+use host::ledger::Query;
+use host::ledger::undo::{StepAnswer, StepRequest, UndoStep};
+use indexmap::{IndexMap, IndexSet};
+use language::diagnostic::{Diagnostic, Result};
+use language::locks::{lock, read};
+use plan::event::{Changed, Event, Status, TaskName, TaskResult};
+use protocol::ledger::Name;
+use protocol::messages::Response;
+use protocol::protection::Protection;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Instant;
+
+/// The number of resources that are named for each reason, unless `-v` is given.
+const MAX_NAMED: usize = 20;
+const IMPLICIT_HOST: &str = "localhost";
+
+/// The state of undoing runs on one host.
+struct HostUndo<'a> {
+    run: &'a Run,
+    undo: &'a Undo,
+    history: &'a HostHistory,
+    runs: &'a [String],
+    protection: Protection,
+    /// The users who have changes to revert, with root last.
+    logins: Vec<(&'a str, &'a Login)>,
+    /// What is not undone, grouped by reason.
+    remains: IndexMap<String, IndexSet<String>>,
+    /// The users to remove, each with the login that has created it.
+    new_users: Vec<(&'a Login, String)>,
+    has_changed: bool,
+    /// Why the host cannot continue. A failed step does not stop the others.
+    stop: Option<HostExit>,
+    has_failed: bool,
+}
+
+impl Run {
+    /// Reverts, or plans to revert, the runs that the scope selects. The playbooks are not read;
+    /// only the variable files next to them are.
+    ///
+    /// # Errors
+    /// Fails, before anything is changed, if variables are invalid or the runs cannot be determined.
+    pub fn undo<'a>(
+        self: &'a Arc<Run>,
+        playbooks: &'a [PathBuf],
+    ) -> BoxFuture<'a, Result<(), Vec<Diagnostic>>> {
+        // The box keeps this code from being compiled again in the caller's crate.
+        Box::pin(self.run_undo(playbooks))
+    }
+
+    async fn run_undo(&self, playbooks: &[PathBuf]) -> Result<(), Vec<Diagnostic>> {
+        let Some(undo) = self.more.undo.as_deref() else { return Ok(()) };
+        for playbook in playbooks {
+            let directory = playbook.parent().unwrap_or(Path::new(""));
+            self.fleet.enter_playbook_dir(directory, self.templates.vault())?;
+        }
+        for host in &undo.hosts {
+            self.fleet.require_variables(host)?;
+            if self.allows_lockout(&HostScope::of_host(&self.fleet, host))? {
+                self.access_changes.allow_lockout(host);
+            }
+        }
+        // Plays may target the controller although the inventory does not list it.
+        let has_implicit_host = self.settings.limit.is_none()
+            && !read(&self.fleet.inventory).hosts.contains_key(IMPLICIT_HOST)
+            && undo.hosts.iter().all(|host| host != IMPLICIT_HOST);
+        let implicit = has_implicit_host.then_some(IMPLICIT_HOST);
+        let hosts: Vec<&str> = undo.hosts.iter().map(String::as_str).chain(implicit).collect();
+        let found = join_all(hosts.iter().map(|host| self.undo_history(host))).await;
+        let (mut histories, mut unread) = (Vec::new(), Vec::new());
+        for (host, history) in hosts.iter().zip(found) {
+            match history {
+                Ok(history) => histories.push(history),
+                Err(error) => unread.push((*host, *error)),
+            }
+        }
+        let target = lock(&undo.target).clone();
+        let runs = timeline::select(self, &target, &histories, implicit, &unread)?;
+        *lock(&undo.target) = UndoTarget::Runs(runs.clone());
+
+        histories.retain(|history| history.is_affected_by(&runs));
+        let affected: Vec<String> = histories.iter().map(|history| history.host.clone()).collect();
+        self.require_plan_for(&affected)?;
+        if let Some(plan) = self.more.plan.as_ref().filter(|_| self.live && !self.settings.resumes)
+        {
+            self.mark_plan_applied(plan, &affected.iter().cloned().collect()).await?;
+        }
+        let unread_hosts = unread.iter().map(|(host, _)| (*host).to_owned());
+        self.observer.observe(&Event::PlayStarted {
+            play: "undo".into(),
+            hosts: affected.into_iter().chain(unread_hosts).collect(),
+            free: false,
+            checks: !self.live,
+            wave: None,
+        });
+        for (host, error) in &unread {
+            self.report_unread_ledger(host, error);
+            undo.remains.add(host, "everything: its undo data could not be read".to_owned());
+        }
+        let mut all = Vec::new();
+        for history in &histories {
+            self.progress.enter_play(&history.host);
+            all.push(HostUndo {
+                run: self,
+                undo,
+                history,
+                runs: &runs,
+                protection: self.protection(&history.host, None)?,
+                logins: history.logins_with_changes(&runs),
+                remains: IndexMap::new(),
+                new_users: Vec::new(),
+                has_changed: false,
+                stop: None,
+                has_failed: false,
+            });
+        }
+        join_all(all.into_iter().map(HostUndo::perform_steps)).await;
+        Ok(())
+    }
+}
+
+impl<'a> HostUndo<'a> {
+    async fn perform_steps(mut self) {
+        for (label, reason) in self.history.gaps(self.runs) {
+            self.remains.entry(reason).or_default().insert(label);
+        }
+        for (name, step) in [
+            ("stop services", UndoStep::StopServices),
+            ("remove new paths", UndoStep::RemovePaths),
+            ("restore accounts", UndoStep::RestoreAccounts),
+            ("restore paths", UndoStep::RestorePaths),
+            ("restore settings", UndoStep::RestoreSettings),
+            ("restore packages", UndoStep::RestorePackages),
+        ] {
+            self.perform_for_all(name, step).await;
+        }
+        // An unfinished undo may have restored files without restarting their services.
+        let restarts = self.has_changed || self.history.ends_with_unfinished_undo();
+        self.perform_for_all("start services", UndoStep::StartServices(restarts)).await;
+        self.perform_for_all("restore the firewall", UndoStep::RestoreFirewall(restarts)).await;
+        let users = std::mem::take(&mut self.new_users);
+        self.logins.retain(|(user, _)| users.iter().all(|(_, new)| new != user));
+        let removals = users.into_iter().map(|(login, user)| (login, UndoStep::RemoveUser(user)));
+        let removals: Vec<(&Login, UndoStep)> = removals.collect();
+        self.perform("remove new users", removals).await;
+        self.perform_for_all("remove new groups", UndoStep::RemoveGroups).await;
+        let packages = UndoStep::RemovePackages(self.undo.removes_packages);
+        self.perform_for_all("remove new packages", packages).await;
+        self.finish();
+    }
+
+    async fn perform_for_all(&mut self, name: &str, step: UndoStep) {
+        let mut requests: Vec<(&Login, UndoStep)> = Vec::new();
+        for (_, login) in &self.logins {
+            requests.push((*login, step.clone()));
+        }
+        // Root may remove, and must restore, the directories that hold the other users' files.
+        if !matches!(step, UndoStep::StopServices | UndoStep::RemovePaths) {
+            requests.reverse();
+        }
+        self.perform(name, requests).await;
+    }
+
+    /// Sends the requests of one step, and reports them as one task.
+    async fn perform(&mut self, name: &str, requests: Vec<(&'a Login, UndoStep)>) {
+        let (run, history) = (self.run, self.history);
+        let task = recorded_task_name(name, "undo", "", name, false);
+        let (started_at, mut result) = (Instant::now(), TaskResult::plain(Status::Ok, None));
+        for (login, step) in requests {
+            if self.stop.is_some() || run.stopped() {
+                break;
+            }
+            let mut own = match self.send(&task, login, step).await {
+                Ok(response) => self.result_of(&task, login, response),
+                Err(error) => {
+                    self.stop = Some(HostExit::Unreachable);
+                    TaskResult::plain(Status::Unreachable, Some(error.summary.clone()))
+                }
+            };
+            if run.has_deviated(&history.host) {
+                self.stop = Some(HostExit::Stale);
+            }
+            self.has_failed |= own.status == Status::Failed;
+            result.changes.append(&mut own.changes);
+            if own.status != Status::Ok {
+                result = TaskResult { changes: result.changes, ..own };
+            }
+        }
+        if result.changes.is_empty() && result.status == Status::Ok {
+            return;
+        }
+        if !result.changes.is_empty() {
+            (result.changed, self.has_changed) = (Changed::Yes, true);
+        }
+        for change in result.changes.iter().filter(|change| access::may_grant_access(change)) {
+            let text = format!("{} {}", change.kind, change.name);
+            self.undo.access_warnings.add(&history.host, text);
+        }
+        result.elapsed = started_at.elapsed();
+        if let Some(sealer) = &run.settings.sealer {
+            result.seals = sealer.seals(&result.changes, false);
+        }
+        statistics::count(run, &history.host, &task.module, &result);
+        report_result(run, task, &history.host, result);
+    }
+
+    async fn send(&self, task: &TaskName, login: &Login, step: UndoStep) -> Result<Response> {
+        let (run, host, (connection, user)) = (self.run, &self.history.host, login);
+        let project = run.settings.project.clone().unwrap_or_default();
+        let owner = Name { project, host: host.clone() };
+        let query =
+            StepRequest::new(owner, self.runs.to_vec(), step.clone(), self.protection.clone());
+        let mut request = Query::Undo(query).request(run.request_id(), run.live);
+        request.access = run.lockout_rollback_id(connection);
+        if let UndoStep::RemoveUser(name) = step {
+            // These arguments identify the agents that must be stopped first.
+            request.module = "user".into();
+            request.args.extend([("name".into(), name.into()), ("state".into(), "absent".into())]);
+        }
+        run.keep_undo_data(host, &mut request);
+        let _slot = run.limits.forks.acquire().await;
+        let Some(reviewer) = run.reviewer(task, host) else {
+            return run.remotes.run(connection, user.as_ref(), request).await;
+        };
+        reviewer.restrict(&mut request, None);
+        let id = request.id;
+        let response = run.remotes.run(connection, user.as_ref(), request);
+        reviewer.supervise(id, response, || async { true }).await
+    }
+
+    fn result_of(
+        &mut self,
+        task: &TaskName,
+        login: &'a Login,
+        mut response: Response,
+    ) -> TaskResult {
+        let (run, host) = (self.run, &self.history.host);
+        // If there is no answer, the request has failed and its status says why.
+        let answer: StepAnswer = Query::partial_answer(&response).unwrap_or_default();
+        for (label, reason) in answer.remains {
+            self.remains.entry(reason).or_default().insert(label);
+        }
+        self.new_users.extend(answer.new_users.into_iter().map(|user| (login, user)));
+        if response.access {
+            run.access_changes.note(&login.0, login.1.as_ref());
+        }
+        run.check_undo_data(host, &task.name, &mut response);
+        response.returns.clear();
+        for warning in std::mem::take(&mut response.warnings) {
+            run.warn(Diagnostic::input(format!("{host}: {warning}")));
+        }
+        let done = result_from_response(response, None);
+        TaskResult {
+            changes: done.changes,
+            changed: done.changed,
+            hint: done.hint,
+            ..TaskResult::plain(done.status, done.message)
+        }
+    }
+
+    /// Lists what was not undone, and records how the host has ended.
+    fn finish(self) {
+        let (run, host) = (self.run, &self.history.host);
+        let limit = if run.fleet.options.verbosity > 0 { usize::MAX } else { MAX_NAMED };
+        for (reason, labels) in &self.remains {
+            let named: Vec<&str> = labels.iter().take(limit).map(String::as_str).collect();
+            let more = match labels.len() - named.len() {
+                0 => String::new(),
+                more => format!(" and {more} more (listed with `-v`)"),
+            };
+            self.undo.remains.add(host, format!("{}{more}: {reason}", named.join(", ")));
+        }
+        if self.stop.is_some() || run.stopped() {
+            let text = "the remaining steps: the undo was cut short; run it again to continue";
+            self.undo.remains.add(host, text.to_owned());
+        }
+        // A host that has deviated from the plan has its exit reason already.
+        let exit = self.stop.or(self.has_failed.then_some(HostExit::Failed));
+        if let Some(exit) = exit.filter(|exit| *exit != HostExit::Stale) {
+            run.progress.leave(host, exit);
+        }
+    }
+}

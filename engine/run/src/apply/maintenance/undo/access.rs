@@ -1,0 +1,63 @@
+//! Recognises the changes with which an undo may restore access that a run has revoked.
+
+use protocol::change::{Action, Change};
+use std::collections::HashSet;
+
+/// Parts of the paths of files in which each line grants access.
+const GRANT_LISTS: [&str; 4] =
+    ["authorized_keys", "authorized_principals", "/etc/sudoers", "htpasswd"];
+/// Parts of the paths of files in which any change may grant access.
+const POLICIES: [&str; 14] = [
+    "/etc/doas",
+    "/etc/firewalld/",
+    "/etc/group",
+    "/etc/hosts.allow",
+    "/etc/hosts.deny",
+    "/etc/iptables/",
+    "/etc/nftables",
+    "/etc/pam.d/",
+    "/etc/passwd",
+    "/etc/security/access",
+    "/etc/shadow",
+    "/etc/ssh/sshd_config",
+    "/etc/ufw/",
+    "pg_hba.conf",
+];
+
+pub(super) fn may_grant_access(change: &Change) -> bool {
+    let is_in = |parts: &[&str]| parts.iter().any(|part| change.name.contains(part));
+    let is_removal = change.action == Action::Delete;
+    match change.kind.as_str() {
+        "file" | "link" if is_in(&GRANT_LISTS) => !is_removal && may_add_lines(change),
+        "file" | "link" => is_in(&POLICIES),
+        "user" => !is_removal && change.fields.iter().any(|field| field.name != "comment"),
+        "port" | "firewalld" => !is_removal,
+        "firewall" | "chain" => true,
+        _ => false,
+    }
+}
+
+/// Returns false if a change is known to leave no line in a file that it did not have before.
+fn may_add_lines(change: &Change) -> bool {
+    let content = change.fields.iter().find(|field| field.name == "content");
+    let Some(content) = content else { return change.kind == "link" };
+    let Some((before, after)) = content.before.as_str().zip(content.after.as_str()) else {
+        return true;
+    };
+    let known: HashSet<&str> = before.lines().collect();
+    after.lines().any(|line| !known.contains(line))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_returning_key_grants_access() {
+        let keys = |before: &str, after: &str| {
+            let change = Change::new(Action::Update, "file", "/root/.ssh/authorized_keys");
+            may_grant_access(&change.field("content", before, after))
+        };
+        assert!(keys("ann\n", "ann\nbob\n") && !keys("ann\nbob\n", "ann\n"));
+    }
+}

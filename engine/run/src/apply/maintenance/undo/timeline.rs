@@ -1,0 +1,120 @@
+//! Decides which runs an undo reverts. The decision holds for all hosts: a host that the last apply
+//! did not change must not lose the changes of an earlier one.
+
+use super::histories::HostHistory;
+use crate::apply::run::Run;
+use crate::apply::run::records::undo::UndoTarget;
+use indexmap::IndexMap;
+use language::diagnostic::Diagnostic;
+
+/// What all hosts together know about a run.
+#[derive(Default)]
+struct KnownRun<'a> {
+    /// In microseconds since 1970; 0 if only ledgers know the run.
+    started: u64,
+    is_undo: bool,
+    is_unfinished_undo: bool,
+    is_significant: bool,
+    /// The IDs of the runs that have resumed it.
+    aliases: Vec<&'a str>,
+}
+
+/// Returns the runs by ID, oldest first.
+fn merge<'a>(histories: &[&'a HostHistory]) -> IndexMap<&'a str, KnownRun<'a>> {
+    let mut runs: IndexMap<&str, KnownRun<'_>> = IndexMap::new();
+    for history in histories {
+        for stored in history.stored() {
+            let run = runs.entry(&stored.id).or_default();
+            run.started = run.started.max(stored.started);
+            run.is_undo |= stored.is_undo;
+            run.is_unfinished_undo |= stored.is_unfinished_undo();
+            run.is_significant |= stored.is_significant();
+            run.aliases.extend(stored.ends.iter().map(|end| end.run.as_str()));
+        }
+        for recorded in history.unrecorded() {
+            let run = runs.entry(&recorded.id).or_default();
+            run.is_undo |= recorded.is_undo;
+            run.is_significant |= recorded.has_changed;
+        }
+    }
+    // An ID starts with the time to the second. Without a more exact time, a run counts as the last
+    // of its second, so that it is reported instead of overlooked.
+    runs.sort_by_cached_key(|id, run| {
+        (id.split('-').next().map(str::to_owned), run.started == 0, run.started)
+    });
+    runs
+}
+
+/// Returns the IDs of the runs to revert, oldest first. The `implicit` host serves all inventories,
+/// so its runs count only if no other host has any.
+///
+/// # Errors
+/// Fails if there is no such run, or if a host that is `unread` may know a later one.
+pub(super) fn select(
+    run: &Run,
+    target: &UndoTarget,
+    histories: &[HostHistory],
+    implicit: Option<&str>,
+    unread: &[(&str, Diagnostic)],
+) -> Result<Vec<String>, Vec<Diagnostic>> {
+    let all: Vec<&HostHistory> = histories.iter().collect();
+    let listed: Vec<&HostHistory> =
+        histories.iter().filter(|history| Some(history.host.as_str()) != implicit).collect();
+    let runs = Some(merge(&listed)).filter(|runs| !runs.is_empty()).unwrap_or_else(|| merge(&all));
+    let project = run.settings.project.as_deref().unwrap_or_default();
+    let unread_errors = || -> Vec<Diagnostic> {
+        let mut errors: Vec<Diagnostic> = unread.iter().map(|(_, error)| error.clone()).collect();
+        if let Some(last) = errors.last_mut() {
+            last.notes
+                .push("nothing was changed: each host may know runs that the others do not".into());
+            last.hints.push("to undo the other hosts, select them with `--limit`".into());
+        }
+        errors
+    };
+    match target {
+        UndoTarget::Runs(runs) => Ok(runs.clone()),
+        UndoTarget::LastApply if !unread.is_empty() => Err(unread_errors()),
+        UndoTarget::LastApply => {
+            let last = runs.values().rposition(|run| run.is_significant && !run.is_undo);
+            let Some(last) = last else {
+                let error = Diagnostic::input(format!(
+                    "no apply of the project `{project}` has changed these hosts"
+                ));
+                return Err(vec![error.hint(
+                    "`engine history` lists the projects; to select one, pass its playbook or `--project NAME`",
+                )]);
+            };
+            // Reverting a finished undo is the job of `--to`.
+            let later =
+                runs.iter().skip(last).filter(|(_, run)| !run.is_undo || run.is_unfinished_undo);
+            Ok(later.map(|(id, _)| (*id).to_owned()).collect())
+        }
+        UndoTarget::After(name) => match find(&runs, name).as_slice() {
+            [only] => Ok(runs.keys().skip(only + 1).map(|id| (*id).to_owned()).collect()),
+            [] if !unread.is_empty() => Err(unread_errors()),
+            [] => {
+                let error = Diagnostic::input(format!(
+                    "these hosts know no run `{name}` of the project `{project}`"
+                ));
+                Err(vec![error.hint("pass a time that `engine history` shows")])
+            }
+            several => {
+                let ids = several.iter().filter_map(|at| Some(*runs.get_index(*at)?.0));
+                let error = Diagnostic::input(format!("several runs started at {name}"));
+                let ids = ids.collect::<Vec<_>>().join(", ");
+                Err(vec![error.hint(format!("pass one of their IDs (oldest first): {ids}"))])
+            }
+        },
+    }
+}
+
+/// Returns the positions of the runs that have this ID or start time.
+fn find(runs: &IndexMap<&str, KnownRun<'_>>, name: &str) -> Vec<usize> {
+    let time = name.replace([':', '-'], "");
+    let is_named = |id: &str| id == name || id.split('-').next() == Some(time.as_str());
+    let named = runs
+        .iter()
+        .enumerate()
+        .filter(|(_, (id, run))| is_named(id) || run.aliases.iter().any(|alias| is_named(alias)));
+    named.map(|(at, _)| at).collect()
+}

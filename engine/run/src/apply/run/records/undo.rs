@@ -1,0 +1,109 @@
+//! The scope of `engine undo`, what it leaves undone, and the recording of undo data in other runs.
+
+use crate::apply::run::Run;
+use crate::apply::run::grouped_warnings::GroupedWarnings;
+use host::ledger::undo::Recording;
+use language::locks::lock;
+use plan::annotations::UndoSummary;
+use protocol::ledger::Name;
+use protocol::messages::{Request, Response};
+use std::sync::Mutex;
+
+/// The runs that an undo reverts.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum UndoTarget {
+    /// The last apply that changed any of the hosts.
+    LastApply,
+    /// All runs after the one with this ID or start time.
+    After(String),
+    /// The runs with these IDs, oldest first.
+    Runs(Vec<String>),
+}
+
+/// What an undo reverts. The runs that plan and apply it share one value.
+#[derive(Debug)]
+pub struct Undo {
+    pub(crate) hosts: Vec<String>,
+    /// The plan replaces it with the runs that it has found, so that the apply reverts the same.
+    pub(crate) target: Mutex<UndoTarget>,
+    pub(crate) removes_packages: bool,
+    pub(crate) remains: GroupedWarnings,
+    pub(crate) access_warnings: GroupedWarnings,
+}
+
+impl Undo {
+    /// Creates the scope for reverting runs on these hosts.
+    pub fn new(hosts: Vec<String>, target: UndoTarget, removes_packages: bool) -> Undo {
+        Undo {
+            hosts,
+            target: Mutex::new(target),
+            removes_packages,
+            remains: GroupedWarnings::default(),
+            access_warnings: GroupedWarnings::default(),
+        }
+    }
+
+    /// Returns what the last plan or apply has selected and left undone, and clears those lists.
+    pub fn take_summary(&self) -> UndoSummary {
+        let lines = |warnings: &GroupedWarnings| -> Vec<String> {
+            warnings.take().into_iter().map(|warning| warning.summary).collect()
+        };
+        let mut summary = UndoSummary::default();
+        if let UndoTarget::Runs(runs) = &*lock(&self.target) {
+            summary.runs.clone_from(runs);
+        }
+        summary.removes_packages = self.removes_packages;
+        summary.remains = lines(&self.remains);
+        summary.access_warnings = lines(&self.access_warnings);
+        summary
+    }
+}
+
+impl Run {
+    /// Returns true if this run is for [`Run::undo`].
+    pub fn is_undo(&self) -> bool {
+        self.more.undo.is_some()
+    }
+
+    /// Returns the ID under which hosts keep this run's undo data. A resumed run adds to the data of
+    /// the interrupted one, so that both are undone together.
+    pub fn undo_id(&self) -> &str {
+        self.journal_run_id()
+    }
+
+    /// Returns how a host records this run's changes; `None` if it does not.
+    pub(crate) fn recording(&self, host: &str) -> Option<Recording> {
+        // A destroy is meant to leave nothing behind.
+        let is_recorded = self.live && self.more.destroy.is_none();
+        let project = self.settings.project.clone().filter(|_| is_recorded)?;
+        Some(Recording::new(
+            Name { project, host: host.to_owned() },
+            self.undo_id().to_owned(),
+            self.records.started.microseconds(),
+            self.is_undo(),
+            self.more.undo_limits,
+        ))
+    }
+
+    /// Makes a host keep undo data for a request.
+    pub(crate) fn keep_undo_data(&self, host: &str, request: &mut Request) {
+        if let Some(recording) = self.recording(host) {
+            recording.attach_to(request);
+        }
+    }
+
+    /// Notes it if the host could not keep the undo data for a request of this task.
+    pub(crate) fn check_undo_data(&self, host: &str, task: &str, response: &mut Response) {
+        if let Some(why) = Recording::take_failure(response) {
+            self.note_irreversible(host, task, &format!("no undo data was kept: {why}"));
+        }
+    }
+
+    /// Notes a task whose effects an undo cannot revert.
+    pub(crate) fn note_irreversible(&self, host: &str, task: &str, reason: &str) {
+        if self.live && self.settings.project.is_some() {
+            self.records.ledger_use.note_irreversible(host, format!("`{task}`"), reason.to_owned());
+        }
+    }
+}

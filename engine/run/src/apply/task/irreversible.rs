@@ -1,0 +1,32 @@
+//! Notes the tasks whose effects no agent can record for `engine undo`.
+
+use crate::apply::context::TaskContext;
+use crate::apply::module::subject::may_change_host;
+use crate::apply::outcome::TaskOutcome;
+use plan::event::{Changed, Status};
+use playbook::{controller_actions, short_name};
+use protocol::change::Action;
+
+/// Notes a finished task if it has run a command, or reports a change that it does not describe. A
+/// command that `changed_when` declares harmless is trusted to be so.
+pub(super) fn note(ctx: &TaskContext<'_>, outcome: &TaskOutcome) {
+    let has_changed = outcome.changed == Changed::Yes;
+    if !ctx.run.live || outcome.earlier || !has_changed && outcome.status != Status::Failed {
+        return;
+    }
+    let module = short_name(&ctx.task.action.module);
+    let is_opaque = outcome.changes.is_empty() && may_change_host(module)
+        || controller_actions::traits(module).writes_controller_files;
+    let reason = if outcome.changes.iter().any(|change| change.action == Action::Run) {
+        if ctx.name.handler {
+            "these handlers ran commands; if one reloads a service, reload that service yourself"
+        } else {
+            "commands and external modules cannot be undone"
+        }
+    } else if has_changed && is_opaque {
+        "the host did not record what these tasks changed"
+    } else {
+        return;
+    };
+    ctx.run.note_irreversible(ctx.host, &ctx.name.name, reason);
+}

@@ -1,0 +1,304 @@
+//! `engine undo`: reverts applies from the undo data on the hosts.
+
+use super::apply::Apply;
+use super::confirm::confirm_plan;
+use super::exit::{CommandResult, print_errors};
+use super::plan::{run_exit_code, run_plan, saved_message, without_repeated_failures};
+use super::rules::{self, EXIT_REJECTED, InventoryRules, object_to_yes};
+use super::saved;
+use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions};
+use super::setup::session::{LOCK_TIMEOUT, Session};
+use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INTERRUPTED, EXIT_PENDING};
+use plan::Plan;
+use plan::annotations::UndoSummary;
+use plan::fingerprint::Fingerprinter;
+use plan::saved::Extras;
+use report::plan::text::{self, Style};
+use run::apply::{HostExit, Run, Undo as Scope, UndoTarget};
+use std::path::PathBuf;
+use std::sync::Arc;
+use terminal::output::{eprint, print};
+use terminal::paint::Paint;
+use terminal::prompt::Terminal;
+use terminal::{legible, wrap};
+
+/// Examples that `--help` prints after the options.
+const EXAMPLES: &str = "\
+Examples:
+  engine undo -i hosts.yaml                             Undo the last apply of site.yaml
+  engine undo -i hosts.yaml --to 2026-03-01T09:30:00Z   Return to a run in `engine history`
+  engine undo -i hosts.yaml --out undo.json             Save the plan for `engine apply undo.json`";
+
+/// Undo the last apply, or return to an earlier run.
+///
+/// Shows a plan, asks for confirmation, and then restores files, services, accounts, cron jobs,
+/// mounts, kernel parameters and firewall rules from the undo data on the hosts. Anything that has
+/// changed since is left alone. No task or handler runs.
+///
+/// What cannot be undone, such as commands, is listed before and after, and the exit code is then 2.
+///
+/// Repeating this command continues an interrupted undo; it does not go further back. Unlike `engine
+/// apply`, it changes nothing without a terminal, unless you pass `--yes`.
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(super) struct Undo {
+    /// The project's playbooks, which only identify it [default: site.yaml]
+    #[arg(value_name = "PLAYBOOK")]
+    playbooks: Vec<PathBuf>,
+    /// Project name, as shown by `engine history`; no playbook is then needed
+    #[arg(long, value_name = "NAME", env = "ENGINE_PROJECT")]
+    project: Option<String>,
+    /// Undo everything after this run, including earlier undos; give its time or ID from `engine
+    /// history`
+    #[arg(long, value_name = "RUN")]
+    to: Option<String>,
+    /// Also uninstall the packages that the runs installed
+    #[arg(long)]
+    remove_packages: bool,
+    /// Show the plan without changing anything
+    #[arg(short = 'C', long, alias = "dry-run")]
+    check: bool,
+    /// Only save the plan to a file; `engine apply FILE` then applies exactly this plan
+    #[arg(short = 'o', long, value_name = "FILE")]
+    out: Option<PathBuf>,
+    /// Skip the confirmation prompt (required if there is no terminal)
+    #[arg(short = 'y', long, alias = "auto-approve")]
+    yes: bool,
+    /// Set extra variables from `name=value` pairs, inline YAML or JSON, or `@FILE` (repeatable)
+    #[arg(short = 'e', long = "extra-vars", value_name = "VARS")]
+    extra_vars: Vec<String>,
+    /// Seconds to wait for a host that is locked by another apply
+    #[arg(long, value_name = "SECONDS", default_value_t = LOCK_TIMEOUT)]
+    lock_timeout: u64,
+    #[command(flatten, next_help_heading = "Inventory and vault options")]
+    hosts: InventoryOptions,
+    #[command(flatten, next_help_heading = "Connection options")]
+    connection: ConnectionOptions,
+}
+
+/// The hosts that `engine apply --undo-on-failure` reverts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub(super) enum UndoOnFailure {
+    /// The hosts on which the run failed
+    Failed,
+    /// All hosts, including the earlier waves of a rolling update
+    All,
+}
+
+/// The plan of an undo, which has been printed.
+struct ShownPlan {
+    plan: Plan,
+    extras: Extras,
+    summary: UndoSummary,
+    exit_code: u8,
+}
+
+impl Undo {
+    pub(super) fn run(&self) -> CommandResult {
+        let options = PlaybookOptions {
+            playbooks: self.playbooks.clone(),
+            extra_vars: self.extra_vars.clone(),
+            project: self.project.clone(),
+            ..PlaybookOptions::default()
+        };
+        let (mut session, missing_playbook) =
+            Session::for_playbook_or_project(&self.hosts, &options, &self.connection)?;
+        missing_playbook.map_or(Ok(()), Err)?;
+        let hosts = selected_hosts(&session)?;
+        if self.yes
+            && self.may_change_hosts()
+            && InventoryRules::for_session(&session).refuses(&hosts, object_to_yes)?
+        {
+            return Ok(EXIT_REJECTED);
+        }
+        let target = self.to.clone().map_or(UndoTarget::LastApply, UndoTarget::After);
+        let scope = Arc::new(Scope::new(hosts, target, self.remove_packages));
+        session.set_undo(scope.clone());
+        session.set_lock_timeout(self.lock_timeout);
+        if let Some(path) = &self.out {
+            let (key, fingerprinter) = saved::new_fingerprinter()?;
+            session.set_fingerprinter(fingerprinter.clone());
+            let ShownPlan { mut plan, extras, summary, exit_code } = show_plan(&session, &scope)?;
+            let (hosts, connection) = (&self.hosts, &self.connection);
+            let command = saved::recorded_command(
+                &session,
+                hosts,
+                &options,
+                connection,
+                Some(&fingerprinter),
+            )?;
+            saved::warn_about_external_files(&command);
+            // Every format of `engine show` has the warnings.
+            plan.warnings.extend(summary.warnings());
+            let saved = saved::build_saved_plan(plan, command, &key);
+            let mut annotations = rules::annotations_for(&session, &saved.plan);
+            annotations.undo = Some(summary);
+            saved.write_annotated(path, &extras, &annotations)?;
+            eprint(&saved_message(path, &saved.plan, false));
+            return Ok(exit_code);
+        }
+        session.set_fingerprinter(Arc::new(Fingerprinter::ephemeral(saved::random_key()?)));
+        let shown = show_plan(&session, &scope)?;
+        if self.check {
+            return Ok(shown.exit_code);
+        }
+        if !shown.plan.totals().any() {
+            return Ok(exit_code(shown.exit_code, &shown.summary));
+        }
+        if shown.exit_code == EXIT_FAILED {
+            eprint(
+                "\nNothing was changed, since the plan failed. To leave out the failed hosts, use `--limit`.\n",
+            );
+            return Ok(EXIT_FAILED);
+        }
+        if !self.confirm(&shown)? {
+            eprint("Nothing was changed.\n");
+            return Ok(EXIT_INTERRUPTED);
+        }
+        let (hosts, connection) = (self.hosts.clone(), self.connection.clone());
+        let apply = Apply::for_playbooks(PlaybookOptions::default(), hosts, connection, self.yes);
+        report_end(&scope, apply.apply_shown_plan(&session, shown.plan, Vec::new()))
+    }
+
+    /// Returns true unless `--check` or `--out` makes this only a plan.
+    pub(super) fn may_change_hosts(&self) -> bool {
+        !self.check && self.out.is_none()
+    }
+
+    /// Returns true if `--yes` is given or the user confirms the plan.
+    ///
+    /// # Errors
+    /// Fails if there is no terminal. Which run is the last one is rarely known to a script.
+    fn confirm(&self, shown: &ShownPlan) -> Result<bool, Vec<Diagnostic>> {
+        if self.yes {
+            return Ok(true);
+        }
+        if Terminal::open().is_none() {
+            let error = Diagnostic::input("`engine undo` needs confirmation")
+                .note("there is no terminal to prompt on; nothing was changed");
+            return Err(vec![error.hint("to make the changes that the plan lists, add `--yes`")]);
+        }
+        let question = if shown.summary.remains.is_empty() {
+            "Undo these changes?"
+        } else {
+            "Undo these changes, although the undo will be partial?"
+        };
+        confirm_plan(question, &shown.plan, &[])
+    }
+}
+
+/// Returns the hosts that `--limit` selects.
+fn selected_hosts(session: &Session) -> Result<Vec<String>, Vec<Diagnostic>> {
+    let (inventory, limit) = session.inventory_and_limit();
+    Ok(inventory.select(limit.unwrap_or("all"))?)
+}
+
+/// Makes a session repeat the undo of a saved plan.
+pub(super) fn restore_scope(
+    session: &mut Session,
+    summary: &UndoSummary,
+) -> Result<Arc<Scope>, Vec<Diagnostic>> {
+    let target = UndoTarget::Runs(summary.runs.clone());
+    let scope = Arc::new(Scope::new(selected_hosts(session)?, target, summary.removes_packages));
+    session.set_undo(scope.clone());
+    Ok(scope)
+}
+
+/// Plans an undo, and prints the plan with what it leaves undone.
+fn show_plan(session: &Session, scope: &Scope) -> Result<ShownPlan, Vec<Diagnostic>> {
+    let ((plan, extras, summary), run) =
+        run_plan(session, &ProfileOptions::default(), |plan, extras| {
+            let summary = scope.take_summary();
+            print(&format_heading(&summary));
+            if plan.totals().any() || plan.totals().failed + plan.totals().unreachable > 0 {
+                let brief = without_repeated_failures(&plan);
+                let style = Style::stdout(session.verbosity > 0);
+                print(&text::styled(brief.as_ref().unwrap_or(&plan), style));
+            } else if summary.remains.is_empty() {
+                print("Nothing to undo.\n");
+            } else {
+                print("Nothing more can be undone.\n");
+            }
+            print(&format_summary(&summary));
+            Ok((plan, extras, summary))
+        })?;
+    Ok(ShownPlan { plan, extras, summary, exit_code: run_exit_code(&run) })
+}
+
+/// Returns the line that names the runs to revert, or an empty string.
+pub(super) fn format_heading(summary: &UndoSummary) -> String {
+    let runs = legible::line(&summary.runs.join(", ")).to_string();
+    match summary.runs.len() {
+        0 => String::new(),
+        1 => format!("Undo of the run {runs}\n\n"),
+        count => wrap::for_stdout(&format!("Undo of {count} runs: {runs}\n\n")).to_string(),
+    }
+}
+
+/// Returns the sections that follow the plan of an undo on stdout.
+pub(super) fn format_summary(summary: &UndoSummary) -> String {
+    let paint = Paint::stdout();
+    let access = "These changes may restore access that was revoked:";
+    let sections = format_section(&paint.yellow(access), &summary.access_warnings)
+        + &format_section(&paint.bold("Cannot be undone:"), &summary.remains);
+    wrap::for_stdout(&sections).to_string()
+}
+
+fn format_section(heading: &str, entries: &[String]) -> String {
+    if entries.is_empty() {
+        return String::new();
+    }
+    let lines: Vec<String> =
+        entries.iter().map(|entry| format!("  {}\n", legible::line(entry))).collect();
+    format!("\n{heading}\n{}", lines.concat())
+}
+
+/// Lists what an applied undo has left undone, and returns its result.
+pub(super) fn report_end(scope: &Scope, outcome: CommandResult) -> CommandResult {
+    let summary = scope.take_summary();
+    let heading = Paint::stderr().yellow("The undo is partial. Not undone:");
+    eprint(&format_section(&heading, &summary.remains));
+    outcome.map(|code| exit_code(code, &summary))
+}
+
+/// A partial undo does not exit with success.
+fn exit_code(code: u8, summary: &UndoSummary) -> u8 {
+    if code == EXIT_DONE && !summary.remains.is_empty() { EXIT_PENDING } else { code }
+}
+
+impl UndoOnFailure {
+    /// Reverts an apply that has just ended, if it has failed. `has_error` is true if an error ended
+    /// the whole run. The apply's own failure remains the command's result.
+    pub(super) fn revert(self, apply: &Apply, session: &Session, run: &Run, has_error: bool) {
+        let mut hosts = run.progress.counts();
+        let is_lost = |exit: Option<HostExit>| exit.is_some_and(|exit| exit != HostExit::Ended);
+        let has_failed = has_error || hosts.iter().any(|(_, _, exit)| is_lost(*exit));
+        hosts.retain(|(_, _, exit)| match self {
+            UndoOnFailure::Failed => *exit == Some(HostExit::Failed),
+            UndoOnFailure::All => has_failed,
+        });
+        let hosts: Vec<String> = hosts.into_iter().map(|(host, ..)| host).collect();
+        if hosts.is_empty() {
+            return;
+        }
+        eprint("\nThe apply has failed, and is undone (`--undo-on-failure`).\n");
+        let mut session = session.clone();
+        session.limit_to(&hosts);
+        let target = UndoTarget::Runs(vec![run.undo_id().to_owned()]);
+        let scope = Arc::new(Scope::new(hosts, target, false));
+        session.set_undo(scope.clone());
+        let outcome = saved::random_key().and_then(|key| {
+            session.set_fingerprinter(Arc::new(Fingerprinter::ephemeral(key)));
+            let shown = show_plan(&session, &scope)?;
+            if !shown.plan.totals().any() {
+                return Ok(shown.exit_code);
+            }
+            let apply = apply.for_undo();
+            report_end(&scope, apply.apply_shown_plan(&session, shown.plan, Vec::new()))
+        });
+        if let Err(errors) = outcome {
+            print_errors(&errors);
+            eprint("The apply was not undone. To try again, run `engine undo`.\n");
+        }
+    }
+}
