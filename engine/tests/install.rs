@@ -575,7 +575,9 @@ fn servers_receive_builds_and_role_deletions() {
 
 #[test]
 fn role_imports_are_followed_by_their_exact_id() {
-    let server = site().start();
+    let mut site = site();
+    site.has_uuid_imports = true;
+    let server = site.start();
     let project = Project::new(&server, "");
     let said = project.called("ansible-galaxy", "role import me web");
     let expected = format!("Successfully submitted import request {IMPORT_ID}\nread\n");

@@ -13,7 +13,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-/// The ID of every role import.
+/// The ID of a role import on a server with `has_uuid_imports`.
 pub(crate) const IMPORT_ID: u128 = 0x0193_a1b2_c3d4_7e5f_8a6b_7c8d_9e0f_1a2b;
 
 /// A server's content and behaviour.
@@ -35,6 +35,8 @@ pub(crate) struct Site {
     pub(crate) archive_url: Option<String>,
     /// Maps a collection version to the ansible-core versions that it requires.
     pub(crate) requires_ansible: BTreeMap<String, String>,
+    /// If true, the ID of an import is its UUID as a 128-bit integer, as in galaxy_ng.
+    pub(crate) has_uuid_imports: bool,
     /// If true, reports an incorrect digest for every collection archive.
     pub(crate) wrong_digest: bool,
 }
@@ -263,9 +265,8 @@ impl Site {
             ["api", "v1", "removerole"] => {
                 json!({ "deleted_roles": [{ "namespace": "acme", "name": query.get("github_repo")? }] })
             }
-            // In galaxy_ng, the ID of an import is its UUID as a 128-bit integer.
             ["api", "v1", "imports"] => {
-                let id = IMPORT_ID.to_string();
+                let id = if self.has_uuid_imports { IMPORT_ID } else { 5 }.to_string();
                 let details = match query.get("id") {
                     Some(asked) if *asked == id => {
                         r#""summary_fields": {"task_messages": [{"message_type": "INFO", "message_text": "read"}]}"#
