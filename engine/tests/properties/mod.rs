@@ -11,6 +11,7 @@ mod blocks;
 mod playbook;
 mod pruning;
 mod tampering;
+mod undoing;
 
 use crate::support::launcher;
 use playbook::{Dice, make};
@@ -270,6 +271,11 @@ fn assert_same_after_resume(
 
 #[test]
 fn random_playbooks_keep_all_guarantees() {
+    check_seeds(check_seed, TIME_BUDGET);
+}
+
+/// Checks the seeds that the environment selects, or else fixed seeds for the time `budget`.
+fn check_seeds(check_seed: fn(u64), budget: Duration) {
     let number = |name: &str| std::env::var(name).ok().map(|text| text.parse::<u64>().unwrap());
     if let Some(seed) = number("ENGINE_SEED") {
         return check_seed(seed);
@@ -277,7 +283,7 @@ fn random_playbooks_keep_all_guarantees() {
     let (began, most) = (Instant::now(), number("ENGINE_SEEDS"));
     let first = most.map_or(0, |_| std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() * 1000);
     let mut tried = 0;
-    while most.map_or(began.elapsed() < TIME_BUDGET, |most| tried < most) {
+    while most.map_or(began.elapsed() < budget, |most| tried < most) {
         let seed = first + tried;
         if let Err(why) = std::panic::catch_unwind(|| check_seed(seed)) {
             eprintln!("again with ENGINE_SEED={seed}");

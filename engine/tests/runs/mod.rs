@@ -17,3 +17,4 @@ mod orphans;
 mod prune;
 mod schedule;
 mod stored_secrets;
+mod undo;

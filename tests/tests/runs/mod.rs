@@ -13,3 +13,4 @@ mod plans;
 mod resume;
 mod rules;
 mod tools;
+mod undo;

@@ -1,0 +1,80 @@
+//! `engine undo` for resources that need root.
+
+use tests::{Hosts, Program};
+
+const SETUP: &str = r#"
+useradd -m -G adm ann && useradd -m -G adm bob && groupadd legacy && gpasswd -a ann legacy
+echo '@daily true' | crontab -u ann -
+iptables -A INPUT -p tcp --dport 81 -j DROP
+echo old >/etc/app.conf
+printf '[Service]\nExecStart=/bin/sh -c "cp /etc/app.conf /run/app.loaded; exec sleep 999"\n' >/etc/systemd/system/app.service
+systemctl daemon-reload && systemctl start app cron
+"#;
+
+const SITE: &str = r#"
+- hosts: all
+  become: true
+  gather_facts: false
+  tasks:
+    - group: {name: web}
+    - user: {name: web, group: web, groups: [adm]}
+    - user: {name: ann, shell: /usr/sbin/nologin, groups: [web], password_expire_max: 30}
+    - user: {name: bob, state: absent, remove: true}
+    - group: {name: legacy, state: absent}
+    - cron: {name: clean, user: ann, job: 'true'}
+    - cron: {name: report, user: web, job: 'true'}
+    - sysctl: {name: net.ipv4.tcp_keepalive_time, value: 123, sysctl_file: /etc/sysctl.d/app.conf}
+    - iptables: {chain: INPUT, protocol: tcp, destination_port: 81, jump: DROP, state: absent}
+    - iptables: {table: nat, chain: OUTPUT, destination: 192.0.2.1, jump: RETURN}
+    - mount: {path: /srv/cache, src: tmpfs, fstype: tmpfs, state: mounted}
+    - copy: {dest: /srv/cache/file, content: x, owner: web}
+    - copy:
+        dest: /etc/systemd/system/web.service
+        content: "[Service]\nUser=web\nExecStart=/bin/sleep 999\n[Install]\nWantedBy=multi-user.target\n"
+    - systemd: {name: web, state: started, enabled: true, daemon_reload: true}
+    - systemd: {name: cron, state: stopped, enabled: false, masked: true}
+    - copy: {dest: /etc/app.conf, content: "new\n", owner: web}
+      notify: Restart
+    - apt: {name: tree}
+  handlers:
+    - {name: Restart, service: {name: app, state: restarted}}
+"#;
+
+/// Prints everything that the playbook changes, apart from the package.
+const STATE: &str = "
+sort /etc/passwd; sort /etc/group | cut -d: -f1,3; cut -d: -f1,2,4- /etc/shadow | sort
+for user in ann bob web; do id $user; crontab -l -u $user; done 2>&1
+find /home/ann /home/bob /home/web /srv /etc/sysctl.d /etc/systemd/system -printf '%p %u %g %m %l\\n' 2>&1 | sort
+cat /etc/fstab /etc/app.conf /run/app.loaded; stat -c %U /etc/app.conf; findmnt -n /srv/cache
+sysctl net.ipv4.tcp_keepalive_time; iptables -S; iptables -t nat -S
+for unit in app cron web; do systemctl is-active $unit; systemctl is-enabled $unit; done 2>&1
+true
+";
+
+#[test]
+fn services_accounts_and_system_settings_are_restored() {
+    let Some(hosts) = Hosts::for_case(1, &["iptables"]) else { return };
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("ubuntu")).unwrap();
+    std::fs::write(folder.path().join("site.yaml"), SITE).unwrap();
+    let engine = |args: &[&str]| {
+        Program::engine(args.iter().chain(&["-i", "hosts.yaml"]), folder.path(), folder.path())
+            .run()
+    };
+    hosts.sh(0, SETUP);
+    let original = hosts.sh(0, STATE);
+    engine(&["apply", "--yes"]).expect(0);
+    let applied = hosts.sh(0, STATE);
+    let history = engine(&["history", "--json"]).expect(0).out;
+    let history: serde_json::Value = serde_json::from_str(&history).unwrap();
+    let run = history.as_object().unwrap().values().next().unwrap()[0]["id"].as_str().unwrap();
+
+    let plan = engine(&["undo", "--yes"]).expect(2).out;
+    assert!(plan.contains("may restore access") && plan.contains("package tree"), "{plan}");
+    assert_eq!(hosts.sh(0, STATE), original);
+    engine(&["undo", "--yes", "--to", run]).expect(0);
+    assert_eq!(hosts.sh(0, STATE), applied);
+    engine(&["undo", "--yes", "--remove-packages"]).expect(0);
+    assert_eq!(hosts.sh(0, STATE), original);
+    assert_eq!(hosts.sh(0, "command -v tree || echo removed"), "removed\n");
+}
