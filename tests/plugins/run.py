@@ -42,7 +42,7 @@ class Checker:
                 seen = self.engine.run(plugin, sample)
                 yield from (f"{description}: {problem}" for problem in self.expectations(sample, seen, "", None))
         for name, about in documented.items():
-            if name in NOT_OPTIONS or name in plugin.no_effect or not re.search(only, name):
+            if name in {*NOT_OPTIONS, *plugin.no_effect, *plugin.shared} or not re.search(only, name):
                 continue
             if name not in plugin.samples and name not in plugin.refused:
                 yield f"{name}: is not in `samples`, `refused` or `no_effect`"

@@ -91,6 +91,8 @@ class Plugin:
     refused: dict[str, Any] = field(default_factory=dict)
     #: Options, or sources such as `$NAME` and `[section]key`, that cannot change the result, and why.
     no_effect: dict[str, str] = field(default_factory=dict)
+    #: Options that another plugin reads with the same code, and whose samples are there.
+    shared: Sequence[str] = ()
     #: Behaviour that no option selects, by description. The `value` of these samples is unused.
     scenarios: dict[str, Sample] = field(default_factory=dict)
     #: Environment variables that the original reads without documenting them, by option.
