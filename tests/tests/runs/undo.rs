@@ -9,6 +9,15 @@ iptables -A INPUT -p tcp --dport 81 -j DROP
 echo old >/etc/app.conf
 printf '[Service]\nExecStart=/bin/sh -c "cp /etc/app.conf /run/app.loaded; exec sleep 999"\n' >/etc/systemd/system/app.service
 systemctl daemon-reload && systemctl start app cron
+mkdir /opt/repository && cd /opt/repository
+make() { mkdir -p $1/DEBIAN
+  printf 'Package: %s\nVersion: %s\nArchitecture: all\nMaintainer: a <a@example.org>\nDescription: a test\n' $1 $2 >$1/DEBIAN/control
+  dpkg-deb -b $1 $1_$2.deb >/dev/null; }
+make own-new 1; make own-old 1; make own-old 2
+for deb in *.deb; do dpkg-deb -f $deb; echo "Filename: ./$deb"; echo "Size: $(stat -c %s $deb)"; echo "SHA256: $(sha256sum $deb | cut -d' ' -f1)"; echo; done >Packages
+echo 'deb [trusted=yes] file:/opt/repository ./' >/etc/apt/sources.list.d/own.list
+apt-get -qq -o Dir::Etc::sourcelist=sources.list.d/own.list -o Dir::Etc::sourceparts=- -o APT::Get::List-Cleanup=0 update
+dpkg -i own-old_1.deb
 "#;
 
 const SITE: &str = r#"
@@ -35,18 +44,18 @@ const SITE: &str = r#"
     - systemd: {name: cron, state: stopped, enabled: false, masked: true}
     - copy: {dest: /etc/app.conf, content: "new\n", owner: web}
       notify: Restart
-    - apt: {name: tree}
+    - apt: {name: [own-new, own-old], state: latest}
   handlers:
     - {name: Restart, service: {name: app, state: restarted}}
 "#;
 
-/// Prints everything that the playbook changes, apart from the package.
+/// Prints everything that the playbook changes, apart from the new package.
 const STATE: &str = "
 sort /etc/passwd; sort /etc/group | cut -d: -f1,3; cut -d: -f1,2,4- /etc/shadow | sort
 for user in ann bob web; do id $user; crontab -l -u $user; done 2>&1
 find /home/ann /home/bob /home/web /srv /etc/sysctl.d /etc/systemd/system -printf '%p %u %g %m %l\\n' 2>&1 | sort
 cat /etc/fstab /etc/app.conf /run/app.loaded; stat -c %U /etc/app.conf; findmnt -n /srv/cache
-sysctl net.ipv4.tcp_keepalive_time; iptables -S; iptables -t nat -S
+sysctl net.ipv4.tcp_keepalive_time; iptables -S; iptables -t nat -S; dpkg-query -W own-old
 for unit in app cron web; do systemctl is-active $unit; systemctl is-enabled $unit; done 2>&1
 true
 ";
@@ -70,11 +79,11 @@ fn services_accounts_and_system_settings_are_restored() {
     let run = history.as_object().unwrap().values().next().unwrap()[0]["id"].as_str().unwrap();
 
     let plan = engine(&["undo", "--yes"]).expect(2).out;
-    assert!(plan.contains("may restore access") && plan.contains("package tree"), "{plan}");
+    assert!(plan.contains("may restore access") && plan.contains("package own-new"), "{plan}");
     assert_eq!(hosts.sh(0, STATE), original);
     engine(&["undo", "--yes", "--to", run]).expect(0);
     assert_eq!(hosts.sh(0, STATE), applied);
     engine(&["undo", "--yes", "--remove-packages"]).expect(0);
     assert_eq!(hosts.sh(0, STATE), original);
-    assert_eq!(hosts.sh(0, "command -v tree || echo removed"), "removed\n");
+    assert_eq!(hosts.sh(0, "dpkg-query -W own-new 2>/dev/null || echo removed"), "removed\n");
 }
