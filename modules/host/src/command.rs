@@ -1,5 +1,6 @@
 //! Runs processes on the host and captures their results.
 
+pub(crate) mod fork_server;
 pub(crate) mod gate;
 pub mod scope;
 mod streams;
@@ -16,7 +17,7 @@ use std::os::fd::OwnedFd;
 use std::os::unix::ffi::OsStringExt;
 use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Stdio};
+use std::process::{Child, ExitStatus, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError, TryLockError};
 use std::time::{Duration, Instant};
@@ -243,6 +244,17 @@ pub(crate) fn run(command: &Command, around: &CommandContext<'_>) -> Result<Outp
         Ok((streams.watch(&mut child, deadline, around.children)?, streams))
     });
     *around.children.running() = None;
+    into_output(command, around, started, ended)
+}
+
+/// Returns the output of a program that has ended, given its exit status, whether it timed out, and
+/// its streams. Fails if it timed out or was killed because the connection ended.
+fn into_output(
+    command: &Command,
+    around: &CommandContext<'_>,
+    started: Instant,
+    ended: io::Result<((ExitStatus, bool), Streams)>,
+) -> Result<Output, ModuleError> {
     let ((status, late), streams) = ended.map_err(|e| {
         ModuleError::failed(format!(
             "cannot wait for `{}`: {}",
@@ -317,15 +329,7 @@ fn start(
         // The agent's stdin carries the controller protocol, so a program must never inherit it.
         process.stdin(if command.stdin.is_some() { Stdio::piped() } else { Stdio::null() });
     }
-    process.env("PATH", search_path(std::env::var_os("PATH").unwrap_or_default()));
-    process.envs(run_lock::ancestors_environment());
-    process.envs(
-        around
-            .environment
-            .iter()
-            .chain(&command.environment)
-            .map(|(k, v)| (k, OsString::from_vec(protocol::byte_text::restored(v)))),
-    );
+    set_environment(&mut process, command, around);
     if let Some(cwd) = &command.cwd {
         process.current_dir(cwd);
     }
@@ -355,6 +359,23 @@ fn start(
     let group = i32::try_from(child.id()).ok().and_then(rustix::process::Pid::from_raw);
     *running = group.map(|group| Running { group, whole });
     Ok(child)
+}
+
+/// Adds the task's and the command's variables to the environment that a program inherits.
+fn set_environment(
+    process: &mut std::process::Command,
+    command: &Command,
+    around: &CommandContext<'_>,
+) {
+    process.env("PATH", search_path(std::env::var_os("PATH").unwrap_or_default()));
+    process.envs(run_lock::ancestors_environment());
+    process.envs(
+        around
+            .environment
+            .iter()
+            .chain(&command.environment)
+            .map(|(k, v)| (k, OsString::from_vec(protocol::byte_text::restored(v)))),
+    );
 }
 
 /// Appends any missing standard directories to a `PATH` value.

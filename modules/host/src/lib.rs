@@ -166,6 +166,7 @@ pub struct Host {
     /// The packages requested by tasks that are queued behind this one.
     pub packages_later: Vec<String>,
     programs: ProgramContext,
+    python: processes::python::WarmPython,
     blobs: Box<dyn Blobs>,
     /// The function that sends HTTP requests.
     http: clients::http::Client,
@@ -214,6 +215,7 @@ impl Host {
             memory: ScopedMemory::default(),
             packages_later: Vec::new(),
             programs: ProgramContext::in_current_dir(),
+            python: processes::python::WarmPython::default(),
             blobs,
             http: |_| {
                 Err(clients::http::HttpError::Request("this agent has no HTTP client".to_owned()))

@@ -7,8 +7,8 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{OFlags, fcntl_getfl, fcntl_setfl};
 use rustix::process::Signal;
 use std::fs::File;
-use std::io::{self, Read};
-use std::os::fd::{AsFd, OwnedFd};
+use std::io::{self, PipeReader, Read};
+use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::process::{Child, ExitStatus};
 use std::time::{Duration, Instant};
 
@@ -84,6 +84,15 @@ impl Streams {
         })
     }
 
+    /// Takes the stdout and stderr pipes of a process that is not a child of this one.
+    pub(super) fn of_pipes(out: PipeReader, err: PipeReader) -> io::Result<Streams> {
+        Ok(Streams {
+            out: Stream::of(Some(out))?,
+            err: Stream::of(Some(err))?,
+            buffer: vec![0; 64 << 10],
+        })
+    }
+
     /// Collects output until the program exits, killing it after `deadline`, and then until its
     /// streams close, unless a daemon keeps them open. Returns the exit status and whether the
     /// program timed out.
@@ -94,13 +103,25 @@ impl Streams {
         children: &Children,
     ) -> io::Result<(ExitStatus, bool)> {
         let end = open_pidfd(child.id());
+        self.watch_until(end.as_ref().map(AsFd::as_fd), || child.try_wait(), deadline, children)
+    }
+
+    /// Like `watch`, for any process. `try_wait` returns its exit status once it has exited, and
+    /// `end`, if there is one, then becomes readable.
+    pub(super) fn watch_until(
+        &mut self,
+        end: Option<BorrowedFd<'_>>,
+        mut try_wait: impl FnMut() -> io::Result<Option<ExitStatus>>,
+        deadline: Option<Instant>,
+        children: &Children,
+    ) -> io::Result<(ExitStatus, bool)> {
         let mut pause =
             if end.is_some() { Duration::from_secs(60) } else { Duration::from_micros(500) };
         let mut late: Option<Instant> = None;
         let status = loop {
             // Check for exit before reading, so that everything written before the exit is already
             // in the pipes.
-            let status = child.try_wait()?;
+            let status = try_wait()?;
             self.read();
             if let Some(status) = status {
                 break status;
@@ -111,7 +132,7 @@ impl Streams {
             };
             let left = next
                 .map_or(pause, |next| next.saturating_duration_since(Instant::now()).min(pause));
-            self.wait(end.as_ref(), left)?;
+            self.wait(end, left)?;
             if end.is_none() {
                 pause = (pause * 2).min(Duration::from_millis(20));
             }
@@ -151,13 +172,13 @@ impl Streams {
     }
 
     /// Waits until there is output to read or the program exits. Returns false on timeout.
-    fn wait(&self, end: Option<&OwnedFd>, time: Duration) -> io::Result<bool> {
+    fn wait(&self, end: Option<BorrowedFd<'_>>, time: Duration) -> io::Result<bool> {
         let streams = [&self.out, &self.err]
             .into_iter()
             .filter_map(|stream| stream.from.as_ref())
             .map(AsFd::as_fd);
         let mut all: Vec<PollFd<'_>> = streams
-            .chain(end.map(AsFd::as_fd))
+            .chain(end.as_ref().map(AsFd::as_fd))
             .map(|fd| PollFd::from_borrowed_fd(fd, PollFlags::IN))
             .collect();
         let time =

@@ -2,6 +2,7 @@
 //! session, and survives both the agent and the connection. Its result is written to a file in
 //! Ansible's format.
 
+use super::python::cached_libraries;
 use crate::Host;
 use crate::command::{io_error_message, scope};
 use protocol::change::Change;
@@ -78,7 +79,9 @@ impl Job {
         let file = host.expand_home(&text("folder")).join(&id);
         let hashes = CONTENT_ARGUMENTS
             .iter()
-            .filter_map(|name| args.get(*name)?.as_str().map(str::to_owned));
+            .filter_map(|name| args.get(*name)?.as_str())
+            .flat_map(|text| cached_libraries(text).unwrap_or_else(|| vec![text]))
+            .map(str::to_owned);
         let contents = hashes
             .map(|hash| Ok(Content { data: host.content(&hash)?.into_vec(), hash }))
             .collect::<Result<_, ModuleError>>()?;

@@ -1,12 +1,14 @@
 //! Runs external modules. The program and its arguments file are written to a private directory,
 //! run, and removed.
 
+use super::python::ModuleCall;
+use crate::formats::digest;
 use crate::overlay::makers::PossibleEffects;
 use crate::state_files::private_folder::{PrivateFolder, write_program};
 use crate::{Command, Host, Output};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// An external module to run.
 pub struct Program<'a> {
@@ -27,8 +29,8 @@ pub struct Program<'a> {
 /// Launches a module with its library, using the method that Ansible's developer guide describes
 /// for testing modules. Relative imports resolve against the module's package.
 const LAUNCHER_SCRIPT: &str = r#"import json, sys, traceback, types
-folder, package = sys.argv[1:]
-sys.path.insert(0, folder + "/support.zip")
+folder, package = sys.argv[1:3]
+sys.path[:0] = sys.argv[3:]
 import ansible.module_utils.basic as basic
 with open(folder + "/arguments", "rb") as arguments:
     basic._ANSIBLE_ARGS = arguments.read()
@@ -62,6 +64,18 @@ impl Host {
         program: &Program<'_>,
         aware: bool,
     ) -> Result<Option<Output>, ModuleError> {
+        self.run_program_with_libraries(program, &[], aware)
+    }
+
+    /// Like `run_program`, for a Python module whose libraries are given by digest, starting with
+    /// the one that contains `ansible.module_utils`. They are cached on this host, and the module
+    /// runs in a fork of a warm interpreter if possible.
+    pub fn run_program_with_libraries(
+        &mut self,
+        program: &Program<'_>,
+        libraries: &[&str],
+        aware: bool,
+    ) -> Result<Option<Output>, ModuleError> {
         let may_run = self.is_live() || aware && self.overlay().is_pristine();
         if !may_run {
             self.would_run(program.name);
@@ -73,25 +87,72 @@ impl Host {
         write_program(&file, program.source)?;
         write_program(&arguments, program.arguments)?;
         let shown = |path: &Path| path.to_string_lossy().into_owned();
-        let argv = match program.support {
-            Some(support) => {
-                write_program(&folder.path().join("support.zip"), support)?;
-                let start = folder.path().join("start.py");
-                write_program(&start, LAUNCHER_SCRIPT.as_bytes())?;
-                vec![
-                    python(program)?,
-                    shown(&start),
-                    shown(folder.path()),
-                    program.package.to_string(),
-                ]
-            }
-            None => {
-                let mut argv = interpreter(program)?;
-                argv.extend([shown(&file), shown(&arguments)]);
-                argv
-            }
+        let mut archives = Vec::new();
+        for hash in libraries {
+            archives.push(shown(&self.cached_library(hash)?));
+        }
+        if !archives.is_empty()
+            && let Some(output) = self.run_forked(program, &archives, folder.path())?
+        {
+            return Ok(Some(output));
+        }
+        if let Some(support) = program.support {
+            let archive = folder.path().join("support.zip");
+            write_program(&archive, support)?;
+            archives.push(shown(&archive));
+        }
+        let argv = if archives.is_empty() {
+            [interpreter(program)?, vec![shown(&file), shown(&arguments)]].concat()
+        } else {
+            let start = folder.path().join("start.py");
+            write_program(&start, LAUNCHER_SCRIPT.as_bytes())?;
+            let (python, package) = (python(program)?, program.package.to_string());
+            [vec![python, shown(&start), shown(folder.path()), package], archives].concat()
         };
         self.query(&Command::new(argv)).map(Some)
+    }
+
+    /// Returns the path of a Python library, first fetching it if it is not cached.
+    fn cached_library(&mut self, hash: &str) -> Result<PathBuf, ModuleError> {
+        if let Some(archive) = self.python.libraries.find(hash) {
+            return Ok(archive);
+        }
+        tracing::debug!("fetching a Python library");
+        let content = self.content(hash)?;
+        self.python.libraries.store(hash, &content)
+    }
+
+    /// Runs the Python module in `folder` in a fork of a warm interpreter. Returns `None`, without
+    /// having run it, if there is no such interpreter.
+    fn run_forked(
+        &mut self,
+        program: &Program<'_>,
+        libraries: &[String],
+        folder: &Path,
+    ) -> Result<Option<Output>, ModuleError> {
+        let (python, digest) = (python(program)?, digest::content(program.source));
+        let call = ModuleCall {
+            python: &python,
+            libraries,
+            folder,
+            digest: &digest,
+            package: program.package,
+        };
+        let around = self.programs.command_context();
+        let output = self.python.fork(&call, &around).map(|job| job.run(program.name, &around));
+        if self.secret {
+            // The variables would remain visible in the process list.
+            self.python.discard_with_environment(around.environment);
+        }
+        let output = output.transpose()?;
+        if output.as_ref().is_some_and(|output| output.cut) {
+            self.warn(format!(
+                "`{}` printed more than {} MiB: the rest is not returned",
+                program.name,
+                crate::command::MAX_OUTPUT_BYTES >> 20
+            ));
+        }
+        Ok(output)
     }
 
     /// Records the change that an external module reports. The module was approved as a whole, so

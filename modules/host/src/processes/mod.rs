@@ -7,6 +7,7 @@ pub mod environment;
 pub mod external_program;
 mod inputs;
 pub mod prompts;
+pub mod python;
 pub(crate) mod run;
 pub mod shell_words;
 pub mod wait;

@@ -2,6 +2,7 @@
 
 use host::formats::shell::single_quoted;
 use host::processes::external_program::Program;
+use host::processes::python::cached_libraries;
 use host::{Host, Output};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -30,7 +31,7 @@ contract::arguments! {
         _blob: Option<String>,
         /// How the module receives its arguments. Set by `engine`.
         _kind: Kind = Kind::Json,
-        /// The SHA-256 of the Python library that the module imports. Set by `engine`.
+        /// The digests of the Python libraries that the module imports. Set by `engine`.
         _support: Option<String>,
         /// The Python package that the module belongs to. Set by `engine`.
         _package: String = "ansible.modules".into(),
@@ -63,7 +64,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .into());
     };
     let source = host.content(blob)?.into_vec();
-    let support = args._support.as_ref().map(|hash| host.content(hash)).transpose()?;
+    let libraries = args._support.as_deref().and_then(cached_libraries).unwrap_or_default();
+    let support = args._support.as_ref().filter(|_| libraries.is_empty());
+    let support = support.map(|hash| host.content(hash)).transpose()?;
     let mut arguments = args.arguments.clone();
     // The controller cannot know when an apply dry-runs the module, so set check mode here.
     if let Some(check_mode) = arguments.get_mut("_ansible_check_mode").filter(|_| !host.is_live()) {
@@ -89,7 +92,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     // A module with `key=value` arguments never receives the check mode flag.
     let supports_check_mode = args._aware && args._kind != Kind::Pairs;
-    let Some(output) = host.run_program(&program, supports_check_mode)? else { return Ok(open()) };
+    let output = host.run_program_with_libraries(&program, &libraries, supports_check_mode)?;
+    let Some(output) = output else { return Ok(open()) };
     let outcome = parse_result(args, host, &output)?;
     // A module without check mode support is skipped, which says nothing about what an apply would
     // do:
@@ -157,7 +161,7 @@ fn parse_result(args: &Args, host: &mut Host, output: &Output) -> Result<Outcome
         })
     };
     for warning in result.get("warnings").and_then(Value::as_list).unwrap_or_default() {
-        host.warn(warning.to_string());
+        host.warn(event_message(warning).unwrap_or(warning).to_string());
     }
     if flag("changed") {
         host.record_reported(&args.module, reported_change(args, &result));
@@ -167,6 +171,10 @@ fn parse_result(args: &Args, host: &mut Host, output: &Output) -> Result<Outcome
         .filter(|(key, _)| !key.as_str().is_some_and(|key| STATUS_KEYS.contains(&key)))
         .map(|(k, v)| (k.clone(), v.clone()))
         .collect();
+    if let Some(deprecations) = result.get("deprecations").and_then(Value::as_list) {
+        let plain = deprecations.iter().map(plain_deprecation);
+        returns.insert(Value::str("deprecations"), Value::list(plain));
+    }
     if let Some(diff) = result.get("diff") {
         returns.insert(Value::str("_diff"), diff.clone());
     }
@@ -181,6 +189,29 @@ fn parse_result(args: &Args, host: &mut Host, output: &Output) -> Result<Outcome
         return Err(Failure { returns, ..Failure::new(message) }.into());
     }
     Ok(Outcome { returns, skipped: flag("skipped"), warnings: Vec::new() })
+}
+
+/// Returns the text of a warning or deprecation in the structured form of ansible-core 2.19 and
+/// later; `None` for the older form.
+fn event_message(notice: &Value) -> Option<&Value> {
+    notice.get("__ansible_type").and(notice.get("event")?.get("msg"))
+}
+
+/// Converts a structured deprecation to the form that Ansible registers.
+fn plain_deprecation(notice: &Value) -> Value {
+    let Some(message) = event_message(notice) else { return notice.clone() };
+    let deprecator = |key: &str| {
+        notice.get("deprecator").and_then(|plugin| plugin.get(key)).cloned().unwrap_or(Value::Null)
+    };
+    let mut plain = Map::default();
+    plain.insert("msg".into(), message.clone());
+    plain.insert("collection_name".into(), deprecator("resolved_name"));
+    for key in ["version", "date"] {
+        plain.extend(notice.get(key).map(|value| (Value::str(key), value.clone())));
+    }
+    let plugin = ["resolved_name", "type"].map(|key| (Value::str(key), deprecator(key)));
+    plain.insert("deprecator".into(), Value::from(Map::from_iter(plugin)));
+    plain.into()
 }
 
 /// Builds the change that an external module reports, named by its argument `path`, `dest` or
@@ -241,6 +272,31 @@ mod tests {
         assert_eq!(
             bench.host.take_warnings(),
             ["Module invocation had junk after the JSON data: last"]
+        );
+    }
+
+    #[test]
+    fn structured_warnings_and_deprecations_become_text() {
+        let mut bench = Bench::new();
+        let result = json!({
+            "warnings": [
+                {"event": {"msg": "nearly full", "__ansible_type": "Event"}, "__ansible_type": "WarningSummary"},
+                "plain",
+            ],
+            "deprecations": [{
+                "event": {"msg": "old", "__ansible_type": "Event"},
+                "deprecator": {"resolved_name": "a.b", "type": null, "__ansible_type": "PluginInfo"},
+                "version": "9.0",
+                "__ansible_type": "DeprecationSummary",
+            }],
+        });
+        let blob = bench.blob(format!("#!/bin/sh\necho '{result}'\n").as_bytes());
+        let (outcome, _) = bench.apply(&MODULE, json!({"module": "disk", "_blob": blob}));
+        assert_eq!(bench.host.take_warnings(), ["nearly full", "plain"]);
+        assert_eq!(
+            returned(&outcome, "deprecations"),
+            "[{'msg': 'old', 'collection_name': 'a.b', 'version': '9.0', \
+             'deprecator': {'resolved_name': 'a.b', 'type': None}}]"
         );
     }
 
