@@ -71,6 +71,20 @@ const PLUGIN_OPTION_PREFIXES: &[&str] = &[
     "lookup_url_",
 ];
 
+/// The options of secret lookups whose variables do not start with `ansible_`. They select a secret
+/// store, or a program to run on the controller.
+const LOOKUP_OPTION_PREFIXES: [&str; 9] = [
+    "passwordstore",
+    "sops_age_",
+    "sops_aws_",
+    "sops_binary",
+    "sops_config_path",
+    "sops_enable_local_keyservice",
+    "sops_gcp_",
+    "sops_keyservice",
+    "sops_session_token",
+];
+
 /// Settings that every task reads as variables. If a fact could set them, no task could be sent
 /// before the facts have arrived.
 const SETTING_VARIABLES: [&str; 1] = ["ansible_inject_invocation"];
@@ -93,7 +107,9 @@ pub(crate) fn is_connection_variable(name: &str) -> bool {
     if name.starts_with("ansible_ssh_host_key_") && name != "ansible_ssh_host_key_checking" {
         return false;
     }
-    if CONNECTION_VARIABLES.contains(&name) {
+    if CONNECTION_VARIABLES.contains(&name)
+        || LOOKUP_OPTION_PREFIXES.iter().any(|start| name.starts_with(start))
+    {
         return true;
     }
     let Some(bare) = name.strip_prefix("ansible_") else { return false };
@@ -146,6 +162,9 @@ mod tests {
         for name in [
             "engine_site",
             "engine_allow_lockout",
+            "sops_binary",
+            "sops_age_key_cmd",
+            "passwordstore",
             "omit",
             "lookup",
             "hostvars",
