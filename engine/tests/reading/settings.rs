@@ -243,6 +243,8 @@ fn ineffective_settings_are_reported_on_errors() {
     assert!(told(("ANSIBLE_JINJA2_EXTENSIONS", "jinja2.ext.debug")));
     assert!(!told(("ANSIBLE_JINJA2_EXTENSIONS", "jinja2.ext.do,jinja2.ext.loopcontrols")));
     assert!(!told(("ANSIBLE_ERROR_ON_UNDEFINED_VARS", "True")));
+    assert!(told(("ANSIBLE_CACHE_PLUGIN", "community.general.redis")));
+    assert!(!told(("ANSIBLE_CACHE_PLUGIN", "memory")));
 }
 
 #[test]

@@ -14,7 +14,7 @@ use tests::{Hosts, Program};
 /// the full one.
 const TASKS: &str = "    - shell: id -un >/var/tmp/ran-as\n    - find: {paths: /srv}\n";
 
-const BECOME_METHODS: [&str; 3] = ["sudo", "su", "doas"];
+const BECOME_METHODS: [&str; 4] = ["sudo", "su", "doas", "machinectl"];
 
 /// Each container connection, its client program, and the client's arguments for running a command
 /// in the container `web`.
@@ -29,7 +29,7 @@ const CONTAINER_CLIENTS: [(&str, &str, &str); 6] = [
 
 /// Boots a host with the programs under test and the playbook in `/srv`.
 fn host() -> Option<Hosts> {
-    let hosts = Hosts::for_case(1, &["opendoas", "xz-utils"])?;
+    let hosts = Hosts::for_case(1, &["opendoas", "systemd-container", "xz-utils"])?;
     let srv = hosts.root(0).join("srv");
     for program in agents().into_iter().chain([built("engine")]) {
         std::fs::copy(&program, srv.join(program.file_name().unwrap())).unwrap();

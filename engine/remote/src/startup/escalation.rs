@@ -1,5 +1,7 @@
-//! Privilege escalation: builds the `sudo`, `su` or `doas` command, and handles its prompts and
+//! Privilege escalation: builds the command of a `become` method, and handles its prompts and
 //! errors.
+
+mod machinectl;
 
 use language::diagnostic::{Diagnostic, Kind, Result};
 use tokio::io::{AsyncWrite, AsyncWriteExt};
@@ -32,21 +34,25 @@ enum Method {
     Sudo,
     Su,
     Doas,
+    Run0,
+    Machinectl,
 }
 
 impl Escalation {
-    /// Builds the `sudo`, `su` or `doas` command for becoming a user. Fails for another method or
-    /// an invalid user name.
+    /// Builds the command for becoming a user. Fails for an unsupported method or an invalid user
+    /// name.
     pub fn new(host: &str, user: &Become) -> Result<Escalation> {
         refuse_user(&user.user)?;
         let method = match user.method.rsplit('.').next().unwrap_or_default() {
             "sudo" => Method::Sudo,
             "su" => Method::Su,
             "doas" => Method::Doas,
+            "run0" => Method::Run0,
+            "machinectl" => Method::Machinectl,
             other => {
                 return Err(Box::new(
                     Diagnostic::input(format!("become method `{other}` is not supported"))
-                        .hint("use `sudo`, `su` or `doas`"),
+                        .hint("use `sudo`, `su`, `doas`, `run0` or `machinectl`"),
                 ));
             }
         };
@@ -56,7 +62,8 @@ impl Escalation {
         } else {
             ""
         }))?;
-        let password = user.password.clone().filter(|_| method != Method::Doas);
+        let password =
+            user.password.clone().filter(|_| matches!(method, Method::Sudo | Method::Su));
         let read_again = method == Method::Sudo && flags.iter().any(|flag| starts_shell(flag));
         match method {
             Method::Sudo => {
@@ -75,6 +82,16 @@ impl Escalation {
             Method::Doas => {
                 words.extend(flags);
                 words.extend(["-n", "-u", &user.user, "sh", "-c"].map(str::to_owned));
+            }
+            Method::Run0 => {
+                words.extend(["--no-ask-password".to_owned(), format!("--user={}", user.user)]);
+                words.extend(flags);
+                words.extend(["sh", "-c"].map(str::to_owned));
+            }
+            Method::Machinectl => {
+                words.extend(["-q", "--no-ask-password", "shell"].map(str::to_owned));
+                words.extend(flags);
+                words.extend([format!("{}@", user.user), "/bin/sh".to_owned(), "-c".to_owned()]);
             }
         }
         Ok(Escalation {
@@ -127,6 +144,8 @@ impl Escalation {
         // su passes the command to the user's login shell, which may not be POSIX.
         let script = match self.method {
             Method::Su => format!("sh -c {}", quote(script)),
+            // systemd may expand `$` in the command line of a unit.
+            Method::Run0 => octal_escaped_eval(script),
             _ if self.read_again => octal_escaped_eval(script),
             _ => script.to_owned(),
         };
@@ -135,7 +154,10 @@ impl Escalation {
         let english =
             if self.method == Method::Su && self.password.is_some() { "env LC_ALL=C " } else { "" };
         let user = quote(&self.user);
-        let line = format!("exec {english}{} \"$b\"", words.join(" "));
+        let line = match self.method {
+            Method::Machinectl => machinectl::line(&words.join(" ")),
+            _ => format!("exec {english}{} \"$b\"", words.join(" ")),
+        };
         let line = if self.terminal { wrap_in_terminal(&line) } else { line };
         format!(
             "b={}; if [ \"$(id -un)\" = {user} ]; then exec sh -c \"$b\"; fi; {line}",
@@ -192,6 +214,8 @@ impl Escalation {
         } else if self.given > 0 {
             self.wrong_password()
         } else if self.method == Method::Doas
+            || matches!(self.method, Method::Run0 | Method::Machinectl)
+                && any(&["nteractive authentication", "Access denied"])
             || any(&[
                 "password is required",
                 "uthentication fail",
@@ -238,6 +262,9 @@ impl Escalation {
             Method::Doas => {
                 error.hint("doas takes passwords only at a terminal: add `permit nopass` to doas.conf, or use `become_method: sudo`")
             }
+            Method::Run0 | Method::Machinectl => {
+                error.hint("polkit takes passwords only at a terminal: add a polkit rule that allows the login user without one, or use `become_method: sudo`")
+            }
             Method::Sudo | Method::Su => error.hint("give it with `-K` or `ansible_become_password`"),
         }
     }
@@ -278,6 +305,8 @@ impl Method {
             Method::Sudo => "sudo",
             Method::Su => "su",
             Method::Doas => "doas",
+            Method::Run0 => "run0",
+            Method::Machinectl => "machinectl",
         }
     }
 }
@@ -338,6 +367,8 @@ mod tests {
         assert!(!secret.contains("-n ") && !secret.contains("hunter2"), "{secret}");
         assert!(line(&become_user("su", None)).ends_with(r#"fi; exec su app -c "$b""#));
         assert!(line(&become_user("doas", None)).ends_with(r#"exec doas -n -u app sh -c "$b""#));
+        let run0 = line(&become_user("community.general.run0", Some("hunter2")));
+        assert!(run0.ends_with(r#"exec run0 --no-ask-password --user=app sh -c "$b""#), "{run0}");
         assert!(Escalation::new("web", &become_user("pbrun", None)).is_err());
         assert!(
             Escalation::new("web", &Become { user: "-x".into(), ..become_user("sudo", None) })

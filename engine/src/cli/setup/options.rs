@@ -145,7 +145,7 @@ pub(crate) struct ConnectionOptions {
     /// User to run tasks as with `--become` [default: root]
     #[arg(long, value_name = "USER")]
     pub(crate) become_user: Option<String>,
-    /// Privilege escalation method: sudo, su or doas [default: sudo]
+    /// Privilege escalation method: sudo, su, doas, run0 or machinectl [default: sudo]
     #[arg(long, value_name = "METHOD")]
     pub(crate) become_method: Option<String>,
     /// Prompt for the login password

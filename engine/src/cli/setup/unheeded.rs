@@ -45,6 +45,22 @@ const UNSUPPORTED_SETTINGS: &[UnsupportedSetting] = &[
         )
     },
     UnsupportedSetting {
+        supported_values: &[
+            "memory",
+            "jsonfile",
+            "ansible.builtin.memory",
+            "ansible.builtin.jsonfile",
+            "ansible.legacy.memory",
+            "ansible.legacy.jsonfile",
+        ],
+        ..unsupported(
+            "defaults",
+            "fact_caching",
+            "ANSIBLE_CACHE_PLUGIN",
+            "facts are not kept between runs; only the `jsonfile` cache is supported",
+        )
+    },
+    UnsupportedSetting {
         supported_values: &["jinja2.ext.do", "jinja2.ext.loopcontrols", "jinja2.ext.i18n"],
         ..unsupported(
             "defaults",

@@ -170,10 +170,12 @@ async fn mark_destination_unknown(
 }
 
 /// Returns the command that runs the remote rsync as the `become` user, or `None` for methods other
-/// than `sudo` and `doas`.
+/// than `sudo`, `doas` and `run0`.
 fn become_rsync_command(user: &Become) -> Option<String> {
-    let exe = user.exe.clone().unwrap_or_else(|| user.method.clone());
-    match user.method.as_str() {
+    let method = user.method.rsplit('.').next().unwrap_or_default();
+    let exe = user.exe.as_deref().unwrap_or(method);
+    match method {
+        "run0" => Some(format!("{exe} --no-ask-password --user={} rsync", user.user)),
         "sudo" => Some(format!("{exe} -n -u {} rsync", user.user)),
         "doas" => Some(format!("{exe} -n -u {} rsync", user.user)),
         _ => None,
