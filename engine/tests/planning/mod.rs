@@ -8,6 +8,7 @@ mod diff;
 mod legible;
 mod order;
 mod prediction;
+mod python_modules;
 mod refusals;
 mod reviewed;
 mod rules;

@@ -71,7 +71,7 @@ pub(crate) struct Unreported {
 }
 
 /// The return key that an action sets if even the keys of its result are unknown at plan time.
-pub(crate) const UNKNOWN_RESULT: &str = "_unknown_result";
+pub(crate) const UNKNOWN_RESULT: &str = host::processes::forecast::UNKNOWN_RESULT;
 
 /// The return key that an action sets to request brief output.
 pub(crate) const QUIET: &str = "_quiet";

@@ -76,6 +76,8 @@ pub struct TrackedTask {
     traits: &'static ModuleTraits,
     /// True if the arguments select an operation that only reads.
     is_query: bool,
+    /// True if the task uses an external module that a drift check can run again.
+    is_repeatable: bool,
     findings: IndexMap<ResourceId, Finding>,
 }
 
@@ -155,6 +157,7 @@ impl TrackedTask {
             is_live: request.live,
             traits,
             is_query: false,
+            is_repeatable: false,
             findings: IndexMap::new(),
         })
     }
@@ -220,7 +223,15 @@ impl TrackedTask {
     /// Completes the declaration once the module has returned. `is_read_only` is true for modules
     /// that declare nothing.
     pub fn finish(self, args: &Map, is_read_only: bool, failed: bool) -> Option<Declaration> {
-        let TrackedTask { mut declaration, secrets, is_live, traits, is_query, findings } = self;
+        let TrackedTask {
+            mut declaration,
+            secrets,
+            is_live,
+            traits,
+            is_query,
+            is_repeatable,
+            findings,
+        } = self;
         let keeps_content = policy::keeps_content(traits, args);
         let may_remove_paths = traits.owns_files || traits.writes_companion_files;
         declaration.failed = failed;
@@ -257,7 +268,8 @@ impl TrackedTask {
                 .then_some(declaration);
         }
         declaration.add_unlocated_edits(args);
-        declaration.task.check = declaration.check(traits, args);
+        declaration.task.check =
+            if is_repeatable { Check::Replay } else { declaration.check(traits, args) };
         declaration.task.location = ["path", "dest"]
             .iter()
             .find_map(|name| args.get(*name))
@@ -358,6 +370,15 @@ impl Host {
     /// it. Modules that only read with certain arguments call this.
     pub fn declare_nothing(&mut self) {
         self.tracker().into_iter().for_each(|tracker| tracker.is_query = true);
+    }
+
+    /// Marks a task of an external module as one that a drift check can run again. Returns false if
+    /// the ledger does not store the task's arguments.
+    pub(crate) fn record_as_repeatable(&mut self) -> bool {
+        let Some(tracker) = self.tracker() else { return false };
+        tracker.is_repeatable =
+            tracker.declaration.owner.is_some() && !tracker.declaration.has_secrets;
+        tracker.is_repeatable
     }
 
     /// Declares a path that exists, and that the task leaves as it is.

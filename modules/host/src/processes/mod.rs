@@ -5,6 +5,7 @@ pub mod dumps;
 pub mod effects;
 pub mod environment;
 pub mod external_program;
+pub mod forecast;
 mod inputs;
 pub mod prompts;
 pub mod python;

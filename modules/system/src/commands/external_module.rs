@@ -1,12 +1,16 @@
 //! The `foreign` module: runs an Ansible module, in any language, sent by the controller.
 
+mod source;
+
 use host::formats::shell::single_quoted;
 use host::processes::external_program::Program;
+use host::processes::forecast::{Influence, UNKNOWN_RESULT};
 use host::processes::python::cached_libraries;
-use host::{Host, Output};
+use host::{CONTENT_NOT_RECORDED, Host, Output};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
+use source::{may_have_secrets, may_support_check_mode};
 
 protocol::choices! {
     pub enum Kind {
@@ -63,7 +67,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .hint("call it by its own name")
             .into());
     };
-    let source = host.content(blob)?.into_vec();
+    let source = host.module_source(blob)?;
     let libraries = args._support.as_deref().and_then(cached_libraries).unwrap_or_default();
     let support = args._support.as_ref().filter(|_| libraries.is_empty());
     let support = support.map(|hash| host.content(hash)).transpose()?;
@@ -87,22 +91,89 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         package: &args._package,
         python: args._interpreter.as_deref(),
     };
-    let open = || {
-        ["changed", "msg"].iter().fold(Outcome::new(), |outcome, name| outcome.with_unknown(name))
-    };
-    // A module with `key=value` arguments never receives the check mode flag.
-    let supports_check_mode = args._aware && args._kind != Kind::Pairs;
-    let output = host.run_program_with_libraries(&program, &libraries, supports_check_mode)?;
-    let Some(output) = output else { return Ok(open()) };
-    let outcome = parse_result(args, host, &output)?;
-    // A module without check mode support is skipped, which says nothing about what an apply would
-    // do:
-    // <https://docs.ansible.com/ansible/latest/playbook_guide/playbooks_checkmode.html>
-    if outcome.skipped && args._plans && !host.is_live() {
-        host.would_run(&args.module);
-        return Ok(open());
+    if host.is_live() {
+        let output = host.run_program_with_libraries(&program, &libraries, args._aware)?;
+        let Some(output) = output else { return Ok(unknown_outcome()) };
+        let outcome = parse_result(args, host, &output, Influence::None)?;
+        if is_repeatable(args, &source) && !outcome.skipped {
+            host.keep_for_drift(blob, &source);
+        }
+        return Ok(outcome);
     }
-    Ok(outcome)
+    let predicted = dry_run(args, host, &program, &libraries);
+    // A module may fail in check mode although nothing has drifted.
+    if host.is_remembering() && !matches!(predicted, Ok(Some(_))) {
+        return Err(ModuleError::Unknown(CONTENT_NOT_RECORDED.into()));
+    }
+    Ok(predicted?.unwrap_or_else(|| {
+        host.would_run(&args.module);
+        unknown_outcome()
+    }))
+}
+
+/// Returns the outcome of a module that was not run.
+fn unknown_outcome() -> Outcome {
+    ["changed", "msg"].iter().fold(Outcome::new(), |outcome, name| outcome.with_unknown(name))
+}
+
+/// Returns true if a drift check may run the module again, which requires storing its arguments on
+/// the host.
+fn is_repeatable(args: &Args, source: &[u8]) -> bool {
+    let source = String::from_utf8_lossy(source);
+    args._aware
+        && args._kind == Kind::Packed
+        && may_support_check_mode(&source)
+        && !may_have_secrets(&source, &args.arguments)
+}
+
+/// Runs the module in check mode, and records the change that it reports. Returns `None` if the
+/// module cannot predict what an apply would do.
+fn dry_run(
+    args: &Args,
+    host: &mut Host,
+    program: &Program<'_>,
+    libraries: &[&str],
+) -> Result<Option<Outcome>, ModuleError> {
+    // Otherwise the user asked for check mode, in which an unsupported module skips itself:
+    // <https://docs.ansible.com/ansible/latest/playbook_guide/playbooks_checkmode.html>
+    let is_prediction =
+        args._plans || args.arguments.get("_ansible_check_mode") == Some(&Value::Bool(false));
+    let is_safe = match args._kind {
+        // A module with `key=value` arguments never receives the check mode flag.
+        Kind::Pairs => false,
+        Kind::Packed if is_prediction => {
+            may_support_check_mode(&String::from_utf8_lossy(program.source))
+        }
+        Kind::Packed | Kind::Json | Kind::Inserted => true,
+    };
+    if !args._aware || !is_safe {
+        return Ok(None);
+    }
+    let influence = if args._plans {
+        host.influence_on(&args.module, &args.arguments)
+    } else {
+        Influence::None
+    };
+    let plan = host.set_plan_aside();
+    let output = host.run_program_with_libraries(program, libraries, true);
+    host.restore_plan(plan);
+    let parsed = match output {
+        Ok(Some(output)) => parse_result(args, host, &output, influence),
+        Ok(None) => return Ok(None),
+        Err(error) => Err(error),
+    };
+    let outcome = match parsed {
+        // An earlier task may provide what is missing, including Python itself.
+        Err(ModuleError::Failed(_)) if influence > Influence::None => return Ok(None),
+        parsed => parsed?,
+    };
+    if outcome.skipped && is_prediction || influence == Influence::Likely && !host.changed() {
+        return Ok(None);
+    }
+    Ok(Some(match influence {
+        Influence::None => outcome,
+        _ => Outcome::new().with(UNKNOWN_RESULT, true),
+    }))
 }
 
 /// Returns the module's source with `<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>` replaced by the JSON of
@@ -137,7 +208,12 @@ fn extract_json_object(text: &str) -> Option<Map> {
 
 /// Turns an external module's output into the task's outcome, recording its warnings and change.
 /// Fails if it reports failure or prints no JSON object.
-fn parse_result(args: &Args, host: &mut Host, output: &Output) -> Result<Outcome, ModuleError> {
+fn parse_result(
+    args: &Args,
+    host: &mut Host,
+    output: &Output,
+    influence: Influence,
+) -> Result<Outcome, ModuleError> {
     let text = output.text();
     let Some(result) = extract_json_object(&text) else {
         let query_output = if output.stderr.is_empty() { text.clone() } else { output.errors() };
@@ -164,7 +240,9 @@ fn parse_result(args: &Args, host: &mut Host, output: &Output) -> Result<Outcome
         host.warn(event_message(warning).unwrap_or(warning).to_string());
     }
     if flag("changed") {
-        host.record_reported(&args.module, reported_change(args, &result));
+        let mut change = reported_change(args, &result);
+        change.brought_by = (influence >= Influence::Possible).then(|| "an earlier change".into());
+        host.record_module_change(&args.module, change);
     }
     let mut returns: Map = result
         .iter()

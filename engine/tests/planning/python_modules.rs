@@ -1,0 +1,94 @@
+//! Plans and drift checks run Python modules in check mode, if they support it.
+
+use crate::support::project::Project;
+
+/// A module that writes `value` to the file `path`.
+const SETTING_MODULE: &str = r#"#!/usr/bin/python3
+import os
+from ansible.module_utils.basic import AnsibleModule
+module = AnsibleModule(dict(path={}, value={}, token={}), supports_check_mode=True)
+path, wanted = module.params["path"], module.params["value"] + "\n"
+if not os.path.isdir(os.path.dirname(path) or "."):
+    module.fail_json(msg="no such directory")
+found = open(path).read() if os.path.exists(path) else ""
+if found != wanted and not module.check_mode:
+    with open(path, "w") as file:
+        file.write(wanted)
+module.exit_json(changed=found != wanted, diff=dict(before=found, after=wanted))
+"#;
+
+fn project(tasks: &str) -> Project {
+    let project = Project::with_tasks(tasks);
+    project.write("library/setting.py", SETTING_MODULE);
+    project.write("colour", "red\n");
+    project.write("size", "big\n");
+    project
+}
+
+#[test]
+fn modules_are_planned_after_other_changes() {
+    for (first, is_provisional) in
+        [("copy: {dest: motd, content: text}", false), ("command: touch motd", true)]
+    {
+        let project = project(&format!(
+            "
+    - {first}
+    - setting: {{path: colour, value: green}}
+    - {{name: Unchanged, setting: {{path: size, value: big}}}}"
+        ));
+        let plan = project.run(0, "plan --out plan.json");
+        assert!(plan.contains("green") && !plan.contains("Unchanged"), "{plan}");
+        assert_eq!(plan.contains("an earlier change may do this"), is_provisional, "{plan}");
+        assert_eq!(project.lines("colour"), ["red"]);
+        project.run(0, "apply plan.json");
+        assert_eq!(project.lines("colour"), ["green"]);
+    }
+}
+
+#[test]
+fn a_result_that_an_earlier_change_invalidates_is_not_trusted() {
+    for (first, path) in [
+        ("copy: {dest: size, content: small}", "size"),
+        ("setting: {path: size, value: small}", "size"),
+        ("command: mkdir new", "new/size"),
+    ] {
+        let project =
+            project(&format!("\n    - {first}\n    - setting: {{path: {path}, value: big}}"));
+        let plan = project.run(0, "plan --out plan.json");
+        assert!(plan.contains("! module setting"), "{plan}");
+        project.run(0, "apply plan.json");
+        assert_eq!(project.lines(path), ["big"]);
+    }
+}
+
+#[test]
+fn a_module_without_check_mode_is_not_started() {
+    let project = Project::with_tasks("\n    - eager: {}");
+    project.write(
+        "library/eager.py",
+        "#!/usr/bin/python3\nfrom ansible.module_utils.basic import AnsibleModule\n\
+         open('started', 'w').close()\nAnsibleModule({}).exit_json(changed=True)\n",
+    );
+    assert!(project.run(0, "plan --out plan.json").contains("! module eager"));
+    assert!(!project.path("started").exists());
+    project.run(0, "apply plan.json");
+    assert!(project.path("started").exists());
+}
+
+#[test]
+fn drift_repeats_modules_unless_they_may_have_secrets() {
+    let project = project(
+        "
+    - setting: {path: colour, value: green}
+    - {name: With a token, setting: {path: size, value: small, token: hunter2}}",
+    );
+    project.write("hosts", "localhost ansible_connection=local\n");
+    project.run(0, "apply --yes -i hosts site.yaml");
+    let clean = project.run(0, "drift -i hosts");
+    assert!(clean.contains("Not checked") && clean.contains("With a token"), "{clean}");
+    project.write("colour", "blue\n");
+    std::fs::remove_dir_all(project.path("library")).unwrap();
+    let drift = project.run(2, "drift -i hosts");
+    assert!(drift.contains("setting colour") && drift.contains("blue"), "{drift}");
+    assert_eq!(project.lines("colour"), ["blue"]);
+}
