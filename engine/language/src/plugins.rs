@@ -3,6 +3,7 @@
 pub mod callbacks;
 mod files;
 mod messages;
+mod modules;
 mod process;
 pub mod stand_ins;
 

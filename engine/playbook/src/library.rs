@@ -9,8 +9,8 @@ pub mod search;
 use super::Task;
 use super::actions::{controller_action, known_module};
 use galaxy::requirements::{self, Kind};
-use language::collections::installed::home;
 pub use language::collections::installed::{Installed, collection_folders, collections, installed};
+use language::collections::installed::{core_package, home};
 use language::collections::redirects;
 use language::plugins::{self, Plugin};
 use language::yaml::{Data, Node};
@@ -76,7 +76,7 @@ pub fn find_among(
         .find_map(|folder| find_module_file(folder, name))
         .or_else(in_used)
         .or_else(|| {
-            let installed = installed()?.package.join("modules").join(format!("{name}.py"));
+            let installed = core_package(near)?.join("modules").join(format!("{name}.py"));
             if installed.is_file() {
                 Some(installed)
             } else {

@@ -1,6 +1,7 @@
 //! Finds installed or checked-out collections, and the controller's ansible-core installation.
 
 use std::collections::{BTreeMap, HashSet};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
@@ -116,7 +117,7 @@ pub fn configure(folders: Vec<PathBuf>) {
 
 /// Returns the collection search path: `collections` directories above `near`, the tree that
 /// contains `near`, then the default roots.
-fn collection_roots(near: &Path) -> Vec<PathBuf> {
+pub(crate) fn collection_roots(near: &Path) -> Vec<PathBuf> {
     let near = absolute(near);
     near.ancestors()
         .take(MAX_ANCESTORS)
@@ -189,6 +190,32 @@ pub fn installed() -> Option<&'static Installed> {
         .as_ref()
 }
 
+/// The directory, next to `ansible_collections`, into which `engine install` unpacks ansible-core
+/// and the Python packages that it needs.
+pub const FETCHED_PACKAGES: &str = "engine_python";
+
+/// Returns the directory of the Python packages that `engine install` fetched, from the collection
+/// search path of the file `near`.
+pub(crate) fn fetched_packages(near: &Path) -> Option<PathBuf> {
+    // The search path includes directories above the project, such as `/tmp`, where anyone can
+    // create files.
+    let project_owner = absolute(near).parent().and_then(|above| above.metadata().ok());
+    let trusted = [0, rustix::process::geteuid().as_raw(), project_owner.map_or(0, |it| it.uid())];
+    collection_roots(near).into_iter().map(|root| root.join(FETCHED_PACKAGES)).find(|packages| {
+        packages.symlink_metadata().is_ok_and(|found| trusted.contains(&found.uid()))
+            && packages.join("ansible/release.py").is_file()
+    })
+}
+
+/// Returns the directory of the `ansible` Python package: the installed one, or else the one that
+/// `engine install` fetched for the project of the file `near`.
+pub fn core_package(near: &Path) -> Option<PathBuf> {
+    match installed() {
+        Some(ansible) => Some(ansible.package.clone()),
+        None => fetched_packages(near).map(|packages| packages.join("ansible")),
+    }
+}
+
 /// Returns the Python interpreter in a script's shebang line.
 fn shebang_interpreter(program: &Path) -> Option<PathBuf> {
     let text = std::fs::read(program).ok()?;
@@ -205,14 +232,14 @@ fn shebang_interpreter(program: &Path) -> Option<PathBuf> {
 /// Returns the directory of the `ansible` package that this interpreter imports, or `None` if it is
 /// not installed.
 fn ansible_package_dir(python: &Path) -> Option<PathBuf> {
-    let print =
-        "import ansible.module_utils.basic, ansible, os; print(os.path.dirname(ansible.__file__))";
+    // Importing the module library would take ten times as long as starting Python.
+    let print = "import ansible, os; print(os.path.dirname(ansible.__file__))";
     let output = crate::python::code(python, &[], print)
         .stderr(std::process::Stdio::null())
         .output()
         .ok()?;
     let folder = PathBuf::from(String::from_utf8_lossy(&output.stdout).trim());
-    (output.status.success() && folder.join("module_utils").is_dir()).then_some(folder)
+    (output.status.success() && folder.join("module_utils/basic.py").is_file()).then_some(folder)
 }
 
 #[cfg(test)]

@@ -94,8 +94,8 @@ fn routing_entry(keys: &[&str], name: &str, near: &[PathBuf]) -> Option<Node> {
 pub fn moved(short: &str) -> Option<&'static str> {
     static MOVED: OnceLock<BTreeMap<String, String>> = OnceLock::new();
     let read = || {
-        let file =
-            super::installed::installed()?.package.join("config/ansible_builtin_runtime.yml");
+        let core = super::installed::core_package(std::path::Path::new("site.yml"))?;
+        let file = core.join("config/ansible_builtin_runtime.yml");
         let node = yaml::parse(&Source::read(&file).ok()?).ok()?.nodes.into_iter().next()?;
         let modules = node.get("plugin_routing")?.get("modules")?.as_map()?;
         let route = |(name, entry): &(Node, Node)| {

@@ -2,6 +2,7 @@
 import collections.abc
 import contextlib
 import functools
+import importlib.machinery
 import importlib.util
 import json
 import os
@@ -10,6 +11,7 @@ import signal
 import sys
 import threading
 import traceback
+import types
 
 
 def without_secrets(text: str) -> str:
@@ -207,13 +209,35 @@ def passed_first(function):
 class Files:
     """The loader of files that lookups and actions are given."""
 
-    def get_basedir(self):
-        return program.ask('folders', '')[-1]
+    _own_basedir = None
 
-    _basedir = property(get_basedir)
+    def get_basedir(self):
+        return self._own_basedir or program.ask('folders', '')[-1]
+
+    def set_basedir(self, basedir):
+        self._own_basedir = os.path.abspath(basedir)
+
+    _basedir = property(get_basedir, set_basedir)
 
     def path_dwim(self, path):
         return os.path.join(self.get_basedir(), os.path.expanduser(path))
+
+    def path_dwim_relative(self, path, dirname, source, is_role=False):
+        """Returns the first existing `source` near `path` or the playbook, or else the last candidate."""
+        if source.startswith(('/', '~')):
+            return os.path.normpath(os.path.expanduser(source))
+        base = self.path_dwim(path)
+        if os.path.basename(os.path.normpath(base)) == 'tasks':
+            base = os.path.dirname(os.path.normpath(base))
+        candidates = [
+            os.path.join(self.path_dwim(path), dirname, source),
+            os.path.join(base, dirname, source),
+            os.path.join(base, 'tasks', source),
+            os.path.join(base, source),
+            self.path_dwim(os.path.join(dirname, source)),
+            self.path_dwim(source),
+        ]
+        return os.path.normpath(next(filter(os.path.exists, candidates), candidates[-1]))
 
     def path_dwim_relative_stack(self, paths, kind, name, is_role=False):
         return found(name, kind)
@@ -226,6 +250,37 @@ class Files:
 
     def is_directory(self, path):
         return os.path.isdir(self.path_dwim(path))
+
+    def is_executable(self, path):
+        return bool(os.stat(self.path_dwim(path)).st_mode & 0o111)
+
+    def find_vars_files(self, path, name, extensions=None, allow_dir=True):
+        """Returns the variables file `name` in `path`, or the files below a directory of that name."""
+        endings = ['', '.yml', '.yaml', '.json'] if extensions is None else extensions
+        endings = [ending if not ending or ending.startswith('.') else '.' + ending for ending in endings]
+
+        def below(directory):
+            for entry in sorted(os.listdir(directory)):
+                full, ending = os.path.join(directory, entry), os.path.splitext(entry)[1]
+                if entry.startswith('.') or entry.endswith('~'):
+                    continue
+                if os.path.isdir(full):
+                    yield from () if ending else below(full)
+                elif not ending or ending in endings:
+                    yield full
+
+        for candidate in (self.path_dwim(os.path.join(path, name + ending)) for ending in endings):
+            if os.path.isfile(candidate):
+                return [candidate]
+            if allow_dir and os.path.isdir(candidate):
+                return list(below(candidate))
+        return []
+
+    def cleanup_tmp_file(self, file_path):
+        """Does nothing, because `get_real_file` creates no temporary files."""
+
+    def cleanup_all_tmp_files(self):
+        """Does nothing, like `cleanup_tmp_file`."""
 
     def list_directory(self, path):
         return os.listdir(self.path_dwim(path))
@@ -240,9 +295,17 @@ class Files:
         with open(self.path_dwim(path), 'rb') as file:
             return file.read(), True
 
-    def load_from_file(self, path, *args, **named):
+    def load(self, data, file_name=None, show_content=True, json_only=False):
+        try:
+            return json.loads(data)
+        except ValueError:
+            if json_only:
+                raise
         import yaml
-        return yaml.safe_load(self._get_file_contents(path)[0])
+        return yaml.safe_load(data)
+
+    def load_from_file(self, path, *args, **named):
+        return self.load(self._get_file_contents(path)[0])
 
 
 class Templar:
@@ -451,7 +514,88 @@ class StandIns:
         exec(compile(self.source(module.__name__)[0], '<%s>' % module.__name__, 'exec'), vars(module))
 
 
+class CollectionPackages:
+    """Imports each collection from one directory. Plugins locate a collection by its `__file__`."""
+
+    def find_spec(self, name, path=None, target=None):
+        if name.startswith('ansible_collections.') and name.count('.') == 2:
+            directories = (os.path.join(namespace, name.rpartition('.')[2]) for namespace in path)
+            directory = next(filter(os.path.isdir, directories), None)
+            if directory and not os.path.exists(os.path.join(directory, '__init__.py')):
+                file = os.path.join(directory, '__init__.py')
+                return importlib.util.spec_from_file_location(name, file, loader=self, submodule_search_locations=[directory])
+
+    def create_module(self, spec):
+        return None
+
+    def exec_module(self, module):
+        pass
+
+
+def module_file(name, *args, **named):
+    try:
+        return program.ask('module_file', str(name))
+    except KeyError:
+        return None
+
+
+class PluginLoaders:
+    """Makes the module and action loaders of `ansible.plugins.loader` search where the engine does."""
+
+    def find_spec(self, name, path=None, target=None):
+        if name == 'ansible.plugins.loader':
+            self.real = importlib.machinery.PathFinder.find_spec(name, path)
+            if self.real or fetched:
+                return importlib.util.spec_from_loader(name, self, origin=self.real and self.real.origin)
+
+    def create_module(self, spec):
+        return None
+
+    def exec_module(self, module):
+        if self.real:
+            module.__file__ = self.real.origin
+            self.real.loader.exec_module(module)
+        for kind in ('module_loader', 'action_loader'):
+            loader = vars(module).setdefault(kind, types.SimpleNamespace())
+            loader.find_plugin = module_file
+            loader.has_plugin = lambda name, *args, **named: module_file(name) is not None
+
+
+class CachingLoader(importlib.machinery.SourceFileLoader):
+    """Writes bytecode although Python runs with `-B`, which is meant for the user's files."""
+
+    def get_code(self, name):
+        sys.dont_write_bytecode = False
+        try:
+            return super().get_code(name)
+        finally:
+            sys.dont_write_bytecode = True
+
+
+class FetchedLibrary:
+    """Combines the stand-ins with the fetched module library, on a Python that is too old for the rest of ansible-core."""
+
+    def find_spec(self, name, path=None, target=None):
+        if name == 'ansible.module_utils':
+            return importlib.machinery.PathFinder.find_spec(name, [os.path.join(fetched, 'ansible')])
+        if name == 'ansible':
+            return StandIns().find_spec(name)
+
+
+def find_in_fetched(path):
+    if not (path + '/').startswith(fetched + '/'):
+        raise ImportError(path)
+    return importlib.machinery.FileFinder(path, (CachingLoader, ['.py']))
+
+
 sys.path += sys.argv[1:]
+# `fetched` is the directory of the packages that `engine install` fetched, if ansible-core is not installed.
+if fetched and sys.version_info >= (3, 9):
+    sys.path.append(fetched)
+    sys.path_hooks.insert(0, find_in_fetched)
+    if sys.version_info < (3, 12):
+        sys.meta_path.insert(0, FetchedLibrary())
+sys.meta_path[:0] = [CollectionPackages(), PluginLoaders()]
 # What is installed is found first; but actions do their work through the program, wherever they run, and callbacks hear from it.
 sys.meta_path.insert(0, StandIns('ansible.plugins.action', 'ansible.plugins.callback'))
 sys.meta_path.append(StandIns())

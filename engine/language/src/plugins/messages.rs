@@ -30,8 +30,13 @@ pub(super) fn encode_reply(answer: &Result<Option<Value>, String>) -> Json {
 /// A message from the Python process.
 pub(super) enum Answer {
     Value(Value),
-    Error { words: String, line: Option<i64> },
+    Error {
+        words: String,
+        line: Option<i64>,
+    },
     Asks(Question),
+    /// A request for the file of the module with this name.
+    FindsModule(String),
 }
 
 /// Parses a line from the Python process; `None` if it is not a valid message.
@@ -48,6 +53,7 @@ pub(super) fn parse_message(line: &str) -> Option<Answer> {
         ("ask", Some("variable")) => Answer::Asks(Question::Variable(list(2))),
         ("ask", Some("names")) => Answer::Asks(Question::Names(list(2))),
         ("ask", Some("folders")) => Answer::Asks(Question::Folders(text(2)?)),
+        ("ask", Some("module_file")) => Answer::FindsModule(text(2)?),
         ("ask", Some("render")) => Answer::Asks(Question::Render(
             text(2)?,
             string_keyed_entries(parts.get(3)?)?,

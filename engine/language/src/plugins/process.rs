@@ -3,20 +3,20 @@
 
 use super::messages::{self, Answer};
 use super::stand_ins::{self, is_package};
-use super::{Answers, PluginError};
+use super::{Answers, PluginError, bases, modules};
 use crate::collections::installed;
 use protocol::value::Value;
 use serde_json::Value as Json;
 use std::cell::RefCell;
 use std::io::{BufRead, BufReader, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Stdio};
 use std::sync::{Mutex, PoisonError};
 
 /// The Python side of the protocol. It is sent as the first line of the process's input.
 const SCRIPT: &str = include_str!("helper.py");
 /// Bootstrap code that reads that line unbuffered, so that it consumes no further input.
-const BOOTSTRAP: &str = "import json; script, sources = json.loads(open(0, 'rb', 0, closefd=False).readline()); exec(script)";
+const BOOTSTRAP: &str = "import json; script, sources, fetched = json.loads(open(0, 'rb', 0, closefd=False).readline()); exec(script)";
 
 pub(super) struct Helper {
     process: Child,
@@ -84,7 +84,19 @@ impl Helper {
             .map_or_else(|| "python3".into(), |ansible| ansible.python.clone());
         // `-B` avoids writing bytecode next to the user's files.
         let mut command = crate::python::code(&python, &["-B", "-W", "ignore"], BOOTSTRAP);
-        command.args(installed::collections(near));
+        let projects: Vec<PathBuf> = bases().iter().map(|base| base.join("site.yml")).collect();
+        let roots = projects.iter().flat_map(|file| installed::collection_roots(file));
+        let mut roots: Vec<PathBuf> = roots.filter(|root| root.is_dir()).collect();
+        roots.extend(installed::collections(near));
+        let mut seen = std::collections::HashSet::new();
+        command.args(roots.iter().filter(|root| seen.insert(*root)));
+        let fetched = projects
+            .iter()
+            .map(PathBuf::as_path)
+            .chain([near])
+            .filter(|_| installed::installed().is_none())
+            .find_map(installed::fetched_packages)
+            .map(|packages| packages.to_string_lossy().into_owned());
         // Use a separate process group so that the engine handles Ctrl-C. The helper and its
         // children exit with the engine.
         std::os::unix::process::CommandExt::process_group(&mut command, 0);
@@ -97,7 +109,8 @@ impl Helper {
             (Some(mut to), Some(from)) => {
                 let sources: Vec<_> =
                     stand_ins::all().map(|(name, text)| (name, (text, is_package(name)))).collect();
-                writeln!(to, "{}", serde_json::json!([SCRIPT, sources])).map_err(failed)?;
+                writeln!(to, "{}", serde_json::json!([SCRIPT, sources, fetched]))
+                    .map_err(failed)?;
                 Ok(Helper { process, to, from: BufReader::new(from) })
             }
             _ => Err(PluginError::NoPython("its stdin and stdout are not available".into())),
@@ -124,7 +137,7 @@ impl Helper {
         let answer = match received {
             Ok(Answer::Value(value)) => Ok(value),
             Ok(Answer::Error { words, line }) => Err(PluginError::Raised(words, line)),
-            Ok(Answer::Asks(_)) => {
+            Ok(Answer::Asks(_) | Answer::FindsModule(_)) => {
                 Err(PluginError::NoPython("its request cannot be answered".into()))
             }
             Err(plugin_error) => Err(plugin_error),
@@ -132,12 +145,23 @@ impl Helper {
         (self, answer)
     }
 
-    /// Sends a message and reads the response.
+    /// Sends a message and reads the response. Requests for a module's file are answered here,
+    /// since they do not depend on the task.
     fn exchange(&mut self, message: &Json) -> Result<Answer, PluginError> {
         self.send(message)?;
-        let line = self.line()?;
-        messages::parse_message(&line)
-            .ok_or_else(|| PluginError::NoPython(format!("it printed `{}`", line.trim_end())))
+        loop {
+            let line = self.line()?;
+            match messages::parse_message(&line) {
+                Some(Answer::FindsModule(name)) => {
+                    let file = modules::find(&name).map(|file| Value::str(file.to_string_lossy()));
+                    self.send(&messages::encode_reply(&Ok(file)))?;
+                }
+                Some(answer) => return Ok(answer),
+                None => {
+                    return Err(PluginError::NoPython(format!("it printed `{}`", line.trim_end())));
+                }
+            }
+        }
     }
 
     /// Sends a line.

@@ -1,9 +1,10 @@
 //! Falls back to the Python original of a built-in module, if a task uses an argument or choice
 //! that only the original has.
 
-use super::{find_among, installed};
+use super::find_among;
 use crate::Task;
 use crate::actions::{controller_action, short_name};
+use language::collections::installed::core_package;
 use language::source::Source;
 use language::yaml::{self, Node};
 use modules::registry;
@@ -52,7 +53,7 @@ pub(super) fn fallback_name(task: &Task) -> Option<String> {
 /// Finds the file of the original with this fully qualified name.
 pub(super) fn find(name: &str, near: &Path) -> Option<PathBuf> {
     match name.strip_prefix("ansible.builtin.") {
-        Some(short) => Some(installed()?.package.join(format!("modules/{short}.py")))
+        Some(short) => Some(core_package(near)?.join(format!("modules/{short}.py")))
             .filter(|file| file.is_file()),
         None => find_among(name, &[], near, &[]),
     }

@@ -12,6 +12,7 @@ pub(crate) mod known_secrets;
 pub(crate) mod limits;
 pub(crate) mod package_tasks;
 pub(crate) mod progress;
+pub(crate) mod python_libraries;
 pub(crate) mod records;
 pub(crate) mod redaction;
 pub(crate) mod review;
@@ -38,6 +39,7 @@ use plan::event::{Event, Observer};
 use playbook::{Keywords, Play, Vars};
 use progress::{HostExit, Progress};
 use protocol::arguments::FromValue;
+use python_libraries::PythonLibraries;
 use records::RunRecords;
 use records::commit::CommitProbe;
 use remote::Remotes;
@@ -90,6 +92,7 @@ pub struct Run {
     pub(crate) inventory: InventoryState,
     pub(crate) limits: ConcurrencyLimits,
     pub(crate) host_secrets: HostSecrets,
+    pub(crate) python_libraries: PythonLibraries,
     next_request_id: AtomicU64,
     /// The `set_stats` statistics, per host or for the whole run.
     pub stats: Mutex<indexmap::IndexMap<Option<String>, protocol::value::Map>>,
@@ -181,6 +184,7 @@ impl Run {
             matched_targets: MatchedTargets::default(),
             inventory: InventoryState::new(setup.inventory_sources),
             host_secrets: HostSecrets::default(),
+            python_libraries: PythonLibraries::default(),
             next_request_id: AtomicU64::new(1),
             stats: Mutex::default(),
             stopped: AtomicBool::new(false),

@@ -6,20 +6,18 @@ use super::on_host;
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::UNKNOWN_RESULT;
 use crate::apply::outcome::action_result::ActionResult;
+use crate::apply::run::python_libraries::{Core, PythonModule, package_of};
 use crate::apply::run::redaction::Redactor;
 use crate::vars::HostScope;
 use crate::vars::prediction::{mark_dependent, must_not_execute};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::files::unreadable;
-use language::plugins::stand_ins;
 use language::template::{Binding, Scope};
 use plan::compare::ARGUMENTS_FIELD;
 use plan::event::{Changed, Status};
 use playbook::library;
 use protocol::change::{Action, Change};
 use protocol::value::{Map, Value};
-use std::collections::BTreeMap;
-use std::io::{Cursor, Write};
 use std::path::{Path, PathBuf};
 
 /// Finds the source file of an external module.
@@ -36,12 +34,15 @@ pub(crate) fn find(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Opti
 /// `module_utils`), `json` (binary or `WANT_JSON`), `inserted` (into its source) or `pairs`
 /// (`key=value`).
 fn kind(source: &[u8]) -> &'static str {
-    let holds = |text: &str| source.windows(text.len()).any(|window| window == text.as_bytes());
+    let text = String::from_utf8_lossy(source);
+    let holds = |part: &str| text.contains(part);
     let imports = [
         "from ansible.module_utils",
         "import ansible.module_utils",
         "from ansible_collections.",
         "import ansible_collections.",
+        "from ..module_utils",
+        "from ...module_utils",
     ];
     if source.contains(&0) {
         "json"
@@ -82,23 +83,19 @@ pub(crate) async fn run(
     call.insert("_aware".into(), Value::Bool(supports_check_mode));
     // With `ansible-playbook` options, a module without check mode support is reported as skipped.
     call.insert("_plans".into(), Value::Bool(!ctx.run.live && !ctx.run.settings.lockstep));
-    if kind == "packed" {
-        let archive = pack(
-            library::installed().map(|ansible| ansible.package.as_path()),
-            path,
-            &String::from_utf8_lossy(&source),
-        )
-        .map_err(|e| {
+    let playbook = ctx.batch.instance.dir.join("site.yml");
+    let core = (kind == "packed").then(|| Core::of_playbook(&playbook));
+    if let Some(core) = &core {
+        let source = String::from_utf8_lossy(&source);
+        let module = PythonModule { path, source: &source, playbook: &playbook, core };
+        let support = ctx.run.python_libraries.offer(&module, contents, !ctx.run.more.lockstep);
+        let support = support.map_err(|e| {
             Diagnostic::new(Kind::System, "cannot pack Ansible's Python library")
                 .note(e.to_string())
         })?;
-        call.insert("_support".into(), contents.keep(archive).into());
-        if let Some(collection) = own_collection(path) {
-            let collection = collection.to_string_lossy().replace('/', ".");
-            call.insert(
-                "_package".into(),
-                format!("ansible_collections.{collection}.plugins.modules").into(),
-            );
+        call.insert("_support".into(), support.into());
+        if let Some(package) = package_of(path) {
+            call.insert("_package".into(), package.into());
         }
     }
     call.insert("_blob".into(), contents.keep(source).into());
@@ -132,12 +129,12 @@ pub(crate) async fn run(
             .iter_mut()
             .for_each(|change| change.fields.extend(planned_call.fields.iter().cloned()));
     }
-    if kind == "packed"
-        && library::installed().is_none()
+    if core == Some(Core::StandIns)
         && done.message.as_ref().is_some_and(|text| text.contains("'ansible"))
     {
-        done.hint =
-            Some("install ansible-core on this machine: its whole module library is then sent to the host".into());
+        done.hint = Some(
+            "the module needs Ansible's whole module library: run `engine install` to fetch it, or install ansible-core on this machine".into(),
+        );
     }
     Ok(done)
 }
@@ -202,120 +199,6 @@ fn internal_arguments(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> R
     Ok(known.into_iter().map(|(key, value)| (Value::str(key), value)).collect())
 }
 
-/// File contents, keyed by archive path.
-type Files = BTreeMap<PathBuf, Vec<u8>>;
-
-/// Builds a ZIP archive of Ansible's module library, the `module_utils` next to the module, and
-/// those of the collections that it imports. If Ansible is not installed, built-in replacements are
-/// used for the library.
-fn pack(package: Option<&Path>, module: &Path, source: &str) -> std::io::Result<Vec<u8>> {
-    let mut files = Files::new();
-    match package {
-        Some(package) => {
-            add_python_files(
-                &package.join("module_utils"),
-                Path::new("ansible/module_utils"),
-                &mut files,
-            )?;
-            files.insert("ansible/release.py".into(), std::fs::read(package.join("release.py"))?);
-        }
-        None => files.extend(stand_ins::all().filter(|(name, _)| name.starts_with("ansible")).map(
-            |(name, text)| {
-                let path = name.replace('.', "/");
-                let file = if stand_ins::is_package(name) {
-                    format!("{path}/__init__.py")
-                } else {
-                    format!("{path}.py")
-                };
-                (file.into(), text.as_bytes().to_vec())
-            },
-        )),
-    }
-    let adjacent_utils =
-        module.parent().and_then(Path::parent).map(|above| above.join("module_utils"));
-    if let Some(adjacent_utils) = adjacent_utils.filter(|folder| folder.is_dir()) {
-        add_python_files(&adjacent_utils, Path::new("ansible/module_utils"), &mut files)?;
-    }
-    let roots = library::collections(module);
-    let mut pending = imported_collections(source);
-    pending.extend(own_collection(module));
-    let mut done: Vec<PathBuf> = Vec::new();
-    while let Some(collection) = pending.pop().filter(|_| done.len() < 20) {
-        if done.contains(&collection) {
-            continue;
-        }
-        let inner = Path::new("ansible_collections").join(&collection).join("plugins/module_utils");
-        if let Some(root) = roots.iter().find(|root| root.join(&inner).is_dir()) {
-            let before = files.len();
-            add_python_files(&root.join(&inner), &inner, &mut files)?;
-            if files.len() > before {
-                let texts = files
-                    .iter()
-                    .filter(|(name, _)| name.starts_with(&inner))
-                    .map(|(_, text)| String::from_utf8_lossy(text));
-                pending.extend(texts.flat_map(|text| imported_collections(&text)));
-            }
-        }
-        done.push(collection);
-    }
-    archive(&files)
-}
-
-/// Returns the `namespace/name` of each collection that the source imports.
-fn imported_collections(text: &str) -> Vec<PathBuf> {
-    let names = text.split("ansible_collections.").skip(1).filter_map(|rest| {
-        let mut parts = rest.split(|c: char| c != '_' && !c.is_ascii_alphanumeric());
-        Some(Path::new(parts.next()?).join(parts.next()?))
-    });
-    names.collect()
-}
-
-/// Returns the `namespace/name` of the collection that contains a module's file.
-fn own_collection(module: &Path) -> Option<PathBuf> {
-    playbook::library::collection_of(module)
-        .map(|(namespace, name)| Path::new(&namespace).join(name))
-}
-
-/// Reads all `.py` files under `folder` into `files`, under the archive path `inner`.
-fn add_python_files(folder: &Path, inner: &Path, files: &mut Files) -> std::io::Result<()> {
-    for entry in std::fs::read_dir(folder)? {
-        let path = entry?.path();
-        let name = inner.join(path.file_name().unwrap_or_default());
-        if path.is_dir() {
-            add_python_files(&path, &name, files)?;
-        } else if path.extension().is_some_and(|ending| ending == "py") {
-            files.insert(name, std::fs::read(path)?);
-        }
-    }
-    Ok(())
-}
-
-/// Returns a reproducible ZIP archive of the files, with an empty `__init__.py` in every directory
-/// that lacks one.
-fn archive(files: &Files) -> std::io::Result<Vec<u8>> {
-    // The same files must produce the same bytes, so that each host downloads the archive only
-    // once.
-    let options =
-        zip::write::SimpleFileOptions::default().last_modified_time(zip::DateTime::default());
-    let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
-    let mut folders: Vec<PathBuf> =
-        files.keys().flat_map(|name| name.ancestors().skip(1).map(Path::to_path_buf)).collect();
-    folders.sort();
-    folders.dedup();
-    let inits = folders
-        .iter()
-        .filter(|folder| !folder.as_os_str().is_empty())
-        .map(|folder| folder.join("__init__.py"));
-    for init in inits.filter(|init| !files.contains_key(init)) {
-        zip.start_file(init.to_string_lossy(), options)?;
-    }
-    for (name, text) in files {
-        zip.start_file(name.to_string_lossy(), options)?;
-        zip.write_all(text)?;
-    }
-    Ok(zip.finish()?.into_inner())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -327,6 +210,7 @@ mod tests {
                 &b"#!/usr/bin/python\nfrom ansible.module_utils.basic import AnsibleModule\n"[..],
                 "packed",
             ),
+            (b"#!/usr/bin/python\nfrom ..module_utils.shop import ShopModule\n", "packed"),
             (b"#!/usr/bin/perl\n# WANT_JSON\n", "json"),
             (b"\x7fELF\0", "json"),
             (b"#!/bin/sh\nx='<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>'\n", "inserted"),
@@ -334,16 +218,5 @@ mod tests {
         ] {
             assert_eq!(kind(source), expected);
         }
-    }
-
-    #[test]
-    fn names_collections() {
-        let text = "from ansible_collections.community.general.plugins.module_utils.x import y\nimport ansible_collections.a.b_c";
-        assert_eq!(
-            imported_collections(text),
-            [Path::new("community/general"), Path::new("a/b_c")]
-        );
-        let module = Path::new("/c/ansible_collections/ns/col/plugins/modules/m.py");
-        assert_eq!(own_collection(module), Some("ns/col".into()));
     }
 }

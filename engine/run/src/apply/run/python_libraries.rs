@@ -1,0 +1,256 @@
+//! Packs the Python libraries that external modules import, as reproducible ZIP archives.
+//!
+//! Ansible's module library and the `module_utils` of each collection are separate archives, so
+//! that a host receives each only once, whichever modules use it.
+
+use host::processes::python::cached_support;
+use language::plugins::stand_ins;
+use playbook::library;
+use remote::Contents;
+use std::collections::{BTreeMap, HashMap};
+use std::io::{self, Cursor, Write};
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
+
+/// The most collections whose libraries are sent with one module.
+const MAX_COLLECTIONS: usize = 20;
+
+/// The `__init__.py` of `ansible_collections` and its namespaces, which span several archives.
+const NAMESPACE_PACKAGE: &str = r#"import sys
+__path__ = [p + "/" + __name__.replace(".", "/") for p in sys.path if p.endswith(("/library.zip", "/support.zip"))]
+"#;
+
+/// The `ansible/__init__.py` of a fetched ansible-core. Its library requires Python 3.9, so older
+/// hosts keep using the built-in replacements.
+const VERSION_SWITCH: &str = r#"import sys
+if sys.version_info < (3, 9):
+    __path__ = [__path__[0] + "/_stand_ins"]
+"#;
+
+/// File contents, keyed by archive path.
+type Files = BTreeMap<PathBuf, Vec<u8>>;
+
+/// The source of Ansible's module library.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub(crate) enum Core {
+    /// The `ansible` package that the user installed on the controller.
+    Installed(PathBuf),
+    /// The `ansible` package that `engine install` fetched.
+    Fetched(PathBuf),
+    /// The built-in replacements for its most common parts.
+    StandIns,
+}
+
+impl Core {
+    /// Returns the library for a playbook's modules.
+    pub(crate) fn of_playbook(playbook: &Path) -> Core {
+        if let Some(ansible) = library::installed() {
+            return Core::Installed(ansible.package.clone());
+        }
+        language::collections::installed::core_package(playbook)
+            .map_or(Core::StandIns, Core::Fetched)
+    }
+}
+
+/// A Python module whose libraries are needed.
+pub(crate) struct PythonModule<'a> {
+    pub(crate) path: &'a Path,
+    pub(crate) source: &'a str,
+    /// A file in the playbook's directory, from which collections are searched.
+    pub(crate) playbook: &'a Path,
+    pub(crate) core: &'a Core,
+}
+
+/// The libraries of the modules that a run has used. As in Ansible, they are read when a module
+/// first runs.
+#[derive(Default)]
+pub(crate) struct PythonLibraries(Mutex<HashMap<(PathBuf, String, Core), String>>);
+
+impl PythonLibraries {
+    /// Offers a module's libraries to hosts, and returns the `_support` argument that names them.
+    /// Unless `may_cache` is true, hosts get a single archive, which they do not keep.
+    pub(crate) fn offer(
+        &self,
+        module: &PythonModule<'_>,
+        contents: &Contents,
+        may_cache: bool,
+    ) -> io::Result<String> {
+        let key = (module.path.to_path_buf(), module.source.to_owned(), module.core.clone());
+        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(support) = known.get(&key) {
+            return Ok(support.clone());
+        }
+        let mut libraries = vec![core_files(module)?];
+        libraries.extend(collection_files(module)?);
+        tracing::debug!(libraries = libraries.len(), may_cache, "packing Python libraries");
+        let support = if may_cache {
+            let mut digests = Vec::new();
+            for files in &libraries {
+                digests.push(contents.keep(archive(files)?));
+            }
+            cached_support(&digests)
+        } else {
+            let files: Files = libraries.into_iter().flatten().collect();
+            contents.keep(archive(&files)?)
+        };
+        known.insert(key, support.clone());
+        Ok(support)
+    }
+}
+
+/// Returns the Python package of a module in a collection.
+pub(crate) fn package_of(module: &Path) -> Option<String> {
+    let (_, below_root) = split_at_collections_root(module)?;
+    Some(below_root.parent()?.to_string_lossy().replace('/', "."))
+}
+
+/// Splits the path of a collection's file before `ansible_collections`.
+fn split_at_collections_root(file: &Path) -> Option<(&Path, &Path)> {
+    library::collection_of(file)?;
+    let root = file.ancestors().find(|above| above.ends_with("ansible_collections"))?.parent()?;
+    Some((root, file.strip_prefix(root).ok()?))
+}
+
+/// Reads Ansible's module library, overlaid with the `module_utils` of the module's role or
+/// playbook. Those of a collection are importable only by the collection's name.
+fn core_files(module: &PythonModule<'_>) -> io::Result<Files> {
+    let mut files = Files::new();
+    if let Core::Installed(package) | Core::Fetched(package) = module.core {
+        let inner = Path::new("ansible/module_utils");
+        add_python_files(&package.join("module_utils"), inner, &mut files)?;
+        files.insert("ansible/release.py".into(), std::fs::read(package.join("release.py"))?);
+    }
+    let packages: &[&str] = match module.core {
+        Core::Installed(_) => &["ansible"],
+        Core::Fetched(_) => {
+            add_stand_ins("ansible/_stand_ins", &mut files);
+            files.insert("ansible/__init__.py".into(), VERSION_SWITCH.into());
+            &["ansible", "ansible/_stand_ins"]
+        }
+        Core::StandIns => {
+            add_stand_ins("ansible", &mut files);
+            &["ansible"]
+        }
+    };
+    let adjacent = module.path.parent().and_then(Path::parent).map(|up| up.join("module_utils"));
+    let is_in_collection =
+        package_of(module.path).is_some_and(|package| package.contains(".plugins.modules"));
+    if let Some(adjacent) = adjacent.filter(|directory| !is_in_collection && directory.is_dir()) {
+        for package in packages {
+            add_python_files(&adjacent, &Path::new(package).join("module_utils"), &mut files)?;
+        }
+    }
+    Ok(files)
+}
+
+/// Adds the built-in replacements for the `ansible` package, under the archive path `package`.
+fn add_stand_ins(package: &str, files: &mut Files) {
+    for (name, text) in stand_ins::all() {
+        let Some(below) = name.strip_prefix("ansible") else { continue };
+        let ending = if stand_ins::is_package(name) { "/__init__.py" } else { ".py" };
+        let path = format!("{package}{}{ending}", below.replace('.', "/"));
+        files.insert(path.into(), text.as_bytes().to_vec());
+    }
+}
+
+/// Reads the `module_utils` of the module's own collection, and of those that it imports directly
+/// or indirectly.
+fn collection_files(module: &PythonModule<'_>) -> io::Result<Vec<Files>> {
+    let own_root = split_at_collections_root(module.path).map(|(root, _)| root.to_path_buf());
+    let own = library::collection_of(module.path)
+        .map(|(namespace, name)| Path::new(&namespace).join(name));
+    let roots = [library::collections(module.playbook), library::collections(module.path)].concat();
+    let mut pending = imported_collections(module.source);
+    pending.extend(own.clone());
+    let mut found: BTreeMap<PathBuf, Files> = BTreeMap::new();
+    while let Some(collection) = pending.pop().filter(|_| found.len() < MAX_COLLECTIONS) {
+        if found.contains_key(&collection) {
+            continue;
+        }
+        let inner = Path::new("ansible_collections").join(&collection).join("plugins/module_utils");
+        let mut candidates =
+            own_root.iter().filter(|_| own.as_ref() == Some(&collection)).chain(&roots);
+        let Some(root) = candidates.find(|root| root.join(&inner).is_dir()) else { continue };
+        let mut files = Files::new();
+        add_python_files(&root.join(&inner), &inner, &mut files)?;
+        for text in files.values() {
+            pending.extend(imported_collections(&String::from_utf8_lossy(text)));
+        }
+        found.insert(collection, files);
+    }
+    Ok(found.into_values().collect())
+}
+
+/// Returns the `namespace/name` of each collection that the source imports.
+fn imported_collections(text: &str) -> Vec<PathBuf> {
+    let names = text.split("ansible_collections.").skip(1).filter_map(|rest| {
+        let mut parts = rest.split(|c: char| c != '_' && !c.is_ascii_alphanumeric());
+        Some(Path::new(parts.next()?).join(parts.next()?))
+    });
+    names.collect()
+}
+
+/// Reads all `.py` files under `folder` into `files`, under the archive path `inner`.
+fn add_python_files(folder: &Path, inner: &Path, files: &mut Files) -> io::Result<()> {
+    for entry in std::fs::read_dir(folder)? {
+        let path = entry?.path();
+        let name = inner.join(path.file_name().unwrap_or_default());
+        if path.extension().is_some_and(|ending| ending == "py") {
+            files.insert(name, std::fs::read(path)?);
+        } else if path.is_dir() {
+            add_python_files(&path, &name, files)?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns a ZIP archive of the files, with an `__init__.py` in every directory that lacks one.
+fn archive(files: &Files) -> io::Result<Vec<u8>> {
+    // The same files must produce the same bytes, because hosts cache archives by digest. The
+    // transfer compresses them if that is faster.
+    let options = zip::write::SimpleFileOptions::default()
+        .compression_method(zip::CompressionMethod::Stored)
+        .last_modified_time(zip::DateTime::default());
+    let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
+    let mut folders: Vec<&Path> = files.keys().flat_map(|name| name.ancestors().skip(1)).collect();
+    folders.sort();
+    folders.dedup();
+    for folder in folders.into_iter().filter(|folder| !folder.as_os_str().is_empty()) {
+        let init = folder.join("__init__.py");
+        if !files.contains_key(&init) {
+            zip.start_file(init.to_string_lossy(), options)?;
+            if folder.starts_with("ansible_collections") && folder.components().count() <= 2 {
+                zip.write_all(NAMESPACE_PACKAGE.as_bytes())?;
+            }
+        }
+    }
+    for (name, text) in files {
+        zip.start_file(name.to_string_lossy(), options)?;
+        zip.write_all(text)?;
+    }
+    Ok(zip.finish()?.into_inner())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_collections() {
+        let text = "from ansible_collections.community.general.plugins.module_utils.x import y\nimport ansible_collections.a.b_c";
+        assert_eq!(
+            imported_collections(text),
+            [Path::new("community/general"), Path::new("a/b_c")]
+        );
+        let package = |path: &str| package_of(Path::new(path));
+        assert_eq!(
+            package("/c/ansible_collections/ns/col/plugins/modules/m.py").as_deref(),
+            Some("ansible_collections.ns.col.plugins.modules")
+        );
+        assert_eq!(
+            package("/c/ansible_collections/ns/col/plugins/modules/net/m.py").as_deref(),
+            Some("ansible_collections.ns.col.plugins.modules.net")
+        );
+        assert_eq!(package("/project/library/m.py"), None);
+    }
+}
