@@ -71,8 +71,12 @@ def visit_task(task: Task, around: Surroundings) -> None:
 
 
 def avoid_fatal_unreachable_host(task: Task, around: Surroundings) -> None:
-    """Keeps an unreachable host from stopping the other hosts if a batch or a play may follow."""
-    if task.get("delegate_to") != "down" or task.get("ignore_errors"):
+    """Keeps an unreachable host from exceeding `max_fail_percentage`, and from stopping the other hosts if a batch or a play may follow."""
+    if task.get("delegate_to") != "down":
+        return
+    if not task.get("ignore_unreachable"):
+        around.play.pop("max_fail_percentage", None)
+    if task.get("ignore_errors"):
         return
     if "serial" in around.play or around.play is not around.project["plays"][-1]:
         task.pop("run_once", None)
@@ -97,7 +101,7 @@ def avoid_fatal_failure(task: Task, around: Surroundings) -> None:
 
 def avoid_pending_failure(task: Task, around: Surroundings) -> None:
     """Avoids what Ansible mishandles if a failed host has an `always` section or an include left. `force_handlers` adds an implicit `always`."""
-    if task.get("meta") in around.unsafe_actions:
+    if task.get("meta") in around.unsafe_actions and (task["meta"] != "end_role" or around.is_in_always):
         task["meta"] = "noop"
     if not may_fail(task):
         return
@@ -105,6 +109,7 @@ def avoid_pending_failure(task: Task, around: Surroundings) -> None:
     if around.has_always:
         task.pop("run_once", None)
         around.play.pop("max_fail_percentage", None)
+        around.unsafe_actions.add("end_role")
     if forces_handlers or around.is_in_always or around.is_included:
         around.unsafe_actions.update(["end_play", "end_batch"])
     if forces_handlers or around.has_always or around.is_included:

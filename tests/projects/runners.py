@@ -19,6 +19,7 @@ TIMEOUT_SECONDS = 120
 RECAP = re.compile(r"^(\w+) +: (ok=.*?) *$", re.MULTILINE)
 FAILED_TASK = re.compile(r"^ *(?:failed|ignored|rescued|unreachable)  [\w, ]+?  (?:\w+ : )?(\w+)", re.MULTILINE)
 UNKNOWN_INCLUDE = re.compile(r"^ *\? include_\w+  # (\w+)", re.MULTILINE)
+HOST_LIST = re.compile(r" h\d(,h\d)*$")
 PLAN_DEVIATION_EXIT_CODE = 5
 PLAN_PREDICTS_FAILURE = "the plan predicts a failure"
 STOPPED_AFTER_SURPRISE = "the saved plan stops after a failure that it could not predict"
@@ -103,11 +104,17 @@ def run_engine(program: Path, mode: str, project: Project, delay: float) -> Outc
         return {**observe(directory, exit_code, output), **({STOPPED_AFTER_SURPRISE: True} if is_stopped else {})}
 
 
+def without_host_lists(marks: list[str]) -> list[str]:
+    """Removes the values of `ansible_play_hosts` and `ansible_play_batch`, which rightly lack a host that a saved plan has stopped."""
+    return [HOST_LIST.sub("", mark) for mark in marks]
+
+
 def differences(expected: Outcome, actual: Outcome) -> list[str]:
     """Compares what both outcomes have: only `ansible-playbook` prints a recap, and a plan that fails is not applied."""
     if STOPPED_AFTER_SURPRISE in actual:
-        own_files = {name: lines for name, lines in actual["files"].items() if name in HOSTS}
-        return [f"files {name}: got {lines}" for name, lines in own_files.items() if expected["files"].get(name, [])[: len(lines)] != lines]
+        own_files = {name: without_host_lists(lines) for name, lines in actual["files"].items() if name in HOSTS}
+        complete = {name: without_host_lists(expected["files"].get(name, [])) for name in own_files}
+        return [f"files {name}: got {lines}" for name, lines in own_files.items() if complete[name][: len(lines)] != lines]
     found = [actual["error"]] if "error" in actual else []
     for key in sorted(expected.keys() & actual.keys()):
         left, right = expected[key], actual[key]

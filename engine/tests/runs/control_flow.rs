@@ -367,3 +367,25 @@ fn ignore_errors_keeps_a_failure_that_it_cannot_ignore_from_stopping_other_hosts
         }
     }
 }
+
+#[test]
+fn a_saved_plan_allows_a_run_once_handler_on_any_host_that_may_notify_it_first() {
+    for (changed_when, expected) in [
+        ("result.stdout == 'a'", ["once", "", ""]),
+        ("result.stdout == 'c'", ["", "", "once"]),
+        ("inventory_hostname != 'a' or result.stdout == 'b'", ["", "once", ""]),
+    ] {
+        let tasks = format!(
+            "
+  - command: echo {{{{ inventory_hostname }}}}
+    register: result
+    changed_when: {changed_when}
+    notify: once
+  handlers: [{{name: once, run_once: true, MARK(once)}}]"
+        );
+        let project = project(&play(&tasks), &[]);
+        project.run(0, "plan -i hosts site.yaml --out plan.json");
+        project.run(0, "apply plan.json");
+        assert_eq!(marks(&project), expected, "{changed_when}");
+    }
+}

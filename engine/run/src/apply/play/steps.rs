@@ -64,7 +64,7 @@ pub(crate) async fn visit(
         }
         Vertex::Once { step, hosts } => {
             run.queues.drain(&hosts).await;
-            let active: Vec<Arc<str>> = hosts
+            let mut active: Vec<Arc<str>> = hosts
                 .iter()
                 .filter(|host| batch.may_run_once(&run, &step, host))
                 .cloned()
@@ -73,6 +73,7 @@ pub(crate) async fn visit(
                 .iter()
                 .filter(|host| active.first() != Some(host))
                 .for_each(|host| run.note_unreached(host, &step));
+            batch.plan_possible_handler_hosts(&run, &step, &mut active).await;
             if let Some(first) = active.first().cloned() {
                 let slot = run.queues.push(&first, None, ticket, batch.instance.batch.len());
                 batch.step(&run, &step, &first, &active, &slot).await;
@@ -103,6 +104,28 @@ impl Batch {
         is_notified
             && (should_run_step(run, step, host)
                 || step.context.handler && self.is_forced(run, host))
+    }
+
+    /// A `run_once` handler runs on the first host that notified it. If a plan cannot determine
+    /// that host, this plans the handler as possible on each candidate but the last, and removes
+    /// those hosts from `notified`.
+    async fn plan_possible_handler_hosts(
+        self: &Arc<Batch>,
+        run: &Arc<Run>,
+        step: &Arc<Step>,
+        notified: &mut Vec<Arc<str>>,
+    ) {
+        let (StepKind::Handler(_, number), false) = (&step.kind, run.live) else { return };
+        let is_uncertain = |host: &&Arc<str>| run.progress.is_notification_uncertain(host, *number);
+        let before_last = notified.len().saturating_sub(1);
+        let count = notified[..before_last].iter().take_while(is_uncertain).count();
+        if count > 0 {
+            run.progress.mark_notification_uncertain(&notified[count], *number);
+        }
+        for host in notified.drain(..count) {
+            let slot = run.queues.push(&host, None, None, self.instance.batch.len());
+            self.step(run, step, &host, std::slice::from_ref(&host), &slot).await;
+        }
     }
 
     /// Runs a step on a host. A handler with `run_once` runs for all of `for_hosts`.

@@ -277,6 +277,14 @@ impl Progress {
         });
     }
 
+    pub(crate) fn is_notification_uncertain(&self, host: &str, handler: usize) -> bool {
+        self.with(host, |h| h.may_not_be_notified.contains(&handler))
+    }
+
+    pub(crate) fn mark_notification_uncertain(&self, host: &str, handler: usize) {
+        self.with(host, |h| h.may_not_be_notified.insert(handler));
+    }
+
     /// Returns true if this handler's notification is uncertain at plan time, and clears that flag.
     pub fn take_uncertain_notification(&self, host: &str, handler: usize) -> bool {
         self.with(host, |h| h.may_not_be_notified.remove(&handler))
