@@ -18,6 +18,7 @@ pub mod lock;
 pub mod manifest;
 pub mod package;
 pub mod place;
+pub mod python;
 pub mod requirements;
 pub mod servers;
 pub mod solve;

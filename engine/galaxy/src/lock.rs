@@ -2,6 +2,7 @@
 //! installs the same versions.
 
 use super::package::Package;
+use super::python::Wheel;
 use super::requirements::{Kind, Origin, Requirement};
 use super::version::{self, Range};
 use language::diagnostic::{Diagnostic, Result};
@@ -31,6 +32,35 @@ impl Default for Lock {
     fn default() -> Lock {
         Lock { version: VERSION, collections: Vec::new(), roles: Vec::new() }
     }
+}
+
+/// The Python packages in a lock file. Versions of `engine` that do not know them ignore them.
+#[derive(Serialize, Deserialize)]
+struct PythonSection {
+    #[serde(default)]
+    python: Vec<Wheel>,
+}
+
+/// Reads the Python packages of a lock file. There are none if the file does not exist.
+///
+/// # Errors
+/// Fails if the file cannot be read, or if an entry is malformed.
+pub fn read_python_packages(path: &Path) -> Result<Vec<Wheel>> {
+    let text = match std::fs::read_to_string(path) {
+        Ok(text) => text,
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
+        Err(error) => return Err(language::files::unreadable(path, &error)),
+    };
+    let invalid = |why: String| {
+        let summary = format!("the Python packages in `{}` cannot be read", path.display());
+        Box::new(Diagnostic::input(summary).note(why))
+    };
+    let section: PythonSection = serde_yaml::from_str(text.trim_start_matches('\u{feff}'))
+        .map_err(|error| invalid(error.to_string()))?;
+    if let Some(wheel) = section.python.iter().find(|wheel| !wheel.has_plain_names()) {
+        return Err(invalid(format!("`{}` is not a valid wheel of `{}`", wheel.file, wheel.name)));
+    }
+    Ok(section.python)
 }
 
 /// One locked role or collection.
@@ -166,12 +196,25 @@ impl Lock {
         Ok(Some(lock))
     }
 
-    /// Writes the lock file, unless it already has this content.
+    /// Writes the lock file, unless it already has this content. Its Python packages are kept.
     ///
     /// # Errors
     /// Fails if the file cannot be written.
     pub fn write(&self, path: &Path) -> Result<()> {
-        let text = format!("{HEADER}{}", serde_yaml::to_string(self).unwrap_or_default());
+        // A damaged file is replaced as a whole.
+        self.write_with_python_packages(path, &read_python_packages(path).unwrap_or_default())
+    }
+
+    /// Like `write`, but replaces the file's Python packages.
+    ///
+    /// # Errors
+    /// Fails if the file cannot be written.
+    pub fn write_with_python_packages(&self, path: &Path, wheels: &[Wheel]) -> Result<()> {
+        let mut text = format!("{HEADER}{}", serde_yaml::to_string(self).unwrap_or_default());
+        if !wheels.is_empty() {
+            let section = PythonSection { python: wheels.to_vec() };
+            text.push_str(&serde_yaml::to_string(&section).unwrap_or_default());
+        }
         if std::fs::read_to_string(path).is_ok_and(|old| old == text) {
             return Ok(());
         }

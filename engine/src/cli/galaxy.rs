@@ -7,6 +7,7 @@ mod init;
 mod install;
 mod list;
 mod publish;
+mod python;
 mod requirements;
 mod search;
 mod server_roles;

@@ -1,13 +1,15 @@
 //! `engine install`: installs the contents of `requirements.yml` reproducibly, using a lock file.
 
+use super::python::PythonPackages;
 use crate::cli::exit::CommandResult;
 use crate::cli::setup::config::Config;
 use galaxy::api::Api;
 use galaxy::cache::Cache;
-use galaxy::lock::Lock;
+use galaxy::lock::{Lock, read_python_packages};
 use galaxy::manifest::SignaturePolicy;
 use galaxy::package::Package;
 use galaxy::place::{Outcome, Places, installed};
+use galaxy::python::imports_ansible;
 use galaxy::requirements::{self, Kind, Requirement};
 use galaxy::{Done as InstallResult, Installer, servers};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
@@ -268,8 +270,17 @@ pub(crate) fn read_files(
 
 impl Install {
     pub(crate) fn run(&self) -> CommandResult {
-        let (wanted, path) = read_files(&self.files)?;
+        let has_python_code = imports_ansible(Path::new("."));
+        let has_no_list =
+            self.files.is_empty() && requirements::usual_files(Path::new("")).is_empty();
+        let (wanted, path) = if has_no_list && has_python_code {
+            (Vec::new(), PathBuf::from("requirements.lock"))
+        } else {
+            read_files(&self.files)?
+        };
         let lock = Lock::read(&path)?;
+        let python =
+            PythonPackages { locked: read_python_packages(&path)?, only_locked: self.locked };
         if self.locked {
             let missing = match &lock {
                 Some(lock) => lock
@@ -300,8 +311,14 @@ impl Install {
         };
         installer_options.with_installer(|installer| {
             let mut packages = installer.resolve(&wanted)?;
+            let needs_python = |packages: &[&Package]| {
+                has_python_code
+                    || packages.iter().any(|package| has_python_imports(installer, package))
+            };
             if self.check {
-                return Ok(self.print_planned_installs(installer, &packages)?);
+                let is_needed = needs_python(&packages.iter().collect::<Vec<_>>());
+                let python = python.preview(installer, is_needed)?;
+                return Ok(self.print_planned_installs(installer, &packages, &python)?);
             }
             installer.load(&mut packages, &wanted)?;
             let after = Lock::of(&packages);
@@ -309,7 +326,16 @@ impl Install {
             if !self.locked {
                 after.write(&path)?;
             }
-            print(&format_summary(&done, &before, &after, &path));
+            let is_needed = needs_python(&done.iter().map(|one| &one.package).collect::<Vec<_>>());
+            let fetched = python.install(installer, is_needed)?;
+            if !self.locked {
+                after.write_with_python_packages(&path, &fetched.wheels)?;
+            }
+            let mut warnings = installer.warnings.lock().unwrap_or_else(PoisonError::into_inner);
+            warnings.extend(fetched.warning.map(|warning| *warning));
+            let is_rewritten = before != after || fetched.wheels != python.locked;
+            let written = (is_rewritten && !self.locked).then_some(path.as_path());
+            print(&format_summary(&done, &fetched.report, &before, &after, written));
             Ok(EXIT_DONE)
         })
     }
@@ -319,6 +345,7 @@ impl Install {
         &self,
         installer: &Installer<'_>,
         packages: &[Package],
+        python_report: &str,
     ) -> Result<u8, Box<Diagnostic>> {
         let (mut text, paint) = (String::new(), Paint::stdout());
         for package in packages {
@@ -341,9 +368,18 @@ impl Install {
             };
             text.push_str(&format_package_change(package, &outcome, paint));
         }
+        text.push_str(python_report);
         print(if text.is_empty() { "everything is installed\n" } else { &text });
         Ok(EXIT_DONE)
     }
+}
+
+/// Returns true if the installed copy of a package imports Ansible's Python library.
+fn has_python_imports(installer: &Installer<'_>, package: &Package) -> bool {
+    let target = installer.places.target(package.kind).ok();
+    target
+        .and_then(|target| installed(package.kind, &target, &package.locked.name))
+        .is_some_and(|existing| imports_ansible(&existing.path))
 }
 
 /// Formats the line for a package that is new (`+`) or replaced (`~`); empty for one that is kept.
@@ -365,16 +401,27 @@ fn format_package_change(package: &Package, outcome: &Outcome, paint: Paint) -> 
     }
 }
 
-/// Summarises what was installed and how the lock file changed.
-fn format_summary(done: &[InstallResult], before: &Lock, after: &Lock, path: &Path) -> String {
+/// Summarises what was installed and how the lock file changed. `written` is the lock file, if it
+/// changed.
+fn format_summary(
+    done: &[InstallResult],
+    python_report: &str,
+    before: &Lock,
+    after: &Lock,
+    written: Option<&Path>,
+) -> String {
     let paint = Paint::stdout();
     let mut text: String =
         done.iter().map(|one| format_package_change(&one.package, &one.outcome, paint)).collect();
     let count = |is: fn(&Outcome) -> bool| done.iter().filter(|one| is(&one.outcome)).count();
     let changed = count(|outcome| *outcome != Outcome::Kept);
-    let locked =
-        if before == after { String::new() } else { format!("; wrote `{}`", path.display()) };
-    text.push_str(&format!("{changed} installed, {} unchanged{locked}\n", done.len() - changed));
+    let locked = written.map_or_else(String::new, |path| format!("; wrote `{}`", path.display()));
+    text.push_str(python_report);
+    text.push_str(&format!(
+        "{} installed, {} unchanged{locked}\n",
+        changed + python_report.lines().count(),
+        done.len() - changed
+    ));
     for kind in [Kind::Collection, Kind::Role] {
         for removed in before
             .entries(kind)

@@ -1,0 +1,214 @@
+//! Installs ansible-core and the packages that it needs, for a project's Python modules and
+//! plugins. They are unpacked from wheels next to the collections. Neither pip nor Python runs.
+
+mod index;
+mod needs;
+
+use super::cache::{self, Cache};
+use host::files::content::large_content::LargeContent;
+use language::collections::installed::FETCHED_PACKAGES;
+use language::diagnostic::{Diagnostic, Kind, Result};
+pub use needs::imports_ansible;
+use serde::{Deserialize, Serialize};
+use std::fs;
+use std::io::{self, Cursor};
+use std::path::Path;
+
+/// The package index that is used unless another is configured.
+pub const DEFAULT_INDEX: &str = "https://pypi.org/simple";
+
+/// The file that lists the wheels in an installation.
+const RECORD: &str = "wheels.txt";
+
+/// The tags of the wheels that are not portable. Only their Python files are unpacked, which work
+/// without the compiled accelerators on any platform.
+const BINARY_TAGS: &str =
+    "cp312-cp312-manylinux2014_x86_64.manylinux_2_17_x86_64.manylinux_2_28_x86_64";
+const PORTABLE_TAGS: &str = "py3-none-any";
+
+/// The name, version, tags and SHA-256 of the wheels that a new lock file gets.
+const DEFAULT_WHEELS: [[&str; 4]; 5] = [
+    [
+        "ansible-core",
+        "2.21.5",
+        PORTABLE_TAGS,
+        "08886f9f3e23d129aa98a01271c4a47833516e1cb7c737a246788cb474f41222",
+    ],
+    [
+        "jinja2",
+        "3.1.6",
+        PORTABLE_TAGS,
+        "85ece4451f492d0c13c5dd7c13a64681a86afae63a5f347908daf103ce6d2f67",
+    ],
+    [
+        "markupsafe",
+        "3.0.4",
+        BINARY_TAGS,
+        "8e124f974786f831d6043728e38296969d3579db8896fe004682f5758e613581",
+    ],
+    [
+        "packaging",
+        "26.3",
+        PORTABLE_TAGS,
+        "d7193f7c8e4e93f444fde0262bf90af30e16fa0ad0ad44cb553c87339b23cd1c",
+    ],
+    [
+        "pyyaml",
+        "6.0.5",
+        BINARY_TAGS,
+        "16aa9de7f6e3f71936a4bd131b00fe968a35c5964ae7a2af6395c69686860426",
+    ],
+];
+
+/// One locked Python package.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Wheel {
+    /// The package's normalised name.
+    pub name: String,
+    /// Its version.
+    pub version: String,
+    /// The wheel's file name.
+    pub file: String,
+    /// The wheel's digest, as `sha256:HEX`.
+    pub archive: String,
+}
+
+impl Wheel {
+    /// Returns the wheels that this version of `engine` pins.
+    pub fn defaults() -> Vec<Wheel> {
+        let wheel = |[name, version, tags, sha256]: [&str; 4]| Wheel {
+            name: name.to_owned(),
+            version: version.to_owned(),
+            file: format!("{}-{version}-{tags}.whl", name.replace('-', "_")),
+            archive: format!("sha256:{sha256}"),
+        };
+        DEFAULT_WHEELS.map(wheel).into()
+    }
+
+    /// Returns true if the names are safe to use in paths and URLs.
+    pub(crate) fn has_plain_names(&self) -> bool {
+        [&self.name, &self.file].iter().all(|name| {
+            name.starts_with(|c: char| c.is_ascii_alphanumeric())
+                && name.chars().all(|c| c.is_ascii_alphanumeric() || "._-+".contains(c))
+        })
+    }
+}
+
+/// Returns true if exactly these wheels are installed in a collections directory.
+pub fn is_installed(wheels: &[Wheel], target: &Path) -> bool {
+    fs::read_to_string(target.join(FETCHED_PACKAGES).join(RECORD))
+        .is_ok_and(|text| text == record(wheels))
+}
+
+fn record(wheels: &[Wheel]) -> String {
+    wheels.iter().map(|wheel| format!("{} {}\n", wheel.archive, wheel.file)).collect()
+}
+
+/// Installs wheels in the collections directory `target`, replacing the previous ones. Those that
+/// are not cached come from `index`: the URL of a package index, or a directory of wheels.
+/// `progress` receives the name of each package that is fetched.
+///
+/// # Errors
+/// Kind `Input` if a wheel does not match its digest, and kind `System` if one is unavailable or
+/// cannot be unpacked. The previous installation then remains.
+pub fn install(
+    wheels: &[Wheel],
+    target: &Path,
+    index: &str,
+    cache: &Cache,
+    progress: &dyn Fn(&str),
+) -> Result<()> {
+    let cached = |wheel: &Wheel| {
+        cache.get(&wheel.archive).filter(|bytes| cache::key_of(bytes) == wheel.archive)
+    };
+    let mut archives = Vec::new();
+    for (at, wheel) in wheels.iter().enumerate() {
+        if let Some(bytes) = cached(wheel) {
+            archives.push(bytes);
+            continue;
+        }
+        progress(&wheel.name);
+        let bytes = index::fetch(index, wheel).map_err(|why| {
+            unavailable(wheels[at..].iter().filter(|wheel| cached(wheel).is_none()), why)
+        })?;
+        if cache::key_of(&bytes) != wheel.archive {
+            let error = Diagnostic::input(format!(
+                "`{}` does not match its pinned digest, {}",
+                wheel.file, wheel.archive
+            ));
+            return Err(Box::new(error.hint(
+                "the download may be damaged, or tampered with: try again, then contact the administrator of the package index",
+            )));
+        }
+        cache.keep(&[wheel.archive.as_str()], &bytes);
+        archives.push(bytes);
+    }
+    replace(target, &archives, &record(wheels)).map_err(|error| {
+        let path = target.join(FETCHED_PACKAGES);
+        let summary = format!("cannot unpack ansible-core into `{}`: {error}", path.display());
+        Box::new(Diagnostic::new(Kind::System, summary))
+    })
+}
+
+/// Returns the error that lists the missing wheels.
+fn unavailable<'a>(missing: impl Iterator<Item = &'a Wheel>, why: String) -> Box<Diagnostic> {
+    let summary = "cannot fetch ansible-core, which many Python modules and plugins need";
+    let error = missing.fold(Diagnostic::new(Kind::System, summary).note(why), |error, wheel| {
+        error.note(format!("missing: {}", wheel.file))
+    });
+    Box::new(error.hint(
+        "set `ENGINE_PYTHON_INDEX` to a package index that you can reach, to a directory with these files, or to `off`",
+    ))
+}
+
+/// Unpacks the wheels next to the installation, then swaps the two.
+fn replace(target: &Path, archives: &[LargeContent], record: &str) -> io::Result<()> {
+    let installation = target.join(FETCHED_PACKAGES);
+    if installation.exists() && !installation.join(RECORD).exists() {
+        return Err(io::Error::other("it exists, and `engine install` did not create it"));
+    }
+    fs::create_dir_all(target)?;
+    let staging = tempfile::Builder::new().prefix(".engine-").tempdir_in(target)?;
+    let (new, old) = (staging.path().join("new"), staging.path().join("old"));
+    fs::create_dir(&new)?;
+    archives.iter().try_for_each(|archive| unpack(archive, &new))?;
+    fs::write(new.join(".gitignore"), "*\n")?;
+    fs::write(new.join(RECORD), record)?;
+    if installation.exists() {
+        fs::rename(&installation, old)?;
+    }
+    fs::rename(new, installation)
+}
+
+/// Unpacks a wheel, except for compiled extensions and `ansible-test`.
+fn unpack(wheel: &[u8], into: &Path) -> io::Result<()> {
+    let mut archive = zip::ZipArchive::new(Cursor::new(wheel))?;
+    for number in 0..archive.len() {
+        let mut file = archive.by_index(number)?;
+        let name = file
+            .enclosed_name()
+            .ok_or_else(|| io::Error::other("a wheel has a path that leads out of it"))?;
+        let is_compiled = name.extension().is_some_and(|ending| ending == "so");
+        if file.is_dir() || is_compiled || name.starts_with("ansible_test") {
+            continue;
+        }
+        let path = into.join(name);
+        fs::create_dir_all(path.parent().unwrap_or(into))?;
+        io::copy(&mut file, &mut fs::File::create(&path)?)?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_pinned_ansible_core_is_the_version_that_engine_follows() {
+        let wheels = Wheel::defaults();
+        assert_eq!(wheels[0].version, language::ANSIBLE_CORE_VERSION);
+        assert_eq!(wheels[0].file, format!("ansible_core-{}-py3-none-any.whl", wheels[0].version));
+        assert!(wheels.iter().all(Wheel::has_plain_names));
+    }
+}

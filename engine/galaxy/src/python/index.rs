@@ -1,0 +1,66 @@
+//! Fetches wheels from a Python package index (PEP 503) or from a directory.
+
+use super::Wheel;
+use crate::fetch;
+use crate::servers::Server;
+use host::clients::http::{Request, joined, without_password};
+use host::files::content::large_content::LargeContent;
+use std::path::Path;
+
+/// The size limit of a project's page on an index.
+const MAX_PAGE_BYTES: u64 = 32 << 20;
+
+/// Fetches a wheel without verifying it. The error is the reason why it is unavailable.
+pub(super) fn fetch(index: &str, wheel: &Wheel) -> Result<LargeContent, String> {
+    if !index.starts_with("https://") && !index.starts_with("http://") {
+        return fetch::file(&Path::new(index).join(&wheel.file)).map_err(|error| error.summary);
+    }
+    let server = Server::named(index, None);
+    let url = format!("{}/{}/", index.trim_end_matches('/'), wheel.name);
+    let shown = without_password(&url);
+    let request = server.request(&url).map_err(|error| error.summary)?;
+    let page = server
+        .send_with_retries(&Request { limit: MAX_PAGE_BYTES, use_netrc: true, ..request })
+        .map_err(|why| format!("{shown} cannot be read: {why}"))?;
+    if page.status != Some(200) {
+        let status = page.status.unwrap_or_default();
+        return Err(format!(
+            "{shown} cannot be read: the server answered {status} {}",
+            page.reason
+        ));
+    }
+    let link = link_to(&String::from_utf8_lossy(&page.body), &wheel.file)
+        .ok_or_else(|| format!("{shown} does not list {}", wheel.file))?;
+    // The final URL has no credentials, which links to the same server need.
+    let base = if page.url == shown { &url } else { &page.url };
+    fetch::download(&joined(base, &link), &server).map_err(|error| error.summary)
+}
+
+/// Returns the target of a page's link to a file, without its fragment.
+fn link_to(page: &str, file: &str) -> Option<String> {
+    page.split("href=").skip(1).find_map(|rest| {
+        let quote = rest.chars().next().filter(|c| matches!(c, '"' | '\''))?;
+        let url = rest[1..].split([quote, '#']).next()?;
+        let name = url.split('?').next()?.rsplit('/').next()?;
+        name.eq_ignore_ascii_case(file).then(|| url.replace("&amp;", "&"))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn links_are_found_by_file_name() {
+        let page = r#"<a href="../../p/a-1.0-py3-none-any.whl.metadata">x</a>
+            <a data-requires-python="&gt;=3.9" href="../../p/a-1.0-py3-none-any.whl#sha256=00">a</a>
+            <a href='https://files.example.org/a-2.0-py3-none-any.whl?t=1&amp;u=2'>a</a>"#;
+        let link = |version: &str| link_to(page, &format!("a-{version}-py3-none-any.whl"));
+        assert_eq!(link("1.0").as_deref(), Some("../../p/a-1.0-py3-none-any.whl"));
+        assert_eq!(
+            link("2.0").as_deref(),
+            Some("https://files.example.org/a-2.0-py3-none-any.whl?t=1&u=2")
+        );
+        assert_eq!(link("3.0"), None);
+    }
+}
