@@ -70,7 +70,7 @@ impl<'a> Api<'a> {
         let root = self.root.trim_end_matches('/');
         let url = if path.starts_with("http") { path.to_owned() } else { format!("{root}{path}") };
         // Never send credentials elsewhere, even if a response links to the next page there.
-        let is_own = url.strip_prefix(root).is_some_and(|rest| rest.starts_with(['/', '?']));
+        let is_own = is_below(root, &url);
         let mut headers = if is_own { self.headers.clone() } else { Vec::new() };
         headers
             .extend(body.iter().map(|(media, _)| ("Content-Type".to_owned(), (*media).to_owned())));
@@ -103,6 +103,7 @@ impl<'a> Api<'a> {
         let server_message = error_message(&response.body);
         let failure = Failure {
             status: response.status,
+            code: error_reason(&response.body),
             ..if server_message.is_empty() { failure } else { failure.note(server_message) }
         };
         Err(Box::new(match status {
@@ -167,6 +168,29 @@ impl<'a> Api<'a> {
     }
 }
 
+/// Returns true if `url` is below the base URL `root`. Schemes and host names are case-insensitive,
+/// and a default port may be spelled out, as in Azure's links to the next page.
+fn is_below(root: &str, url: &str) -> bool {
+    let normalised = |url: &str| {
+        let (scheme, rest) = url.split_once("://").unwrap_or(("", url));
+        let (authority, target) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
+        let origin = format!("{scheme}://{authority}").to_ascii_lowercase();
+        let default_port = if origin.starts_with("https:") { ":443" } else { ":80" };
+        format!("{}{target}", origin.strip_suffix(default_port).unwrap_or(&origin))
+    };
+    normalised(url).strip_prefix(&normalised(root)).is_some_and(|rest| rest.starts_with(['/', '?']))
+}
+
+/// Extracts the machine-readable reason from an error response of a Google API.
+fn error_reason(body: &[u8]) -> Option<String> {
+    let json: Json = serde_json::from_slice(body).ok()?;
+    let mut entries = ["/error/details", "/error/errors"]
+        .into_iter()
+        .filter_map(|list| json.pointer(list)?.as_array())
+        .flatten();
+    entries.find_map(|entry| entry.get("reason")?.as_str()).map(str::to_owned)
+}
+
 /// Returns `path` with the query string of the next-page URL `next`, whose host is ignored: behind
 /// a proxy, services report another one.
 pub fn page_of(path: &str, next: Option<&Json>) -> Option<String> {
@@ -212,6 +236,22 @@ fn error_message(body: &[u8]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn credentials_are_sent_only_below_the_base_url() {
+        for (url, expected) in [
+            ("https://a.example/v1/x", true),
+            ("https://A.example:443/v1?page=2", true),
+            ("https://a.example:8443/v1/x", false),
+            ("https://a.example:80/v1/x", false),
+            ("http://a.example:443/v1/x", false),
+            ("https://a.example.org/v1/x", false),
+            ("https://a.example:443@b.example/v1/x", false),
+            ("https://a.example/v10", false),
+        ] {
+            assert_eq!(is_below("https://a.example/v1", url), expected, "{url}");
+        }
+    }
 
     #[test]
     fn error_response_messages() {

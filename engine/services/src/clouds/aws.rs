@@ -64,6 +64,7 @@ impl Client<'_> {
         let request = Request {
             timeout: Duration::from_secs(60),
             agent: concat!("engine/", env!("CARGO_PKG_VERSION")).into(),
+            ca_path: self.around.get("AWS_CA_BUNDLE").map(|path| self.around.path(path)),
             ..request
         };
         let signed = signature::sign_request(request, self, signature::now());

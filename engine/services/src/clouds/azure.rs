@@ -34,7 +34,7 @@ pub const FIELDS: [(&str, &[&str]); 13] = [
     ("oidc_token_file_path", &["AZURE_FEDERATED_TOKEN_FILE"]),
     ("x509_certificate_path", &["AZURE_X509_CERTIFICATE_PATH"]),
     ("thumbprint", &["AZURE_THUMBPRINT"]),
-    ("cert_validation_mode", &["AZURE_CERT_VALIDATION"]),
+    ("cert_validation_mode", &["AZURE_CERT_VALIDATION_MODE", "AZURE_CERT_VALIDATION"]),
 ];
 
 /// Authentication options from the user's own files.
@@ -67,6 +67,8 @@ enum AuthMethod {
 pub struct Account<'a> {
     fields: HashMap<&'static str, String>,
     way: AuthMethod,
+    /// The subscription that `az account set` selected, if the Azure CLI provides the login.
+    active_subscription: Option<String>,
     cloud: Cloud,
     around: &'a Environment,
 }
@@ -98,28 +100,24 @@ impl<'a> Account<'a> {
                 .filter_map(|(name, variables)| Some((*name, around.first(variables)?.to_owned())))
                 .collect()
         };
-        let from_file = || {
-            read_credentials_file(
-                chosen
-                    .profile
-                    .as_deref()
-                    .or_else(|| around.get("AZURE_PROFILE"))
-                    .unwrap_or("default"),
-                around,
-            )
+        let profile = chosen.profile.as_deref().or_else(|| around.get("AZURE_PROFILE"));
+        let from_file = || read_credentials_file(profile.unwrap_or("default"), around);
+        let names_identity =
+            ["client_id", "ad_user"].into_iter().any(|name| chosen.fields.contains_key(name));
+        let uses_profile = match source {
+            "auto" => chosen.profile.is_some() || profile.is_some() && !names_identity,
+            "env" => around.get("AZURE_PROFILE").is_some(),
+            _ => false,
         };
         let (mut fields, way) = match source {
+            // Falling back from a named profile would silently select another account.
+            _ if uses_profile => (from_file(), AuthMethod::Fields),
             "env" => (of_environment(), AuthMethod::Fields),
             "credential_file" => (from_file(), AuthMethod::Fields),
             "cli" => (of_environment(), AuthMethod::Program),
             "msi" => (of_environment(), AuthMethod::Machine),
             "auto" => {
-                // An explicitly chosen profile takes precedence over the environment.
-                let from = [
-                    chosen.fields.clone(),
-                    if chosen.profile.is_none() { of_environment() } else { HashMap::new() },
-                    from_file(),
-                ];
+                let from = [chosen.fields.clone(), of_environment(), from_file()];
                 // Credentials may be split across sources, such as the secret in the environment
                 // and the rest in the file.
                 let all = from
@@ -129,7 +127,7 @@ impl<'a> Account<'a> {
                     .collect();
                 match from.into_iter().find(has_credentials) {
                     Some(fields) => (fields, AuthMethod::Fields),
-                    None if has_credentials(&all) => (all, AuthMethod::Fields),
+                    None if names_identity || has_credentials(&all) => (all, AuthMethod::Fields),
                     None => (all, AuthMethod::Program),
                 }
             }
@@ -142,16 +140,41 @@ impl<'a> Account<'a> {
             }
         };
         fields.extend(chosen.fields.clone());
+        // These select the subscription and cloud, wherever the credentials come from.
+        for (name, value) in of_environment() {
+            if ["subscription_id", "cloud_environment", "cert_validation_mode"].contains(&name) {
+                fields.entry(name).or_insert(value);
+            }
+        }
         if way == AuthMethod::Fields && !has_credentials(&fields) {
             let failure = Failure::new("there are no credentials for Azure")
                 .note(format!("searched with `auth_source: {source}`"));
+            let failure = match profile {
+                Some(name) => {
+                    failure.note(format!("the profile in ~/.azure/credentials is `{name}`"))
+                }
+                None => failure,
+            };
             return Err(Box::new(
                 failure.hint("set `client_id`, `secret` and `tenant`, or sign in with `az login`"),
             ));
         }
-        let cloud =
-            cloud(fields.get("cloud_environment").map_or("AzureCloud", String::as_str), around)?;
-        Ok(Account { fields, way, cloud, around })
+        let active = if way == AuthMethod::Program {
+            run_cli(
+                &["account", "show"],
+                fields.get("subscription_id").map(String::as_str),
+                around,
+            )?
+        } else {
+            Json::Null
+        };
+        let cloud_name = fields
+            .get("cloud_environment")
+            .map(String::as_str)
+            .or(active["environmentName"].as_str());
+        let cloud = cloud(cloud_name.unwrap_or("AzureCloud"), around)?;
+        let active_subscription = active["id"].as_str().map(str::to_owned);
+        Ok(Account { fields, way, active_subscription, cloud, around })
     }
 
     /// Returns a credential setting by its name in `FIELDS`.
@@ -172,10 +195,15 @@ impl<'a> Account<'a> {
     /// password.
     fn token_from_fields(&self, resource: &str) -> Result<String> {
         let tenant = self.field("tenant").unwrap_or("organizations");
-        let login = self
-            .field("adfs_authority_url")
-            .map_or_else(|| format!("{}/{tenant}", self.cloud.login), str::to_owned);
-        let url = format!("{}/oauth2/v2.0/token", login.trim_end_matches('/'));
+        let authority =
+            self.field("adfs_authority_url").unwrap_or(&self.cloud.login).trim_end_matches('/');
+        // An authority with a path already names its tenant.
+        let url =
+            if self.field("adfs_authority_url").is_some() && authority.matches('/').count() > 2 {
+                format!("{authority}/oauth2/v2.0/token")
+            } else {
+                format!("{authority}/{tenant}/oauth2/v2.0/token")
+            };
         let scope = format!("{resource}/.default");
         // Default to Microsoft's own public client ID, which is allowed to use the password grant.
         let client = self.field("client_id").unwrap_or("04b07795-8ddb-461a-bbee-02f9e1bf7b46");
@@ -234,26 +262,12 @@ impl<'a> Account<'a> {
 
     /// Obtains an access token from the Azure CLI, for the user signed in with `az login`.
     fn token_from_cli(&self, resource: &str) -> Result<String> {
-        let mut command = Command::new("az");
-        command.args(["account", "get-access-token", "--output", "json", "--resource", resource]);
-        command
-            .args(self.field("subscription_id").into_iter().flat_map(|id| ["--subscription", id]))
-            .envs(self.around.pairs());
-        let missing_error = |why: String| {
-            let failure = Failure::new("there are no credentials for Azure").note(why);
-            Box::new(failure.hint("sign in with `az login`, or set AZURE_CLIENT_ID, AZURE_SECRET, AZURE_TENANT and AZURE_SUBSCRIPTION_ID"))
-        };
-        let output =
-            command.output().map_err(|e| missing_error(format!("cannot start `az`: {e}")))?;
-        if !output.status.success() {
-            return Err(missing_error(String::from_utf8_lossy(&output.stderr).trim().to_owned()));
-        }
-        let token_json: Json = serde_json::from_slice(&output.stdout).unwrap_or_default();
-        token_json
-            .get("accessToken")
-            .and_then(Json::as_str)
+        let arguments = ["account", "get-access-token", "--resource", resource];
+        let token_json = run_cli(&arguments, self.field("subscription_id"), self.around)?;
+        token_json["accessToken"]
+            .as_str()
             .map(str::to_owned)
-            .ok_or_else(|| missing_error("`az` returned no token".into()))
+            .ok_or_else(|| Box::new(Failure::new("`az` returned no token")))
     }
 
     /// Obtains an access token for the machine's managed identity from its metadata service.
@@ -320,24 +334,44 @@ impl<'a> Account<'a> {
             .with_bearer_token(&self.token(&format!("https://{}", self.cloud.vaults))?))
     }
 
-    /// Returns the configured subscription id, else the first that this account can list.
+    /// Returns the configured subscription ID, else the Azure CLI's active one, else the only one
+    /// that this account can list.
     ///
     /// # Errors
-    /// The listing fails or is empty.
+    /// The listing fails, or does not contain exactly one subscription.
     pub fn subscription(&self, manager: &Api<'_>) -> Result<String> {
-        if let Some(id) = self.field("subscription_id") {
+        if let Some(id) = self.field("subscription_id").or(self.active_subscription.as_deref()) {
             return Ok(id.to_owned());
         }
-        let all = manager.get("/subscriptions?api-version=2022-12-01")?;
-        let first =
-            all.pointer("/value/0/subscriptionId").and_then(Json::as_str).map(str::to_owned);
-        first.ok_or_else(|| {
-            Box::new(
-                Failure::new("this account has access to no Azure subscription")
-                    .hint("set `subscription_id`"),
-            )
-        })
+        let all = manager.pages("/subscriptions?api-version=2022-12-01", "value", |page| {
+            page["nextLink"].as_str().filter(|link| !link.is_empty()).map(str::to_owned)
+        })?;
+        let ids: Vec<&str> = all.iter().filter_map(|one| one["subscriptionId"].as_str()).collect();
+        let failure = match ids[..] {
+            [id] => return Ok(id.to_owned()),
+            [] => Failure::new("this account has access to no Azure subscription"),
+            _ => Failure::new("this account has access to several Azure subscriptions")
+                .note(ids.join(", ")),
+        };
+        Err(Box::new(failure.hint("set `subscription_id`")))
     }
+}
+
+/// Runs the Azure CLI, for `subscription` or else the active one, and parses its output.
+fn run_cli(arguments: &[&str], subscription: Option<&str>, around: &Environment) -> Result<Json> {
+    let mut command = Command::new("az");
+    command.args(arguments).args(["--output", "json"]).envs(around.pairs());
+    command.args(subscription.into_iter().flat_map(|id| ["--subscription", id]));
+    let missing_error = |why: String| {
+        let failure = Failure::new("there are no credentials for Azure").note(why);
+        Box::new(failure.hint("sign in with `az login`, or set AZURE_CLIENT_ID, AZURE_SECRET, AZURE_TENANT and AZURE_SUBSCRIPTION_ID"))
+    };
+    let output = command.output().map_err(|e| missing_error(format!("cannot start `az`: {e}")))?;
+    if !output.status.success() {
+        return Err(missing_error(String::from_utf8_lossy(&output.stderr).trim().to_owned()));
+    }
+    serde_json::from_slice(&output.stdout)
+        .map_err(|e| missing_error(format!("the output of `az` is not JSON: {e}")))
 }
 
 /// Reads a profile's settings from the INI file `~/.azure/credentials`; empty if either is missing.
@@ -345,7 +379,7 @@ fn read_credentials_file(profile: &str, around: &Environment) -> HashMap<&'stati
     let text = std::fs::read_to_string(around.path("~/.azure/credentials")).unwrap_or_default();
     let mut part = String::new();
     let mut found = HashMap::new();
-    for line in ini::lines(&text) {
+    for line in ini::lines(text.trim_start_matches('\u{feff}')) {
         if let Some(name) = line.text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
             name.trim().clone_into(&mut part);
         } else if let Some((name, value)) = line.entry(&['='], &[]).filter(|_| part == profile) {

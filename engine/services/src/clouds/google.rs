@@ -6,6 +6,8 @@
 //! metadata server, <https://cloud.google.com/sdk/gcloud/reference/topic/configurations> for
 //! endpoint overrides.
 
+mod federation;
+
 use super::oauth;
 use crate::{Api, Environment, Failure, Result, encoded};
 use host::clients::http::{self, Request};
@@ -14,6 +16,9 @@ use std::time::Duration;
 
 /// The token endpoint, unless the credentials file sets `token_uri`.
 const DEFAULT_TOKEN_URL: &str = "https://oauth2.googleapis.com/token";
+
+/// The scope that covers all Google Cloud APIs.
+const CLOUD_PLATFORM_SCOPE: &str = "https://www.googleapis.com/auth/cloud-platform";
 
 /// Authentication options from the user's own files.
 #[derive(Clone, Default)]
@@ -64,10 +69,10 @@ pub fn token(chosen: &Chosen, around: &Environment) -> Result<String> {
             .clone()
             .ok_or_else(|| missing_error("token", "set `access_token`, or GCP_ACCESS_TOKEN")),
         "serviceaccount" => match (&chosen.contents, &chosen.file) {
-            (Some(contents), _) => {
+            (Some(contents), None) => {
                 token_from_json(contents, "`service_account_contents`", chosen, around)
             }
-            (None, Some(file)) => token_from_file(file, chosen, around),
+            (_, Some(file)) => token_from_file(file, chosen, around),
             (None, None) => Err(missing_error(
                 "service account",
                 "set `service_account_file` or GCP_SERVICE_ACCOUNT_FILE",
@@ -128,17 +133,31 @@ fn token_from_file(file: &str, chosen: &Chosen, around: &Environment) -> Result<
     token_from_json(&text, &path.display().to_string(), chosen, around)
 }
 
-/// Obtains an access token with the JSON credentials of a service account or an authorised user;
-/// `source_name` names their source in errors.
+/// Obtains an access token with JSON credentials; `source_name` names their source in errors.
 fn token_from_json(
     text: &str,
     source_name: &str,
     chosen: &Chosen,
     around: &Environment,
 ) -> Result<String> {
-    let known: Json = serde_json::from_str(text).map_err(|e| {
+    let known: Json = serde_json::from_str(text.trim_start_matches('\u{feff}')).map_err(|e| {
         Box::new(Failure::new(format!("{source_name} contains no credentials")).note(e.to_string()))
     })?;
+    let scopes = if chosen.scopes.is_empty() {
+        CLOUD_PLATFORM_SCOPE.into()
+    } else {
+        chosen.scopes.join(" ")
+    };
+    token_from_credentials(&known, source_name, &scopes, around)
+}
+
+/// Obtains an access token for the space-separated `scopes`, as the credentials' `type` requires.
+fn token_from_credentials(
+    known: &Json,
+    source_name: &str,
+    scopes: &str,
+    around: &Environment,
+) -> Result<String> {
     let field = |name: &str| {
         let value = known.get(name).and_then(Json::as_str);
         value.ok_or_else(|| {
@@ -148,11 +167,6 @@ fn token_from_json(
     let url = known.get("token_uri").and_then(Json::as_str).unwrap_or(DEFAULT_TOKEN_URL);
     match field("type")? {
         "service_account" => {
-            let scopes = if chosen.scopes.is_empty() {
-                "https://www.googleapis.com/auth/cloud-platform".into()
-            } else {
-                chosen.scopes.join(" ")
-            };
             let claims = json!({"iss": field("client_email")?, "scope": scopes, "aud": url});
             let statement = oauth::signed_jwt(
                 json!({"kid": known.get("private_key_id")}),
@@ -174,6 +188,44 @@ fn token_from_json(
                 ("refresh_token", field("refresh_token")?),
             ];
             oauth::token("Google", url, &fields, around)
+        }
+        "external_account" => {
+            let impersonation_url = known["service_account_impersonation_url"].as_str();
+            let pool_scopes =
+                if impersonation_url.is_some() { CLOUD_PLATFORM_SCOPE } else { scopes };
+            let subject_token = federation::subject_token(&known["credential_source"], around)?;
+            let mut fields = vec![
+                ("grant_type", "urn:ietf:params:oauth:grant-type:token-exchange"),
+                ("requested_token_type", "urn:ietf:params:oauth:token-type:access_token"),
+                ("audience", field("audience")?),
+                ("scope", pool_scopes),
+                ("subject_token_type", field("subject_token_type")?),
+                ("subject_token", subject_token.as_str()),
+            ];
+            let billing = known
+                .get("workforce_pool_user_project")
+                .map(|project| json!({"userProject": project}).to_string());
+            fields.extend(billing.as_deref().map(|options| ("options", options)));
+            let token = oauth::token("Google", field("token_url")?, &fields, around)?;
+            match impersonation_url {
+                Some(url) => federation::impersonate(url, &token, known, scopes, around),
+                None => Ok(token),
+            }
+        }
+        "impersonated_service_account" => {
+            let token = token_from_credentials(
+                &known["source_credentials"],
+                source_name,
+                CLOUD_PLATFORM_SCOPE,
+                around,
+            )?;
+            federation::impersonate(
+                field("service_account_impersonation_url")?,
+                &token,
+                known,
+                scopes,
+                around,
+            )
         }
         other => {
             let failure = Failure::new(format!(

@@ -14,13 +14,36 @@ pub struct Session<'a> {
     catalog: Json,
     region: Option<String>,
     interface: String,
-    validate_certs: bool,
-    ca_path: Option<std::path::PathBuf>,
+    /// The cloud's entry in `clouds.yaml`.
+    cloud: Json,
     around: &'a Environment,
 }
 
 fn text<'j>(json: &'j Json, name: &str) -> Option<&'j str> {
     json.get(name).and_then(Json::as_str).filter(|text| !text.is_empty())
+}
+
+/// The values of `auth_type` that are supported, without the prefix `v3`.
+const AUTH_TYPES: [&str; 3] = ["password", "token", "applicationcredential"];
+
+/// Returns a boolean setting, which is a string if it comes from the environment.
+fn flag(cloud: &Json, name: &str) -> Option<bool> {
+    cloud[name].as_bool().or_else(|| {
+        text(cloud, name)
+            .map(|text| matches!(text.to_ascii_lowercase().as_str(), "true" | "1" | "yes"))
+    })
+}
+
+/// Returns an unauthenticated client with a cloud's TLS settings.
+fn client<'a>(title: &'static str, root: &str, cloud: &Json, around: &'a Environment) -> Api<'a> {
+    let path = |name: &str| text(cloud, name).map(|path| around.path(path));
+    Api {
+        validate_certs: flag(cloud, "verify") != Some(false)
+            && flag(cloud, "insecure") != Some(true),
+        ca_path: path("cacert"),
+        client_certificate: path("cert").map(|certificate| (certificate, path("key"))),
+        ..Api::new(title, root, around)
+    }
 }
 
 /// Builds Keystone's reference to a user or project (`kind`): by id, or by name and domain.
@@ -94,6 +117,16 @@ impl<'a> Session<'a> {
         around: &'a Environment,
     ) -> Result<Session<'a>> {
         let auth = cloud.get("auth").cloned().unwrap_or_else(|| Json::Object(Map::new()));
+        if let Some(kind) = text(cloud, "auth_type")
+            .filter(|kind| !AUTH_TYPES.contains(&kind.trim_start_matches("v3")))
+        {
+            let failure = Failure::new(format!(
+                "the `auth_type` {kind} of the cloud `{name}` is not supported"
+            ));
+            return Err(Box::new(
+                failure.hint("use a password, a token or an application credential"),
+            ));
+        }
         let url = text(&auth, "auth_url").ok_or_else(|| {
             Box::new(Failure::new(format!("the cloud `{name}` has no `auth_url`")))
         })?;
@@ -103,10 +136,7 @@ impl<'a> Session<'a> {
         } else {
             format!("{}/v3", url.trim_end_matches("/v2.0"))
         };
-        let validate_certs = cloud.get("verify").and_then(Json::as_bool).unwrap_or(true);
-        let ca_path = text(cloud, "cacert").map(|path| around.path(path));
-        let api =
-            Api { validate_certs, ca_path: ca_path.clone(), ..Api::new("OpenStack", root, around) };
+        let api = client("OpenStack", &root, cloud, around);
         let response = api.ask(
             "POST",
             "/auth/tokens",
@@ -127,15 +157,17 @@ impl<'a> Session<'a> {
             .pointer_mut("/token/catalog")
             .map(Json::take)
             .unwrap_or_default();
-        let interface =
-            text(cloud, "interface").unwrap_or("public").trim_end_matches("URL").to_owned();
+        let interface = text(cloud, "interface")
+            .or_else(|| text(cloud, "endpoint_type"))
+            .unwrap_or("public")
+            .trim_end_matches("URL")
+            .to_owned();
         Ok(Session {
             token,
             catalog,
             region: region.map(str::to_owned),
             interface,
-            validate_certs,
-            ca_path,
+            cloud: cloud.clone(),
             around,
         })
     }
@@ -160,7 +192,10 @@ impl<'a> Session<'a> {
             .flatten()
             .find(fits)
             .and_then(|one| text(one, "url"));
-        let found = found.ok_or_else(|| {
+        let configured = kinds.iter().find_map(|kind| {
+            text(&self.cloud, &format!("{}_endpoint_override", kind.replace('-', "_")))
+        });
+        let found = configured.or(found).ok_or_else(|| {
             let region_suffix = self
                 .region
                 .as_deref()
@@ -171,13 +206,7 @@ impl<'a> Session<'a> {
             )))
         })?;
         let headers = vec![("X-Auth-Token".to_owned(), self.token.clone())];
-        let ca_path = self.ca_path.clone();
-        Ok(Api {
-            headers,
-            validate_certs: self.validate_certs,
-            ca_path,
-            ..Api::new(title, found, self.around)
-        })
+        Ok(Api { headers, ..client(title, found, &self.cloud, self.around) })
     }
 }
 

@@ -81,8 +81,8 @@ impl<'a> Chain<'a> {
             .unwrap_or("default")
     }
 
-    /// Returns the first credentials found in the options, the environment (unless a profile is
-    /// chosen), the profile, a web identity, or the container's or instance's role.
+    /// Returns the first credentials found in the options, the environment's keys or web
+    /// identity (unless a profile is chosen), the profile, or the container's or instance's role.
     fn base_credentials(&self, chosen: &Chosen) -> Result<Credentials> {
         if let Some((access_key, secret_key, token)) = &chosen.key {
             let source = "the options".into();
@@ -110,11 +110,11 @@ impl<'a> Chain<'a> {
         if let Some(found) = environment_credentials() {
             return Ok(found);
         }
-        if let Some(found) = self.profile_credentials(profile, MAX_ROLE_CHAIN_DEPTH)? {
-            return Ok(found);
-        }
-        if let (Some(file), Some(role)) =
-            (self.around.get("AWS_WEB_IDENTITY_TOKEN_FILE"), self.around.get("AWS_ROLE_ARN"))
+        // A profile's role takes precedence over a web identity, but its keys do not.
+        if chosen.profile.is_none()
+            && self.profiles.get(profile, "role_arn").is_none()
+            && let (Some(file), Some(role)) =
+                (self.around.get("AWS_WEB_IDENTITY_TOKEN_FILE"), self.around.get("AWS_ROLE_ARN"))
         {
             return self.assume_role_with_web_identity(
                 file,
@@ -122,6 +122,9 @@ impl<'a> Chain<'a> {
                 self.around.get("AWS_ROLE_SESSION_NAME"),
                 profile,
             );
+        }
+        if let Some(found) = self.profile_credentials(profile, MAX_ROLE_CHAIN_DEPTH)? {
+            return Ok(found);
         }
         let found = match instance_metadata::container_role_credentials(self.around)? {
             Some(found) => Some(found),
@@ -147,7 +150,7 @@ impl<'a> Chain<'a> {
         })
     }
 
-    /// Resolves a profile's credentials by its role, keys, single sign-on or `credential_process`;
+    /// Resolves a profile's credentials by its role, single sign-on, keys or `credential_process`;
     /// `None` if it has none. `depth` limits chained roles.
     fn profile_credentials(&self, profile: &str, depth: usize) -> Result<Option<Credentials>> {
         let get = |key: &str| self.profiles.get(profile, key);
@@ -179,6 +182,9 @@ impl<'a> Chain<'a> {
             }
             return self.assume_role(first, role, &extra, profile).map(Some);
         }
+        if get("sso_account_id").is_some() {
+            return single_sign_on::credentials(profile, &self.profiles, self.around).map(Some);
+        }
         if let (Some(access_key), Some(secret_key)) =
             (get("aws_access_key_id"), get("aws_secret_access_key"))
         {
@@ -189,8 +195,12 @@ impl<'a> Chain<'a> {
                 source: format!("the profile `{profile}`"),
             }));
         }
-        if get("sso_account_id").is_some() {
-            return single_sign_on::credentials(profile, &self.profiles, self.around).map(Some);
+        // Continuing with the machine's role would silently select another account.
+        if get("login_session").is_some() {
+            let failure = Failure::new(format!(
+                "`login_session` in the profile `{profile}` is not supported"
+            ));
+            return Err(Box::new(failure.hint(format!("use another profile with `credential_process = aws configure export-credentials --profile {profile}`"))));
         }
         get("credential_process").map(|line| self.run_credential_process(line, profile)).transpose()
     }

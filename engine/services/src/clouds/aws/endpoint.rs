@@ -16,10 +16,14 @@ pub fn endpoint(
     profiles: &Profiles,
     around: &Environment,
 ) -> String {
-    let ignored = around.flag("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS")
-        || profiles
-            .get(profile, "ignore_configured_endpoint_urls")
-            .is_some_and(|flag| flag.eq_ignore_ascii_case("true"));
+    let flag = |key: &str| {
+        let variable = format!("AWS_{}", key.to_uppercase());
+        if around.get(&variable).is_some() {
+            return around.flag(&variable);
+        }
+        profiles.get(profile, key).is_some_and(|flag| flag.eq_ignore_ascii_case("true"))
+    };
+    let ignored = flag("ignore_configured_endpoint_urls");
     let configured = || {
         let (variable, key) =
             (service.to_uppercase().replace(' ', "_"), service.to_lowercase().replace(' ', "_"));
@@ -30,20 +34,29 @@ pub fn endpoint(
                 &format!("{key}.endpoint_url"),
             )
         };
-        let of_all =
-            || around.get("AWS_ENDPOINT_URL").or_else(|| profiles.get(profile, "endpoint_url"));
-        around.get(&format!("AWS_ENDPOINT_URL_{variable}")).or_else(of_service).or_else(of_all)
+        around
+            .first(&[&format!("AWS_ENDPOINT_URL_{variable}"), "AWS_ENDPOINT_URL"])
+            .or_else(of_service)
+            .or_else(|| profiles.get(profile, "endpoint_url"))
     };
     match configured().filter(|_| !ignored) {
         Some(url) => url.trim_end_matches('/').to_owned(),
-        None => public_endpoint(&service.replace([' ', '_'], "").to_lowercase(), region, around),
+        None => public_endpoint(
+            &service.replace([' ', '_'], "").to_lowercase(),
+            region,
+            flag("use_fips_endpoint"),
+            flag("use_dualstack_endpoint"),
+        ),
     }
 }
 
-/// Returns a service's public endpoint URL in a region, honouring the FIPS and dual-stack
-/// variables.
-fn public_endpoint(service: &str, region: &str, around: &Environment) -> String {
-    let dual = around.flag("AWS_USE_DUALSTACK_ENDPOINT");
+/// Returns a service's public endpoint URL in a region, optionally the FIPS or dual-stack one.
+fn public_endpoint(service: &str, region: &str, fips: bool, dual: bool) -> String {
+    let service = match service {
+        "sso" => "portal.sso",
+        "ssooidc" => "oidc",
+        service => service,
+    };
     let suffix = match region {
         region if region.starts_with("cn-") => {
             if dual {
@@ -60,7 +73,7 @@ fn public_endpoint(service: &str, region: &str, around: &Environment) -> String 
         _ if dual => "api.aws",
         _ => "amazonaws.com",
     };
-    let fips = if around.flag("AWS_USE_FIPS_ENDPOINT") { "-fips" } else { "" };
+    let fips = if fips { "-fips" } else { "" };
     format!("https://{service}{fips}.{region}.{suffix}")
 }
 

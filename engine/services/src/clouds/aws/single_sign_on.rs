@@ -7,6 +7,13 @@ use crate::{Environment, Failure, Result, retry};
 use host::clients::http::Request;
 use host::formats::digest;
 use jiff::Timestamp;
+use serde_json::{Value as Json, json};
+use std::io::Write;
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::Path;
+
+/// A token is refreshed if it expires within this time, as in the AWS SDKs.
+const REFRESH_WINDOW_SECONDS: i64 = 15 * 60;
 
 /// Exchanges the cached login token for the credentials of a profile's role.
 pub(super) fn credentials(
@@ -40,33 +47,40 @@ pub(super) fn credentials(
         )
     };
     let name = digest::hex("sha1", session.unwrap_or(start).as_bytes()).unwrap_or_default();
-    let text = std::fs::read_to_string(around.path(&format!("~/.aws/sso/cache/{name}.json")))
-        .map_err(|_| login_required("you are not signed in"))?;
-    let known: serde_json::Value =
+    let path = around.path(&format!("~/.aws/sso/cache/{name}.json"));
+    let text =
+        std::fs::read_to_string(&path).map_err(|_| login_required("you are not signed in"))?;
+    let mut login: Json =
         serde_json::from_str(&text).map_err(|_| login_required("the cached token is damaged"))?;
-    let field =
-        |name: &str| known.get(name).and_then(serde_json::Value::as_str).unwrap_or_default();
-    // Timestamps such as `2026-11-21T04:54:01Z` can be compared as strings.
-    let now = format!("{:.6}", Timestamp::now());
-    if field("accessToken").is_empty() || field("expiresAt") < now.as_str() {
-        return Err(login_required("the login has expired"));
-    }
-    let portal = match endpoint("sso", region, profile, profiles, around) {
-        url if url.starts_with("https://sso.") => {
-            url.replacen("https://sso.", "https://portal.sso.", 1)
+    let mut expired = login_required("the login has expired");
+    if session.is_some() && seconds_until(&login, "expiresAt") < REFRESH_WINDOW_SECONDS {
+        match refresh(&login, &endpoint("sso oidc", region, profile, profiles, around), around) {
+            Ok(refreshed) => {
+                // With a read-only home directory, the new token still serves this run.
+                let _ = save(&path, &refreshed);
+                login = refreshed;
+            }
+            // The old token may be valid for a few more minutes.
+            Err(failure) => expired.notes.push(failure.to_string()),
         }
-        url => url,
+    }
+    let Some(token) = login["accessToken"]
+        .as_str()
+        .filter(|token| !token.is_empty() && seconds_until(&login, "expiresAt") > 0)
+    else {
+        return Err(expired);
     };
+    let portal = endpoint("sso", region, profile, profiles, around);
     let url = format!(
         "{portal}/federation/credentials?account_id={}&role_name={}",
         signature::encoded(account),
         signature::encoded(role)
     );
-    let headers = vec![("x-amz-sso_bearer_token".to_owned(), field("accessToken").to_owned())];
-    let response = retry::ask(&Request { headers, ..Request::get(&url) }, around, |_| false)?;
+    let headers = vec![("x-amz-sso_bearer_token".to_owned(), token.to_owned())];
+    let response = retry::ask(&Request { headers, ..request(&url, around) }, around, |_| false)?;
     match response.status {
         Some(200) => {}
-        Some(401) => return Err(login_required("the login has expired")),
+        Some(401) => return Err(expired),
         status => {
             let failure = Failure::new(format!(
                 "the single sign-on returned no credentials for the role `{role}` in the account {account}"
@@ -89,4 +103,69 @@ pub(super) fn credentials(
     found.ok_or_else(|| {
         Box::new(Failure::new("the single sign-on response contains no credentials"))
     })
+}
+
+/// Builds a GET request that trusts `AWS_CA_BUNDLE`.
+fn request(url: &str, around: &Environment) -> Request {
+    Request {
+        ca_path: around.get("AWS_CA_BUNDLE").map(|path| around.path(path)),
+        ..Request::get(url)
+    }
+}
+
+/// Returns the seconds until the timestamp in a field of the cached login; 0 if it is invalid.
+fn seconds_until(login: &Json, field: &str) -> i64 {
+    // Older versions of the AWS CLI write `UTC` instead of `Z`.
+    let text = login[field].as_str().unwrap_or_default().replace("UTC", "Z");
+    text.parse::<Timestamp>().map_or(0, |time| time.as_second() - Timestamp::now().as_second())
+}
+
+/// Returns the login with a new access token, from `CreateToken` at the SSO OIDC endpoint `root`.
+fn refresh(login: &Json, root: &str, around: &Environment) -> Result<Json> {
+    let failed = |why: &str| Box::new(Failure::new("the token cannot be refreshed").note(why));
+    if !login["refreshToken"].is_string() || seconds_until(login, "registrationExpiresAt") <= 0 {
+        return Err(failed("the login has no valid refresh token"));
+    }
+    let body = json!({
+        "grantType": "refresh_token",
+        "clientId": login["clientId"],
+        "clientSecret": login["clientSecret"],
+        "refreshToken": login["refreshToken"],
+    });
+    let create_token = Request {
+        method: "POST".into(),
+        headers: vec![("Content-Type".into(), "application/json".into())],
+        body: Some(body.to_string().into_bytes()),
+        ..request(&format!("{root}/token"), around)
+    };
+    let response = retry::ask(&create_token, around, |_| false)?;
+    // The body may contain tokens, so a parse error must not quote it.
+    let created: Json = serde_json::from_slice(&response.body).unwrap_or_default();
+    let expires_at = created["expiresIn"].as_i64().and_then(|seconds| {
+        Timestamp::from_second(Timestamp::now().as_second().saturating_add(seconds)).ok()
+    });
+    let (Some(token), Some(expires_at)) = (created["accessToken"].as_str(), expires_at) else {
+        return Err(failed(created["error"].as_str().unwrap_or(&response.reason)));
+    };
+    let mut refreshed = login.clone();
+    refreshed["accessToken"] = token.into();
+    refreshed["expiresAt"] = expires_at.to_string().into();
+    if let Some(token) = created["refreshToken"].as_str() {
+        refreshed["refreshToken"] = token.into();
+    }
+    Ok(refreshed)
+}
+
+/// Replaces the cached login atomically. The AWS CLI needs the new refresh token too.
+fn save(path: &Path, login: &Json) -> std::io::Result<()> {
+    let temporary = path.with_extension(format!("{}.tmp", std::process::id()));
+    let mut file =
+        std::fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(&temporary)?;
+    let saved = file
+        .write_all(login.to_string().as_bytes())
+        .and_then(|()| std::fs::rename(&temporary, path));
+    if saved.is_err() {
+        std::fs::remove_file(&temporary)?;
+    }
+    saved
 }
