@@ -17,7 +17,7 @@ pub use compare::{Comparison, compare};
 use language::confinement::{Identity, IdentityBuilder};
 use protocol::change::Action;
 use serde::{Deserialize, Serialize};
-pub(crate) use snapshot::Observation;
+pub(crate) use snapshot::{Observation, asks_for_version};
 pub use snapshot::{Snapshot, SnapshotRecorder};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -47,6 +47,8 @@ pub(crate) struct Declaration {
     pub(crate) key: String,
     pub(crate) kind: String,
     pub(crate) name: String,
+    /// The name that a live plan shows, if the snapshot says that `name` is an alias.
+    pub(crate) real_name: Option<String>,
     /// What an apply does if the declaration is new.
     pub(crate) action: Action,
     /// Sorted by name.
@@ -60,6 +62,8 @@ pub(crate) struct Declaration {
     /// Why the task cannot be evaluated in full.
     pub(crate) error: Option<String>,
     pub(crate) delegate: Option<String>,
+    /// True for a handler that every apply may trigger, for example because a command notifies it.
+    pub(crate) is_recurring: bool,
     pub(crate) origin: Origin,
 }
 
@@ -111,6 +115,7 @@ impl Declaration {
             key: kind.to_owned(),
             kind: kind.to_owned(),
             name,
+            real_name: None,
             action: if nature == Nature::Command { Action::Run } else { Action::Update },
             attributes: Vec::new(),
             conditions: Vec::new(),
@@ -118,6 +123,7 @@ impl Declaration {
             doubt: None,
             error: None,
             delegate: None,
+            is_recurring: false,
             origin: Origin::default(),
         }
     }

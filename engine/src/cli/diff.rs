@@ -29,6 +29,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use terminal::legible;
 use terminal::output::eprint;
+use terminal::paint::Paint;
 
 /// The value of the `format` field in JSON output. A diff is not a plan that can be applied.
 const FORMAT: &str = "engine-diff";
@@ -121,6 +122,12 @@ impl Diff {
             found.map(Option::unwrap_or_default).map_err(|why| vec![Diagnostic::input(why)])
         };
         self.rules.check_with(protection_of, &saved, &extras, &mut annotations)?;
+        // The other formats include the warnings.
+        if self.show.is_text() {
+            for warning in &saved.plan.warnings {
+                eprint(&Diagnostic::input(warning.clone()).render_warning(Paint::stderr().colour));
+            }
+        }
         self.show.print(&saved, &extras, &annotations, self.diff, || None);
         Ok(if annotations.is_rejected() {
             EXIT_REJECTED

@@ -1,5 +1,6 @@
 //! `engine diff`: what it reports for two revisions.
 
+mod handlers;
 mod safety;
 mod snapshots;
 mod unknowns;

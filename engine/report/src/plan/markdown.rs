@@ -109,9 +109,11 @@ fn render_group(at: usize, group: Group<'_>, summaries: &[&TaskSummary<'_>]) -> 
         Group::Role(role) => format!("**role {}**", words(role)),
         Group::Undeclared => "**No longer declared:**".to_owned(),
         Group::KnownAfterApply("", _) => "**Known after apply:**".to_owned(),
-        Group::KnownAfterApply(why, None) => format!("**Known after apply:** {}", words(why)),
+        Group::KnownAfterApply(why, None) => {
+            format!("**Known after apply:** {}", format_message(why))
+        }
         Group::KnownAfterApply(why, Some(task)) => {
-            format!("**Known after apply:** {} — {}", words(why), format_task_label(task))
+            format!("**Known after apply:** {} — {}", format_message(why), format_task_label(task))
         }
     };
     if matches!(group, Group::KnownAfterApply(..)) {
@@ -126,6 +128,31 @@ fn render_group(at: usize, group: Group<'_>, summaries: &[&TaskSummary<'_>]) -> 
         }
         let rendered: String = pieces.iter().map(|piece| piece.rendered.as_str()).collect();
         let _ = writeln!(out, "{}\n{rendered}", format_task_label(pieces[0].task));
+    }
+    out
+}
+
+/// Escapes one of engine's messages, and shows what it quotes in backticks as inline code.
+fn format_message(message: &str) -> String {
+    let pieces: Vec<&str> = message.split('`').collect();
+    // An unpaired backtick is text, and so are two that would join or empty the code spans.
+    if pieces.len().is_multiple_of(2) || message.contains("``") {
+        return words(message);
+    }
+    let mut out = String::new();
+    for (at, piece) in pieces.into_iter().enumerate() {
+        if !at.is_multiple_of(2) {
+            out.push_str(&code(piece));
+            continue;
+        }
+        let rest = piece.strip_prefix(' ').filter(|_| at > 0);
+        let escaped = words(rest.unwrap_or(piece));
+        // Text that a forge would link has become inline code itself.
+        if escaped.contains('`') {
+            return words(message);
+        }
+        out.extend(rest.map(|_| ' '));
+        out.push_str(&escaped);
     }
     out
 }

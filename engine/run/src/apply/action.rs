@@ -62,6 +62,7 @@ pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
     let subject_argument = may_be_unknown.then(|| subject::arguments(&args));
     let query =
         ctx.run.more.recorder.as_ref().and_then(|_| recording::query(ctx, scope, name, &args));
+    let asks_for_version = query.is_some() && crate::declarations::asks_for_version(&args);
     let mut done = if ctx.run.reviewed_plan.get().is_some() {
         let subject = subject::of(ctx, scope, &args);
         Box::pin(ctx.run_reviewed(
@@ -85,8 +86,11 @@ pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
         Some(earlier) => earlier.redact_result(done),
         None => done,
     };
-    if let (Some(query), Ok(done)) = (query, &done) {
-        recording::record(ctx, query, done);
+    if let Ok(done) = &done {
+        recording::record_unit_alias(ctx, scope, name, done);
+        if let Some(query) = query {
+            recording::record(ctx, query, asks_for_version, done);
+        }
     }
     done
 }

@@ -5,7 +5,7 @@ use super::{Declaration, Observation, Snapshot};
 use language::confinement::Identity;
 use language::locks::lock;
 use protocol::value::Value;
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::io::{self, BufWriter, Write};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
@@ -30,6 +30,8 @@ struct State {
     lines: HashMap<(u128, u64), u32>,
     /// The handler that each host has started last.
     running_handlers: HashMap<String, usize>,
+    /// The handlers of the current play that every apply may trigger, as host and number.
+    recurring_handlers: HashSet<(String, usize)>,
     /// How often each host has made each query.
     query_counts: HashMap<(String, String), usize>,
     /// The unreadable sources of variables that have been declared, as host and digest.
@@ -53,6 +55,7 @@ impl Collector {
             index: Index::default(),
             lines: HashMap::new(),
             running_handlers: HashMap::new(),
+            recurring_handlers: HashSet::new(),
             query_counts: HashMap::new(),
             unreadable: BTreeSet::new(),
             inventory_changers: BTreeSet::new(),
@@ -71,7 +74,24 @@ impl Collector {
     }
 
     pub(crate) fn begin_play(&self, name: &str, hosts: &[String]) {
-        lock(&self.state).index.plays.push((name.to_owned(), hosts.to_vec()));
+        let state = &mut *lock(&self.state);
+        state.index.plays.push((name.to_owned(), hosts.to_vec()));
+        state.recurring_handlers.clear();
+    }
+
+    /// Records that every apply may trigger these handlers on a host.
+    pub(crate) fn add_recurring_handlers(&self, host: &str, handlers: Vec<usize>) {
+        let handlers = handlers.into_iter().map(|number| (host.to_owned(), number));
+        lock(&self.state).recurring_handlers.extend(handlers);
+    }
+
+    pub(crate) fn is_recurring_handler(&self, host: &str, number: usize) -> bool {
+        lock(&self.state).recurring_handlers.contains(&(host.to_owned(), number))
+    }
+
+    /// Returns the unit that `name` stands for on a host, if the snapshot says that it is an alias.
+    pub(crate) fn aliased_unit(&self, host: &str, name: &str) -> Option<String> {
+        self.snapshot.as_ref()?.aliased_unit(host, name).map(str::to_owned)
     }
 
     /// Records that a host starts a handler, and returns its number. With `None`, returns the number
@@ -85,9 +105,12 @@ impl Collector {
     /// Appends a declaration to those of a host, in the current play.
     pub(crate) fn add(&self, host: &str, mut declaration: Declaration) {
         let digest = u128::from_str_radix(declaration.identity().digest(), 16).unwrap_or_default();
+        // A handler that becomes recurring differs, although it declares the same.
+        let digest = digest ^ u128::from(declaration.is_recurring);
         let state = &mut *lock(&self.state);
         declaration.origin.play = state.index.plays.len().saturating_sub(1);
-        let line_key = (digest, spool::hash_of((&declaration.origin, &declaration.name)));
+        let shown = (&declaration.origin, &declaration.name, &declaration.real_name);
+        let line_key = (digest, spool::hash_of(shown));
         let next = u32::try_from(state.lines.len()).unwrap_or(u32::MAX);
         let number = *state.lines.entry(line_key).or_insert(next);
         if number == next && state.written.is_ok() {

@@ -23,6 +23,8 @@ pub struct Comparison {
     pub plan: Plan,
     /// The hosts for which an input has changed whose effects cannot be evaluated.
     pub(super) uncertain_hosts: HashSet<String>,
+    /// The new or changed handlers that no difference triggers, as host and `file:line`.
+    pub(super) idle_handlers: Vec<(String, String)>,
 }
 
 /// The differences that share a row in each host's results.
@@ -58,8 +60,14 @@ pub fn compare(base: File, head: File, directories: (&str, &str)) -> io::Result<
         plays.push(play(&("no longer in any play".to_owned(), former)));
     }
     let mut tasks: IndexMap<TaskKey, (usize, PlannedTask)> = IndexMap::new();
+    let mut warnings = IndexSet::new();
     for host in &hosts {
-        let (differences, removed) = host::compare(host, &mut base, &mut head)?;
+        let host::HostComparison { differences, removed, idle_handlers } =
+            host::compare(host, &mut base, &mut head)?;
+        for handler in idle_handlers {
+            warnings.insert(describe_idle_handler(&handler));
+            comparison.idle_handlers.push((host.clone(), handler.declaration.origin.place.clone()));
+        }
         for difference in differences {
             if difference.declaration.nature == Nature::Opaque {
                 comparison.uncertain_hosts.insert(host.clone());
@@ -79,6 +87,7 @@ pub fn compare(base: File, head: File, directories: (&str, &str)) -> io::Result<
         plays[number].tasks.push(task);
     }
     comparison.plan.plays = plays;
+    comparison.plan.warnings = warnings.into_iter().collect();
     Ok(comparison)
 }
 
@@ -124,6 +133,17 @@ fn empty_row(verdict: &Verdict) -> Row {
     Row { status, changed, failed, reason, delegate: None, changes: Vec::new() }
 }
 
+fn describe_idle_handler(handler: &Difference) -> String {
+    let (origin, change) = (&handler.declaration.origin, &handler.change);
+    let resource = format!("{} {}", change.kind, change.name.lines().next().unwrap_or_default());
+    format!(
+        "the handler `{}` at `{}` is new or has changed, but no change triggers it now; it affects `{}`",
+        origin.task,
+        origin.place,
+        resource.trim_end()
+    )
+}
+
 /// Names something that is no longer declared, without implying more than that.
 fn describe_removed(old: &Declaration) -> String {
     let module = playbook::short_name(&old.origin.module);
@@ -160,6 +180,6 @@ impl Comparison {
 
     /// Returns true if the revisions differ, or may differ, in anything that they declare.
     pub fn has_differences(&self) -> bool {
-        self.plan.totals().any() || !self.plan.left.is_empty()
+        self.plan.totals().any() || !self.plan.left.is_empty() || !self.idle_handlers.is_empty()
     }
 }

@@ -35,6 +35,9 @@ impl Comparison {
                 }
             }
         }
+        for (host, place) in &self.idle_handlers {
+            hosts.entry(host.as_str()).or_default().tasks.entry(place.as_str()).or_default();
+        }
         for left in &self.plan.left {
             hosts.entry(left.host.as_str()).or_default().left = &left.resources;
         }

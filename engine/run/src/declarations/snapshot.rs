@@ -1,7 +1,10 @@
 //! Snapshots: the facts and the results of read-only tasks that a plan has observed.
 //!
 //! An untrusted branch can print everything in a snapshot, and a host does not say which of its data
-//! is secret. Text is therefore recorded only from the modules that return metadata.
+//! is secret. Text is therefore recorded only from the modules that return metadata, and from programs
+//! that are asked for their version.
+
+mod versions;
 
 use indexmap::IndexMap;
 use inventory::Inventory;
@@ -16,6 +19,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Mutex;
 use std::time::{SystemTime, UNIX_EPOCH};
+pub(crate) use versions::asks_for_version;
 
 const FORMAT: &str = "engine-snapshot";
 const VERSION: u32 = 1;
@@ -65,6 +69,9 @@ struct RecordedHost {
     source: String,
     groups: Vec<String>,
     results: Vec<Observation>,
+    /// The systemd units that tasks name by an alias, by the alias without `.service`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    unit_aliases: BTreeMap<String, String>,
 }
 
 /// The result of one read-only task, or of one item of its loop.
@@ -188,13 +195,34 @@ impl Snapshot {
         let results = self.hosts.get(host).into_iter().flat_map(|host| &host.results);
         results.filter(|result| result.query == query).collect()
     }
+
+    /// Returns the unit that `name` stands for on a host, if it is an alias.
+    pub(super) fn aliased_unit(&self, host: &str, name: &str) -> Option<&str> {
+        self.hosts.get(host)?.unit_aliases.get(short_unit_name(name)).map(String::as_str)
+    }
+}
+
+fn short_unit_name(name: &str) -> &str {
+    name.strip_suffix(".service").unwrap_or(name)
 }
 
 /// Collects the results for a snapshot during a plan (see `MoreSettings::recorder`).
 #[derive(Debug, Default)]
-pub struct SnapshotRecorder(Mutex<BTreeMap<String, Vec<(Observation, Map)>>>);
+pub struct SnapshotRecorder {
+    results: Mutex<BTreeMap<String, Vec<(Observation, Map)>>>,
+    /// Units by host and alias.
+    unit_aliases: Mutex<BTreeMap<(String, String), String>>,
+}
 
 impl SnapshotRecorder {
+    /// Records that a host resolves `name` to `unit`, if `name` is an alias.
+    pub(crate) fn record_unit(&self, host: &str, name: &str, unit: &str) {
+        let name = short_unit_name(name);
+        if name != short_unit_name(unit) {
+            lock(&self.unit_aliases).insert((host.to_owned(), name.to_owned()), unit.to_owned());
+        }
+    }
+
     /// Records a result. It replaces that of an earlier attempt of the same task.
     pub(crate) fn record(
         &self,
@@ -202,6 +230,7 @@ impl SnapshotRecorder {
         (module, query): (&str, String),
         task: &plan::event::TaskName,
         failed: bool,
+        asks_for_version: bool,
         returns: &Map,
     ) {
         let observation = Observation {
@@ -212,7 +241,7 @@ impl SnapshotRecorder {
             returns: Json::Null,
             task_path: task.path.to_string(),
         };
-        let mut hosts = lock(&self.0);
+        let mut hosts = lock(&self.results);
         let results = hosts.entry(host.to_owned()).or_default();
         results.retain(|(other, _)| {
             other.query != observation.query || other.task_path != observation.task_path
@@ -220,7 +249,14 @@ impl SnapshotRecorder {
         let is_metadata = METADATA_MODULES.contains(&module);
         let kept = |(name, value): (&Value, &Value)| {
             let is_code = value.as_int().is_some() && is_among(name, &STATUS_CODES);
-            let is_kept = is_metadata || is_code || value.as_bool().is_some() || !value.truthy();
+            let is_version = asks_for_version
+                && is_among(name, &["stdout", "stderr"])
+                && value.as_str().is_some_and(versions::is_version_banner);
+            let is_kept = is_metadata
+                || is_code
+                || is_version
+                || value.as_bool().is_some()
+                || !value.truthy();
             (name.clone(), if is_kept { value.clone() } else { OMITTED.into() })
         };
         results.push((observation, returns.iter().map(kept).collect()));
@@ -233,15 +269,20 @@ impl SnapshotRecorder {
         for (name, host) in &inventory.hosts {
             let source = host.source.as_deref().and_then(Path::file_name).unwrap_or_default();
             let (source, groups) = (source.to_string_lossy().into(), inventory.groups_of(name));
-            hosts.insert(name.clone(), RecordedHost { source, groups, results: Vec::new() });
+            hosts.insert(name.clone(), RecordedHost { source, groups, ..RecordedHost::default() });
         }
         let mut contents = BTreeMap::new();
-        for (host, results) in std::mem::take(&mut *lock(&self.0)) {
+        for (host, results) in std::mem::take(&mut *lock(&self.results)) {
             for (observation, returns) in results {
                 *contents.entry(observation.module.clone()).or_default() += 1;
                 let returns = without_secrets(&returns.into(), false, vault);
                 let observation = Observation { returns, ..observation };
                 hosts.entry(host.clone()).or_default().results.push(observation);
+            }
+        }
+        for ((host, alias), unit) in std::mem::take(&mut *lock(&self.unit_aliases)) {
+            if vault.within(&alias).is_empty() && vault.within(&unit).is_empty() {
+                hosts.entry(host).or_default().unit_aliases.insert(alias, unit);
             }
         }
         Snapshot {

@@ -97,3 +97,57 @@ fn a_snapshot_holds_no_secret() {
     let mode = project.path(".snapshot.json").metadata().unwrap().permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
 }
+
+#[test]
+fn a_snapshot_records_a_version_and_no_other_output_of_the_program() {
+    let tasks = "
+    - command: '{{ playbook_dir }}/.shop {{ item }}'
+      loop: [--version, --status, -V]
+      check_mode: false
+      changed_when: false
+      register: asked
+    - copy: {dest: '{{ playbook_dir }}/.conf', content: '{{ asked.results[0].stderr_lines[0] }}'}";
+    let project = repository(&[("site.yaml", &playbook(tasks))]);
+    let script =
+        "case $1 in --version) echo shop 1.2 >&2;; -V) echo hidden;; *) echo hidden 1.2;; esac";
+    write_script(&project, ".shop", script);
+    project.run(0, RECORD);
+    assert!(!project.lines(".snapshot.json").concat().contains("hidden"));
+    edit(&project, "site.yaml", "stderr_lines[0]", "stderr | upper");
+    let found = lines(&json(&project, 0, &format!("{DIFF} --snapshot .snapshot.json")));
+    assert!(found.len() == 1 && found[0].ends_with("content: shop 1.2 -> SHOP 1.2"), "{found:?}");
+}
+
+#[test]
+fn an_omitted_fact_is_not_blamed_unless_it_is_read() {
+    let tasks = " [template: {src: shop.j2, dest: '{{ playbook_dir }}/.conf'}]";
+    let template = "#jinja2: trim_blocks: True\n{{ ansible_facts.system }} {{ 10 | random }}\n";
+    let project = repository(&[("site.yaml", &playbook(tasks)), ("shop.j2", template)]);
+    project.run(0, RECORD);
+    edit(&project, "shop.j2", "10", "11");
+    let output = project.run(0, &format!("{DIFF} --snapshot .snapshot.json"));
+    assert!(output.contains("a random value") && !output.contains("omits"), "{output}");
+}
+
+#[test]
+fn a_service_has_the_name_that_its_alias_resolves_to() {
+    let tasks = "
+    - {service: {name: echo, state: started}, tags: unit}
+    - {command: echo -V, check_mode: false, register: program}
+    - {command: printf echo, check_mode: false, register: service}";
+    let project = repository(&[("site.yaml", &playbook(tasks))]);
+    project.run(0, &format!("{RECORD} --skip-tags unit"));
+    let mut snapshot: serde_json::Value =
+        serde_json::from_str(&project.lines(".snapshot.json").concat()).unwrap();
+    snapshot["hosts"]["db-1"]["unit_aliases"] = serde_json::json!({"echo": "inetd.service"});
+    project.write(".snapshot.json", snapshot.to_string());
+    edit(&project, "site.yaml", "started", "stopped");
+    // Only the second command names the service; the first runs a program with the same name.
+    assert_eq!(
+        lines(&json(&project, 0, &format!("{DIFF} --snapshot .snapshot.json"))),
+        [
+            "db-1 update unit inetd.service; state: started -> stopped",
+            "db-1 ? result of printf echo"
+        ]
+    );
+}

@@ -147,3 +147,37 @@ fn secrets_are_compared_by_their_ciphertext() {
         }
     }
 }
+
+#[test]
+fn a_random_choice_is_a_change_only_if_its_options_change() {
+    let tasks = "
+    - copy: {dest: /srv/lookup, content: \"{{ lookup('random_choice', *range(1000)) }}\"}
+    - copy: {dest: /srv/loop, content: '{{ item }}'}
+      with_random_choice: '{{ range(1000) | list }}'";
+    let project = repository(&[("site.yaml", &playbook(tasks))]);
+    assert_eq!(changes(&project), NOTHING);
+    edit(&project, "site.yaml", "1000", "1001");
+    assert_eq!(changes(&project), ["db-1 ? file /srv/lookup", "db-1 ? file /srv/loop"]);
+}
+
+#[test]
+fn a_mapping_with_an_unknown_entry_is_compared_by_line() {
+    let tasks = "
+    - command: migrate
+      environment: {HOST: '{{ ansible_fqdn }}', MODE: slow, USER: shop}";
+    let project = repository(&[("site.yaml", &playbook(tasks))]);
+    edit(&project, "site.yaml", "slow", "fast");
+    assert_eq!(
+        changes(&project),
+        ["db-1 run command migrate; environment: -MODE: slow +MODE: fast"]
+    );
+}
+
+#[test]
+fn a_hidden_value_that_changes_had_a_value_before() {
+    let tasks = " [{user: {name: shop, comment: first}, no_log: true}]";
+    let project = repository(&[("site.yaml", &playbook(tasks))]);
+    edit(&project, "site.yaml", "first", "second");
+    let output = project.run(0, DIFF);
+    assert!(output.contains("comment (sensitive) -> (changed)"), "{output}");
+}

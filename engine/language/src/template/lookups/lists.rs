@@ -4,6 +4,7 @@ use super::{Lookup, Request};
 use crate::diagnostic::{Diagnostic, Kind};
 use crate::template::filters::containers::subelements::subelements;
 use crate::template::values::errors::{from_diagnostic, template_error};
+use crate::template::values::frame::use_volatile;
 use minijinja::Error;
 use protocol::value::Value;
 
@@ -58,6 +59,9 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
     }),
     ("random_choice", |r| {
         use std::hash::{BuildHasher, Hasher};
+        if r.terms.len() > 1 {
+            use_volatile("a random value");
+        }
         let dice = std::collections::hash_map::RandomState::new().build_hasher().finish() as usize;
         Ok(r.terms.get(dice % r.terms.len().max(1)).cloned().into_iter().collect())
     }),

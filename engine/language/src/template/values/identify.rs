@@ -372,6 +372,10 @@ impl<'a> Inputs<'a> {
     fn add_variable(&mut self, name: &str) {
         match self.resolve_variable(name, &[]) {
             Some((Term::String(text), _)) => self.builder.text(&format!("{name}={text}")),
+            // The label names the facts that were read. The other unknown facts are not causes.
+            Some((Term::Variable(identity), _)) if name == "ansible_facts" => {
+                self.builder.text(&format!("{name}={}", identity.digest()));
+            }
             Some((Term::Variable(identity), _)) => {
                 self.builder.text(name);
                 self.builder.identity(&identity);

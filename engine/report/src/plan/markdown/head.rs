@@ -151,7 +151,10 @@ fn notes(overview: &Overview<'_>, outline: &Outline<'_>) -> Vec<String> {
     let plan = overview.plan;
     let mut notes = Vec::new();
     for warning in &plan.warnings {
-        notes.push(format!("\n> {}\n", words(warning.lines().next().unwrap_or_default())));
+        notes.push(format!(
+            "\n> {}\n",
+            super::format_message(warning.lines().next().unwrap_or_default())
+        ));
     }
     if let Some(left) =
         leftovers::undeclared_message(&plan.left).filter(|_| !overview.annotations.is_diff)

@@ -213,3 +213,15 @@ fn drift_is_listed_apart_from_the_changes_of_the_commit() {
         assert_eq!(report.matches("o changes: quiet\n").count(), 1, "{report}");
     }
 }
+
+#[test]
+fn what_a_message_quotes_is_inline_code() {
+    for (message, expected) in [
+        ("depends on `a_b`, which <is> `@c` too", "depends on `a_b`, which &lt;is&gt; `@c` too"),
+        ("one ` <b>", "one &#96; &lt;b&gt;"),
+        ("`a``<b>`", "&#96;a&#96;&#96;&lt;b&gt;&#96;"),
+        ("ask `a`@all", "``ask `a`@all``"),
+    ] {
+        assert_eq!(super::format_message(message), expected);
+    }
+}

@@ -51,11 +51,36 @@ pub(crate) fn query<'m>(
 }
 
 /// Records the result of a `query`, unless the plan has only predicted it.
-pub(super) fn record(ctx: &TaskContext<'_>, query: (&str, String), done: &ActionResult) {
+pub(super) fn record(
+    ctx: &TaskContext<'_>,
+    query: (&str, String),
+    asks_for_version: bool,
+    done: &ActionResult,
+) {
     let is_observed = matches!(done.status, Status::Ok | Status::Failed)
         && !done.broken
         && done.returns.get("rc").is_none_or(|code| code.first_unknown().is_none());
     if let Some(recorder) = ctx.run.more.recorder.as_ref().filter(|_| is_observed) {
-        recorder.record(ctx.host, query, &ctx.name, done.status == Status::Failed, &done.returns);
+        let failed = done.status == Status::Failed;
+        recorder.record(ctx.host, query, &ctx.name, failed, asks_for_version, &done.returns);
+    }
+}
+
+/// Records the unit that systemd has resolved the name in a service task to.
+pub(super) fn record_unit_alias(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    module: &str,
+    done: &ActionResult,
+) {
+    let Some(recorder) = ctx.run.more.recorder.as_ref() else { return };
+    if scope.hidden || !modules::registry::traits(module).manages_service {
+        return;
+    }
+    let unit = done.returns.get("status").and_then(|status| status.get("Id"));
+    if let (Some(Value::Str(name)), Some(Value::Str(unit))) = (done.returns.get("name"), unit)
+        && matches!(delegate(ctx, scope), Ok(None))
+    {
+        recorder.record_unit(ctx.host, name, unit);
     }
 }

@@ -7,6 +7,7 @@
 mod attributes;
 mod conditions;
 mod content;
+mod handlers;
 pub(crate) mod inspect;
 mod resources;
 mod variables;
@@ -64,6 +65,7 @@ pub(super) fn evaluate(
     {
         let is_certain =
             is_reached && !ctx.inherited.handler && (conditions.is_empty() || verdict.is_err());
+        handlers::note_recurring(ctx, scope, collector, &[]);
         return variables::evaluate(ctx, scope, collector, &conditions, is_certain);
     }
     let scope = &with_delegated_vars(ctx, scope).unwrap_or_else(|_| scope.clone());
@@ -75,6 +77,7 @@ pub(super) fn evaluate(
         .and_then(|(_, query)| collector.answer(ctx.host, &query));
     let earlier = lock(&ctx.declarations).len();
     let declared = resources::declare(ctx, scope, args, error, observation.is_some());
+    handlers::note_recurring(ctx, scope, collector, &declared);
     declared.into_iter().for_each(|declaration| add(ctx, scope, &conditions, declaration));
     let outcome = match observation {
         Some(observation) => recorded_outcome(ctx, scope, observation),
@@ -122,14 +125,7 @@ fn add(
     if declaration.error.is_some() && tolerates_failure(ctx, scope) {
         declaration.doubt.get_or_insert_with(|| "may fail".into());
     }
-    let names = if ctx.may_notify() && !ctx.changes_nothing() {
-        // A name that cannot be rendered fails the task, which `conclude` reports.
-        ctx.notified_handlers(scope).unwrap_or_default()
-    } else {
-        Vec::new()
-    };
-    let handlers = names.iter().flat_map(|(name, _)| ctx.batch.handlers_notified_by(ctx.run, name));
-    declaration.origin = Origin { notifies: handlers.collect(), ..origin(ctx) };
+    declaration.origin = Origin { notifies: handlers::notified(ctx, scope), ..origin(ctx) };
     lock(&ctx.declarations).push(declaration);
 }
 
@@ -212,13 +208,12 @@ pub(super) fn conclude(ctx: &TaskContext<'_>, mut outcome: TaskOutcome) -> TaskO
 pub(super) fn commit(ctx: &TaskContext<'_>) {
     let Some(collector) = ctx.run.more.offline.as_deref() else { return };
     declare_unreadable_sources(ctx, collector);
-    let handler = if ctx.inherited.handler || ctx.handler.is_some() {
-        collector.running_handler(ctx.host, ctx.handler)
-    } else {
-        None
-    };
+    let handler = handlers::running(ctx, collector);
+    let is_recurring =
+        handler.is_some_and(|number| collector.is_recurring_handler(ctx.host, number));
     for mut declaration in std::mem::take(&mut *lock(&ctx.declarations)) {
         declaration.origin.handler = handler;
+        declaration.is_recurring = is_recurring;
         collector.add(ctx.host, declaration);
     }
 }

@@ -14,18 +14,28 @@ const ONLY_IF_NOTIFIED: &str = "runs only if a task that notifies it changes som
 /// The position, line number and digest of each declaration of a resource.
 type Lines = Vec<(usize, u32, u128)>;
 
-/// Returns the differences in the order of the new revision's tasks, and what it no longer declares.
+/// How the new revision differs for one host.
+#[derive(Default)]
+pub(super) struct HostComparison {
+    /// In the order of the new revision's tasks.
+    pub(super) differences: Vec<Difference>,
+    /// What is no longer declared.
+    pub(super) removed: Vec<Rc<Declaration>>,
+    /// The new or changed handlers that nothing triggers on a host that has the base revision.
+    pub(super) idle_handlers: Vec<Difference>,
+}
+
 pub(super) fn compare(
     host: &str,
     base: &mut Reader,
     head: &mut Reader,
-) -> io::Result<(Vec<Difference>, Vec<Rc<Declaration>>)> {
+) -> io::Result<HostComparison> {
     let (old, new) = (base.of_host(host), head.of_host(host));
     let (mut differences, mut removed) = (Vec::new(), Vec::new());
     if old.iter().map(|(_, old)| old.digest).eq(new.iter().map(|(_, new)| new.digest))
         && old.iter().zip(&new).all(|((_, old), (_, new))| old.key == new.key)
     {
-        return Ok((differences, removed));
+        return Ok(HostComparison::default());
     }
     let mut resources: IndexMap<u64, [Lines; 2]> = IndexMap::new();
     for (side, lines) in [&old, &new].into_iter().enumerate() {
@@ -49,9 +59,9 @@ pub(super) fn compare(
     }
     pair_commands(&mut differences, &mut removed);
     add_outdated_probes(&mut differences, head, &new)?;
-    add_handlers(&mut differences, head, &new)?;
+    let idle_handlers = add_handlers(&mut differences, head, &new)?;
     differences.sort_by_key(|difference| difference.position);
-    Ok((differences, removed))
+    Ok(HostComparison { differences, removed, idle_handlers })
 }
 
 fn load(reader: &mut Reader, lines: &Lines) -> io::Result<Vec<Positioned>> {
@@ -117,12 +127,17 @@ fn add_outdated_probes(
 
 fn inspects(probe: &Declaration, difference: &Difference) -> bool {
     let (kind, name) = (difference.change.kind.as_str(), difference.change.name.as_str());
+    let names = [name, difference.declaration.name.as_str()];
     if !matches!(difference.declaration.nature, Nature::State | Nature::Rule) || name.is_empty() {
         return false;
     }
     let is_mentioned = |text: &str| {
-        let mut words = text.split(|c: char| c.is_whitespace() || "'\"=,;|<>()".contains(c));
-        words.any(|word| word == name || name.strip_suffix(".service") == Some(word))
+        let words = text.split(|c: char| c.is_whitespace() || "'\"=,;|<>()".contains(c));
+        // In `ssh -V`, the first word is a program and not the service of that name.
+        words.enumerate().any(|(at, word)| {
+            let is_service = |name: &&str| name.strip_suffix(".service") == Some(word);
+            names.contains(&word) || at > 0 && names.iter().any(is_service)
+        })
     };
     match probe.kind.as_str() {
         "package_facts" => kind == "package",
@@ -133,12 +148,13 @@ fn inspects(probe: &Declaration, difference: &Difference) -> bool {
     }
 }
 
-/// Adds the handlers that the differences notify. A handler that differs is reported in any case.
+/// Adds the handlers that the differences notify, and those that differ and may run anyway. Returns
+/// the other handlers that differ.
 fn add_handlers(
     differences: &mut Vec<Difference>,
     head: &mut Reader,
     lines: &[(u32, Header)],
-) -> io::Result<()> {
+) -> io::Result<Vec<Difference>> {
     let mut changed: Vec<Difference> =
         differences.extract_if(.., |one| one.declaration.origin.handler.is_some()).collect();
     // Certain notifications are at the end, and so are handled first.
@@ -170,11 +186,19 @@ fn add_handlers(
         }
         pending.sort_unstable();
     }
+    // These may affect any task, and so may trigger any handler.
+    let has_unknown_effects = differences
+        .iter()
+        .any(|one| matches!(one.declaration.nature, Nature::Opaque | Nature::Probe));
+    let is_idle = |handler: &mut Difference| {
+        handler.verdict == Verdict::Known && !handler.is_recurring && !has_unknown_effects
+    };
+    let idle = changed.extract_if(.., is_idle).collect();
     for difference in changed {
         differences
             .push(Difference { verdict: Verdict::Unknown(ONLY_IF_NOTIFIED.into()), ..difference });
     }
-    Ok(())
+    Ok(idle)
 }
 
 /// Returns the handlers that a difference notifies, each with whether that is certain.

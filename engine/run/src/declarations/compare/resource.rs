@@ -25,6 +25,8 @@ pub(super) struct Difference {
     pub(super) verdict: Verdict,
     /// The handlers that the change notifies, as play and number.
     pub(super) notifies: Vec<(usize, usize)>,
+    /// True for a handler that every apply may trigger.
+    pub(super) is_recurring: bool,
 }
 
 /// How certain a difference is.
@@ -49,6 +51,7 @@ impl Difference {
             change: planned_change(Action::Update, declaration, Vec::new()),
             verdict: Verdict::Unknown(why.to_owned()),
             notifies: notified(&declaration.origin).collect(),
+            is_recurring: declaration.is_recurring,
         }
     }
 }
@@ -137,8 +140,14 @@ impl Combined {
                 || is_repeated_handler())
     }
 
+    fn is_recurring(&self) -> bool {
+        self.0.iter().any(|(_, part)| part.is_recurring)
+    }
+
+    /// Returns true if `other`, in the new revision, does nothing that this declaration does not.
     fn is_same(&self, other: &Combined) -> bool {
         self.applies_like(other.first())
+            && (self.is_recurring() || !other.is_recurring())
             && self.attributes().all(|attribute| other.has(attribute))
             && other.attributes().all(|attribute| self.has(attribute))
     }
@@ -198,6 +207,7 @@ impl Combined {
             change,
             verdict,
             notifies: parts.iter().flat_map(|(_, part)| notified(&part.origin)).collect(),
+            is_recurring: self.is_recurring(),
         }
     }
 
@@ -259,7 +269,7 @@ pub(crate) fn listed<'a>(causes: impl Iterator<Item = (&'a String, &'a String)>)
 }
 
 fn planned_change(action: Action, of: &Declaration, fields: Vec<PlannedField>) -> PlannedChange {
-    let (kind, name) = (of.kind.clone(), of.name.clone());
+    let (kind, name) = (of.kind.clone(), of.real_name.as_ref().unwrap_or(&of.name).clone());
     PlannedChange { action, kind, name, fields, needed: false, brought_by: None }
 }
 
@@ -275,7 +285,11 @@ fn attribute_field(
     };
     let (mut before, mut after) = (before.map_or(Value::Null, shown), shown(after));
     if before == after {
-        (before, after) = (Value::Null, "(changed)".into());
+        // The change is in a part that is hidden, so a diff of the lines would be empty.
+        if before.as_str().is_some_and(|text| text.contains('\n')) {
+            before = "(not shown)".into();
+        }
+        after = "(changed)".into();
     }
     planned_field(name, before, after)
 }

@@ -31,8 +31,8 @@ impl Setting {
         match (&self.shown, &self.value) {
             (Some(shown), _) => shown.clone(),
             (None, Value::Str(text)) => text.clone(),
-            (None, Value::Map(_)) if self.value.first_unknown().is_none() => {
-                language::yaml::to_yaml(&self.value.redacted()).into()
+            (None, Value::Map(_)) => {
+                language::yaml::to_yaml(&with_gaps(&self.value.redacted())).into()
             }
             (None, Value::Secret(hidden)) if hidden.first_unknown().is_some() => {
                 protocol::value::GAP.into()
@@ -137,6 +137,19 @@ fn in_one_spelling(argument: Option<&Argument>, value: Value) -> Value {
             <Vec<String>>::from_value(&value).map_or(value, Value::from)
         }
         _ => with_sorted_keys(&value),
+    }
+}
+
+/// Replaces the unknown parts of a value with a placeholder.
+fn with_gaps(value: &Value) -> Value {
+    match value {
+        Value::Unknown(_) => protocol::value::GAP.into(),
+        Value::List(items) => Value::list(items.iter().map(with_gaps)),
+        Value::Map(entries) => {
+            let entries = entries.iter().map(|(key, item)| (with_gaps(key), with_gaps(item)));
+            entries.collect::<Map>().into()
+        }
+        scalar => scalar.clone(),
     }
 }
 

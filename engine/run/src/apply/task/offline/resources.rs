@@ -179,6 +179,11 @@ impl Declarer<'_> {
         declaration.key = format!("{family} {identity} {}", target.as_deref().unwrap_or_default());
         declaration.delegate =
             target.map(|target| public_message(self.ctx, &self.scope.with_no_log(false), &target));
+        if kind == "unit" && declaration.delegate.is_none() {
+            let collector = self.ctx.run.more.offline.as_deref();
+            declaration.real_name = collector
+                .and_then(|collector| collector.aliased_unit(self.ctx.host, &declaration.name));
+        }
         for setting in self.settings.iter().chain(more) {
             if self.scope.hidden {
                 let mut setting = setting.clone();
