@@ -15,6 +15,8 @@ mod lock;
 mod logging;
 mod orphans;
 mod prune;
+mod python_library;
 mod schedule;
 mod stored_secrets;
 mod undo;
+mod warm_python;
