@@ -9,7 +9,7 @@ use protocol::arguments::FromValue;
 use protocol::value::{Map, Value};
 use services::{Environment, Failure};
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 /// The options of one file.
 pub(super) struct Options<'a> {
@@ -19,6 +19,8 @@ pub(super) struct Options<'a> {
     pub(super) environment: Environment,
     pub(super) templates: Templates,
     scope: Arc<dyn Scope>,
+    /// Warnings about incomplete results. Parallel requests may add them.
+    warnings: Mutex<Vec<String>>,
 }
 
 /// A template scope that contains only these variables.
@@ -45,7 +47,26 @@ impl<'a> Options<'a> {
             environment: Environment::of_process(),
             templates: Templates::decrypting(reading.vault.clone()),
             scope,
+            warnings: Mutex::default(),
         }
+    }
+
+    /// Records a warning about the file, unless it is already recorded.
+    pub(super) fn warn(&self, summary: String) {
+        let mut warnings = self.warnings.lock().unwrap_or_else(PoisonError::into_inner);
+        if !warnings.contains(&summary) {
+            warnings.push(summary);
+        }
+    }
+
+    /// Returns the recorded warnings.
+    pub(super) fn warnings(&self) -> Vec<String> {
+        self.warnings.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Returns an option's unrendered node, or `None` if it is unset or null.
+    pub(super) fn node(&self, name: &str) -> Option<&'a Node> {
+        self.file.get(name).filter(|node| !node.is_null())
     }
 
     /// Returns the rendered value of the first of these aliases that the file sets, or `None` if
@@ -63,6 +84,26 @@ impl<'a> Options<'a> {
             .value(names)?
             .map(|value| value.reveal().to_string())
             .filter(|text| !text.is_empty()))
+    }
+
+    /// Returns an option as a string, or `default` if it is unset. An empty string is a value.
+    pub(super) fn text_or(&self, name: &str, default: &str) -> Result<String> {
+        Ok(self
+            .value(&[name])?
+            .map_or_else(|| default.to_owned(), |value| value.reveal().to_string()))
+    }
+
+    /// Returns an option that must be one of `choices`. The first choice is the default.
+    pub(super) fn choice(&self, name: &str, choices: &[&'static str]) -> Result<&'static str> {
+        let given = self.text(&[name])?;
+        let found = choices
+            .iter()
+            .copied()
+            .find(|choice| given.as_deref().is_none_or(|text| text == *choice));
+        found.ok_or_else(|| {
+            let expected = format!("must be one of `{}`", choices.join("`, `"));
+            self.invalid_option_error(name, &expected, &Value::from(given))
+        })
     }
 
     /// Returns an option as a string, or else the first of the environment variables `variables`
@@ -103,6 +144,21 @@ impl<'a> Options<'a> {
             .map_err(|_| self.invalid_option_error(name, "must be a boolean", &value))
     }
 
+    /// Returns a boolean option by any of its aliases, or else the environment variable `variable`,
+    /// or else `default`.
+    pub(super) fn flag_or_env(
+        &self,
+        names: &[&str],
+        variable: &str,
+        default: bool,
+    ) -> Result<bool> {
+        let from_environment = || self.environment.get(variable).map(Value::str);
+        let Some(value) = self.value(names)?.or_else(from_environment) else { return Ok(default) };
+        let name = names.iter().copied().find(|name| self.node(name).is_some()).unwrap_or(variable);
+        bool::from_value(&value)
+            .map_err(|_| self.invalid_option_error(name, "must be a boolean", &value))
+    }
+
     /// Returns the boolean `name` of the nested dictionary `part`, or the default `default` if it is
     /// unset.
     pub(super) fn nested_flag(&self, part: &Node, name: &str, default: bool) -> Result<bool> {
@@ -125,19 +181,45 @@ impl<'a> Options<'a> {
     /// Returns an option as a list. A string is split at commas, any other single value becomes a
     /// one-item list, and an unset option is empty.
     pub(super) fn list(&self, name: &str) -> Result<Vec<Value>> {
-        Ok(match self.value(&[name])? {
-            None => Vec::new(),
-            Some(Value::List(items)) => items.to_vec(),
-            Some(Value::Str(text)) => {
-                text.split(',').map(|item| Value::str(item.trim())).filter(Value::truthy).collect()
-            }
-            Some(value) => vec![value],
-        })
+        Ok(self.value(&[name])?.map(into_list).unwrap_or_default())
     }
 
     /// Like `list`, but converts the items to strings.
     pub(super) fn texts(&self, name: &str) -> Result<Vec<String>> {
-        Ok(self.list(name)?.iter().map(ToString::to_string).collect())
+        self.texts_or(name, &[])
+    }
+
+    /// Like `texts`, but returns `default` if the option is unset. An empty list is a value.
+    pub(super) fn texts_or(&self, name: &str, default: &[&str]) -> Result<Vec<String>> {
+        Ok(match self.value(&[name])? {
+            None => default.iter().map(|text| (*text).to_owned()).collect(),
+            Some(value) => into_list(value).iter().map(|item| item.reveal().to_string()).collect(),
+        })
+    }
+
+    /// Returns a dictionary option, which is empty if it is unset.
+    pub(super) fn dictionary(&self, name: &str) -> Result<Map> {
+        let Some(value) = self.value(&[name])?.filter(Value::truthy) else {
+            return Ok(Map::default());
+        };
+        value
+            .reveal()
+            .as_map()
+            .cloned()
+            .ok_or_else(|| self.invalid_option_error(name, "must be a dictionary", &value))
+    }
+
+    /// Returns the unrendered entries of a dictionary option, or none if it is unset.
+    pub(super) fn entries(&self, name: &str) -> Result<&'a [(Node, Node)]> {
+        let Some(node) = self.node(name).filter(|node| node.raw().truthy()) else { return Ok(&[]) };
+        node.as_map()
+            .ok_or_else(|| self.invalid_option_error(name, "must be a dictionary", &node.raw()))
+    }
+
+    /// Returns the unrendered items of a list option, or none if it is unset.
+    pub(super) fn items(&self, name: &str) -> Result<&'a [Node]> {
+        let Some(node) = self.node(name).filter(|node| node.raw().truthy()) else { return Ok(&[]) };
+        node.as_list().ok_or_else(|| self.invalid_option_error(name, "must be a list", &node.raw()))
     }
 
     /// Returns the error for an invalid `value` of the option `name`; `what` completes the message,
@@ -188,8 +270,7 @@ impl<'a> Options<'a> {
 
     /// Returns the conditions in an option, which may be a list or a single condition.
     pub(super) fn conditions(&self, name: &str) -> &'a [Node] {
-        let given = self.file.get(name).filter(|node| !node.is_null());
-        given.map_or(&[], |node| node.as_list().unwrap_or(std::slice::from_ref(node)))
+        self.node(name).map_or(&[], |node| node.as_list().unwrap_or(std::slice::from_ref(node)))
     }
 
     /// Returns true if all conditions in the option `name` hold with `facts` as variables. A
@@ -205,13 +286,27 @@ impl<'a> Options<'a> {
         Ok(true)
     }
 
+    /// Like `all_conditions_hold`, but skips a condition that fails to evaluate, with a warning.
+    pub(super) fn no_condition_is_false(&self, name: &str, facts: &Map) -> Result<bool> {
+        for condition in self.conditions(name) {
+            match self.condition_holds(condition, facts) {
+                Ok(true) => {}
+                Ok(false) => return Ok(false),
+                Err(error) if self.flag("strict", false)? => return Err(error),
+                Err(error) => self.warn(format!(
+                    "the condition `{}` in `{name}` does not exclude hosts for which it fails: {}",
+                    condition.raw(),
+                    error.summary
+                )),
+            }
+        }
+        Ok(true)
+    }
+
     /// Picks the fields listed in the `attributes` option, or else in `default`, from the API object
     /// `known`, and prefixes their names.
     pub(super) fn attributes(&self, known: &Value, default: &[&str], prefix: &str) -> Result<Map> {
-        let names = match self.texts("attributes")? {
-            names if names.is_empty() => default.iter().map(|name| (*name).to_owned()).collect(),
-            names => names,
-        };
+        let names = self.texts_or("attributes", default)?;
         let named = |name: String| {
             Some((Value::from(format!("{prefix}{name}")), known.get(&name)?.clone()))
         };
@@ -224,5 +319,16 @@ impl<'a> Options<'a> {
             .at(self.file.get("plugin").map_or_else(|| self.file.place(), Node::place));
         let error = failure.notes.into_iter().fold(error, Diagnostic::note);
         Box::new(failure.hint.into_iter().fold(error, Diagnostic::hint))
+    }
+}
+
+/// Converts an option's value to a list: a string is split at commas.
+fn into_list(value: Value) -> Vec<Value> {
+    match value.reveal() {
+        Value::List(items) => items.to_vec(),
+        Value::Str(text) => {
+            text.split(',').map(|item| Value::str(item.trim())).filter(Value::truthy).collect()
+        }
+        _ => vec![value.clone()],
     }
 }

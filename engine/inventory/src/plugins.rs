@@ -14,11 +14,13 @@ mod netbox;
 mod ssh_config;
 mod terraform;
 mod terraform_backend;
+mod terraform_cli;
 
 use super::builder::InventoryBuilder;
 use super::formats::constructed;
 use super::options::Options;
 use super::{Var, host_names};
+use cache::Selectors;
 use clouds::{
     aws_ec2, aws_rds, azure_rm, digitalocean, gcp_compute, hcloud, linode, openstack, vultr,
 };
@@ -28,6 +30,7 @@ use indexmap::IndexMap;
 use language::diagnostic::{Diagnostic, Result};
 use language::yaml::Node;
 use machines::{docker_containers, kubernetes, libvirt, proxmox, vmware};
+use protocol::arguments::FromValue;
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
 use std::sync::Arc;
@@ -66,9 +69,11 @@ struct Plugin {
     /// The required suffixes of its file names, before `.yml` or `.yaml`. If empty, any name is
     /// accepted.
     file_suffixes: &'static [&'static str],
-    /// Options that only Ansible's own plugin supports. Using one requires an installed
+    /// Settings that only Ansible's own plugin supports. Using one requires an installed
     /// ansible-core.
-    unsupported_options: &'static [&'static str],
+    unsupported_options: &'static [Unsupported],
+    /// What selects its hosts, apart from the inventory file.
+    selectors: Selectors,
     /// The group to which all of its hosts are added.
     group: Option<&'static str>,
     /// Queries the service. The response is what gets cached.
@@ -77,12 +82,41 @@ struct Plugin {
     hosts: fn(&Value, &Options<'_>) -> Result<DiscoveredInventory>,
 }
 
+/// A setting that a built-in plugin does not support.
+enum Unsupported {
+    /// An option, unless it is empty or false.
+    Enabled(&'static str),
+    /// An option with this value.
+    Equals(&'static str, &'static str),
+    /// An environment variable.
+    Variable(&'static str),
+}
+
+impl Unsupported {
+    /// Returns the setting's name if it is in use.
+    fn used_name(&self, options: &Options<'_>) -> Result<Option<&'static str>> {
+        let (name, is_used) = match *self {
+            Unsupported::Enabled(name) => {
+                let is_enabled =
+                    |value: Value| value.truthy() && bool::from_value(&value).unwrap_or(true);
+                (name, options.value(&[name])?.is_some_and(is_enabled))
+            }
+            Unsupported::Equals(name, value) => {
+                (name, options.text(&[name])?.as_deref() == Some(value))
+            }
+            Unsupported::Variable(name) => (name, options.environment.get(name).is_some()),
+        };
+        Ok(is_used.then_some(name))
+    }
+}
+
 /// The hosts, groups and warnings extracted from a response.
 #[derive(Debug, Default)]
 struct DiscoveredInventory {
     hosts: Vec<FoundHost>,
     groups: Vec<FoundGroup>,
     warnings: Vec<Diagnostic>,
+    rules: constructed::Rules,
 }
 
 /// A group reported by a service.
@@ -135,15 +169,14 @@ pub(super) fn read(config: &Node, named: &str, draft: &mut InventoryBuilder) -> 
     let plugin = ALL.into_iter().find(|p| {
         p.name == named || p.former_names.contains(&named) || playbook::short_name(p.name) == named
     })?;
-    let is_requested = |name: &&&str| {
-        config
-            .get(name)
-            .is_some_and(|value| value.raw().truthy() && value.as_str() != Some("false"))
-    };
-    match plugin.unsupported_options.iter().find(is_requested) {
-        None => Some(run_plugin(plugin, config, draft)),
+    let reading = draft.reading.clone();
+    let options = Options::new(config, &reading);
+    let mut settings = plugin.unsupported_options.iter();
+    match settings.find_map(|setting| setting.used_name(&options).transpose()) {
+        None => Some(run_plugin(plugin, &options, draft)),
+        Some(Err(error)) => Some(Err(error)),
         Some(_) if playbook::library::installed().is_some() => None,
-        Some(name) => {
+        Some(Ok(name)) => {
             let place = config.get(name).map_or_else(|| config.place(), Node::place);
             let error =
                 Diagnostic::input(format!("`{name}` needs the original plugin `{}`", plugin.name))
@@ -157,7 +190,8 @@ pub(super) fn read(config: &Node, named: &str, draft: &mut InventoryBuilder) -> 
 
 /// Queries a plugin's service or cache, adds the hosts and groups to `draft`, and applies
 /// `compose`, `groups` and `keyed_groups`.
-fn run_plugin(plugin: &Plugin, config: &Node, draft: &mut InventoryBuilder) -> Result<()> {
+fn run_plugin(plugin: &Plugin, options: &Options<'_>, draft: &mut InventoryBuilder) -> Result<()> {
+    let config = options.file;
     let file = config.place().source.path();
     let stem = file.file_stem().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
     if !plugin.file_suffixes.is_empty()
@@ -175,11 +209,12 @@ fn run_plugin(plugin: &Plugin, config: &Node, draft: &mut InventoryBuilder) -> R
         .at(config.place());
         return Err(Box::new(error.hint(format!("the name must end with {}", names.join(" or ")))));
     }
-    let reading = draft.reading.clone();
-    let options = Options::new(config, &reading);
-    let answer =
-        cache::cached_or_fetch(plugin.name, &options, || (plugin.query_service)(&options))?;
-    let DiscoveredInventory { hosts: found, groups, warnings } = (plugin.hosts)(&answer, &options)?;
+    let answer = cache::cached_or_fetch(plugin, options)?;
+    let DiscoveredInventory { hosts: found, groups, warnings, rules } =
+        (plugin.hosts)(&answer, options)?;
+    for summary in options.warnings() {
+        draft.warn(Diagnostic::input(summary).at(config.place()));
+    }
     warnings.into_iter().for_each(|warning| draft.warn(warning));
     for FoundGroup { name, children, vars } in groups {
         draft.group(&name);
@@ -210,5 +245,5 @@ fn run_plugin(plugin: &Plugin, config: &Node, draft: &mut InventoryBuilder) -> R
             hosts.insert(name, facts.clone());
         }
     }
-    constructed::construct_for_hosts(&options, &hosts.into_iter().collect::<Vec<_>>(), draft)
+    constructed::construct_for_hosts(options, &hosts.into_iter().collect::<Vec<_>>(), &rules, draft)
 }

@@ -26,6 +26,11 @@ fn netbox_devices() {
                     json!({"results": [device(1, Some("sw1"))], "next": next}).to_string(),
                 );
             }
+            "/api/schema/" => {
+                let list = json!({"get": {"parameters": [{"name": "role"}]}});
+                let paths = json!({"/api/dcim/devices/": list, "/api/virtualization/virtual-machines/": list});
+                return (200, json!({"paths": paths}).to_string());
+            }
             "/api/dcim/sites/" => {
                 json!([{"id": 1, "slug": "ams", "region": nested(2, "nl"), "group": null}])
             }

@@ -7,6 +7,7 @@ use language::diagnostic::{Diagnostic, Result};
 use language::template::{Binding, Condition, Scope, Templates};
 use language::yaml::Node;
 use protocol::value::{Map, Value};
+use std::collections::HashSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -84,21 +85,34 @@ pub(crate) fn constructed(config: &Node, draft: &mut InventoryBuilder) -> Result
     }
     let hosts: Vec<KnownHost> =
         draft.inventory.hosts.keys().map(|host| (host.clone(), Arc::default())).collect();
-    construct_for_hosts(&options, &hosts, draft)
+    construct_for_hosts(&options, &hosts, &Rules::default(), draft)
 }
 
 /// A host name, and the data that expressions can read in addition to its variables.
 pub(crate) type KnownHost = (String, Arc<Map>);
+
+/// How a plugin's use of `compose`, `groups` and `keyed_groups` differs from the usual one.
+#[derive(Debug, Default)]
+pub(crate) struct Rules {
+    /// If true, a failing `compose` expression is an error even without `strict`.
+    pub(crate) strict_compose: bool,
+    /// If true, group names are not sanitised.
+    pub(crate) raw_group_names: bool,
+    /// Hosts to which only `compose` applies.
+    pub(crate) compose_only: HashSet<String>,
+}
 
 /// Applies `compose`, `groups` and `keyed_groups` to these hosts only, such as those that another
 /// plugin found.
 pub(crate) fn construct_for_hosts(
     options: &Options<'_>,
     hosts: &[KnownHost],
+    rules: &Rules,
     draft: &mut InventoryBuilder,
 ) -> Result<()> {
     let construction = Constructor {
         options,
+        rules,
         strict: options.flag("strict", false)?,
         dashes: options.flag("use_contrib_script_compatible_sanitization", false)?,
         leading_separator: options.flag("leading_separator", true)?,
@@ -129,6 +143,7 @@ type GroupAssignment = (String, String, Option<String>);
 
 struct Constructor<'a> {
     options: &'a Options<'a>,
+    rules: &'a Rules,
     strict: bool,
     /// Whether group names may contain dashes.
     dashes: bool,
@@ -157,11 +172,24 @@ impl Constructor<'_> {
         hosts.iter().map(scope).collect()
     }
 
+    fn group_name(&self, name: &str) -> String {
+        if self.rules.raw_group_names {
+            name.to_owned()
+        } else {
+            sanitize_group_name(name, self.dashes)
+        }
+    }
+
     /// Evaluates an expression. Returns `None` if evaluation fails and `strict` is off.
-    fn evaluate(&self, expression: &Node, scope: &Arc<dyn Scope>) -> Result<Option<Value>> {
+    fn evaluate(
+        &self,
+        expression: &Node,
+        scope: &Arc<dyn Scope>,
+        strict: bool,
+    ) -> Result<Option<Value>> {
         match self.options.evaluate_expression(expression, scope) {
             Ok(value) => Ok(Some(value)),
-            Err(error) if self.strict => Err(error),
+            Err(error) if strict => Err(error),
             Err(_) => Ok(None),
         }
     }
@@ -173,10 +201,12 @@ impl Constructor<'_> {
         draft: &InventoryBuilder,
     ) -> Result<Vec<(String, String, Value)>> {
         let mut out = Vec::new();
-        let wanted = self.options.file.get("compose").and_then(Node::as_map).unwrap_or_default();
+        let wanted = self.options.entries("compose")?;
         for (host, scope) in self.scopes(hosts, draft) {
             for (name, expression) in wanted {
-                if let Some(value) = self.evaluate(expression, &scope)? {
+                if let Some(value) =
+                    self.evaluate(expression, &scope, self.strict || self.rules.strict_compose)?
+                {
                     out.push((host.clone(), name.raw().to_string(), value));
                 }
             }
@@ -191,17 +221,17 @@ impl Constructor<'_> {
         draft: &InventoryBuilder,
     ) -> Result<Vec<GroupAssignment>> {
         let mut out = Vec::new();
-        let conditions = self.options.file.get("groups").and_then(Node::as_map).unwrap_or_default();
-        let keyed =
-            self.options.file.get("keyed_groups").and_then(Node::as_list).unwrap_or_default();
+        let conditions = self.options.entries("groups")?;
+        let keyed = self.options.items("keyed_groups")?;
         for (host, scope) in self.scopes(hosts, draft) {
+            if self.rules.compose_only.contains(&host) {
+                continue;
+            }
             for (name, condition) in conditions {
                 match self.options.templates.condition(condition, &scope) {
-                    Ok(Condition::True) => out.push((
-                        host.clone(),
-                        sanitize_group_name(&name.raw().to_string(), self.dashes),
-                        None,
-                    )),
+                    Ok(Condition::True) => {
+                        out.push((host.clone(), self.group_name(&name.raw().to_string()), None))
+                    }
                     Err(error) if self.strict => return Err(error),
                     _ => {}
                 }
@@ -227,7 +257,7 @@ impl Constructor<'_> {
                     .at(entry.place()),
             ));
         };
-        let Some(value) = self.evaluate(key, scope)? else { return Ok(Vec::new()) };
+        let Some(value) = self.evaluate(key, scope, self.strict)? else { return Ok(Vec::new()) };
         let text =
             |name: &str| entry.get(name).filter(|n| !n.is_null()).map(|n| n.raw().to_string());
         let prefix = text("prefix").unwrap_or_default();
@@ -250,16 +280,14 @@ impl Constructor<'_> {
         let parent = match entry.get("parent_group").filter(|node| !node.is_null()) {
             None => None,
             Some(node) => match self.options.templates.value(node, scope) {
-                Ok(name) => Some(sanitize_group_name(&name.to_string(), self.dashes)),
+                Ok(name) => Some(self.group_name(&name.to_string())),
                 Err(error) if self.strict => return Err(error),
                 Err(_) => return Ok(Vec::new()),
             },
         };
         Ok(names
             .into_iter()
-            .map(|name| {
-                (sanitize_group_name(&format!("{before}{name}"), self.dashes), parent.clone())
-            })
+            .map(|name| (self.group_name(&format!("{before}{name}")), parent.clone()))
             .collect())
     }
 }

@@ -1,11 +1,32 @@
 //! Caches service responses between runs if `cache: true` is set, in files like Ansible's
 //! `jsonfile` cache.
 
+use super::Plugin;
 use crate::options::Options;
+use host::formats::digest;
 use language::diagnostic::{Diagnostic, Result};
 use protocol::value::Value;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+
+/// The format version of a cache entry.
+const VERSION: i64 = 1;
+
+/// The settings outside an inventory file that select an account, a project or an endpoint. They
+/// are part of the cache key, so that one account's hosts are never returned for another.
+pub(super) struct Selectors {
+    /// The prefixes of environment variables. The files that such variables name are included.
+    pub(super) variables: &'static [&'static str],
+    /// Returns the paths of configuration files, which need not exist.
+    pub(super) files: fn(&Options<'_>) -> Result<Vec<PathBuf>>,
+}
+
+impl Selectors {
+    /// Returns the selectors of a plugin that reads only environment variables with these prefixes.
+    pub(super) const fn variables(variables: &'static [&'static str]) -> Selectors {
+        Selectors { variables, files: |_| Ok(Vec::new()) }
+    }
+}
 
 /// The cache file for a response.
 struct CacheFile {
@@ -14,20 +35,28 @@ struct CacheFile {
     time_to_live: Option<Duration>,
 }
 
-/// Returns the cached response for this inventory file if it has not expired. Otherwise calls `ask`
-/// and, if caching is on, stores the response.
-pub(super) fn cached_or_fetch(
-    plugin: &str,
-    options: &Options<'_>,
-    query_service: impl FnOnce() -> Result<Value>,
-) -> Result<Value> {
-    let Some(place) = cache_file(plugin, options)? else { return query_service() };
-    if let Some(known) = place.read().filter(|_| !options.reading.fresh) {
-        return Ok(known);
+/// Returns the cached response for this inventory file if it has not expired. Otherwise queries the
+/// service and, if caching is on, stores the response.
+pub(super) fn cached_or_fetch(plugin: &Plugin, options: &Options<'_>) -> Result<Value> {
+    let Some(place) = cache_file(plugin, options)? else { return (plugin.query_service)(options) };
+    if let Some(entry) = place.read().filter(|_| !options.reading.fresh)
+        && entry.get("version").and_then(Value::as_int) == Some(VERSION)
+        && let Some(response) = entry.get("response")
+    {
+        // A cached response is as incomplete as it was when it was fetched.
+        for warning in entry.get("warnings").and_then(Value::as_list).unwrap_or_default() {
+            options.warn(warning.to_string());
+        }
+        return Ok(response.clone());
     }
-    let answer = query_service()?;
+    let answer = (plugin.query_service)(options)?;
     // Store the response unredacted: it is service data, and only the owner can read the file.
-    let text = answer.revealed().to_json().to_string();
+    let entry = Value::map([
+        ("version", Value::Int(VERSION)),
+        ("warnings", Value::from(options.warnings())),
+        ("response", answer.revealed()),
+    ]);
+    let text = entry.to_json().to_string();
     place.write(&text).map_err(|e| {
         let error = Diagnostic::input(format!("cannot write the cache `{}`", place.file.display()))
             .note(e.to_string());
@@ -38,18 +67,20 @@ pub(super) fn cached_or_fetch(
 
 /// Returns the cache file and timeout for this inventory file, or `None` unless `cache` is on and
 /// the cache plugin is `jsonfile`.
-fn cache_file(plugin: &str, options: &Options<'_>) -> Result<Option<CacheFile>> {
-    use protocol::arguments::FromValue;
+fn cache_file(plugin: &Plugin, options: &Options<'_>) -> Result<Option<CacheFile>> {
     let text = |name: &str| {
         Ok::<_, Box<Diagnostic>>(
             options.setting(name)?.map(|value| value.to_string()).filter(|text| !text.is_empty()),
         )
     };
-    let wanted =
-        options.setting("cache")?.is_some_and(|value| bool::from_value(&value).unwrap_or(false));
     let kind = text("cache_plugin")?.unwrap_or_else(|| "memory".into());
-    // Other cache plugins are not supported, so the service is queried every time.
-    if !wanted || playbook::short_name(&kind) != "jsonfile" {
+    if !options.flag("cache", false)? || playbook::short_name(&kind) == "memory" {
+        return Ok(None);
+    }
+    if playbook::short_name(&kind) != "jsonfile" {
+        options.warn(format!(
+            "nothing is cached: `cache_plugin` is `{kind}`, but only `jsonfile` is supported"
+        ));
         return Ok(None);
     }
     let folder = text("cache_connection")?.ok_or_else(|| {
@@ -57,20 +88,54 @@ fn cache_file(plugin: &str, options: &Options<'_>) -> Result<Option<CacheFile>> 
             .at(options.file.place());
         Box::new(error.hint("set `cache_connection`"))
     })?;
-    let seconds = text("cache_timeout")?.and_then(|text| text.parse().ok()).unwrap_or(3600);
-    let prefix = text("cache_prefix")?.unwrap_or_else(|| "ansible_inventory_".into());
-    // The key covers the file's path and text. It does not cover the extra variables and
-    // environment that templates may read.
-    let path = std::path::absolute(options.file.place().source.path()).unwrap_or_default();
-    let asked = format!("{}\n{}", path.display(), options.file.place().source.text());
-    let name = format!(
-        "{prefix}{plugin}_engine_{}",
-        &host::formats::digest::content(asked.as_bytes())[..16]
-    );
+    let seconds: u64 = match text("cache_timeout")? {
+        None => 3600,
+        Some(given) => given.parse().map_err(|_| {
+            options.invalid_option_error("cache_timeout", "must be a number", &Value::str(&given))
+        })?,
+    };
+    let prefix = options
+        .setting("cache_prefix")?
+        .map_or_else(|| "ansible_inventory_".to_owned(), |value| value.to_string());
+    let name =
+        format!("{prefix}{}_engine_{}", plugin.name, &cache_key(&plugin.selectors, options)?[..16]);
     Ok(Some(CacheFile {
         file: options.environment.path(&folder).join(name),
         time_to_live: (seconds > 0).then(|| Duration::from_secs(seconds)),
     }))
+}
+
+/// Returns a digest of everything that the response depends on: the inventory file, the variables
+/// that its templates may read, and the plugin's selectors.
+fn cache_key(selectors: &Selectors, options: &Options<'_>) -> Result<String> {
+    let source = &options.file.place().source;
+    let text: &str = source.text();
+    let mut variables = options.environment.pairs();
+    variables.sort();
+    let mut files = (selectors.files)(options)?;
+    files.push(source.path().to_path_buf());
+    let mut parts = vec![text.to_owned()];
+    // A name is a whole word, so that the variable `_` does not match every file.
+    let is_mentioned = |name: &str| {
+        text.split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word == name)
+    };
+    for (name, value) in variables {
+        if is_mentioned(&name) || selectors.variables.iter().any(|prefix| name.starts_with(prefix))
+        {
+            files.extend(std::env::split_paths(&value).filter(|path| path.is_file()));
+            parts.push(format!("{name}={value}"));
+        }
+    }
+    for (name, value) in options.reading.extra.iter().filter(|_| text.contains("{{")) {
+        parts.push(format!("{name}={}", value.revealed()));
+    }
+    for path in files.iter().filter_map(|path| path.canonicalize().ok()) {
+        // A directory, or a file that the plugin cannot read either, counts only by its path.
+        let content =
+            if path.is_file() { std::fs::read(&path).unwrap_or_default() } else { Vec::new() };
+        parts.push(format!("{} {}", path.display(), digest::content(&content)));
+    }
+    Ok(digest::content(parts.join("\0").as_bytes()))
 }
 
 impl CacheFile {

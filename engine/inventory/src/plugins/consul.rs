@@ -5,7 +5,7 @@
 //! <https://developer.hashicorp.com/consul/commands#environment-variables> for the environment
 //! variables.
 
-use super::{DiscoveredInventory, FoundHost, Plugin};
+use super::{DiscoveredInventory, FoundHost, Plugin, Selectors};
 use crate::options::Options;
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
@@ -17,6 +17,7 @@ pub(super) const PLUGIN: Plugin = Plugin {
     former_names: &[],
     file_suffixes: &[],
     unsupported_options: &[],
+    selectors: Selectors::variables(&["CONSUL_"]),
     group: Some("consul"),
     query_service,
     hosts,
@@ -39,13 +40,30 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
             .map(|path| environment.path(&path)),
         ..Api::new("Consul", format!("{}/v1", root.trim_end_matches('/')), environment)
     };
-    if let Some(token) = options.text_or_env(&["token"], &["CONSUL_HTTP_TOKEN"])? {
+    let path = |variable: &str| environment.get(variable).map(|path| environment.path(path));
+    api.client_certificate =
+        path("CONSUL_CLIENT_CERT").map(|certificate| (certificate, path("CONSUL_CLIENT_KEY")));
+    // Without its token, Consul silently omits the nodes that anonymous users may not see.
+    let token = match (options.text(&["token"])?, path("CONSUL_HTTP_TOKEN_FILE")) {
+        (None, Some(file)) => {
+            let text = std::fs::read_to_string(&file).map_err(|e| {
+                options.service_error(
+                    Failure::new(format!("cannot read the token {}", file.display()))
+                        .note(e.to_string()),
+                )
+            })?;
+            Some(text.trim().to_owned())
+        }
+        (token, _) => token.or_else(|| environment.get("CONSUL_HTTP_TOKEN").map(str::to_owned)),
+    };
+    if let Some(token) = token {
         api.headers.push(("X-Consul-Token".into(), token));
     }
     let mut query = String::new();
     for (name, option, variable) in [
         ("dc", "datacenter", "CONSUL_DATACENTER"),
         ("ns", "namespace", "CONSUL_NAMESPACE"),
+        ("partition", "partition", "CONSUL_PARTITION"),
         ("filter", "filter", ""),
     ] {
         if let Some(value) = options.text_or_env(&[option], &[variable])? {

@@ -2,6 +2,7 @@
 //! `DescribeInstances` filter names.
 
 use super::aws_ec2::tags;
+use crate::formats::constructed::sanitize_group_name;
 use crate::options::Options;
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
@@ -134,7 +135,11 @@ pub(super) fn resolve_host_names(
             None => name,
         });
     }
-    Ok(names)
+    // A colon would separate host patterns.
+    let dashes = options.flag("use_contrib_script_compatible_sanitization", false)?;
+    let sanitised =
+        |name: String| if name.contains(':') { sanitize_group_name(&name, dashes) } else { name };
+    Ok(names.into_iter().map(sanitised).collect())
 }
 
 /// Resolves one entry such as `tag:Name | lower`: looks up its values with `plain` and applies its

@@ -4,14 +4,15 @@
 //! <https://docs.ansible.com/ansible/latest/collections/netbox/netbox/nb_inventory_inventory.html>
 //! for the options, <https://netboxlabs.com/docs/netbox/integrations/rest-api/> for the API.
 
-use super::{DiscoveredInventory, FoundHost, Plugin};
+use super::{DiscoveredInventory, FoundHost, Plugin, Selectors, Unsupported};
 use crate::options::Options;
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
-use services::{Api, Failure, encoded, page_of};
+use services::{Api, Failure, page_of};
 use std::time::Duration;
 
+mod filters;
 mod groups;
 mod variables;
 
@@ -19,7 +20,8 @@ pub(super) const PLUGIN: Plugin = Plugin {
     name: "netbox.netbox.nb_inventory",
     former_names: &[],
     file_suffixes: &[],
-    unsupported_options: &[],
+    unsupported_options: &[Unsupported::Equals("follow_redirects", "none")],
+    selectors: Selectors::variables(&["NETBOX_"]),
     group: None,
     query_service,
     hosts,
@@ -61,8 +63,15 @@ fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
             )
         })?;
     }
+    if let Some(text) = headers.reveal().as_str().filter(|text| !text.is_empty()) {
+        headers = Value::parse_json(text).map_err(|e| {
+            options
+                .service_error(Failure::new("`headers` does not contain JSON").note(e.to_string()))
+        })?;
+    }
     api.headers.extend(
         headers
+            .reveal()
             .as_map()
             .into_iter()
             .flatten()
@@ -76,12 +85,17 @@ fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
             .map(|part| part.reveal().to_string())
     };
     let token = match part("value") {
-        Some(value) => Some(format!("{} {value}", part("type").unwrap_or_else(|| "Token".into()))),
+        Some(value) => {
+            let is_bearer = part("type").is_some_and(|kind| kind.eq_ignore_ascii_case("bearer"));
+            Some(format!("{} {value}", if is_bearer { "Bearer" } else { "Token" }))
+        }
         None => options
             .text_or_env(&["token"], &["NETBOX_TOKEN", "NETBOX_API_KEY"])?
             .map(|token| format!("Token {token}")),
     };
-    api.headers.extend(token.map(|token| ("Authorization".to_owned(), token)));
+    if !api.headers.iter().any(|(name, _)| name.eq_ignore_ascii_case("authorization")) {
+        api.headers.extend(token.map(|token| ("Authorization".to_owned(), token)));
+    }
     Ok(api)
 }
 
@@ -90,22 +104,19 @@ fn fetch_all_pages(api: &Api<'_>, path: &str) -> services::Result<Vec<Json>> {
     api.pages(path, "results", |page| page_of(path, page.get("next")))
 }
 
-/// Returns the filters in the option `name` as a percent-encoded query string of `&key=value`
-/// parts.
-fn filters(options: &Options<'_>, name: &str) -> Result<String> {
-    let mut query = String::new();
-    for entry in options.list(name)? {
-        let pairs = entry.as_map().ok_or_else(|| {
-            options.invalid_option_error(name, "must list names with their values", &entry)
-        })?;
-        for (name, value) in pairs {
-            let values = value.as_list().map_or_else(|| vec![value.clone()], <[Value]>::to_vec);
-            values.iter().for_each(|value| {
-                query += &format!("&{}={}", encoded(&name.to_string()), encoded(&value.to_string()))
-            });
+/// Fetches a list. Returns `None`, with a warning, if the token may not view it.
+fn fetch_if_allowed(
+    api: &Api<'_>,
+    path: &str,
+    options: &Options<'_>,
+) -> services::Result<Option<Vec<Json>>> {
+    match fetch_all_pages(api, path) {
+        Err(failure) if failure.status == Some(403) => {
+            options.warn(format!("the inventory may be incomplete: {}", failure.summary));
+            Ok(None)
         }
+        list => list.map(Some),
     }
-    Ok(query)
 }
 
 /// Fetches NetBox's devices and virtual machines, with the sites, racks, interfaces and other
@@ -114,20 +125,19 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
     let api = api(options)?;
     let failed = |failure: Box<Failure>| options.service_error(*failure);
     let flag = |name: &str, default: bool| options.flag(name, default);
-    let both = filters(options, "query_filters")?;
     let context = if flag("config_context", false)? { "" } else { "&exclude=config_context" };
-    let machines = [
-        format!(
-            "/dcim/devices/?limit=0{both}{}{context}",
-            filters(options, "device_query_filters")?
-        ),
-        format!(
-            "/virtualization/virtual-machines/?limit=0{both}{}{context}",
-            filters(options, "vm_query_filters")?
-        ),
-    ];
-    let mut machines =
-        services::side_by_side(&machines, |path| fetch_all_pages(&api, path)).map_err(failed)?;
+    let paths = filters::machine_paths(&api, options)?;
+    let lists = services::side_by_side(&paths, |path| match path {
+        Some(path) => fetch_if_allowed(&api, &format!("{path}{context}"), options),
+        None => Ok(None),
+    })
+    .map_err(failed)?;
+    // NetBox also returns 403 for an invalid token.
+    if lists.iter().all(Option::is_none) {
+        let failure = Failure::new("NetBox denies access to the devices and virtual machines: 403");
+        return Err(options.service_error(failure.hint("check `token` and its permissions")));
+    }
+    let mut machines: Vec<Vec<Json>> = lists.into_iter().map(Option::unwrap_or_default).collect();
     let (virtuals, devices) =
         (machines.pop().unwrap_or_default(), machines.pop().unwrap_or_default());
 
@@ -180,16 +190,17 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
                 .for_each(|query| add(name, path, query));
         }
     }
-    let answers =
-        services::side_by_side(&wanted, |(name, path)| match fetch_all_pages(&api, path) {
+    let answers = services::side_by_side(&wanted, |(name, path)| {
+        match fetch_if_allowed(&api, path, options) {
             // Older NetBox versions have no site groups or locations.
             Err(failure)
                 if failure.status == Some(404) && ["site_groups", "locations"].contains(name) =>
             {
                 Ok(Vec::new())
             }
-            answer => answer,
-        });
+            answer => answer.map(Option::unwrap_or_default),
+        }
+    });
     let list = |items: Vec<Json>| Value::from_json(&Json::Array(items));
     let mut answer = Map::from_iter([
         (Value::str("devices"), list(devices)),
@@ -244,20 +255,22 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
         .map(|it| (it, false))
         .chain(list("virtual_machines").iter().map(|it| (it, true)))
     {
-        let chassis = machine.get("virtual_chassis").filter(|it| by_chassis && it.truthy());
-        if chassis.is_some_and(|chassis| {
-            text(chassis, "master.id").is_some_and(|id| Some(id) != text(machine, "id"))
-        }) {
+        let master = text(machine, "virtual_chassis.master.id");
+        // A virtual chassis is managed through its master.
+        if master.is_some() && master != text(machine, "id") {
             continue;
         }
+        let chassis_name =
+            text(machine, "virtual_chassis.name").filter(|_| by_chassis && master.is_some());
         let own = field.as_ref().and_then(|field| text(machine, &format!("custom_fields.{field}")));
-        let name = own.or_else(|| text(chassis?, "name")).or_else(|| text(machine, "name"));
+        let name = chassis_name.or(own).or_else(|| text(machine, "name"));
         // NetBox devices may be unnamed, so fall back to the ID, which is stable.
         let name =
             name.unwrap_or_else(|| format!("device-{}", text(machine, "id").unwrap_or_default()));
         let known = variable_builder.of(machine, is_virtual)?;
         let groups = grouping.of(machine, &known);
-        let facts = machine.as_map().cloned().unwrap_or_default();
+        let mut facts = machine.as_map().cloned().unwrap_or_default();
+        facts.insert(Value::str("is_virtual"), is_virtual.into());
         findings.hosts.push(FoundHost {
             names: vec![name],
             vars: variable_builder.rename_variables(known)?,

@@ -3,7 +3,7 @@
 //!
 //! Source: <https://man.openbsd.org/ssh_config> for the file format.
 
-use super::{DiscoveredInventory, FoundHost, Plugin};
+use super::{DiscoveredInventory, FoundHost, Plugin, Selectors};
 use crate::options::Options;
 use host::formats::shell::quoted;
 use indexmap::IndexMap;
@@ -18,6 +18,12 @@ pub(super) const PLUGIN: Plugin = Plugin {
     former_names: &[],
     file_suffixes: &[],
     unsupported_options: &[],
+    selectors: Selectors {
+        variables: &[],
+        files: |options| {
+            Ok(vec![options.environment.path(&options.text_or("path", DEFAULT_PATH)?)])
+        },
+    },
     group: None,
     query_service,
     hosts,

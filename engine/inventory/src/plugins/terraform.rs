@@ -5,7 +5,7 @@
 //! options, <https://developer.hashicorp.com/terraform/language/backend> for the backends.
 
 use super::hostnames;
-use super::terraform_backend::{project, state};
+use super::terraform_backend::{SELECTORS, project, state};
 use super::{DiscoveredInventory, FoundGroup, FoundHost, Plugin};
 use crate::options::Options;
 use indexmap::{IndexMap, IndexSet};
@@ -19,6 +19,7 @@ pub(super) const STATE: Plugin = Plugin {
     former_names: &[],
     file_suffixes: &["terraform_state"],
     unsupported_options: &[],
+    selectors: SELECTORS,
     group: None,
     query_service: state,
     hosts: machines,
@@ -30,6 +31,7 @@ pub(super) const PROVIDER: Plugin = Plugin {
     former_names: &[],
     file_suffixes: &[],
     unsupported_options: &[],
+    selectors: SELECTORS,
     group: None,
     query_service: project,
     hosts: declared_hosts,
@@ -196,26 +198,37 @@ fn machines(state: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
         .map(|(name, vars)| FoundHost { names: vec![name], vars, ..FoundHost::default() })
         .collect();
     let groups = outputs(std::slice::from_ref(state), options)?;
-    Ok(DiscoveredInventory { hosts, groups, warnings: twice.into_iter().map(warning).collect() })
+    Ok(DiscoveredInventory {
+        hosts,
+        groups,
+        warnings: twice.into_iter().map(warning).collect(),
+        ..DiscoveredInventory::default()
+    })
 }
 
 /// Returns the host names for one entry of `hostnames`: the value of that attribute or `tag:…`, or
 /// the entry itself if there is no such attribute.
 fn names_from_attribute(values: &Value, name: &str) -> Vec<String> {
     if let Some(wanted) = name.strip_prefix("tag:") {
-        return hostnames::names_from_tags(
-            values.get("tags").and_then(Value::as_map).unwrap_or(&Map::default()),
-            wanted,
-        );
+        let tags = values.get("tags").and_then(Value::as_map).cloned().unwrap_or_default();
+        // Unlike in `aws_ec2`, the last matching tag is used.
+        return hostnames::names_from_tags(&tags, wanted).pop().into_iter().collect();
     }
-    let text = values.get(name).and_then(Value::as_str).unwrap_or(name);
-    if text.is_empty() { Vec::new() } else { vec![text.to_owned()] }
+    let text = match values.get(name) {
+        Some(Value::Null) => String::new(),
+        // A sensitive attribute must not become a host name.
+        Some(value) if !value.has_secret() => value.to_string(),
+        _ => name.to_owned(),
+    };
+    if text.is_empty() { Vec::new() } else { vec![text] }
 }
 
 /// Turns the `ansible_host` and `ansible_group` resources of Terraform states into inventory hosts
 /// and groups.
 fn declared_hosts(states: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
-    let children = options.flag("search_child_modules", false)?;
+    // The original's documentation gives `false` as the default, but its behaviour is `true`.
+    let children = options.flag("search_child_modules", true)?;
+    let mut host_names = IndexSet::new();
     let mut found = DiscoveredInventory {
         groups: outputs(states.as_list().unwrap_or_default(), options)?,
         ..DiscoveredInventory::default()
@@ -238,6 +251,14 @@ fn declared_hosts(states: &Value, options: &Options<'_>) -> Result<DiscoveredInv
         };
         let Some(name) = resource.values.get("name").map(ToString::to_string) else { continue };
         match resource.kind.as_str() {
+            "ansible_host" if !host_names.insert(name.clone()) => {
+                let error = Diagnostic::input(format!(
+                    "several `ansible_host` resources are called `{name}`"
+                ));
+                return Err(Box::new(
+                    error.at(options.file.place()).hint("give them different names"),
+                ));
+            }
             "ansible_host" => found.hosts.push(FoundHost {
                 names: vec![name],
                 vars: vars(),

@@ -1,9 +1,9 @@
 //! Fetches Terraform and OpenTofu state. The `local`, `http` and `s3` backends are read directly;
-//! others are read by running Terraform or OpenTofu.
+//! others, and settings that only those programs support, are read by running Terraform or OpenTofu.
 //!
 //! Source: <https://developer.hashicorp.com/terraform/language/backend>.
 
-use super::aws_ec2::connection_of;
+use super::{Selectors, aws_ec2, terraform_cli};
 use crate::options::Options;
 use host::clients::http::{self, Request};
 use language::diagnostic::{Diagnostic, Result};
@@ -11,43 +11,127 @@ use protocol::value::Value;
 use services::{Environment, Failure};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 /// A backend's settings, by name.
 type Config = BTreeMap<String, String>;
 
-/// Fetches the state specified by `backend_type` and `backend_config`.
-pub(super) fn state(options: &Options<'_>) -> Result<Value> {
-    let kind = options.text(&["backend_type"])?.ok_or_else(|| {
-        let error = Diagnostic::input("`backend_type` is required to locate the state")
-            .at(options.file.place());
-        Box::new(
-            error.hint("`local`, `http` and `s3` are read directly, without Terraform or OpenTofu"),
-        )
-    })?;
-    let mut config = Config::new();
-    for file in options.texts("backend_config_files")? {
-        let path = options.environment.path(&file);
-        let text = std::fs::read_to_string(&path).map_err(|e| {
-            options.service_error(
-                Failure::new(format!("cannot read the backend's configuration {}", path.display()))
-                    .note(e.to_string()),
-            )
-        })?;
-        config.extend(text.lines().filter_map(parse_assignment));
-    }
-    let given = options.value(&["backend_config"])?.unwrap_or_default();
-    flatten_into("", &given, &mut config);
-    let program = options.text(&["binary_path"])?;
-    fetch_state(&kind, &config, program.as_deref(), options)
+/// The workspace and backend of each project, and the backends' environment variables.
+pub(super) const SELECTORS: Selectors = Selectors {
+    variables: &["TF_", "AWS_", "ARM_", "GOOGLE_", "CONSUL_", "KUBE", "PG"],
+    files: |options| {
+        let mut files = (aws_ec2::SELECTORS.files)(options)?;
+        files.extend(
+            options
+                .texts("backend_config_files")?
+                .iter()
+                .map(|file| options.environment.path(file)),
+        );
+        for project in projects(options)? {
+            let data = data_directory(&project, options);
+            files.extend([data.join("environment"), data.join("terraform.tfstate"), project]);
+        }
+        Ok(files)
+    },
+};
+
+/// The backends that are read directly, with the settings that are honoured or do not affect reading.
+const DIRECT_BACKENDS: [(&str, &str); 3] = [
+    ("local", "path workspace_dir"),
+    (
+        "http",
+        "address username password skip_cert_verification update_method lock_address lock_method unlock_address \
+      unlock_method retry_max retry_wait_min retry_wait_max",
+    ),
+    (
+        "s3",
+        "bucket key region profile access_key secret_key token role_arn assume_role.role_arn endpoint endpoints.s3 \
+      use_path_style force_path_style workspace_key_prefix acl encrypt kms_key_id max_retries use_lockfile dynamodb_table \
+      dynamodb_endpoint endpoints.dynamodb skip_credentials_validation skip_metadata_api_check skip_region_validation \
+      skip_requesting_account_id skip_s3_checksum",
+    ),
+];
+
+/// Returns why a backend needs Terraform or OpenTofu, or `None` if it can be read directly.
+fn reason_for_cli(kind: &str, config: &Config) -> Option<String> {
+    let Some((_, supported)) = DIRECT_BACKENDS.iter().find(|(name, _)| *name == kind) else {
+        return Some(format!("the backend `{kind}`"));
+    };
+    let is_supported = |name: &str| supported.split_whitespace().any(|known| known == name);
+    config
+        .keys()
+        .find(|name| !is_supported(name))
+        .map(|name| format!("the backend setting `{name}`"))
 }
 
-/// Parses a `name = "value"` line of a backend configuration file. Returns `None` for comments and
-/// other lines.
-fn parse_assignment(line: &str) -> Option<(String, String)> {
-    let (name, value) =
-        line.split_once('=').filter(|(name, _)| !name.trim_start().starts_with(['#', '/']))?;
-    Some((name.trim().to_owned(), value.trim().trim_matches('"').to_owned()))
+/// Fetches the state specified by `backend_type` and `backend_config`.
+pub(super) fn state(options: &Options<'_>) -> Result<Value> {
+    let kind =
+        options
+            .text(&["backend_type"])?
+            .ok_or_else(|| {
+                let error = Diagnostic::input("`backend_type` is required to locate the state")
+                    .at(options.file.place());
+                Box::new(error.hint(
+                    "`local`, `http` and `s3` are read directly, without Terraform or OpenTofu",
+                ))
+            })?
+            .to_lowercase();
+    let settings = Value::from(options.dictionary("backend_config")?).revealed();
+    let mut config = Config::new();
+    flatten_into("", &settings, &mut config);
+    let (mut files, mut reason) = (Vec::new(), None);
+    for file in options.texts("backend_config_files")? {
+        let failed = |e: std::io::Error| {
+            options.service_error(
+                Failure::new(format!("cannot read the backend's configuration {file}"))
+                    .note(e.to_string()),
+            )
+        };
+        let path = std::path::absolute(options.environment.path(&file)).map_err(failed)?;
+        match parse_assignments(&std::fs::read_to_string(&path).map_err(failed)?) {
+            Some(assignments) => config.extend(assignments),
+            None => reason = Some(format!("the syntax of {file}")),
+        }
+        files.push(path);
+    }
+    match reason_for_cli(&kind, &config).or(reason) {
+        Some(reason) => {
+            let text =
+                terraform_cli::pull_from_backend(&kind, &settings, &files, &reason, options)?;
+            parse_state(&text, &format!("the backend `{kind}`"), options)
+        }
+        None => {
+            let workspace =
+                options.environment.get("TF_WORKSPACE").filter(|name| *name != "default");
+            fetch_directly(&kind, &config, Path::new(""), workspace, options)
+        }
+    }
+}
+
+/// Parses a backend configuration file of `name = "value"` lines and comments. Returns `None` if it
+/// contains anything else, such as blocks or escapes.
+fn parse_assignments(text: &str) -> Option<Config> {
+    let is_comment =
+        |text: &str| text.is_empty() || text.starts_with('#') || text.starts_with("//");
+    let mut config = Config::new();
+    for line in
+        text.trim_start_matches('\u{feff}').lines().map(str::trim).filter(|line| !is_comment(line))
+    {
+        let (name, value) = line.split_once('=')?;
+        let value = value.trim_start();
+        let (value, rest) = match value.strip_prefix('"') {
+            Some(quoted) => {
+                quoted.split_once('"').filter(|(value, _)| !value.contains(['\\', '{']))?
+            }
+            None => value
+                .split_at(value.find(|c: char| !c.is_ascii_alphanumeric()).unwrap_or(value.len())),
+        };
+        if !is_comment(rest.trim()) {
+            return None;
+        }
+        config.insert(name.trim().to_owned(), value.to_owned());
+    }
+    Some(config)
 }
 
 /// Flattens nested dictionaries into dotted keys that start with `before`: `endpoints: {s3: …}`
@@ -64,46 +148,69 @@ fn flatten_into(before: &str, value: &Value, into: &mut Config) {
     }
 }
 
+/// Returns the directories in `project_path`.
+fn projects(options: &Options<'_>) -> Result<Vec<PathBuf>> {
+    Ok(options
+        .texts_or("project_path", &["."])?
+        .iter()
+        .map(|path| options.environment.path(path))
+        .collect())
+}
+
+/// Returns the directory in which `terraform init` records a project's backend and workspace.
+fn data_directory(project: &Path, options: &Options<'_>) -> PathBuf {
+    project.join(options.environment.get("TF_DATA_DIR").unwrap_or(".terraform"))
+}
+
 /// Fetches the states of the projects in `project_path`, or reads `state_file` if it is set.
 pub(super) fn project(options: &Options<'_>) -> Result<Value> {
-    let program = options.text(&["binary_path"])?;
-    let folders = match options.texts("project_path")? {
-        folders if folders.is_empty() => vec![".".to_owned()],
-        folders => folders,
-    };
     let file = options.text(&["state_file"])?;
     let mut states = Vec::new();
-    for folder in folders.iter().map(|folder| options.environment.path(folder)) {
-        let in_project = |name: &str| folder.join(options.environment.path(name));
-        if let Some(file) = &file {
-            states.push(read(&in_project(file), options)?);
-            continue;
-        }
-        // `terraform init` records the backend configuration in this file.
-        let known = std::fs::read_to_string(folder.join(".terraform/terraform.tfstate"))
-            .ok()
-            .and_then(|text| Value::parse_json(&text).ok());
-        match known
-            .as_ref()
-            .and_then(|known| known.get("backend"))
-            .filter(|backend| backend.truthy())
-        {
-            Some(backend) => {
-                let mut config = Config::new();
-                flatten_into("", backend.get("config").unwrap_or(&Value::Null), &mut config);
-                let kind = backend.get("type").map(ToString::to_string).unwrap_or_default();
-                if kind == "local" {
-                    config.insert(
-                        "path".into(),
-                        in_project(&local_state(&config, options)).display().to_string(),
-                    );
-                }
-                states.push(fetch_state(&kind, &config, program.as_deref(), options)?);
-            }
-            None => states.push(read(&in_project("terraform.tfstate"), options)?),
-        }
+    for project in projects(options)? {
+        states.push(match &file {
+            Some(file) => read(&project.join(options.environment.path(file)), options)?,
+            None => project_state(&project, options)?,
+        });
     }
     Ok(Value::list(states))
+}
+
+/// Fetches the state of a project's selected workspace.
+fn project_state(project: &Path, options: &Options<'_>) -> Result<Value> {
+    let data = data_directory(project, options);
+    // Treating an unreadable file as missing would select the default workspace or a stale state.
+    let failed = |name: &str, why: String| {
+        options.service_error(
+            Failure::new(format!("cannot read {}", data.join(name).display())).note(why),
+        )
+    };
+    let recorded = |name: &str| match std::fs::read_to_string(data.join(name)) {
+        Err(e) if e.kind() == std::io::ErrorKind::NotFound => Ok(None),
+        text => text.map(Some).map_err(|e| failed(name, e.to_string())),
+    };
+    let selected = recorded("environment")?;
+    let workspace = options
+        .environment
+        .get("TF_WORKSPACE")
+        .or(selected.as_deref().map(str::trim))
+        .filter(|name| !["", "default"].contains(name));
+    let initialised = match recorded("terraform.tfstate")? {
+        Some(text) => {
+            Value::parse_json(&text).map_err(|e| failed("terraform.tfstate", e.to_string()))?
+        }
+        None => Value::Null,
+    };
+    let kind = super::at(&initialised, "backend.type")
+        .map_or_else(|| "local".to_owned(), |kind| kind.to_string());
+    let mut config = Config::new();
+    flatten_into("", &super::at(&initialised, "backend.config").unwrap_or_default(), &mut config);
+    match reason_for_cli(&kind, &config) {
+        Some(reason) => {
+            let text = terraform_cli::pull_from_project(project, &reason, options)?;
+            parse_state(&text, &format!("the backend `{kind}`"), options)
+        }
+        None => fetch_directly(&kind, &config, project, workspace, options),
+    }
 }
 
 /// Reads and parses a Terraform state file.
@@ -132,44 +239,43 @@ fn parse_state(text: &[u8], place: &str, options: &Options<'_>) -> Result<Value>
             "its version is {version}, but only version 4, which newer releases write, is supported"
         ))),
         // OpenTofu can encrypt the state.
-        None if state.get("encrypted_data").is_some() => {
-            Err(failed("it is encrypted; set `binary_path` and another `backend_type`".into()))
-        }
+        None if state.get("encrypted_data").is_some() => Err(failed(
+            "it is encrypted; write it out with `tofu state pull`, and read that file".into(),
+        )),
         None => Err(failed("it has no `version`".into())),
     }
 }
 
-/// Fetches the state from a backend of this type: `local`, `http` and `s3` directly, others by
-/// running Terraform or OpenTofu.
-fn fetch_state(
+/// Fetches the state from one of the `DIRECT_BACKENDS`. `workspace` is `None` for the default one,
+/// and local paths are relative to `project`.
+fn fetch_directly(
     kind: &str,
     config: &Config,
-    program: Option<&str>,
+    project: &Path,
+    workspace: Option<&str>,
     options: &Options<'_>,
 ) -> Result<Value> {
-    match kind {
-        "local" => read(&options.environment.path(&local_state(config, options)), options),
-        "http" => fetch_from_http(config, options),
-        "s3" => fetch_from_s3(config, workspace(options), options),
-        _ => fetch_with_cli(kind, config, program, options),
+    match (kind, workspace) {
+        ("http", None) => fetch_from_http(config, options),
+        ("http", Some(name)) => Err(options.service_error(Failure::new(format!(
+            "the workspace `{name}` is selected, but the backend `http` has no workspaces"
+        )))),
+        ("s3", _) => fetch_from_s3(config, workspace, options),
+        _ => {
+            read(&project.join(options.environment.path(&local_state(config, workspace))), options)
+        }
     }
 }
 
-/// Returns the workspace that the environment selects, unless it is the default one.
-fn workspace<'a>(options: &'a Options<'_>) -> Option<&'a str> {
-    options.environment.get("TF_WORKSPACE").filter(|name| *name != "default")
-}
-
-/// Returns the state path of a `local` backend, relative to the project directory.
-fn local_state(config: &Config, options: &Options<'_>) -> String {
+/// Returns the state path of a `local` backend. `path` applies only to the default workspace.
+fn local_state(config: &Config, workspace: Option<&str>) -> String {
     let get = |name: &str| config.get(name).map(String::as_str).filter(|value| !value.is_empty());
-    match (get("path"), workspace(options)) {
-        (Some(path), _) => path.to_owned(),
-        (None, Some(name)) => format!(
+    match workspace {
+        Some(name) => format!(
             "{}/{name}/terraform.tfstate",
             get("workspace_dir").unwrap_or("terraform.tfstate.d")
         ),
-        (None, None) => "terraform.tfstate".into(),
+        None => get("path").unwrap_or("terraform.tfstate").to_owned(),
     }
 }
 
@@ -247,7 +353,8 @@ fn fetch_from_s3(config: &Config, workspace: Option<&str>, options: &Options<'_>
         profile: named("profile"),
         role: named("assume_role.role_arn").or_else(|| named("role_arn")),
     };
-    let client = connection_of("s3", region, url, &chosen, options)?;
+    let credentials = aws_ec2::credentials(&chosen, region, None, options)?;
+    let client = aws_ec2::client("s3", region, url, &chosen, &credentials, options);
     let by_path = client.endpoint.starts_with("http://")
         || ["use_path_style", "force_path_style"]
             .iter()
@@ -266,66 +373,4 @@ fn fetch_from_s3(config: &Config, workspace: Option<&str>, options: &Options<'_>
         )
     })?;
     parse_state(&found, &place, options)
-}
-
-/// Fetches the state by running `init` and `state pull` in a temporary directory, with `program` or
-/// else `terraform` or `tofu`.
-fn fetch_with_cli(
-    kind: &str,
-    config: &Config,
-    program: Option<&str>,
-    options: &Options<'_>,
-) -> Result<Value> {
-    let failed = |why: String| {
-        let failure =
-            Failure::new(format!("the state of the backend `{kind}` cannot be fetched")).note(why);
-        options.service_error(failure.hint("`local`, `http` and `s3` are read directly; for other backends, set `binary_path` to Terraform or OpenTofu"))
-    };
-    if !kind.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') {
-        return Err(failed("that is not a valid name for a backend".into()));
-    }
-    let folder = tempfile::tempdir().map_err(|e| failed(e.to_string()))?;
-    let main = if kind == "cloud" {
-        "terraform {\n  cloud {}\n}\n".into()
-    } else {
-        format!("terraform {{\n  backend \"{kind}\" {{}}\n}}\n")
-    };
-    std::fs::write(folder.path().join("main.tf"), main).map_err(|e| failed(e.to_string()))?;
-    // Pass the settings in a file: they may be secret, and other users can see command-line
-    // arguments.
-    let lines: String = config
-        .iter()
-        .map(|(name, value)| format!("{name} = {}\n", serde_json::Value::from(value.as_str())))
-        .collect();
-    let config_file = folder.path().join("told.hcl");
-    std::fs::write(&config_file, lines).map_err(|e| failed(e.to_string()))?;
-    let names = program.map_or_else(|| vec!["terraform", "tofu"], |program| vec![program]);
-    let found = names.into_iter().find_map(|name| {
-        Command::new(options.environment.path(name))
-            .arg("version")
-            .output()
-            .ok()
-            .map(|_| PathBuf::from(name))
-    });
-    let program =
-        found.ok_or_else(|| failed("neither `terraform` nor `tofu` is installed".into()))?;
-    let run = |args: &[&str]| {
-        let output = Command::new(options.environment.path(&program.to_string_lossy()))
-            .args(args)
-            .current_dir(folder.path())
-            .output();
-        let output = output.map_err(|e| failed(e.to_string()))?;
-        match output.status.success() {
-            true => Ok(output.stdout),
-            false => Err(failed(String::from_utf8_lossy(&output.stderr).trim().to_owned())),
-        }
-    };
-    run(&[
-        "init",
-        "-input=false",
-        "-no-color",
-        &format!("-backend-config={}", config_file.display()),
-    ])?;
-    let text = run(&["state", "pull"])?;
-    parse_state(&text, &format!("the backend `{kind}`"), options)
 }

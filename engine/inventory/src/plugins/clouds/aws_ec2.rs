@@ -5,20 +5,34 @@
 //! <https://docs.aws.amazon.com/AWSEC2/latest/APIReference/API_DescribeInstances.html> for the API.
 
 use crate::options::Options;
-use crate::plugins::{DiscoveredInventory, FoundHost, Plugin};
+use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, Selectors, Unsupported};
 use language::diagnostic::{Diagnostic, Result};
 use protocol::value::{Map, Value};
-use services::aws::{Answer, Chain, Chosen, Client, Query, Shape, endpoint};
+use services::aws::{Answer, Chain, Chosen, Client, Credentials, Query, Shape, endpoint};
 use std::collections::{BTreeMap, HashSet};
 
 pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "amazon.aws.aws_ec2",
     former_names: &[],
     file_suffixes: &["aws_ec2"],
-    unsupported_options: &["route53_enabled", "use_ssm_inventory"],
+    unsupported_options: &[
+        Unsupported::Enabled("route53_enabled"),
+        Unsupported::Enabled("use_ssm_inventory"),
+    ],
+    selectors: SELECTORS,
     group: Some("aws_ec2"),
     query_service,
     hosts,
+};
+
+/// The AWS tools' environment variables and configuration files.
+pub(in crate::plugins) const SELECTORS: Selectors = Selectors {
+    variables: &["AWS_"],
+    files: |options| {
+        Ok(["~/.aws/config", "~/.aws/credentials"]
+            .map(|path| options.environment.path(path))
+            .to_vec())
+    },
 };
 
 const VERSION: &str = "2016-11-15";
@@ -28,76 +42,108 @@ const DEFAULT_STATES: [&str; 4] = ["running", "pending", "stopping", "stopped"];
 /// One filter with its values.
 type Filter = (String, Vec<String>);
 
-/// Reads the AWS connection options. Returns the choice of credentials, and the region and endpoint
-/// URL if they are set.
+/// Reads the AWS connection options. Returns the choice of credentials, the region for STS and for
+/// listing regions, and the endpoint URL if it is set.
 pub(in crate::plugins) fn connection(
     options: &Options<'_>,
-) -> Result<(Chosen, Option<String>, Option<String>)> {
-    let key = options.text(&["access_key", "aws_access_key_id", "aws_access_key"])?;
-    let secret = options.text(&["secret_key", "aws_secret_access_key", "aws_secret_key"])?;
-    let token = options.text(&["session_token", "aws_session_token"])?;
+) -> Result<(Chosen, String, Option<String>)> {
+    let environment = &options.environment;
+    let conflict = |summary: String, hint: &str| {
+        Box::new(Diagnostic::input(summary).at(options.file.place()).hint(hint))
+    };
+    let key_names = ["access_key", "aws_access_key_id", "aws_access_key"];
+    let key = options.text_or_env(&key_names, &["AWS_ACCESS_KEY_ID", "AWS_ACCESS_KEY"])?;
+    let secret = options.text_or_env(
+        &["secret_key", "aws_secret_access_key", "aws_secret_key"],
+        &["AWS_SECRET_ACCESS_KEY", "AWS_SECRET_KEY"],
+    )?;
+    let token = options.text_or_env(
+        &["session_token", "aws_session_token"],
+        &["AWS_SESSION_TOKEN", "AWS_SECURITY_TOKEN"],
+    )?;
     let profile = options.text(&["profile", "aws_profile"])?;
-    if let (Some(_), Some(profile)) = (&key, &profile) {
-        let error = Diagnostic::input(format!(
-            "`access_key` and `profile` ({profile}) are mutually exclusive"
-        ))
-        .at(options.file.place());
-        return Err(Box::new(error.hint("remove one of them")));
+    // The file takes precedence over the environment. A key and a profile from the same place may
+    // belong to different accounts.
+    let rival_profile = if options.text(&key_names)?.is_some() {
+        profile.as_deref()
+    } else {
+        environment
+            .first(&["AWS_PROFILE", "AWS_DEFAULT_PROFILE"])
+            .filter(|_| key.is_some() && profile.is_none())
+    };
+    if let Some(profile) = rival_profile {
+        let summary = format!("`access_key` and `profile` ({profile}) are mutually exclusive");
+        return Err(conflict(
+            summary,
+            "remove one of them; AWS_ACCESS_KEY_ID and AWS_PROFILE also set them",
+        ));
+    }
+    if profile.is_none() && key.is_some() != secret.is_some() {
+        let summary = "`access_key` and `secret_key` must be set together".to_owned();
+        return Err(conflict(summary, "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY also set them"));
     }
     let chosen = Chosen {
-        key: key.zip(secret).map(|(key, secret)| (key, secret, token)),
+        key: key
+            .zip(secret)
+            .filter(|_| profile.is_none())
+            .map(|(key, secret)| (key, secret, token)),
         profile,
         role: options.text(&["assume_role_arn", "iam_role_arn"])?,
     };
-    let around = &options.environment;
+    let chain = Chain::new(environment, "");
+    // The first of `regions` is at least in the right partition, such as China or GovCloud.
     let region = options
-        .text(&["region", "aws_region"])?
-        .or_else(|| around.get("AWS_REGION").map(str::to_owned));
-    let url = options
-        .text(&["endpoint_url", "aws_endpoint_url"])?
-        .or_else(|| around.get("AWS_URL").map(str::to_owned));
-    Ok((chosen, region, url))
+        .text_or_env(&["region", "aws_region"], &["AWS_REGION", "AWS_DEFAULT_REGION"])?
+        .or_else(|| chain.profiles.get(chain.profile(&chosen), "region").map(str::to_owned))
+        .or(options.texts("regions")?.into_iter().next())
+        .unwrap_or_else(|| "us-east-1".into());
+    let url = options.text_or_env(&["endpoint_url", "aws_endpoint_url"], &["AWS_URL"])?;
+    Ok((chosen, region, url.map(|url| url.trim_end_matches('/').to_owned())))
 }
 
-/// Resolves the credentials and returns a client for an AWS service in one region, at `url` or else
-/// at its default endpoint.
-pub(in crate::plugins) fn connection_of<'a>(
+/// Resolves the credentials. `url` replaces the STS endpoint for assuming the chosen role.
+pub(in crate::plugins) fn credentials(
+    chosen: &Chosen,
+    region: &str,
+    url: Option<&str>,
+    options: &Options<'_>,
+) -> Result<Credentials> {
+    let mut environment = options.environment.clone();
+    if let Some(url) = url.filter(|_| chosen.role.is_some()) {
+        environment.set("AWS_ENDPOINT_URL_STS", url);
+    }
+    Chain::new(&environment, region).find(chosen).map_err(|failure| options.service_error(*failure))
+}
+
+/// Returns a client for an AWS service in one region, at `url` or else at its default endpoint.
+pub(in crate::plugins) fn client<'a>(
     service: &'static str,
     region: &str,
     url: Option<&str>,
     chosen: &Chosen,
+    credentials: &Credentials,
     options: &'a Options<'_>,
-) -> Result<Client<'a>> {
+) -> Client<'a> {
     let chain = Chain::new(&options.environment, region);
-    let credentials = chain.find(chosen).map_err(|failure| options.service_error(*failure))?;
     let default_endpoint =
         || endpoint(service, region, chain.profile(chosen), &chain.profiles, &options.environment);
     let endpoint = url.map_or_else(default_endpoint, |url| url.trim_end_matches('/').to_owned());
-    Ok(Client {
+    Client {
         service,
         region: region.to_owned(),
         endpoint,
-        credentials,
+        credentials: credentials.clone(),
         around: &options.environment,
-    })
+    }
 }
 
 /// Fetches the EC2 instances that pass the include and exclude filters, in the configured regions
 /// or all regions, sorted by ID.
 fn query_service(options: &Options<'_>) -> Result<Value> {
-    let (chosen, region, url) = connection(options)?;
-    let first = region.unwrap_or_else(|| "us-east-1".into());
-    let chain = Chain::new(&options.environment, &first);
-    let credentials = chain.find(&chosen).map_err(|failure| options.service_error(*failure))?;
-    let client = |region: &str| Client {
-        service: "ec2",
-        region: region.to_owned(),
-        endpoint: url.clone().unwrap_or_else(|| {
-            endpoint("ec2", region, chain.profile(&chosen), &chain.profiles, &options.environment)
-        }),
-        credentials: credentials.clone(),
-        around: &options.environment,
-    };
+    let (chosen, first, url) = connection(options)?;
+    let credentials = credentials(&chosen, &first, url.as_deref(), options)?;
+    let client =
+        |region: &str| client("ec2", region, url.as_deref(), &chosen, &credentials, options);
     let mut regions = options.texts("regions")?;
     if regions.is_empty() {
         regions = regions_of(&client(&first), options)?;
@@ -114,7 +160,10 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
     let answers =
         services::side_by_side(&questions, |(_, filters, region)| {
             match fetch_instances(&client(region), filters) {
-                Err(failure) if !strict && failure.status == Some(403) => Ok(Vec::new()),
+                Err(failure) if !strict && failure.status == Some(403) => {
+                    options.warn(format!("a region is skipped: {}", failure.summary));
+                    Ok(Vec::new())
+                }
                 answer => answer,
             }
         })
@@ -141,9 +190,9 @@ pub(in crate::plugins) fn regions_of(
     client: &Client<'_>,
     options: &Options<'_>,
 ) -> Result<Vec<String>> {
-    let answer = client
-        .ask(&Query::new("DescribeRegions", VERSION))
-        .map_err(|failure| options.service_error(*failure))?;
+    let answer = client.ask(&Query::new("DescribeRegions", VERSION)).map_err(|failure| {
+        options.service_error(failure.note("with `regions`, the list of regions is not needed"))
+    })?;
     let regions = answer.at(&["regionInfo"]).into_iter().flat_map(|id| answer.children(id));
     Ok(regions
         .filter_map(|(_, region)| answer.child(region, "regionName"))
@@ -275,14 +324,10 @@ fn variables(instance: &Value, tag_keys: bool) -> Map {
     let mut vars = instance.as_map().cloned().unwrap_or_default();
     let tags = tags(instance);
     if tag_keys {
-        let safe = |name: &str| {
-            name.chars()
-                .map(|c| if c.is_ascii_alphanumeric() || "_-".contains(c) { c } else { '_' })
-                .collect::<String>()
-        };
-        vars.extend(tags.iter().map(|(name, value)| {
-            (Value::from(format!("ec2_tag_{}", safe(&name.to_string()))), value.clone())
-        }));
+        vars.extend(
+            tags.iter()
+                .map(|(name, value)| (Value::from(format!("ec2_tag_{name}")), value.clone())),
+        );
     }
     vars.insert(Value::str("ec2_tags"), tags.clone().into());
     vars.insert(Value::str("tags"), tags.into());

@@ -5,18 +5,19 @@
 //! <https://docs.aws.amazon.com/AmazonRDS/latest/APIReference/API_DescribeDBInstances.html> for the
 //! API.
 
-use super::aws_ec2::{connection, connection_of, regions_of, tags_in};
+use super::aws_ec2::{SELECTORS, client, connection, credentials, regions_of, tags_in};
 use crate::options::Options;
 use crate::plugins::{DiscoveredInventory, FoundHost, Plugin};
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
-use services::aws::{Chain, Chosen, Client, Query, Shape, endpoint};
+use services::aws::{Client, Query, Shape};
 
 pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "amazon.aws.aws_rds",
     former_names: &[],
     file_suffixes: &["aws_rds"],
     unsupported_options: &[],
+    selectors: SELECTORS,
     group: Some("aws_rds"),
     query_service,
     hosts,
@@ -32,25 +33,21 @@ const KINDS: [(&str, &str, &str); 2] = [
 /// or all regions.
 fn query_service(options: &Options<'_>) -> Result<Value> {
     let (chosen, region, url) = connection(options)?;
-    let region = region.unwrap_or_else(|| "us-east-1".into());
+    let credentials = credentials(&chosen, &region, url.as_deref(), options)?;
+    let client = |service: &'static str, region: &str| {
+        client(service, region, url.as_deref(), &chosen, &credentials, options)
+    };
     let mut regions = options.texts("regions")?;
     if regions.is_empty() {
-        regions =
-            regions_of(&connection_of("ec2", &region, url.as_deref(), &chosen, options)?, options)?;
+        regions = regions_of(&client("ec2", &region), options)?;
     }
     let kinds = if options.flag("include_clusters", false)? { &KINDS[..] } else { &KINDS[..1] };
-    let filters = options.value(&["filters"])?.unwrap_or_default();
+    let filters = Value::from(options.dictionary("filters")?);
     let strict = options.flag("strict_permissions", true)?;
-    let first = connection_of("rds", &region, url.as_deref(), &chosen, options)?;
     let mut questions = Vec::new();
     for (action, list, structure) in kinds {
         for region in &regions {
-            questions.push((
-                connection_in(&first, region, url.as_deref(), &chosen, options),
-                *action,
-                *list,
-                *structure,
-            ));
+            questions.push((client("rds", region), *action, *list, *structure));
         }
     }
     let found =
@@ -59,29 +56,14 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
             |(client, action, list, structure)| match fetch_databases(
                 client, action, list, structure, &filters,
             ) {
-                Err(failure) if !strict && failure.status == Some(403) => Ok(Vec::new()),
+                Err(failure) if !strict && failure.status == Some(403) => {
+                    options.warn(format!("a region is skipped: {}", failure.summary));
+                    Ok(Vec::new())
+                }
                 answer => answer,
             },
         );
     Ok(Value::list(found.map_err(|failure| options.service_error(*failure))?.into_iter().flatten()))
-}
-
-/// Returns a copy of the RDS client `first` for another region.
-fn connection_in<'a>(
-    first: &Client<'a>,
-    region: &str,
-    url: Option<&str>,
-    chosen: &Chosen,
-    options: &'a Options<'_>,
-) -> Client<'a> {
-    let chain = Chain::new(&options.environment, region);
-    let default_endpoint =
-        || endpoint("rds", region, chain.profile(chosen), &chain.profiles, &options.environment);
-    Client {
-        region: region.to_owned(),
-        endpoint: url.map_or_else(default_endpoint, str::to_owned),
-        ..first.clone()
-    }
 }
 
 /// Fetches all pages of the RDS call `action` with these filters. `list` is the XML element that
@@ -118,10 +100,7 @@ fn fetch_databases(
 
 /// Converts the fetched databases that have one of the requested statuses to inventory hosts.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
-    let statuses = match options.texts("statuses")? {
-        statuses if statuses.is_empty() => vec!["creating".to_owned(), "available".to_owned()],
-        statuses => statuses,
-    };
+    let statuses = options.texts_or("statuses", &["creating", "available"])?;
     let (before, after) = (
         options.text(&["hostvars_prefix"])?.unwrap_or_default(),
         options.text(&["hostvars_suffix"])?.unwrap_or_default(),
@@ -154,6 +133,8 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
             ("region", region.into()),
         ];
         vars.extend(more.map(|(name, value)| (Value::str(name), value)));
+        // Expressions can use the names both with and without the prefix and suffix.
+        let facts = vars.clone();
         let vars: Map = vars
             .into_iter()
             .map(|(name, value)| (Value::from(format!("{before}{name}{after}")), value))
@@ -161,6 +142,7 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
         found.push(FoundHost {
             names: vec![text(["db_instance_identifier", "db_cluster_identifier"])],
             vars,
+            facts,
             ..FoundHost::default()
         });
     }

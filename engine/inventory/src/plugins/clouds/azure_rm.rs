@@ -7,7 +7,7 @@
 
 use crate::formats::constructed::sanitize_group_name;
 use crate::options::{FixedScope, Options};
-use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, at};
+use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, Selectors, Unsupported, at};
 use language::diagnostic::Result;
 use language::template::Scope;
 use language::yaml::Node;
@@ -22,7 +22,22 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "azure.azcollection.azure_rm",
     former_names: &[],
     file_suffixes: &["azure_rm"],
-    unsupported_options: &["include_arc_resource_groups", "include_hcivm_resource_groups"],
+    unsupported_options: &[
+        Unsupported::Enabled("include_arc_resource_groups"),
+        Unsupported::Enabled("include_hcivm_resource_groups"),
+    ],
+    selectors: Selectors {
+        variables: &["AZURE_", "ANSIBLE_AZURE_", "IDENTITY_ENDPOINT"],
+        files: |options| {
+            let environment = &options.environment;
+            let cli = environment.path(environment.get("AZURE_CONFIG_DIR").unwrap_or("~/.azure"));
+            Ok(vec![
+                environment.path("~/.azure/credentials"),
+                cli.join("azureProfile.json"),
+                cli.join("config"),
+            ])
+        },
+    },
     group: None,
     query_service,
     hosts,
@@ -53,13 +68,14 @@ fn fetch_all_pages(api: &Api<'_>, path: &str) -> services::Result<Vec<Json>> {
 }
 
 /// Fetches each resource in `wanted` that is missing from `known`, at its ID followed by `end`, and
-/// adds it to `known`. A 403 or 404 is stored as null.
+/// adds it to `known`. A 403 or 404 is stored as null; a 403 also causes a warning.
 fn fetch_missing(
     api: &Api<'_>,
     wanted: &[String],
     end: &str,
     version: &str,
     known: &mut ResourcesById,
+    options: &Options<'_>,
 ) -> services::Result<()> {
     let missing: Vec<&String> = wanted
         .iter()
@@ -67,8 +83,13 @@ fn fetch_missing(
         .collect();
     let found =
         services::side_by_side(&missing, |id| match api.get(&format!("{id}{end}?{version}")) {
-            // The resource was just deleted, or this account cannot see it.
-            Err(failure) if matches!(failure.status, Some(403 | 404)) => Ok(Json::Null),
+            // The resource was just deleted.
+            Err(failure) if failure.status == Some(404) => Ok(Json::Null),
+            Err(failure) if failure.status == Some(403) => {
+                options
+                    .warn(format!("a machine's state or address is unknown: {}", failure.summary));
+                Ok(Json::Null)
+            }
             answer => answer,
         })?;
     known.extend(missing.iter().map(|id| id.to_lowercase()).zip(found));
@@ -87,20 +108,27 @@ const IP_CONFIGURATIONS_POINTER: &str = "/properties/ipConfigurations";
 
 /// Fetches the virtual machines of the configured resource groups and scale sets.
 fn query_service(options: &Options<'_>) -> Result<Value> {
+    // Unlike other environment variables, those that start with `ANSIBLE_AZURE_` override the file.
+    let overridden = |variable: &str| options.environment.get(variable).map(str::to_owned);
+    let resource_groups = |name: &str, variable: &str, default: &[&str]| -> Result<Vec<String>> {
+        match overridden(variable) {
+            Some(names) => Ok(names.split(',').map(|name| name.trim().to_owned()).collect()),
+            None => options.texts_or(name, default),
+        }
+    };
+    options.choice("cert_validation_mode", &["validate", "ignore"])?;
     let mut chosen = Chosen {
-        source: options.text(&["auth_source"])?,
+        source: overridden("ANSIBLE_AZURE_AUTH_SOURCE").or(options.text(&["auth_source"])?),
         profile: options.text(&["profile"])?,
         ..Chosen::default()
     };
     for (name, _) in FIELDS {
         chosen.fields.extend(options.text(&[name])?.map(|value| (name, value)));
     }
-    let mut groups = options.texts("include_vm_resource_groups")?;
-    if groups.is_empty() {
-        let default = options.environment.get("ANSIBLE_AZURE_VM_RESOURCE_GROUPS").unwrap_or("*");
-        groups = default.split(',').map(|name| name.trim().to_owned()).collect();
-    }
-    let sets = options.texts("include_vmss_resource_groups")?;
+    let groups =
+        resource_groups("include_vm_resource_groups", "ANSIBLE_AZURE_VM_RESOURCE_GROUPS", &["*"])?;
+    let sets =
+        resource_groups("include_vmss_resource_groups", "ANSIBLE_AZURE_VMSS_RESOURCE_GROUPS", &[])?;
     let found = fetch_machines(&chosen, &groups, &sets, options);
     found
         .map(|found| Value::list(found.iter().map(Value::from_json)))
@@ -128,8 +156,15 @@ fn fetch_machines(
         }
     };
     let listed = |groups: &[String], kind: &str, version: &str| -> services::Result<Vec<Json>> {
-        let lists = services::side_by_side(&places(groups), |place| {
-            fetch_all_pages(&api, &format!("{place}/providers/{kind}?{version}"))
+        let places = places(groups);
+        let lists = services::side_by_side(&places, |place| {
+            match fetch_all_pages(&api, &format!("{place}/providers/{kind}?{version}")) {
+                Err(failure) if places.len() > 1 && matches!(failure.status, Some(403 | 404)) => {
+                    options.warn(format!("a resource group is skipped: {}", failure.summary));
+                    Ok(Vec::new())
+                }
+                list => list,
+            }
         })?;
         Ok(lists.into_iter().flatten().collect())
     };
@@ -153,14 +188,15 @@ fn fetch_machines(
                 Some((lowercase_id(one), one.pointer("/properties/instanceView")?.clone()))
             })
             .collect();
-        nics = table(listed(groups, "Microsoft.Network/networkInterfaces", NETWORK)?);
-        addresses = table(listed(groups, "Microsoft.Network/publicIPAddresses", NETWORK)?);
+        // An account that may not list these can still be allowed to read some of them.
+        let if_allowed = |kind: &str| match listed(groups, kind, NETWORK) {
+            Err(failure) if failure.status == Some(403) => Ok(Vec::new()),
+            list => list,
+        };
+        nics = table(if_allowed("Microsoft.Network/networkInterfaces")?);
+        addresses = table(if_allowed("Microsoft.Network/publicIPAddresses")?);
     }
-    for set in if sets.is_empty() {
-        Vec::new()
-    } else {
-        listed(sets, "Microsoft.Compute/virtualMachineScaleSets", COMPUTE)?
-    } {
+    for set in listed(sets, "Microsoft.Compute/virtualMachineScaleSets", COMPUTE)? {
         let id = set.get("id").and_then(Json::as_str).unwrap_or_default().to_owned();
         // Machines in flexible scale sets are already in the standalone list.
         if set.pointer("/properties/orchestrationMode").and_then(Json::as_str) == Some("Flexible") {
@@ -184,15 +220,15 @@ fn fetch_machines(
     }
     let own: Vec<String> =
         machines.iter().filter_map(|machine| machine["id"].as_str()).map(str::to_owned).collect();
-    fetch_missing(&api, &own, "/instanceView", COMPUTE, &mut states)?;
+    fetch_missing(&api, &own, "/instanceView", COMPUTE, &mut states, options)?;
     let wanted: Vec<String> =
         machines.iter().flat_map(|machine| ids(machine, INTERFACES_POINTER, "/id")).collect();
-    fetch_missing(&api, &wanted, "", NETWORK, &mut nics)?;
+    fetch_missing(&api, &wanted, "", NETWORK, &mut nics, options)?;
     let wanted: Vec<String> = nics
         .values()
         .flat_map(|nic| ids(nic, IP_CONFIGURATIONS_POINTER, "/properties/publicIPAddress/id"))
         .collect();
-    fetch_missing(&api, &wanted, "", NETWORK, &mut addresses)?;
+    fetch_missing(&api, &wanted, "", NETWORK, &mut addresses, options)?;
     for machine in &mut machines {
         let of = |ids: Vec<String>, known: &ResourcesById| -> Vec<Json> {
             ids.iter()
@@ -236,7 +272,14 @@ fn variables(machine: &Value, name: &str) -> Map {
     };
     let mut nics = list("cards");
     // Put the primary interface first, because its address is used to connect.
-    nics.sort_by_key(|nic| !at(nic, "properties.primary").is_some_and(|flag| flag.truthy()));
+    let is_primary = |of: &Value| at(of, "properties.primary").is_some_and(|flag| flag.truthy());
+    let id_at =
+        |of: &Value, field_path: &str| at(of, field_path).map(|id| id.to_string().to_lowercase());
+    let primary = list("properties.networkProfile.networkInterfaces")
+        .into_iter()
+        .find(is_primary)
+        .and_then(|nic| id_at(&nic, "id"));
+    nics.sort_by_key(|nic| (id_at(nic, "id") != primary, !is_primary(nic)));
     let from_nics =
         |field_path: &str| Value::list(nics.iter().filter_map(|nic| at(nic, field_path)));
     let last = |id: &Value| Value::str(id.to_string().rsplit('/').next().unwrap_or_default());
@@ -244,12 +287,20 @@ fn variables(machine: &Value, name: &str) -> Map {
         .iter()
         .filter_map(|nic| at(nic, "properties.ipConfigurations"))
         .filter_map(|all| all.as_list().map(<[Value]>::to_vec))
-        .flatten()
+        .flat_map(|mut configurations| {
+            configurations.sort_by_key(|configuration| !is_primary(configuration));
+            configurations
+        })
         .collect();
     let of_parts = |field_path: &str| -> Vec<Value> {
         parts.iter().filter_map(|part| at(part, field_path)).collect()
     };
-    let addresses = list("addresses");
+    let mut addresses = list("addresses");
+    addresses.sort_by_key(|address| {
+        parts
+            .iter()
+            .position(|part| id_at(part, "properties.publicIPAddress.id") == id_at(address, "id"))
+    });
     let outside = |field_path: &str| -> Vec<Value> {
         addresses.iter().filter_map(|one| at(one, field_path)).collect()
     };
@@ -296,6 +347,16 @@ fn variables(machine: &Value, name: &str) -> Map {
     let group = text("id").unwrap_or_default().split('/').nth(4).unwrap_or_default().to_owned();
     let guards = from_nics("properties.networkSecurityGroup.id");
     let ids = from_nics("id");
+    let image_fields: &[(&str, &str)] =
+        match text("properties.storageProfile.imageReference.publisher") {
+            Some(_) => &[
+                ("offer", "offer"),
+                ("publisher", "publisher"),
+                ("sku", "sku"),
+                ("version", "version"),
+            ],
+            None => &[("id", "id")],
+        };
     let empty = || Value::from(Map::default());
     let mut vars: Map = [
         ("ansible_host", public.first().or_else(|| private.first()).cloned().unwrap_or_default()),
@@ -312,11 +373,7 @@ fn variables(machine: &Value, name: &str) -> Map {
         ("id", at(machine, "id").unwrap_or_default()),
         (
             "image",
-            picked(
-                "properties.storageProfile.imageReference",
-                &["offer", "publisher", "sku", "version"].map(|name| (name, name)),
-            )
-            .unwrap_or_else(empty),
+            picked("properties.storageProfile.imageReference", image_fields).unwrap_or_else(empty),
         ),
         (
             "license_type",
@@ -329,11 +386,9 @@ fn variables(machine: &Value, name: &str) -> Map {
         ("network_interface_id", ids),
         ("network_interface_properties", Value::list(nics.iter().cloned())),
         ("os_disk", disk.unwrap_or_else(empty)),
-        ("os_name", at(machine, "state.osName").unwrap_or_default()),
         ("os_profile", Value::map([("system", Value::str(&system))])),
-        ("os_version", at(machine, "state.osVersion").unwrap_or_default()),
         ("plan", at(machine, "plan.name").unwrap_or_default()),
-        ("powerstate", status("PowerState/").unwrap_or_default()),
+        ("powerstate", status("PowerState/").unwrap_or_else(|| Value::str("unknown"))),
         ("private_ipv4_addresses", Value::list(private)),
         (
             "provisioning_state",
@@ -359,6 +414,13 @@ fn variables(machine: &Value, name: &str) -> Map {
     .into_iter()
     .map(|(name, value)| (Value::str(name), value))
     .collect();
+    for (name, field_path) in [
+        ("os_name", "state.osName"),
+        ("os_version", "state.osVersion"),
+        ("hyper_v_generation", "state.hyperVGeneration"),
+    ] {
+        vars.extend(at(machine, field_path).map(|value| (Value::str(name), value)));
+    }
     if vars.get("ansible_host").is_some_and(|address| !address.truthy()) {
         vars.shift_remove("ansible_host");
     }
@@ -379,16 +441,18 @@ impl Expressions<'_> {
         if self.strict { result } else { Ok(result.unwrap_or_default()) }
     }
 
-    /// Evaluates an expression with the variables `known`. An error yields null, except in strict
+    /// Evaluates an expression with the variables `known`. An error yields `None`, except in strict
     /// mode.
-    fn value(&self, expression: &Node, known: &Map) -> Result<Value> {
+    fn value(&self, expression: &Node, known: &Map) -> Result<Option<Value>> {
         let scope: Arc<dyn Scope> = Arc::new(FixedScope(Arc::new(known.clone())));
-        self.default_on_template_error(self.options.evaluate_expression(expression, &scope))
+        self.default_on_template_error(
+            self.options.evaluate_expression(expression, &scope).map(Some),
+        )
     }
 
     /// Returns whether any condition in a list option holds, or `None` if the option is not set.
     fn any(&self, name: &str, known: &Map) -> Result<Option<bool>> {
-        if self.options.file.get(name).is_none() {
+        if self.options.node(name).is_none() {
             return Ok(None);
         }
         for condition in self.options.conditions(name) {
@@ -402,9 +466,7 @@ impl Expressions<'_> {
     /// Returns a machine's host name: the first truthy expression in `hostnames`, or else the
     /// default `default`.
     fn name(&self, default: &str, known: &Map) -> Result<String> {
-        for expression in
-            self.options.file.get("hostnames").and_then(Node::as_list).unwrap_or_default()
-        {
+        for expression in self.options.conditions("hostnames") {
             if expression.as_str() == Some("default") {
                 return Ok(default.to_owned());
             }
@@ -418,16 +480,12 @@ impl Expressions<'_> {
         }
         Ok(default.to_owned())
     }
-
-    /// Returns the entries of a dictionary option, or none if it is unset.
-    fn pairs(&self, name: &str) -> &[(Node, Node)] {
-        self.options.file.get(name).and_then(Node::as_map).unwrap_or_default()
-    }
 }
 
 /// Turns the fetched machines that pass the host filters into inventory hosts, with
 /// `hostvar_expressions` and `conditional_groups` applied.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
+    let dashes = options.flag("use_contrib_script_compatible_sanitization", false)?;
     let plain = options.flag("plain_host_names", false)?;
     let expressions =
         Expressions { options, strict: options.flag("fail_on_template_errors", true)? };
@@ -445,14 +503,14 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
             continue;
         }
         let name = expressions.name(&default, &vars)?;
-        for (variable, expression) in expressions.pairs("hostvar_expressions") {
+        for (variable, expression) in options.entries("hostvar_expressions")? {
             let value = expressions.value(expression, &vars)?;
-            vars.insert(variable.raw(), value);
+            vars.extend(value.map(|value| (variable.raw(), value)));
         }
         let mut groups = Vec::new();
-        for (group, condition) in expressions.pairs("conditional_groups") {
+        for (group, condition) in options.entries("conditional_groups")? {
             if expressions.default_on_template_error(options.condition_holds(condition, &vars))? {
-                groups.push(sanitize_group_name(&group.raw().to_string(), false));
+                groups.push(sanitize_group_name(&group.raw().to_string(), dashes));
             }
         }
         found.push(FoundHost { names: vec![name], vars, groups, ..FoundHost::default() });

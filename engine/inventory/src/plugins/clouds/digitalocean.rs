@@ -6,7 +6,7 @@
 //! for the API.
 
 use crate::options::Options;
-use crate::plugins::{DiscoveredInventory, FoundHost, Plugin};
+use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, Selectors};
 use language::diagnostic::Result;
 use protocol::value::Value;
 use serde_json::Value as Json;
@@ -18,6 +18,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     former_names: &[],
     file_suffixes: &["do_hosts", "digitalocean", "digital_ocean"],
     unsupported_options: &[],
+    selectors: Selectors::variables(&["DO_", "OAUTH_TOKEN"]),
     group: None,
     query_service,
     hosts,
@@ -44,7 +45,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
 
 /// Turns the fetched droplets that pass `filters` into inventory hosts.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
-    let prefix = options.text(&["var_prefix"])?.unwrap_or_else(|| "do_".into());
+    let prefix = options.text_or("var_prefix", "do_")?;
     let mut found = Vec::new();
     for droplet in answer.as_list().unwrap_or_default() {
         let vars = options.attributes(

@@ -5,23 +5,40 @@
 //! for the options,
 //! <https://cloud.google.com/compute/docs/reference/rest/v1/instances/aggregatedList> for the API.
 
+use crate::formats::constructed::Rules;
 use crate::options::Options;
-use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, at};
+use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, Selectors, at};
+use indexmap::IndexSet;
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
 use services::google::{self, Chosen};
-use services::{Api, encoded};
+use services::{Api, Failure, encoded};
 
 pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "google.cloud.gcp_compute",
     former_names: &[],
     file_suffixes: &["gcp", "gcp_compute"],
     unsupported_options: &[],
+    selectors: Selectors {
+        variables: &["GCP_", "GCE_", "GOOGLE_", "CLOUDSDK_"],
+        files: |options| {
+            let directory =
+                options.environment.get("CLOUDSDK_CONFIG").unwrap_or("~/.config/gcloud");
+            Ok(vec![
+                options.environment.path(directory).join("application_default_credentials.json"),
+            ])
+        },
+    },
     group: None,
     query_service,
     hosts,
 };
+
+/// The error reasons for a project that is skipped: Compute Engine is disabled in it, or a service
+/// perimeter protects it.
+const SKIPPED_PROJECT_REASONS: [&str; 4] =
+    ["accessNotConfigured", "SERVICE_DISABLED", "vpcServiceControls", "SECURITY_POLICY_VIOLATED"];
 
 /// Reads the Google credentials and OAuth scopes from the options and the environment.
 fn read_credentials(options: &Options<'_>) -> Result<Chosen> {
@@ -35,25 +52,43 @@ fn read_credentials(options: &Options<'_>) -> Result<Chosen> {
             given.split(',').map(str::to_owned).collect()
         }
     };
-    Ok(Chosen {
+    let contents = options.value(&["service_account_contents"])?.map(|value| value.revealed());
+    let chosen = Chosen {
         kind: options.text_or_env(&["auth_kind"], &["GCP_AUTH_KIND"])?,
         file: options.text_or_env(
             &["service_account_file"],
             &["GCP_SERVICE_ACCOUNT_FILE", "GCE_CREDENTIALS_FILE_PATH"],
         )?,
-        contents: options
-            .text_or_env(&["service_account_contents"], &["GCP_SERVICE_ACCOUNT_CONTENTS"])?,
+        contents: match contents {
+            Some(key @ Value::Map(_)) => Some(key.to_json().to_string()),
+            _ => options
+                .text_or_env(&["service_account_contents"], &["GCP_SERVICE_ACCOUNT_CONTENTS"])?,
+        },
         email: options.text_or_env(&["service_account_email"], &["GCP_SERVICE_ACCOUNT_EMAIL"])?,
         token: options.text_or_env(&["access_token"], &["GCP_ACCESS_TOKEN"])?,
         scopes,
-    })
+    };
+    for (name, value, kind) in [
+        ("service_account_file", &chosen.file, "serviceaccount"),
+        ("service_account_contents", &chosen.contents, "serviceaccount"),
+        ("service_account_email", &chosen.email, "machineaccount"),
+        ("access_token", &chosen.token, "accesstoken"),
+    ] {
+        if value.is_some() && chosen.kind.as_deref() != Some(kind) {
+            let failure = Failure::new(format!("`{name}` requires `auth_kind: {kind}`"));
+            return Err(options.service_error(failure.hint(
+                "change `auth_kind`, or unset the option and its GCP_… environment variable",
+            )));
+        }
+    }
+    Ok(chosen)
 }
 
 /// Fetches the instances of each configured project and folder, and their disks with
 /// `retrieve_image_info`.
 fn query_service(options: &Options<'_>) -> Result<Value> {
     let chosen = read_credentials(options)?;
-    let failed = |failure: Box<services::Failure>| options.service_error(*failure);
+    let failed = |failure: Box<Failure>| options.service_error(*failure);
     let api = google::api(
         "Google Compute Engine",
         "compute",
@@ -62,12 +97,13 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
         &options.environment,
     );
     let api = api.map_err(failed)?;
-    let mut projects = options.texts("projects")?;
-    for folder in options.texts("folders")? {
-        projects.extend(projects_in_folder(&folder, &chosen, options).map_err(failed)?);
-    }
-    let filters: Vec<String> =
-        options.texts("filters")?.iter().map(|filter| format!("({filter})")).collect();
+    let mut projects: IndexSet<String> = options.texts("projects")?.into_iter().collect();
+    projects
+        .extend(projects_in_folders(options.texts("folders")?, &chosen, options).map_err(failed)?);
+    let projects: Vec<String> = projects.into_iter().collect();
+    let grouped =
+        |filter: String| if filter.starts_with('(') { filter } else { format!("({filter})") };
+    let filters: Vec<String> = options.texts("filters")?.into_iter().map(grouped).collect();
     let query = if filters.is_empty() {
         String::new()
     } else {
@@ -82,23 +118,41 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
                 kind,
             )
         };
+        let instances = match all("instances", &query) {
+            Err(failure)
+                if failure
+                    .code
+                    .as_deref()
+                    .is_some_and(|code| SKIPPED_PROJECT_REASONS.contains(&code)) =>
+            {
+                options.warn(format!(
+                    "the project `{project}` is skipped: {}",
+                    failure.notes.join(" ")
+                ));
+                return Ok(Value::Null);
+            }
+            instances => instances?,
+        };
         let disks = if wants_images { all("disks", "")? } else { Vec::new() };
         let list = |items: Vec<Json>| Value::from_json(&Json::Array(items));
         Ok(Value::map([
             ("project", Value::str(project)),
-            ("instances", list(all("instances", &query)?)),
+            ("instances", list(instances)),
             ("disks", list(disks)),
         ]))
     });
     Ok(Value::list(found.map_err(failed)?))
 }
 
-/// Fetches the IDs of the active projects in a Google Cloud folder.
-fn projects_in_folder(
-    folder: &str,
+/// Fetches the IDs of the active projects in these Google Cloud folders and all folders below them.
+fn projects_in_folders(
+    mut folders: Vec<String>,
     chosen: &Chosen,
     options: &Options<'_>,
 ) -> services::Result<Vec<String>> {
+    if folders.is_empty() {
+        return Ok(Vec::new());
+    }
     // The compute scope does not allow listing projects.
     let chosen = Chosen {
         scopes: vec!["https://www.googleapis.com/auth/cloud-platform.read-only".into()],
@@ -112,17 +166,31 @@ fn projects_in_folder(
         &chosen,
         &options.environment,
     )?;
-    let path =
-        format!("/projects?parent=folders/{}", encoded(folder.trim_start_matches("folders/")));
-    let mut found = Vec::new();
-    api.walk(&path, |page| {
-        let projects = page.get("projects").and_then(Json::as_array).into_iter().flatten();
-        let active =
-            projects.filter(|project| project.get("state").is_none_or(|state| state == "ACTIVE"));
-        found.extend(active.filter_map(|project| project["projectId"].as_str()).map(str::to_owned));
-        Ok(next_page_path(&path, &page))
-    })?;
-    Ok(found)
+    let children = |folder: &str, kind: &str, field: &str| -> services::Result<Vec<String>> {
+        let path =
+            format!("/{kind}?parent=folders/{}", encoded(folder.trim_start_matches("folders/")));
+        let mut found = Vec::new();
+        api.walk(&path, |page| {
+            let items = page.get(kind).and_then(Json::as_array).into_iter().flatten();
+            let active =
+                items.filter(|item| item.get("state").is_none_or(|state| state == "ACTIVE"));
+            found.extend(active.filter_map(|item| item[field].as_str()).map(str::to_owned));
+            Ok(next_page_path(&path, &page))
+        })?;
+        Ok(found)
+    };
+    let mut projects = Vec::new();
+    while !folders.is_empty() {
+        let level = services::side_by_side(&folders, |folder| {
+            Ok((children(folder, "projects", "projectId")?, children(folder, "folders", "name")?))
+        })?;
+        folders.clear();
+        for (own, below) in level {
+            projects.extend(own);
+            folders.extend(below);
+        }
+    }
+    Ok(projects)
 }
 
 /// Fetches all resources of a `kind` from every page and zone of an aggregated list.
@@ -167,6 +235,14 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     if names.is_empty() {
         names = ["public_ip", "private_ip", "name"].map(str::to_owned).to_vec();
     }
+    let is_valid = |kind: &&String| {
+        kind.contains('.')
+            || ["public_ip", "private_ip", "name", "hostname"].contains(&kind.as_str())
+    };
+    if let Some(kind) = names.iter().find(|kind| !is_valid(kind)) {
+        let expected = "lists `public_ip`, `private_ip`, `name`, `hostname` or `labels.NAME`";
+        return Err(options.invalid_option_error("hostnames", expected, &Value::str(kind)));
+    }
     let (prefix, suffix) = (
         options.text(&["vars_prefix"])?.unwrap_or_default(),
         options.text(&["name_suffix"])?.unwrap_or_default(),
@@ -183,6 +259,10 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
             }
             let Some(name) = names.iter().find_map(|kind| host_name(instance, kind, &suffix))
             else {
+                let name = at(instance, "name").unwrap_or_default();
+                options.warn(format!(
+                    "the instance `{name}` is skipped: `hostnames` gives it no name"
+                ));
                 continue;
             };
             let vars = facts
@@ -192,11 +272,13 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
             found.push(FoundHost { names: vec![name], vars, facts, ..FoundHost::default() });
         }
     }
-    Ok(DiscoveredInventory { hosts: found, ..DiscoveredInventory::default() })
+    let raw_group_names = options.flag("use_contrib_script_compatible_sanitization", false)?;
+    let rules = Rules { raw_group_names, ..Rules::default() };
+    Ok(DiscoveredInventory { hosts: found, rules, ..DiscoveredInventory::default() })
 }
 
 /// Returns an instance's host name for one entry of `hostnames`: `public_ip`, `private_ip`, `name`
-/// (with `suffix`) or a dotted path.
+/// (with `suffix`), `hostname` or a dotted path.
 fn host_name(instance: &Value, kind: &str, suffix: &str) -> Option<String> {
     let network_interfaces =
         || instance.get("networkInterfaces").and_then(Value::as_list).unwrap_or_default().iter();
@@ -209,7 +291,8 @@ fn host_name(instance: &Value, kind: &str, suffix: &str) -> Option<String> {
         "private_ip" => {
             network_interfaces().find_map(|network_interface| network_interface.get("networkIP"))
         }
-        "name" => return Some(format!("{}{suffix}", instance.get("name")?)),
+        "hostname" if instance.get("hostname").is_some() => instance.get("hostname"),
+        "name" | "hostname" => return Some(format!("{}{suffix}", instance.get("name")?)),
         other => {
             return at(instance, other)
                 .map(|name| name.to_string())
@@ -271,9 +354,11 @@ fn network_interface(network_interface: &Value) -> Value {
     parts.into()
 }
 
-/// Returns the name of the source image of an instance's first disk, or else the disk's own name.
+/// Returns the name of the source image of an instance's boot disk, or else the disk's own name.
 fn image(instance: &Value, disks: &[Value]) -> Option<String> {
-    let source = instance.get("disks")?.as_list()?.first()?.get("source")?;
+    let attached = instance.get("disks")?.as_list()?;
+    let boot = attached.iter().find(|disk| disk.get("boot").is_some_and(Value::truthy));
+    let source = boot.or(attached.first())?.get("source")?;
     let disk = disks.iter().find(|disk| disk.get("selfLink") == Some(source))?;
     disk.get("sourceImage").or_else(|| disk.get("name")).map(last_path_segment)
 }

@@ -5,7 +5,7 @@
 //! the options, <https://docs.hetzner.cloud> for the API.
 
 use crate::options::Options;
-use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, at};
+use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, Selectors, at};
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
@@ -16,6 +16,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     former_names: &[],
     file_suffixes: &["hcloud"],
     unsupported_options: &[],
+    selectors: Selectors::variables(&["HCLOUD_"]),
     group: None,
     query_service,
     hosts,
@@ -81,12 +82,12 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
         ),
         false => None,
     };
+    if network == Some(Value::Null) {
+        options.warn("no server is attached to the Hetzner Cloud network in `network`".to_owned());
+    }
     let group = options.text(&["group"])?.unwrap_or_else(|| "hcloud".into());
-    let (before, after) = (
-        options.text(&["hostvars_prefix"])?,
-        options.text(&["hostvars_suffix"])?.unwrap_or_default(),
-    );
-    let before = before.unwrap_or_else(|| "hcloud_".into());
+    let (before, after) =
+        (options.text_or("hostvars_prefix", "hcloud_")?, options.text_or("hostvars_suffix", "")?);
     let address = options.text(&["connect_with"])?.unwrap_or_else(|| "public_ipv4".into());
     let mut found = Vec::new();
     for server in list("servers") {
@@ -124,7 +125,9 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
             .collect();
         let name = match options.file.get("hostname") {
             Some(template) if template.as_str().is_some_and(|text| !text.is_empty()) => {
-                options.rendered(template, &vars)?.to_string()
+                let mut variables = vars.clone();
+                variables.extend((*options.reading.extra).clone());
+                options.rendered(template, &variables)?.to_string()
             }
             _ => at(server, "name").unwrap_or_default().to_string(),
         };
@@ -173,9 +176,9 @@ fn variables(server: &Value, own: &[Value], networks: &[Value], private: Option<
         ("private_ipv4", private),
         ("private_networks", Some(Value::list(connected))),
         ("location", location),
-        ("datacenter", at(server, "datacenter.name")),
+        ("datacenter", Some(at(server, "datacenter.name").unwrap_or_default())),
         ("image_id", at(server, "image.id")),
-        ("image_name", at(server, "image.name")),
+        ("image_name", at(server, "image.name").or_else(|| at(server, "image.description"))),
         ("image_os_flavor", at(server, "image.os_flavor")),
         ("labels", at(server, "labels")),
     ];

@@ -6,7 +6,7 @@
 //! API.
 
 use crate::options::Options;
-use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, at};
+use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, Selectors, at};
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
@@ -17,6 +17,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     former_names: &[],
     file_suffixes: &["linode"],
     unsupported_options: &[],
+    selectors: Selectors::variables(&["LINODE_"]),
     group: None,
     query_service,
     hosts,
@@ -43,7 +44,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
     };
     let failed = |failure: Box<Failure>| options.service_error(*failure);
     let mut instances = all("/linode/instances").map_err(failed)?;
-    if options.text(&["ip_style"])?.as_deref() == Some("api") {
+    if options.choice("ip_style", &["plain", "api"])? == "api" {
         let address_details = services::side_by_side(&instances, |one| {
             api.get(&format!("/linode/instances/{}/ips", one["id"]))
         })

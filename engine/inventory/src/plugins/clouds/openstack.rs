@@ -6,21 +6,24 @@
 //! API, <https://docs.openstack.org/openstacksdk/latest/user/resources/compute/v2/server.html> for
 //! the variable names.
 
+mod config;
+
+use crate::formats::constructed::Rules;
 use crate::options::Options;
-use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, at};
-use language::diagnostic::{Diagnostic, Result};
+use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, Selectors, at};
+use language::diagnostic::Result;
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
 use services::openstack::Session;
-use services::{Failure, encoded, page_of};
+use services::{Api, encoded, page_of};
 use std::collections::HashMap;
-use std::path::PathBuf;
 
 pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "openstack.cloud.openstack",
     former_names: &["community.openstack.openstack"],
-    file_suffixes: &["openstack"],
+    file_suffixes: &["openstack", "clouds"],
     unsupported_options: &[],
+    selectors: Selectors { variables: &["OS_"], files: config::all_files },
     group: None,
     query_service,
     hosts,
@@ -51,6 +54,14 @@ const VOLUME: &str = "attachments availability_zone backup_id cluster_name consi
     replication_driver_data=os-volume-replication:driver_data replication_status scheduler_hints=OS-SCH-HNT:scheduler_hints service_uuid \
     shared_targets size snapshot_id source_volume_id=source_volid status updated_at user_id volume_image_metadata volume_type volume_type_id";
 
+/// The `server_filters` that the API evaluates, as `option=parameter` or as a single name.
+const API_FILTERS: &str = "access_ipv4=access_ip_v4 access_ipv6=access_ip_v6 any_tags=tags-any auto_disk_config availability_zone \
+    changes_before=changes-before changes_since=changes-since compute_host=host created_at deleted_only=deleted description flavor \
+    has_config_drive=config_drive hostname id=uuid image ipv4_address=ip ipv6_address=ip6 is_soft_deleted=soft_deleted kernel_id key_name \
+    launch_index launched_at limit locked locked_by marker name node not_any_tags=not-tags-any not_tags=not-tags pinned_availability_zone \
+    power_state progress project_id ramdisk_id reservation_id root_device_name sort_dir sort_key status tags task_state terminated_at \
+    user_id vm_state";
+
 /// The newest supported microversion of the compute API.
 const MAX_MICROVERSION: (u32, u32) = (2, 96);
 
@@ -64,103 +75,65 @@ fn pick_fields(item: &Value, names: &str) -> Map {
     names.split_whitespace().map(pair).collect()
 }
 
-/// Returns the configured clouds by name, from the first `clouds.yaml` found and from the
-/// environment.
-fn clouds(options: &Options<'_>) -> Result<Vec<(String, Json)>> {
-    let environment = &options.environment;
-    let mut places: Vec<PathBuf> =
-        options.texts("clouds_yaml_path")?.iter().map(|path| environment.path(path)).collect();
-    places.extend(environment.get("OS_CLIENT_CONFIG_FILE").map(|path| environment.path(path)));
-    for folder in [".", "~/.config/openstack", "/etc/openstack"] {
-        places.extend(
-            ["clouds.yaml", "clouds.yml", "clouds.json"]
-                .map(|name| environment.path(folder).join(name)),
-        );
-    }
-    places.extend(["/etc/ansible/openstack.yaml", "/etc/ansible/openstack.yml"].map(PathBuf::from));
-    let read = |path: &PathBuf| -> Result<Option<Json>> {
-        let Ok(text) = std::fs::read_to_string(path) else { return Ok(None) };
-        let wrong = |e: serde_yaml::Error| {
-            options.service_error(
-                Failure::new(format!("cannot read {}", path.display())).note(e.to_string()),
-            )
-        };
-        serde_yaml::from_str(&text).map(Some).map_err(wrong)
-    };
-    let mut found = Vec::new();
-    for path in &places {
-        if let Some(mut known) = read(path)? {
-            // Passwords may be kept in a separate file.
-            if let Some(secure) = read(&path.with_file_name("secure.yaml"))? {
-                merge(&mut known, secure);
-            }
-            found.extend(
-                known
-                    .get("clouds")
-                    .and_then(Json::as_object)
-                    .into_iter()
-                    .flatten()
-                    .map(|(name, cloud)| (name.clone(), cloud.clone())),
-            );
-            break;
-        }
-    }
-    if environment.get("OS_AUTH_URL").is_some() {
-        let names = environment.pairs().into_iter().filter_map(|(name, value)| {
-            Some((name.strip_prefix("OS_")?.to_lowercase(), Json::from(value)))
-        });
-        let auth: serde_json::Map<String, Json> = names.collect();
-        let region = environment.get("OS_REGION_NAME");
-        found.push(("envvars".into(), serde_json::json!({"auth": auth, "region_name": region, "cacert": environment.get("OS_CACERT")})));
-    }
-    Ok(found)
+/// Returns the API's query parameter for an entry of `server_filters`, which may be either name.
+fn api_parameter(filter: &str) -> Option<&'static str> {
+    let mut names =
+        API_FILTERS.split_whitespace().map(|word| word.split_once('=').unwrap_or((word, word)));
+    names
+        .find(|(option, parameter)| *option == filter || *parameter == filter)
+        .map(|(_, parameter)| parameter)
 }
 
-/// Merges the JSON `more` into `into`. Objects are merged recursively, and other values are
-/// replaced.
-fn merge(into: &mut Json, more: Json) {
-    match (into, more) {
-        (Json::Object(into), Json::Object(more)) => more
-            .into_iter()
-            .for_each(|(name, value)| merge(into.entry(name).or_insert(Json::Null), value)),
-        (into, more) => *into = more,
+/// Returns true if a value equals `wanted`. A dictionary only needs to contain the wanted entries.
+fn contains(value: &Value, wanted: &Value) -> bool {
+    match wanted.as_map() {
+        Some(entries) => entries.iter().all(|(name, wanted)| {
+            value.get(&name.to_string()).is_some_and(|value| contains(value, wanted))
+        }),
+        None => value == wanted,
     }
 }
 
 /// Fetches the servers in every region of the configured OpenStack clouds. With several regions or
-/// clouds, a failure is recorded in the result instead of returned, unless `fail_on_errors` is set.
+/// clouds, a failure is only a warning, unless `fail_on_errors` is set.
 fn query_service(options: &Options<'_>) -> Result<Value> {
-    let wanted = options.texts("only_clouds")?;
-    let known: Vec<(String, Json)> = clouds(options)?
-        .into_iter()
-        .filter(|(name, _)| wanted.is_empty() || wanted.contains(name))
-        .collect();
-    if known.is_empty() {
-        let failure = Failure::new("no OpenStack cloud is configured");
-        return Err(options.service_error(failure.hint(
-            "describe it in `clouds.yaml`, and name it in `only_clouds`, if there is such a list",
-        )));
-    }
+    let regions = config::selected_regions(options)?;
     let mut query = String::new();
     if options.flag("all_projects", false)? {
         query += "&all_tenants=True";
     }
-    for (name, value) in
-        options.value(&["server_filters"])?.unwrap_or_default().as_map().into_iter().flatten()
-    {
-        query += &format!("&{}={}", encoded(&name.to_string()), encoded(&value.to_string()));
+    for (name, value) in &options.dictionary("server_filters")? {
+        let filter = name.to_string();
+        if let Some(parameter) = api_parameter(&filter) {
+            for value in value.as_list().unwrap_or(std::slice::from_ref(value)) {
+                query += &format!("&{parameter}={}", encoded(&value.to_string()));
+            }
+        } else if !SERVER
+            .split_whitespace()
+            .any(|word| word.split('=').next() == Some(filter.as_str()))
+        {
+            return Err(options.invalid_option_error(
+                "server_filters",
+                "has an unknown filter",
+                name,
+            ));
+        }
     }
     let path = format!("/servers/detail?{}", query.trim_start_matches('&'));
     let expands = options.flag("expand_hostvars", false)?;
-    let places: Vec<(&String, &Json, Option<String>)> = known
-        .iter()
-        .flat_map(|(name, cloud)| regions(cloud).map(move |region| (name, cloud, region)))
-        .collect();
     let strict = options.flag("fail_on_errors", false)?;
-    let found = services::side_by_side(&places, |(name, cloud, region)| {
-        match fetch_region(name, cloud, region.as_deref(), &path, expands, options) {
-            Err(failure) if !strict && places.len() > 1 => {
-                Ok(Value::map([("failure", Value::from(failure.to_string()))]))
+    let found = services::side_by_side(&regions, |region| {
+        match fetch_region(
+            &region.cloud_name,
+            &region.settings,
+            region.name.as_deref(),
+            &path,
+            expands,
+            options,
+        ) {
+            Err(failure) if !strict && regions.len() > 1 => {
+                options.warn(format!("a cloud is skipped: {failure}"));
+                Ok(Value::Null)
             }
             found => found,
         }
@@ -168,19 +141,31 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
     Ok(Value::list(found.map_err(|failure| options.service_error(*failure))?))
 }
 
-/// Returns the regions to query for a cloud: its `region_name`, else its `regions`, else a single
-/// `None`.
-fn regions(cloud: &Json) -> impl Iterator<Item = Option<String>> {
-    let name = |one: &Json| {
-        one.as_str()
-            .or_else(|| one.get("name")?.as_str())
-            .filter(|name| !name.is_empty())
-            .map(str::to_owned)
+/// Returns the newest microversion of the compute API that both sides support.
+fn microversion(nova: &Api<'_>) -> services::Result<Option<(u32, u32)>> {
+    // The version document is at `…/v2.1/`, even if the catalogue appends a project ID.
+    let is_version = |url: &str| {
+        url.rsplit('/').next().is_some_and(|last| last == "v2" || last.starts_with("v2."))
     };
-    let listed: Vec<Option<String>> =
-        cloud.get("regions").and_then(Json::as_array).into_iter().flatten().map(name).collect();
-    let own = cloud.get("region_name").and_then(name);
-    if listed.is_empty() || own.is_some() { vec![own].into_iter() } else { listed.into_iter() }
+    let root = nova.root.trim_end_matches('/');
+    let root = root
+        .rsplit_once('/')
+        .map(|(above, _)| above)
+        .filter(|above| is_version(above))
+        .unwrap_or(root);
+    let api = Api {
+        root: root.to_owned(),
+        headers: nova.headers.clone(),
+        ca_path: nova.ca_path.clone(),
+        client_certificate: nova.client_certificate.clone(),
+        ..*nova
+    };
+    let version =
+        api.get("/")?.pointer("/version/version").and_then(Json::as_str).and_then(|text| {
+            let (major, minor) = text.split_once('.')?;
+            Some((major.parse::<u32>().ok()?, minor.parse::<u32>().ok()?))
+        });
+    Ok(version.map(|version| version.min(MAX_MICROVERSION)))
 }
 
 /// Logs in to one region of a cloud and fetches its servers from `path` and, with `expands`, its
@@ -196,13 +181,13 @@ fn fetch_region(
     let session = Session::open(name, cloud, region, &options.environment)?;
     let mut nova = session.service("OpenStack's compute service", &["compute"])?;
     // The server fields in the response depend on the requested microversion.
-    let about = nova.get("/").unwrap_or_default();
-    let version = about.pointer("/version/version").and_then(Json::as_str).and_then(|text| {
-        let (major, minor) = text.split_once('.')?;
-        Some((major.parse::<u32>().ok()?, minor.parse::<u32>().ok()?))
-    });
-    if let Some((major, minor)) = version.map(|version| version.min(MAX_MICROVERSION)) {
-        nova.headers.push(("OpenStack-API-Version".into(), format!("compute {major}.{minor}")));
+    match microversion(&nova) {
+        Ok(Some((major, minor))) => {
+            nova.headers.push(("OpenStack-API-Version".into(), format!("compute {major}.{minor}")))
+        }
+        Ok(None) => {}
+        Err(failure) => options
+            .warn(format!("servers in `{name}` lack tags and flavour names: {}", failure.summary)),
     }
     let next = |links: &str, page: &Json| {
         let link = page.get(links)?.as_array()?.iter().find(|link| link["rel"] == "next")?;
@@ -280,8 +265,8 @@ fn openstack_variable(server: &Value, cloud: &Value, expands: bool) -> Map {
     known
 }
 
-/// Returns a server's floating IP address, or else its fixed one. `private` reverses the
-/// preference, and `only_four` excludes IPv6.
+/// Returns a server's floating IP address, or else its fixed one. `private` excludes
+/// floating addresses, and `only_four` excludes IPv6.
 fn address(server: &Value, private: bool, only_four: bool) -> Option<Value> {
     let all = server
         .get("addresses")
@@ -298,12 +283,12 @@ fn address(server: &Value, private: bool, only_four: bool) -> Option<Value> {
             .iter()
             .find(|one| one.get("OS-EXT-IPS:type").is_some_and(|it| it.as_str() == Some(kind)))
     };
-    let found = if private {
-        of("fixed").or_else(|| of("floating"))
-    } else {
-        of("floating").or_else(|| of("fixed"))
-    };
-    found.or_else(|| usable.first()).and_then(|one| one.get("addr")).cloned()
+    let found = of("floating").filter(|_| !private).or_else(|| of("fixed"));
+    // Some clouds do not report the type.
+    found
+        .or_else(|| usable.iter().find(|one| one.get("OS-EXT-IPS:type").is_none()))
+        .and_then(|one| one.get("addr"))
+        .cloned()
 }
 
 /// Returns a server's legacy groups: by cloud, region, zone, metadata, ID, flavour and image.
@@ -359,19 +344,16 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
             ));
         }
     };
-    let mut findings = DiscoveredInventory::default();
+    let rules = Rules { strict_compose: true, ..Rules::default() };
+    let mut findings = DiscoveredInventory { rules, ..DiscoveredInventory::default() };
+    let mut filters = options.dictionary("server_filters")?;
+    filters.retain(|name, _| api_parameter(&name.to_string()).is_none());
+    let filters = Value::from(filters);
     let mut servers = Vec::new();
     for cloud in answer.as_list().unwrap_or_default() {
-        if let Some(failure) = cloud.get("failure") {
-            findings.warnings.push(
-                Diagnostic::input(format!("a cloud is skipped: {failure}"))
-                    .at(options.file.place()),
-            );
-        }
         for server in cloud.get("servers").and_then(Value::as_list).unwrap_or_default() {
-            let address = address(server, private, only_four);
-            if all || address.is_some() {
-                servers.push((cloud, server, address));
+            if contains(&Value::from(pick_fields(server, SERVER)), &filters) {
+                servers.push((cloud, server, address(server, private, only_four)));
             }
         }
     }
@@ -379,6 +361,9 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let mut count: HashMap<String, usize> = HashMap::new();
     servers.iter().for_each(|(_, server, _)| *count.entry(name(server)).or_default() += 1);
     for (cloud, server, address) in servers {
+        if !all && !server.get("addresses").is_some_and(Value::truthy) {
+            continue;
+        }
         let known = openstack_variable(server, cloud, expands);
         let own = name(server);
         let id = server.get("id").map(ToString::to_string).unwrap_or_default();

@@ -4,7 +4,7 @@
 //! for the options, <https://www.vultr.com/api/#operation/list-instances> for the API.
 
 use crate::options::Options;
-use crate::plugins::{DiscoveredInventory, FoundHost, Plugin};
+use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, Selectors};
 use language::diagnostic::Result;
 use protocol::value::Value;
 use serde_json::Value as Json;
@@ -16,6 +16,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     former_names: &["ngine_io.vultr.vultr"],
     file_suffixes: &["vultr", "vultr_hosts", "vultr_instances"],
     unsupported_options: &[],
+    selectors: Selectors::variables(&["VULTR_"]),
     group: None,
     query_service,
     hosts,
@@ -67,7 +68,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
 
 /// Turns the fetched instances that pass `filters` into inventory hosts.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
-    let prefix = options.text(&["variable_prefix"])?.unwrap_or_else(|| "vultr_".into());
+    let prefix = options.text_or("variable_prefix", "vultr_")?;
     let mut found = Vec::new();
     for instance in answer.as_list().unwrap_or_default() {
         let vars = options.attributes(instance, &ATTRIBUTES, &prefix)?;

@@ -5,10 +5,9 @@
 //! for the options, <https://docs.docker.com/reference/api/engine/> for the API.
 
 use crate::options::Options;
-use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, controller_module_host};
+use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, Selectors, controller_module_host};
 use host::clients::docker::Engine;
 use language::diagnostic::{Diagnostic, Result};
-use language::yaml::Node;
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
 use services::Failure;
@@ -19,6 +18,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     former_names: &[],
     file_suffixes: &["docker"],
     unsupported_options: &[],
+    selectors: Selectors::variables(&["DOCKER_"]),
     group: None,
     query_service,
     hosts,
@@ -47,28 +47,23 @@ impl Connection {
                     .or_else(|| options.environment.get(variable).map(str::to_owned)),
             )
         };
-        let flag = |name: &str, variable: &str| {
-            options.flag(
-                name,
-                options
-                    .environment
-                    .get(variable)
-                    .is_some_and(|value| !matches!(value, "0" | "false" | "no")),
-            )
-        };
         let in_cert_dir = |file: &str| {
             options.environment.get("DOCKER_CERT_PATH").map(|folder| format!("{folder}/{file}"))
         };
-        let number = |text: Option<String>| text.and_then(|text| text.parse().ok());
+        let default_timeout =
+            options.environment.get("DOCKER_TIMEOUT").and_then(|text| text.parse().ok());
         Ok(Connection {
             address: text(&["docker_host", "docker_url"], "DOCKER_HOST")?
                 .unwrap_or_else(|| "unix:///var/run/docker.sock".into()),
             version: text(&["api_version", "docker_api_version"], "DOCKER_API_VERSION")?
                 .unwrap_or_else(|| "auto".into()),
-            timeout: number(text(&["timeout"], "DOCKER_TIMEOUT")?).unwrap_or(60),
-            tls: flag("tls", "DOCKER_TLS")?,
-            validate_certs: flag("validate_certs", "DOCKER_TLS_VERIFY")?
-                || options.flag("tls_verify", false)?,
+            timeout: options.number("timeout", default_timeout.unwrap_or(60))?,
+            tls: options.flag_or_env(&["tls"], "DOCKER_TLS", false)?,
+            validate_certs: options.flag_or_env(
+                &["validate_certs", "tls_verify"],
+                "DOCKER_TLS_VERIFY",
+                false,
+            )?,
             tls_hostname: text(&["tls_hostname"], "DOCKER_TLS_HOSTNAME")?,
             ca_path: options
                 .text(&["ca_path", "ca_cert", "tls_ca_cert", "cacert_path"])?
@@ -283,7 +278,11 @@ fn connection_variables(
 /// Returns true if the first matching entry of `filters` includes the container, or if no entry
 /// matches.
 fn is_wanted(known: &Map, options: &Options<'_>) -> Result<bool> {
-    for filter in options.file.get("filters").and_then(Node::as_list).unwrap_or_default() {
+    for filter in options.items("filters")? {
+        if filter.get("include").is_some() == filter.get("exclude").is_some() {
+            let expected = "needs either `include` or `exclude` in each entry";
+            return Err(options.invalid_option_error("filters", expected, &filter.raw()));
+        }
         for (name, wanted) in [("include", true), ("exclude", false)] {
             if let Some(condition) = filter.get(name)
                 && options.condition_holds(condition, known)?

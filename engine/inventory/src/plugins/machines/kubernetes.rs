@@ -6,7 +6,7 @@
 
 use crate::options::Options;
 use crate::plugins::{
-    DiscoveredInventory, FoundGroup, FoundHost, Plugin, at, controller_module_host,
+    DiscoveredInventory, FoundGroup, FoundHost, Plugin, Selectors, at, controller_module_host,
 };
 use language::diagnostic::Result;
 use protocol::outcome::ModuleError;
@@ -18,24 +18,19 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     former_names: &["community.kubernetes.k8s"],
     file_suffixes: &["k8s"],
     unsupported_options: &[],
+    selectors: Selectors {
+        variables: &["K8S_AUTH_", "KUBECONFIG", "KUBERNETES_"],
+        files: |options| {
+            let connections = options.list("connections")?;
+            let named =
+                connections.iter().filter_map(|connection| connection.get("kubeconfig")?.as_str());
+            Ok(named.chain(["~/.kube/config"]).map(|path| options.environment.path(path)).collect())
+        },
+    },
     group: None,
     query_service,
     hosts,
 };
-
-/// The connection options, which are passed to the `k8s_info` module under the same names.
-const CONNECTION: [&str; 10] = [
-    "kubeconfig",
-    "context",
-    "host",
-    "api_key",
-    "username",
-    "password",
-    "client_cert",
-    "client_key",
-    "ca_cert",
-    "validate_certs",
-];
 
 /// Fetches all objects of a kind, using the `k8s_info` module.
 fn fetch_objects(
@@ -67,19 +62,24 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
         let Some(parts) = given.as_map() else {
             return Err(options.invalid_option_error("connections", "lists dictionaries", given));
         };
+        // `k8s_info` takes the other options under the same names, and rejects unknown ones.
         let connection: Map = parts
             .iter()
-            .filter(|(name, _)| CONNECTION.iter().any(|own| name.as_str() == Some(own)))
+            .filter(|(name, _)| !matches!(name.as_str(), Some("name" | "namespaces")))
             .map(|(name, value)| (name.clone(), value.clone()))
             .collect();
         let failed = |failure: Box<Failure>| options.service_error(*failure);
-        let named = parts
-            .get("namespaces")
-            .and_then(Value::as_list)
-            .unwrap_or_default()
-            .iter()
-            .map(ToString::to_string)
-            .collect::<Vec<_>>();
+        let named: Vec<String> = match parts.get("namespaces").filter(|names| names.truthy()) {
+            None => Vec::new(),
+            Some(Value::List(names)) => names.iter().map(ToString::to_string).collect(),
+            Some(other) => {
+                return Err(options.invalid_option_error(
+                    "connections",
+                    "needs a list in `namespaces`",
+                    other,
+                ));
+            }
+        };
         let namespaces = match named.is_empty() {
             true => fetch_objects(&connection, "Namespace", None)
                 .map_err(failed)?
@@ -100,7 +100,10 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
                 ("items", Value::list(fetch_objects(&connection, kind, Some(name))?)),
             ]))
         });
-        let host = parts.get("host").map(ToString::to_string).unwrap_or_else(|| "cluster".into());
+        let host = parts.get("host").map_or_else(
+            || options.environment.get("K8S_AUTH_HOST").unwrap_or("cluster").to_owned(),
+            ToString::to_string,
+        );
         // For example, `https://10.0.0.1:6443` becomes `10-0-0-1_6443`.
         let default = host
             .split("://")
@@ -206,6 +209,16 @@ fn service_variables(service: &Value) -> Map {
         ],
     );
     vars.insert(Value::str("object_type"), Value::str("service"));
+    for (name, field_path) in [
+        ("external_traffic_policy", "spec.externalTrafficPolicy"),
+        ("external_ips", "spec.externalIPs"),
+        ("external_name", "spec.externalName"),
+        ("health_check_node_port", "spec.healthCheckNodePort"),
+        ("load_balancer_ip", "spec.loadBalancerIP"),
+        ("load_balancer", "status.loadBalancer.ingress"),
+    ] {
+        vars.extend(at(service, field_path).map(|value| (Value::str(name), value)));
+    }
     vars
 }
 

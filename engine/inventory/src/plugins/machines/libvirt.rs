@@ -5,7 +5,7 @@
 //! for the options, <https://www.libvirt.org/manpages/virsh.html> for `virsh`.
 
 use crate::options::Options;
-use crate::plugins::{DiscoveredInventory, FoundHost, Plugin};
+use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, Selectors};
 use host::formats::python_regex::{Flags, Pattern};
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
@@ -18,6 +18,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     former_names: &[],
     file_suffixes: &[],
     unsupported_options: &[],
+    selectors: Selectors::variables(&["LIBVIRT_"]),
     group: None,
     query_service,
     hosts,
@@ -36,10 +37,23 @@ const STATES: [(&str, &str); 8] = [
     ("pmsuspended", "pmsuspended"),
 ];
 
+fn uri(options: &Options<'_>) -> Result<String> {
+    options.required_text("libvirt", &["uri"], &["LIBVIRT_DEFAULT_URI"])
+}
+
+/// Returns the connection plugin for the hypervisor in a domain's XML, if there is one.
+fn connection_plugin(xml: &str) -> Option<&'static str> {
+    match xml.split_once("<domain type='")?.1.split('\'').next()? {
+        "kvm" | "qemu" | "hvf" => Some("community.libvirt.libvirt_qemu"),
+        "lxc" => Some("community.libvirt.libvirt_lxc"),
+        _ => None,
+    }
+}
+
 /// Runs `virsh` and returns each domain's ID, info, XML, interface addresses and guest info as raw
 /// text.
 fn query_service(options: &Options<'_>) -> Result<Value> {
-    let uri = options.required_text("libvirt", &["uri"], &["LIBVIRT_DEFAULT_URI"])?;
+    let uri = uri(options)?;
     let said = |words: &[&str]| -> services::Result<String> {
         let failed = |why: String| {
             Box::new(
@@ -67,7 +81,9 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
         let (info, xml) = (said(&["dominfo", id])?, said(&["dumpxml", id])?);
         // A stopped domain has no addresses, and not every domain type provides guest info.
         let (interfaces, system) = (
-            said(&["domifaddr", "--full", id]).unwrap_or_default(),
+            said(&["domifaddr", "--full", "--source", "agent", id])
+                .or_else(|_| said(&["domifaddr", "--full", id]))
+                .unwrap_or_default(),
             said(&["guestinfo", id]).unwrap_or_default(),
         );
         let parts = [
@@ -99,6 +115,7 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let wanted = Pattern::new(&filter, Flags::default()).map_err(|_| {
         options.invalid_option_error("filter", "must be a regular expression", &Value::str(&filter))
     })?;
+    let uri = uri(options)?;
     let grouped = options.flag("alternate_id_groups", true)?;
     let machines = answer.as_list().unwrap_or_default();
     let text = |of: &Value, name: &str| of.get(name).map(ToString::to_string).unwrap_or_default();
@@ -112,12 +129,12 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
         let (called, other) = if is_number { (id, own) } else { (own, id) };
         if wanted.found(&called) {
             let groups = if grouped { vec![other] } else { Vec::new() };
-            found.push(FoundHost {
-                names: vec![called],
-                vars: variables(machine),
-                groups,
-                ..FoundHost::default()
-            });
+            let mut vars = variables(machine);
+            if let Some(plugin) = connection_plugin(&text(machine, "xml")) {
+                vars.insert(Value::str("ansible_connection"), Value::str(plugin));
+                vars.insert(Value::str("ansible_libvirt_uri"), Value::str(&uri));
+            }
+            found.push(FoundHost { names: vec![called], vars, groups, ..FoundHost::default() });
         }
     }
     Ok(DiscoveredInventory { hosts: found, ..DiscoveredInventory::default() })

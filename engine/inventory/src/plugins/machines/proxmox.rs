@@ -4,8 +4,9 @@
 //! <https://docs.ansible.com/ansible/latest/collections/community/proxmox/proxmox_inventory.html>
 //! for the options, <https://pve.proxmox.com/pve-docs/api-viewer/> for the API.
 
+use crate::formats::constructed::Rules;
 use crate::options::Options;
-use crate::plugins::{DiscoveredInventory, FoundGroup, FoundHost, Plugin, at};
+use crate::plugins::{DiscoveredInventory, FoundGroup, FoundHost, Plugin, Selectors, at};
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
@@ -16,6 +17,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     former_names: &["community.general.proxmox"],
     file_suffixes: &["proxmox"],
     unsupported_options: &[],
+    selectors: Selectors::variables(&["PROXMOX_"]),
     group: None,
     query_service,
     hosts,
@@ -24,8 +26,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
 /// Guest types.
 const KINDS: [&str; 2] = ["lxc", "qemu"];
 
-/// Returns a client for the Proxmox API, authenticated by API token or else by logging in with the
-/// password.
+/// Returns a client for the Proxmox API, authenticated by password or API token.
 fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
     let root = options
         .text_or_env(&["url"], &["PROXMOX_URL"])?
@@ -38,8 +39,11 @@ fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
         Api { validate_certs, settled: &[500], ..Api::new("Proxmox", root, &options.environment) };
     let user = options.required_text("Proxmox", &["user"], &["PROXMOX_USER"])?;
     let token = options.text_or_env(&["token_id"], &["PROXMOX_TOKEN_ID"])?;
-    if let Some((id, secret)) =
-        token.zip(options.text_or_env(&["token_secret"], &["PROXMOX_TOKEN_SECRET"])?)
+    // A password takes precedence over a token.
+    let has_password = options.text_or_env(&["password"], &["PROXMOX_PASSWORD"])?.is_some();
+    if !has_password
+        && let Some((id, secret)) =
+            token.zip(options.text_or_env(&["token_secret"], &["PROXMOX_TOKEN_SECRET"])?)
     {
         api.headers.push(("Authorization".into(), format!("PVEAPIToken={user}!{id}={secret}")));
         return Ok(api);
@@ -66,6 +70,11 @@ fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
 /// Fetches the cluster's nodes, guests and pools and, depending on the options, the nodes' networks
 /// and the guests' facts.
 fn query_service(options: &Options<'_>) -> Result<Value> {
+    if options.flag("qemu_extended_statuses", false)? && !options.flag("want_facts", false)? {
+        return Err(
+            options.service_error(Failure::new("`qemu_extended_statuses` requires `want_facts`"))
+        );
+    }
     let api = api(options)?;
     let get = |path: &str| {
         api.get(path).map(|answer| answer.get("data").map(Value::from_json).unwrap_or_default())
@@ -105,14 +114,14 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
         if !first {
             let mut wanted = Vec::new();
             for guest in guests {
-                if options.all_conditions_hold("filters", &facts(&guest, options)?)? {
+                if options.no_condition_is_false("filters", &facts(&guest, options)?)? {
                     wanted.push(guest);
                 }
             }
             guests = wanted;
         }
-        guests =
-            services::side_by_side(&guests, |guest| Ok(with_facts(guest, &get))).map_err(failed)?;
+        guests = services::side_by_side(&guests, |guest| Ok(with_facts(guest, &get, options)))
+            .map_err(failed)?;
     }
     let pools = items(&get("/pools").map_err(failed)?);
     let pools = services::side_by_side(&pools, |pool| {
@@ -133,13 +142,27 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
 
 /// Returns a guest with its configuration, snapshots, status and interfaces added. A failed
 /// request, for example because the guest has no agent, yields null.
-fn with_facts(guest: &Value, get: &dyn Fn(&str) -> services::Result<Value>) -> Value {
+fn with_facts(
+    guest: &Value,
+    get: &dyn Fn(&str) -> services::Result<Value>,
+    options: &Options<'_>,
+) -> Value {
     let mut known = guest.as_map().cloned().unwrap_or_default();
     let word =
         |field_path: &str| at(guest, field_path).map(|value| value.to_string()).unwrap_or_default();
     let root = format!("/nodes/{}/{}/{}", word("node"), word("kind"), word("guest.vmid"));
     let mut add = |name: &'static str, path: &str| {
-        let response = get(&format!("{root}/{path}")).unwrap_or_default();
+        let response = get(&format!("{root}/{path}")).unwrap_or_else(|failure| {
+            // Many guests have no agent, and older releases cannot list a container's interfaces.
+            if !path.ends_with("interfaces") {
+                options.warn(format!(
+                    "the facts of `{}` are incomplete: {}",
+                    word("guest.name"),
+                    failure.summary
+                ));
+            }
+            Value::Null
+        });
         known.insert(Value::str(name), response.clone());
         response
     };
@@ -163,6 +186,14 @@ fn with_facts(guest: &Value, get: &dyn Fn(&str) -> services::Result<Value>) -> V
 /// Parses a configuration value such as `virtio=BC:24…,bridge=vmbr0` into a dictionary. A disk's
 /// unnamed part becomes `disk_image`. Other values are returned unchanged.
 fn parse_config_value(name: &str, value: &Value) -> Value {
+    // A container's raw settings are a list of pairs.
+    if let ("lxc", Some(pairs)) = (name, value.as_list()) {
+        let setting = |pair: &Value| {
+            let [key, value] = pair.as_list()? else { return None };
+            Some((key.to_string().trim_start_matches("lxc.").to_owned(), value.clone()))
+        };
+        return Value::map(pairs.iter().filter_map(setting));
+    }
     let Some(text) = value
         .as_str()
         .filter(|text| text.contains('=') && !matches!(name, "description" | "sshkeys"))
@@ -185,12 +216,10 @@ fn parse_config_value(name: &str, value: &Value) -> Value {
 
 /// Returns a guest's host variables.
 fn facts(guest: &Value, options: &Options<'_>) -> Result<Map> {
-    let prefix = options.text(&["facts_prefix"])?.unwrap_or_else(|| "proxmox_".into());
+    let prefix = options.text_or("facts_prefix", "proxmox_")?;
     let mut facts = Map::default();
     let mut add = |name: &str, value: Option<Value>| {
-        let value = value.map(|value| {
-            (Value::from(format!("{prefix}{}", name.replace('-', "_").to_lowercase())), value)
-        });
+        let value = value.map(|value| (Value::from(prefixed_name(&prefix, name)), value));
         facts.extend(value);
     };
     let list = |field_path: &str| {
@@ -240,9 +269,9 @@ fn is_template(guest: &Value) -> bool {
     at(guest, "guest.template").is_some_and(|flag| flag.truthy())
 }
 
-/// Sanitises a group name as Ansible's plugin does: `My Pool-1` becomes `mypool_1`.
-fn sanitize_group_name(name: &str) -> String {
-    name.to_lowercase()
+/// Builds a group or variable name as Ansible's plugin does: `My Pool-1` becomes `mypool_1`.
+fn prefixed_name(prefix: &str, name: &str) -> String {
+    format!("{prefix}{}", name.to_lowercase())
         .replace(' ', "")
         .chars()
         .map(|c| if c.is_ascii_alphanumeric() { c } else { '_' })
@@ -252,8 +281,8 @@ fn sanitize_group_name(name: &str) -> String {
 /// Turns the fetched nodes and guests into inventory hosts, grouped by kind, node, status and pool.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let list = |name: &str| answer.get(name).and_then(Value::as_list).unwrap_or_default();
-    let prefix = options.text(&["group_prefix"])?.unwrap_or_else(|| "proxmox_".into());
-    let named = |name: &str| sanitize_group_name(&format!("{prefix}{name}"));
+    let prefix = options.text_or("group_prefix", "proxmox_")?;
+    let named = |name: &str| prefixed_name(&prefix, name);
     let text = |of: &Value, field_path: &str| {
         at(of, field_path).map(|value| value.to_string()).unwrap_or_default()
     };
@@ -267,6 +296,7 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
         ["all_prelaunch", "all_paused"].iter().filter(|_| has_more).map(|name| named(name)),
     );
     let mut found: Vec<FoundHost> = Vec::new();
+    let mut rules = Rules::default();
     let excluded = options.flag("exclude_nodes", false)?;
     for node in list("nodes") {
         let name = text(node, "node");
@@ -279,10 +309,20 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
                 .and_then(|all| all.get(&name))
                 .and_then(Value::as_list)
                 .unwrap_or_default();
-            let active = interfaces
+            // The API lists interfaces in no fixed order. The one with the gateway is reachable.
+            let address = interfaces
                 .iter()
-                .filter(|interface| interface.get("active").is_some_and(Value::truthy));
-            let address = active.filter_map(|interface| interface.get("address")).next().cloned();
+                .filter(|interface| {
+                    interface.get("active").is_some_and(Value::truthy)
+                        && interface.get("address").is_some()
+                })
+                .min_by_key(|interface| {
+                    (interface.get("gateway").is_none(), text(interface, "iface"))
+                })
+                .and_then(|interface| interface.get("address"))
+                .cloned();
+            // The file's groups are meant for guests, and must not catch the hypervisors.
+            rules.compose_only.insert(name.clone());
             let vars =
                 address.map(|address| (Value::str("ansible_host"), address)).into_iter().collect();
             found.push(FoundHost {
@@ -295,7 +335,7 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     }
     for guest in list("guests") {
         let vars = facts(guest, options)?;
-        if !is_filtered && !options.all_conditions_hold("filters", &vars)? {
+        if !is_filtered && !options.no_condition_is_false("filters", &vars)? {
             continue;
         }
         let kind = text(guest, "kind");
@@ -332,5 +372,5 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
         .into_iter()
         .map(|name| FoundGroup { name, children: Vec::new(), vars: Map::default() })
         .collect();
-    Ok(DiscoveredInventory { hosts: found, groups, ..DiscoveredInventory::default() })
+    Ok(DiscoveredInventory { hosts: found, groups, rules, ..DiscoveredInventory::default() })
 }

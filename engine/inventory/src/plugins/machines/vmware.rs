@@ -9,7 +9,9 @@ mod objects;
 
 use crate::formats::constructed::sanitize_group_name;
 use crate::options::Options;
-use crate::plugins::{DiscoveredInventory, FoundGroup, FoundHost, Plugin, at};
+use crate::plugins::{
+    DiscoveredInventory, FoundGroup, FoundHost, Plugin, Selectors, Unsupported, at,
+};
 use language::diagnostic::{Diagnostic, Result};
 use language::yaml::Node;
 use objects::query_service;
@@ -20,7 +22,11 @@ pub(in crate::plugins) const MACHINES: Plugin = Plugin {
     name: "vmware.vmware.vms",
     former_names: &[],
     file_suffixes: &["vms"],
-    unsupported_options: &["proxy_host"],
+    unsupported_options: &[
+        Unsupported::Enabled("proxy_host"),
+        Unsupported::Variable("VMWARE_PROXY_HOST"),
+    ],
+    selectors: Selectors::variables(&["VMWARE_"]),
     group: None,
     query_service: |options| query_service(options, &PluginProfile::MACHINES),
     hosts: |answer, options| hosts(answer, options, &PluginProfile::MACHINES),
@@ -30,7 +36,11 @@ pub(in crate::plugins) const HOSTS: Plugin = Plugin {
     name: "vmware.vmware.esxi_hosts",
     former_names: &[],
     file_suffixes: &["esxi_hosts"],
-    unsupported_options: &["proxy_host"],
+    unsupported_options: &[
+        Unsupported::Enabled("proxy_host"),
+        Unsupported::Variable("VMWARE_PROXY_HOST"),
+    ],
+    selectors: Selectors::variables(&["VMWARE_"]),
     group: None,
     query_service: |options| query_service(options, &PluginProfile::HOSTS),
     hosts: |answer, options| hosts(answer, options, &PluginProfile::HOSTS),
@@ -41,7 +51,14 @@ pub(in crate::plugins) const EARLIER: Plugin = Plugin {
     name: "community.vmware.vmware_vm_inventory",
     former_names: &[],
     file_suffixes: &["vmware", "vmware_vm_inventory"],
-    unsupported_options: &["proxy_host", "with_path", "resources", "subproperties"],
+    unsupported_options: &[
+        Unsupported::Enabled("proxy_host"),
+        Unsupported::Enabled("with_path"),
+        Unsupported::Enabled("resources"),
+        Unsupported::Enabled("subproperties"),
+        Unsupported::Variable("VMWARE_PROXY_HOST"),
+    ],
+    selectors: Selectors::variables(&["VMWARE_"]),
     group: None,
     query_service: |options| query_service(options, &PluginProfile::EARLIER),
     hosts: |answer, options| hosts(answer, options, &PluginProfile::EARLIER),
@@ -115,12 +132,9 @@ impl PluginProfile {
 
     /// Returns the vSphere property paths to request. An empty list means all properties.
     fn properties(&self, options: &Options<'_>) -> Result<Vec<String>> {
-        let mut paths = options.texts("properties")?;
+        let mut paths = options.texts_or("properties", self.defaults)?;
         if paths.iter().any(|path| path == "all") {
             return Ok(Vec::new());
-        }
-        if paths.is_empty() {
-            paths = self.defaults.iter().map(|path| (*path).to_owned()).collect();
         }
         for path in self.always {
             paths.push((*path).to_owned());
@@ -272,6 +286,7 @@ fn tags(of: &Value, wanted: &PluginProfile) -> Vec<(&'static str, Value)> {
     match wanted.is_earlier {
         true => vec![
             ("tags", Value::list(tags.iter().map(|tag| part(tag, 1)))),
+            ("categories", Value::list(tags.iter().map(|tag| part(tag, 2)))),
             ("tag_category", categories),
         ],
         false => {
@@ -304,7 +319,12 @@ fn variables(facts: &Map, options: &Options<'_>, wanted: &PluginProfile) -> Resu
     };
     let mut variables = if nested { facts.clone() } else { Map::default() };
     // The older plugin provides both the nested and the flattened form.
-    if !nested || wanted.is_earlier && options.flag("enable_backward_compatibility", true)? {
+    let is_flattened = if wanted.is_earlier {
+        options.flag("enable_backward_compatibility", true)?
+    } else {
+        !nested
+    };
+    if is_flattened {
         flatten_into(
             &facts,
             "",
@@ -358,7 +378,7 @@ fn hosts(
 ) -> Result<DiscoveredInventory> {
     let mut findings = DiscoveredInventory::default();
     let (strict, mut names) = (options.flag("strict", false)?, HashSet::new());
-    let is_grouped = options.file.get("keyed_groups").is_some();
+    let is_grouped = options.node("keyed_groups").is_some();
     let by_paths = !wanted.is_earlier && options.flag("group_by_paths", false)?;
     let prefix = options
         .text(&["group_by_paths_prefix"])?
@@ -375,7 +395,7 @@ fn hosts(
                     .map(|value| (Value::str(name), value.clone())),
             );
         }
-        if is_excluded(&facts, options, wanted)? {
+        if is_disconnected(&facts, wanted) || is_excluded(&facts, options, wanted)? {
             continue;
         }
         let Some(name) = host_name(&facts, options, wanted)? else { continue };
@@ -435,11 +455,24 @@ fn hosts(
     Ok(findings)
 }
 
+/// Returns true for an object that the plugin skips because vCenter cannot reach it.
+fn is_disconnected(facts: &Map, wanted: &PluginProfile) -> bool {
+    let (field_path, states): (&str, &[&str]) = if wanted.is_host() {
+        ("summary.runtime.connectionState", &["disconnected", "notResponding"])
+    } else if wanted.is_earlier {
+        ("runtime.connectionState", &["disconnected", "inaccessible", "orphaned"])
+    } else {
+        return false;
+    };
+    at(&Value::from(facts.clone()), field_path)
+        .is_some_and(|state| states.contains(&state.to_string().as_str()))
+}
+
 /// Returns true if the file's filters exclude a host. In the older plugin, filters select the hosts
 /// to keep instead.
 fn is_excluded(facts: &Map, options: &Options<'_>, wanted: &PluginProfile) -> Result<bool> {
     if wanted.is_earlier {
-        return Ok(!options.all_conditions_hold("filters", facts)?);
+        return Ok(!options.no_condition_is_false("filters", facts)?);
     }
     for condition in
         options.conditions("filter_expressions").iter().chain(options.conditions("filters"))

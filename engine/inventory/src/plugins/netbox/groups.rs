@@ -13,19 +13,38 @@ pub(super) struct Grouping {
     raw: bool,
 }
 
+/// The supported entries of `group_by`.
+const GROUPINGS: &str = "cluster cluster_group cluster_type device_roles device_type device_types facility is_virtual \
+    location manufacturer manufacturers platform platforms rack rack_role racks region role services site site_group \
+    sites status tag tags tenant tenants time_zone";
+
 /// The kinds of places, outermost first. A machine is a direct member of only the innermost group.
 const LOCATION_KINDS: [&[&str]; 4] =
     [&["region"], &["site_group"], &["sites", "site"], &["location"]];
 
 impl Grouping {
     pub(super) fn new(options: &Options<'_>) -> Result<Grouping> {
-        let by = options.texts("group_by")?;
+        let mut by = options.texts("group_by")?;
         if by.iter().any(|name| name == "utc_offset") {
             return Err(options.invalid_option_error(
                 "group_by",
                 "does not support time zone offsets; `time_zone` groups by their names",
                 &Value::str("utc_offset"),
             ));
+        }
+        if let Some(name) =
+            by.iter().find(|name| !GROUPINGS.split_whitespace().any(|known| known == name.as_str()))
+        {
+            return Err(options.invalid_option_error(
+                "group_by",
+                "has an unknown entry",
+                &Value::str(name),
+            ));
+        }
+        // Regions contain sites, and sites contain locations, so both need the groups of sites.
+        let has = |names: &[&str]| by.iter().any(|name| names.contains(&name.as_str()));
+        if has(&["region", "location"]) && !has(LOCATION_KINDS[2]) {
+            by.push(if options.flag("plurals", true)? { "sites" } else { "site" }.to_owned());
         }
         Ok(Grouping { by, raw: options.flag("group_names_raw", false)? })
     }

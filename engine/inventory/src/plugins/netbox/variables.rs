@@ -18,7 +18,9 @@ pub(super) struct VariableBuilder<'a> {
     flat_local: bool,
     by_name: bool,
     outside: bool,
-    renamed: Vec<(Pattern, String)>,
+    /// For each rule: the pattern anchored at the start, which selects names, the pattern itself, and
+    /// the replacement.
+    renamed: Vec<(Pattern, Pattern, String)>,
     /// The `group_by` option. Some variables are only set if they are used for grouping.
     by: Vec<String>,
 }
@@ -54,19 +56,23 @@ impl<'a> VariableBuilder<'a> {
         let mut renamed = Vec::new();
         for entry in options.list("rename_variables")? {
             let part = |name: &str| entry.get(name).map(ToString::to_string).unwrap_or_default();
-            let pattern = Pattern::new(&part("pattern"), Flags::default()).map_err(|_| {
+            let source = part("pattern");
+            let at_start = Pattern::at_start(&source, Flags::default());
+            let patterns = at_start
+                .and_then(|at_start| Ok((at_start, Pattern::new(&source, Flags::default())?)));
+            let (at_start, pattern) = patterns.map_err(|_| {
                 options.invalid_option_error(
                     "rename_variables",
                     "has a pattern that is not a valid regular expression",
                     &entry,
                 )
             })?;
-            renamed.push((pattern, part("repl")));
+            renamed.push((at_start, pattern, part("repl")));
         }
         Ok(VariableBuilder {
             answer,
             plurals: options.flag("plurals", true)?,
-            site_data: options.flag("site_data", false)?,
+            site_data: options.flag("site_data", false)? || options.flag("prefixes", false)?,
             flat_fields: options.flag("flatten_custom_fields", false)?,
             flat_context: options.flag("flatten_config_context", false)?,
             flat_local: options.flag("flatten_local_context_data", false)?,
@@ -94,12 +100,15 @@ impl<'a> VariableBuilder<'a> {
         let mut add = |name: &str, value: Value| {
             known.insert(Value::str(name), value);
         };
-        let copied = |name: &str| machine.get(name).filter(|value| value.truthy()).cloned();
+        let copied = |name: &str| at(machine, name);
         add("is_virtual", is_virtual.into());
         for name in ["status", "serial", "asset_tag", "vcpus", "memory", "disk"] {
             if let Some(value) = copied(name) {
                 add(name, value);
             }
+        }
+        if let Some(device) = copied("device") {
+            add("cluster_device", device);
         }
         for (many, alone, field_path) in SLUGS {
             // Before NetBox 3.6, the field was called `device_role`.
@@ -289,7 +298,7 @@ impl<'a> VariableBuilder<'a> {
         }
         let outside = if self.outside { bare("oob_ip") } else { None };
         if let Some(address) =
-            name.filter(|_| self.by_name).or(outside).or_else(|| bare("primary_ip"))
+            outside.or(name.filter(|_| self.by_name)).or_else(|| bare("primary_ip"))
         {
             add("ansible_host", address.into());
         }
@@ -298,8 +307,8 @@ impl<'a> VariableBuilder<'a> {
     /// Renames the variables by the patterns of `rename_variables`.
     pub(super) fn rename_variables(&self, known: Map) -> Result<Map> {
         let name = |name: &str| {
-            let changed = |(pattern, new): &(Pattern, String)| {
-                pattern.replace_all(name, new).ok().filter(|(_, count)| *count > 0)
+            let changed = |(at_start, pattern, new): &(Pattern, Pattern, String)| {
+                pattern.replace_all(name, new).ok().filter(|_| at_start.found(name))
             };
             self.renamed.iter().find_map(changed).map_or_else(|| name.to_owned(), |(name, _)| name)
         };

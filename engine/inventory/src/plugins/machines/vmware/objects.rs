@@ -41,14 +41,13 @@ fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
     let host =
         options.required_text("vSphere", &["hostname"], &["VMWARE_HOST", "VMWARE_SERVER"])?;
     let port = options.text_or_env(&["port"], &["VMWARE_PORT"])?.unwrap_or_else(|| "443".into());
-    let verify_by_default = !matches!(
-        options.environment.get("VMWARE_VALIDATE_CERTS"),
-        Some("0" | "false" | "False" | "no" | "No")
-    );
     // A full URL allows endpoints without TLS, such as a simulator.
     let root = if host.contains("://") { host } else { format!("https://{host}:{port}") };
     let api = Api::new("vSphere", root, &options.environment);
-    Ok(Api { validate_certs: options.flag("validate_certs", verify_by_default)?, ..api })
+    Ok(Api {
+        validate_certs: options.flag_or_env(&["validate_certs"], "VMWARE_VALIDATE_CERTS", true)?,
+        ..api
+    })
 }
 
 /// Logs in to vSphere with the settings from the file and the environment, and fetches the virtual
@@ -158,8 +157,7 @@ fn fetch_objects(
             }
             if extras.compute {
                 let host = identifier(one, RUNTIME_HOST_PROPERTY);
-                let cluster =
-                    tree.parent(host).filter(|id| tree.clusters.contains(*id)).unwrap_or_default();
+                let cluster = tree.parent(host).unwrap_or_default();
                 known.insert(Value::str("esxi_host"), tree.named(host));
                 known.insert(Value::str("cluster"), tree.named(cluster));
             }
@@ -183,7 +181,6 @@ fn fetch_objects(
 /// The ancestors of virtual machines and hosts: each object's name and parent, by ID.
 struct Tree {
     above: HashMap<String, (String, String)>,
-    clusters: HashSet<String>,
 }
 
 impl Tree {
@@ -201,7 +198,7 @@ impl Tree {
             _ => &["Folder", "Datacenter"],
         };
         let paths = ["name".to_owned(), "parent".to_owned()];
-        let mut tree = Tree { above: HashMap::new(), clusters: HashSet::new() };
+        let mut tree = Tree { above: HashMap::new() };
         for kind in kinds {
             for one in session.below(&root, kind, &paths)? {
                 let name = one.properties.get("name").and_then(Value::as_str).unwrap_or_default();
@@ -209,9 +206,6 @@ impl Tree {
                     one.object.id.clone(),
                     (name.to_owned(), identifier(&one, PARENT).to_owned()),
                 );
-                if one.object.kind == "ClusterComputeResource" {
-                    tree.clusters.insert(one.object.id);
-                }
             }
         }
         Ok(tree)

@@ -1,0 +1,151 @@
+//! Finds the OpenStack clouds and regions in `clouds.yaml` and in the environment.
+//!
+//! Source: <https://docs.openstack.org/openstacksdk/latest/user/config/configuration.html>.
+
+use crate::options::Options;
+use language::diagnostic::Result;
+use serde_json::{Map, Value as Json, json};
+use services::Failure;
+use std::path::PathBuf;
+
+/// One region of a cloud.
+pub(super) struct Region {
+    pub(super) cloud_name: String,
+    /// The region's name, unless the cloud names none.
+    pub(super) name: Option<String>,
+    /// The cloud's entry, with the region's own values applied.
+    pub(super) settings: Json,
+}
+
+/// Returns the standard locations of the file `stem.yaml`, in search order.
+fn standard_files(stem: &str, options: &Options<'_>) -> Vec<PathBuf> {
+    let environment = &options.environment;
+    let mut directories = vec![PathBuf::from(".")];
+    directories.extend(
+        environment.get("XDG_CONFIG_HOME").map(|home| environment.path(home).join("openstack")),
+    );
+    directories
+        .extend(["~/.config/openstack", "/etc/openstack"].map(|path| environment.path(path)));
+    directories
+        .iter()
+        .flat_map(|directory| {
+            ["yaml", "yml", "json"].map(|suffix| directory.join(format!("{stem}.{suffix}")))
+        })
+        .collect()
+}
+
+/// Returns the candidates for the files with clouds, with their secrets and with vendor profiles.
+fn candidates(options: &Options<'_>) -> Result<[Vec<PathBuf>; 3]> {
+    let environment = &options.environment;
+    let named = |variable: &str| -> Vec<PathBuf> {
+        environment.get(variable).map(|path| environment.path(path)).into_iter().collect()
+    };
+    let mut clouds = named("OS_CLIENT_CONFIG_FILE");
+    clouds.extend(options.texts("clouds_yaml_path")?.iter().map(|path| environment.path(path)));
+    clouds.extend(standard_files("clouds", options));
+    clouds.extend(["/etc/ansible/openstack.yaml", "/etc/ansible/openstack.yml"].map(PathBuf::from));
+    let mut secrets = named("OS_CLIENT_SECURE_FILE");
+    secrets.extend(standard_files("secure", options));
+    secrets.extend(
+        clouds.iter().find(|path| path.exists()).map(|path| path.with_file_name("secure.yaml")),
+    );
+    Ok([clouds, secrets, standard_files("clouds-public", options)])
+}
+
+/// Returns every file that may configure a cloud.
+pub(super) fn all_files(options: &Options<'_>) -> Result<Vec<PathBuf>> {
+    Ok(candidates(options)?.concat())
+}
+
+/// Parses the first of these files that exists, or returns an empty object.
+fn read_first(paths: &[PathBuf], options: &Options<'_>) -> Result<Json> {
+    let Some(path) = paths.iter().find(|path| path.exists()) else { return Ok(json!({})) };
+    let failed = |why: String| {
+        options.service_error(Failure::new(format!("cannot read {}", path.display())).note(why))
+    };
+    let text = std::fs::read_to_string(path).map_err(|e| failed(e.to_string()))?;
+    serde_yaml::from_str(text.trim_start_matches('\u{feff}')).map_err(|e| failed(e.to_string()))
+}
+
+/// Merges the JSON `more` into `into`. Objects are merged recursively, and other values except null
+/// are replaced.
+fn merge(into: &mut Json, more: Json) {
+    match (into, more) {
+        (Json::Object(into), Json::Object(more)) => more
+            .into_iter()
+            .for_each(|(name, value)| merge(into.entry(name).or_insert(Json::Null), value)),
+        (_, Json::Null) => {}
+        (into, more) => *into = more,
+    }
+}
+
+/// Returns the configured clouds by name.
+fn clouds(options: &Options<'_>) -> Result<Map<String, Json>> {
+    let [clouds, secrets, profiles] = candidates(options)?;
+    let mut config = read_first(&clouds, options)?;
+    merge(&mut config, read_first(&secrets, options)?);
+    let profiles = read_first(&profiles, options)?;
+    let mut found = Map::new();
+    for (name, own) in config["clouds"].as_object().into_iter().flatten() {
+        let profile = own["profile"].as_str().or(own["cloud"].as_str()).unwrap_or_default();
+        let mut cloud = profiles["public-clouds"][profile].clone();
+        merge(&mut cloud, own.clone());
+        found.insert(name.clone(), cloud);
+    }
+    let environment = &options.environment;
+    if environment.get("OS_AUTH_URL").is_some() {
+        let mut settings: Map<String, Json> = environment
+            .pairs()
+            .into_iter()
+            .filter_map(|(name, value)| {
+                Some((name.strip_prefix("OS_")?.to_lowercase(), Json::from(value)))
+            })
+            .collect();
+        let auth = Json::Object(settings.clone());
+        settings.insert("auth".into(), auth);
+        found.insert(
+            environment.get("OS_CLOUD_NAME").unwrap_or("envvars").to_owned(),
+            Json::Object(settings),
+        );
+    }
+    Ok(found)
+}
+
+/// Returns a cloud's `regions`, else those in its `region_name`, else one region without a name.
+fn regions(cloud_name: &str, cloud: &Json) -> Vec<Region> {
+    let entries: Vec<Json> = match cloud.get("regions").unwrap_or(&cloud["region_name"]) {
+        Json::Array(entries) if !entries.is_empty() => entries.clone(),
+        Json::String(names) => names.split(',').map(Json::from).collect(),
+        _ => vec![Json::Null],
+    };
+    let region = |entry: &Json| {
+        let name = entry.as_str().or(entry["name"].as_str()).filter(|name| !name.is_empty());
+        let mut settings = cloud.clone();
+        merge(&mut settings, entry["values"].clone());
+        Region { cloud_name: cloud_name.to_owned(), name: name.map(str::to_owned), settings }
+    };
+    entries.iter().map(region).collect()
+}
+
+/// Returns the regions to query: the first region of each cloud in `only_clouds`, or else all
+/// regions of all clouds.
+pub(super) fn selected_regions(options: &Options<'_>) -> Result<Vec<Region>> {
+    let (clouds, wanted) = (clouds(options)?, options.texts("only_clouds")?);
+    let missing_error = |summary: String| {
+        options.service_error(Failure::new(summary).hint("describe it in `clouds.yaml`"))
+    };
+    if clouds.is_empty() {
+        return Err(missing_error("no OpenStack cloud is configured".into()));
+    }
+    if wanted.is_empty() {
+        return Ok(clouds.iter().flat_map(|(name, cloud)| regions(name, cloud)).collect());
+    }
+    let mut selected = Vec::new();
+    for name in &wanted {
+        let cloud = clouds.get(name).ok_or_else(|| {
+            missing_error(format!("the cloud `{name}` in `only_clouds` is not configured"))
+        })?;
+        selected.extend(regions(name, cloud).into_iter().take(1));
+    }
+    Ok(selected)
+}
