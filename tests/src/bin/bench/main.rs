@@ -13,6 +13,7 @@ mod loads;
 mod machines;
 mod packages;
 mod peers;
+mod python_modules;
 mod report;
 mod roles;
 mod usual;
@@ -116,6 +117,9 @@ enum Other {
     /// Time planning and installing 20 new packages, in a loop and as separate tasks, compared with
     /// one `apt-get` call and ansible-core
     Packages,
+    /// Time twenty tasks with Python modules from a collection on two configured hosts, compared
+    /// with ansible-core, Mitogen and Volant
+    PythonModules,
     /// Time planning and applying popular roles on an already configured host, compared with
     /// ansible-core and Mitogen
     Roles {
@@ -188,6 +192,9 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
         Some(Other::Machines) => machines::measure(cli.rounds),
         Some(Other::Names { names }) => names::measure(cli.hosts, *names, cli.rounds),
         Some(Other::Packages) => packages::measure(cli.rounds, &peers::installed()?),
+        Some(Other::PythonModules) => {
+            python_modules::measure(cli.rounds, &::tests::python::ansible()?)
+        }
         Some(Other::Roles { names }) => {
             roles::measure(names, cli.rounds, &::tests::python::ansible()?)
         }

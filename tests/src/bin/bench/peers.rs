@@ -1,9 +1,9 @@
-//! The tools that engine is compared with, installed from PyPI.
+//! The tools that engine is compared with. All but Volant are installed from PyPI.
 
 use super::Failure;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use tests::python;
+use tests::{Hosts, python};
 
 const PEERS: [&str; 2] = ["ansible-core==2.21.5", "pyinfra==3.10"];
 
@@ -31,5 +31,51 @@ pub(super) fn mitogen(programs: &Path) -> Result<Vec<(&'static str, String)>, Fa
             ])
         }
         false => Err("mitogen cannot be installed from PyPI".into()),
+    }
+}
+
+/// The name of Volant's rows and figures.
+pub(super) const VOLANT: &str = "volant";
+
+/// Volant, another engine for Ansible playbooks. It is compared with only if it is in `PATH`.
+pub(super) struct Volant {
+    /// The command line, except for the playbook.
+    pub(super) line: Vec<String>,
+    /// The variables that keep it from downloading anything.
+    pub(super) env: Vec<(&'static str, String)>,
+}
+
+impl Volant {
+    /// Returns how to run Volant on these hosts, with the ansible-core in `programs`.
+    pub(super) fn find(hosts: &Hosts, programs: &Path) -> Result<Option<Volant>, Failure> {
+        let path = std::env::var_os("PATH").unwrap_or_default();
+        let Some(directory) = std::env::split_paths(&path).find(|it| it.join(VOLANT).is_file())
+        else {
+            eprintln!("not compared: Volant, which is not in PATH");
+            return Ok(None);
+        };
+        // Volant reads only INI inventories.
+        let inventory = hosts.folder().join("inventory.ini");
+        let mut text = String::new();
+        for index in 0..hosts.count() {
+            text += &format!(
+                "node-{index} ansible_host={} ansible_user=root ansible_ssh_private_key_file={} ansible_ssh_common_args='-o UserKnownHostsFile={}'\n",
+                hosts.address(index),
+                hosts.key().display(),
+                hosts.known_hosts().display()
+            );
+        }
+        std::fs::write(&inventory, text)?;
+        let shown = |path: &Path| path.to_string_lossy().into_owned();
+        let agents = std::env::var("VOLANT_AGENT_DIR").unwrap_or_else(|_| shown(&directory));
+        let program = shown(&directory.join(VOLANT));
+        Ok(Some(Volant {
+            line: vec![program, "playbook".into(), "-i".into(), shown(&inventory)],
+            env: vec![
+                ("VOLANT_RUNTIME", "system".to_owned()),
+                ("VOLANT_PYTHON", shown(&programs.join("python3"))),
+                ("VOLANT_AGENT_DIR", agents),
+            ],
+        }))
     }
 }

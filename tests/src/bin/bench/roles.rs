@@ -1,7 +1,7 @@
 //! Times planning and reapplying third-party roles on a host that is already configured.
 
 use super::Failure;
-use super::peers::mitogen;
+use super::peers::{VOLANT, Volant, mitogen};
 use super::report::{Goal, Row, median, note};
 use ::tests::Hosts;
 use ::tests::program::built;
@@ -22,14 +22,15 @@ pub(super) fn measure(
     let hosts = Hosts::start_with(1, &["python3", "python3-apt"])?;
     let home = tempfile::tempdir()?;
     let strategies = mitogen(programs)?;
+    let volant = Volant::find(&hosts, programs)?;
     let mut rows = Vec::new();
     for playbook in playbooks(wanted)? {
         let name = playbook.file_stem().unwrap_or_default().to_string_lossy().into_owned();
         hosts.reset()?;
         stock(&hosts, 0)?;
-        let command = |program: &Path, words: &[&str]| {
+        let command_with = |program: &Path, words: &[&str]| {
             let mut command = Command::new(program);
-            command.args(words).arg("-i").arg(hosts.folder().join("inventory.yaml")).arg(&playbook);
+            command.args(words).arg(&playbook);
             command
                 .env("HOME", home.path())
                 .envs(std::env::var_os("ENGINE_ROLES").map(|roles| ("ANSIBLE_ROLES_PATH", roles)));
@@ -37,6 +38,12 @@ pub(super) fn measure(
                 .env("ANSIBLE_PIPELINING", "True")
                 .env("ANSIBLE_PYTHON_INTERPRETER", "/usr/bin/python3")
                 .stdin(Stdio::null());
+            command
+        };
+        let inventory = hosts.folder().join("inventory.yaml");
+        let command = |program: &Path, words: &[&str]| {
+            let mut command = command_with(program, words);
+            command.arg("-i").arg(&inventory);
             command
         };
         let (engine, core) = (built("engine"), programs.join("ansible-playbook"));
@@ -68,6 +75,26 @@ pub(super) fn measure(
                     "x",
                     Some(Goal::AtLeast(goal)),
                 );
+            }
+            // Volant has no check mode.
+            if let Some(volant) = volant.as_ref().filter(|_| theirs.is_empty()) {
+                let words: Vec<&str> = volant.line[1..].iter().map(String::as_str).collect();
+                let times = (0..rounds).map(|_| {
+                    let mut command = command_with(Path::new(&volant.line[0]), &words);
+                    command.envs(volant.env.iter().cloned());
+                    seconds(command)
+                });
+                match times.collect::<Result<Vec<f64>, Failure>>().map(median) {
+                    Ok(time) => {
+                        row = row.figure(VOLANT, time, "s", None).figure(
+                            format!("{VOLANT}, of engine"),
+                            time / engine,
+                            "x",
+                            Some(Goal::AtLeast(1.0)),
+                        );
+                    }
+                    Err(error) => eprintln!("not compared: Volant cannot run {name}: {error}"),
+                }
             }
             rows.push(row);
         }

@@ -1,7 +1,7 @@
 //! The standard tasks on a few hosts: engine compared with other tools and with lower bounds.
 
 use super::Failure;
-use super::peers::mitogen;
+use super::peers::{VOLANT, Volant, mitogen};
 use super::report::{Cost, Goal, Row, note};
 use std::path::Path;
 use std::process::Stdio;
@@ -24,20 +24,34 @@ const MAX_RATIO_TO_SSH: [(&str, f64); 2] = [(OWN, 0.3), ("engine, anew", 1.25)];
 
 /// The required speedup over each contender, for the first and second apply. The first is dominated
 /// by the work itself, which a dedicated script does no faster.
-const MIN_SPEEDUP: [(&str, [f64; 2]); 4] = [
+const MIN_SPEEDUP: [(&str, [f64; 2]); 5] = [
     ("ansible-core", [10.0, 40.0]),
     ("mitogen", [3.0, 15.0]),
     ("pyinfra", [2.0, 4.0]),
+    (VOLANT, [1.0, 1.0]),
     (BY_HAND, [0.8, 2.0]),
 ];
 
 /// A tool being timed: its name and its command line, which runs in `benchmark/`.
 pub(super) struct Contender {
-    name: &'static str,
-    line: Vec<String>,
-    env: Vec<(&'static str, String)>,
+    pub(super) name: &'static str,
+    pub(super) line: Vec<String>,
+    pub(super) env: Vec<(&'static str, String)>,
     /// Returns whether the tool's output reports changes.
-    restless: fn(&str) -> bool,
+    pub(super) restless: fn(&str) -> bool,
+}
+
+impl Contender {
+    /// Returns the contender that runs a playbook with Volant.
+    pub(super) fn volant(Volant { mut line, env }: Volant, playbook: &str) -> Contender {
+        line.push(playbook.to_owned());
+        Contender { name: VOLANT, line, env, restless: recap_has_changes }
+    }
+}
+
+/// Returns true if a recap in the format of `ansible-playbook` reports changes.
+pub(super) fn recap_has_changes(output: &str) -> bool {
+    output.matches("changed=").count() != output.matches("changed=0 ").count()
 }
 
 /// Applies the same work twice with each tool in turn, and reports the median over all rounds.
@@ -147,8 +161,6 @@ fn contenders(hosts: &Hosts, programs: &Path) -> Result<Vec<Contender>, Failure>
             &["-f", "50", "-i", &shown(&inventory), "site.yaml"],
         )
     };
-    let is_restless: fn(&str) -> bool =
-        |said| said.matches("changed=").count() != said.matches("changed=0 ").count();
     // Runs one command on every host in parallel, over new connections.
     let each = |command: &str| {
         let last = hosts.count() - 1;
@@ -158,7 +170,7 @@ fn contenders(hosts: &Hosts, programs: &Path) -> Result<Vec<Contender>, Failure>
         )
     };
     let [own, anew] = engines(hosts, &built("engine"));
-    Ok(vec![
+    let mut contenders = vec![
         own,
         anew,
         // The lower bounds for anything over ssh and for this workload.
@@ -174,12 +186,17 @@ fn contenders(hosts: &Hosts, programs: &Path) -> Result<Vec<Contender>, Failure>
             env: Vec::new(),
             restless: |said| !said.is_empty(),
         },
-        Contender { name: "ansible-core", line: ansible(), env: Vec::new(), restless: is_restless },
+        Contender {
+            name: "ansible-core",
+            line: ansible(),
+            env: Vec::new(),
+            restless: recap_has_changes,
+        },
         Contender {
             name: "mitogen",
             line: ansible(),
             env: mitogen(programs)?,
-            restless: is_restless,
+            restless: recap_has_changes,
         },
         Contender {
             name: "pyinfra",
@@ -187,7 +204,10 @@ fn contenders(hosts: &Hosts, programs: &Path) -> Result<Vec<Contender>, Failure>
             env: Vec::new(),
             restless: |_| false,
         },
-    ])
+    ];
+    let volant = Volant::find(hosts, programs)?;
+    contenders.extend(volant.map(|volant| Contender::volant(volant, "site.yaml")));
+    Ok(contenders)
 }
 
 /// Times one run. If `again` is set, the run must change nothing.

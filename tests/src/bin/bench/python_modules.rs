@@ -1,0 +1,85 @@
+//! Times twenty tasks with Python modules from a collection, on hosts that are already configured.
+
+use super::Failure;
+use super::peers::{VOLANT, Volant, mitogen};
+use super::report::{Cost, Goal, Row, note};
+use super::usual::{Contender, recap_has_changes, time};
+use std::path::Path;
+use tests::Hosts;
+use tests::program::built;
+
+const PLAYBOOK: &str = "python_modules.yaml";
+const HOST_COUNT: usize = 2;
+
+/// The required speedup over each peer.
+const MIN_SPEEDUP: [(&str, f64); 3] = [("ansible-core", 5.0), ("mitogen", 4.0), (VOLANT, 1.5)];
+
+/// Applies the playbook with each tool in turn, and reports the median over all rounds. `programs`
+/// has the executables of Ansible with its collections.
+pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failure> {
+    let hosts = Hosts::start_with_sets(HOST_COUNT, &[&["python3", "python3-apt"], &["cron"]])?;
+    let home = hosts.folder().join("home");
+    std::fs::create_dir_all(&home)?;
+    let contenders = contenders(&hosts, programs)?;
+    // The first run configures the hosts, and each tool's first run fills its caches.
+    for contender in &contenders {
+        time(contender, &hosts, &home, false)?;
+    }
+    let mut costs = vec![Vec::new(); contenders.len()];
+    for _ in 0..rounds {
+        for (contender, costs) in contenders.iter().zip(&mut costs) {
+            let cost = time(contender, &hosts, &home, true)?;
+            note("Python modules", contender.name, cost.seconds);
+            costs.push(cost);
+        }
+    }
+    let medians: Vec<Cost> = costs.iter().map(|costs| Cost::median(costs)).collect();
+    let rows = contenders.iter().zip(&medians).map(|(contender, cost)| {
+        let goal = MIN_SPEEDUP.iter().find(|(peer, _)| *peer == contender.name);
+        Row::new(contender.name)
+            .figure("again", cost.seconds, "s", None)
+            .figure(
+                "of engine",
+                cost.seconds / medians[0].seconds,
+                "x",
+                goal.map(|(_, least)| Goal::AtLeast(*least)),
+            )
+            .figure("work", cost.worked, "s", None)
+    });
+    Ok(rows.collect())
+}
+
+/// Returns the tools to time, starting with engine.
+fn contenders(hosts: &Hosts, programs: &Path) -> Result<Vec<Contender>, Failure> {
+    let shown = |path: &Path| path.to_string_lossy().into_owned();
+    let inventory = shown(&hosts.folder().join("inventory.yaml"));
+    let line = |program: &Path, words: &[&str]| -> Vec<String> {
+        let mut line = vec![shown(program)];
+        line.extend(words.iter().map(|word| (*word).to_owned()));
+        line.extend(["-i".to_owned(), inventory.clone(), PLAYBOOK.to_owned()]);
+        line
+    };
+    // engine finds the same ansible-core and collections through `PATH`.
+    let path = format!("{}:{}", programs.display(), std::env::var("PATH")?);
+    let engine = |name: &'static str, words: &[&str]| Contender {
+        name,
+        line: line(&built("engine"), words),
+        env: vec![("PATH", path.clone())],
+        restless: |output| !output.contains("no changes"),
+    };
+    let ansible = |name: &'static str, env: Vec<(&'static str, String)>| Contender {
+        name,
+        line: line(&programs.join("ansible-playbook"), &[]),
+        env,
+        restless: recap_has_changes,
+    };
+    let mut contenders = vec![
+        engine("engine", &["apply", "--yes"]),
+        engine("engine, lockstep", &["apply", "--yes", "--lockstep"]),
+        ansible("ansible-core", Vec::new()),
+        ansible("mitogen", mitogen(programs)?),
+    ];
+    contenders
+        .extend(Volant::find(hosts, programs)?.map(|volant| Contender::volant(volant, PLAYBOOK)));
+    Ok(contenders)
+}
