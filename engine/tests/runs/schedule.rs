@@ -82,7 +82,7 @@ fn a_plan_waits_for_a_host_that_is_away() {
     folder.write("away", "");
     folder.engine(4, &["apply", "approved/plan.json", "--require-all-hosts"]);
     let said = folder.engine(4, &["serve", "--once"]);
-    assert!(said.contains("of near drifted") && !said.contains("of far drifted"), "{said}");
+    assert!(said.contains("look: unreachable: far") && !said.contains("of far drifted"), "{said}");
     assert!(folder.path("approved/plan.json").exists() && folder.read("log").is_empty(), "{said}");
 
     // The plan is also finished if it has reached only some of its hosts.
