@@ -8,6 +8,7 @@ loaded after the fork, so one task cannot affect the next. This file must run on
 # ruff: noqa: FA100
 
 import array
+import atexit
 import gc
 import importlib.machinery
 import json
@@ -172,7 +173,7 @@ def wait_for(pid: int, control: socket.socket, wakeup: int) -> int:
         ended, status = os.waitpid(pid, os.WNOHANG)
         if ended:
             return status
-        if control in select.select([control, wakeup], [], [])[0]:
+        if control.fileno() in select.select([control.fileno(), wakeup], [], [])[0]:
             os.kill(pid, signal.SIGKILL)
             os._exit(1)
         os.read(wakeup, 64)
@@ -246,11 +247,27 @@ def run(job: Job, basic: Any) -> None:
         sys.exit(1)
 
 
+class InheritedModules:
+    """Keeps Python from destroying the server's modules when a fork exits, which copies most of their memory."""
+
+    def __init__(self) -> None:
+        self.modules: Dict[str, types.ModuleType] = {}
+        # The collector ignores frozen objects, so this cycle is never freed.
+        self.cycle = self
+
+    def forget(self) -> None:
+        for name in self.modules.keys() - {"__main__", "builtins", "sys"}:
+            sys.modules.pop(name, None)
+
+
 def main() -> None:
     python, library = sys.argv[1:]
     # A wrapper may choose another interpreter or environment each time it runs.
     if not os.path.samefile(next(filter(os.path.isfile, interpreter_candidates(python))), sys.executable):
         sys.exit(1)
+    inherited = InheritedModules()
+    # Exit handlers run in reverse order, so this one is last.
+    atexit.register(inherited.forget)
     libraries = Libraries()
     libraries.open([library])
     sys.path.insert(0, library)
@@ -260,6 +277,7 @@ def main() -> None:
     sys.stdout.flush()
     control = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM, 0, os.dup(0))
     control.sendall(b"".join(os.fsencode(path) + b"\0" for path in state_sources(python, library)) + b"\0")
+    inherited.modules.update(sys.modules)
     run(serve(control, libraries), basic)
 
 
