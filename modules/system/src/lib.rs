@@ -10,6 +10,7 @@
 )]
 
 pub mod accounts;
+mod added_arguments;
 pub mod commands;
 mod compat;
 pub mod facts;

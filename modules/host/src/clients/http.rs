@@ -8,6 +8,7 @@ mod reason;
 mod redirects;
 mod retry;
 mod tls;
+mod unix_socket;
 
 pub use connections::Connections;
 pub use environment::matches_no_proxy;

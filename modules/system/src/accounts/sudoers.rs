@@ -1,6 +1,7 @@
 //! The `sudoers` module: manages sudo rules, one file per rule.
 
-use contract::{arguments, module};
+use crate::added_arguments::module_with_added_arguments;
+use contract::arguments;
 use host::Host;
 use host::files::edit::lines::{one, refused};
 use host::files::{Content, Desired, Entry, Mode};
@@ -41,7 +42,14 @@ arguments! {
     }
 }
 
-module! {
+arguments! {
+    struct AddedArgs {
+        /// `Defaults` settings for the rule's user or group, such as `!requiretty`.
+        defaults: Vec<String> = Vec::new(),
+    }
+}
+
+module_with_added_arguments! {
     name: "sudoers", collection: "community.general", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
@@ -54,7 +62,7 @@ module! {
     ],
 }
 
-fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, ModuleError> {
     let file = args.sudoers_path.join(&args.name);
     if args.name.is_empty() || args.name.contains('/') {
         return Err(ModuleError::failed(format!("`{}` cannot be the name of a file", args.name)));
@@ -64,7 +72,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .converge(&file, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
         return Ok(Outcome::new());
     }
-    let rule = format_rule(args)?;
+    let rule = format_rule(args, &added.defaults)?;
     let has_visudo = host.has_program("visudo");
     if !has_visudo && args.validation == Validation::Required {
         return Err(host.missing_program("visudo", "install the package `sudo`"));
@@ -93,8 +101,8 @@ fn ignored_file_warning(file: &Path) -> String {
     )
 }
 
-/// Formats the rule as a sudoers line.
-fn format_rule(args: &Args) -> Result<String, ModuleError> {
+/// Formats the rule as a sudoers line, after one line for each of `defaults`.
+fn format_rule(args: &Args, defaults: &[String]) -> Result<String, ModuleError> {
     // Whitespace would end the field, unless it is escaped or follows a comma in a list.
     let plain = |text: &str| -> Result<(), ModuleError> {
         let text = one(text)?.replace("\\\\", "").replace(", ", ",");
@@ -136,8 +144,12 @@ fn format_rule(args: &Args) -> Result<String, ModuleError> {
     let runas = args.runas.as_ref().map_or_else(String::new, |runas| format!("({runas})"));
     let tags = [(args.noexec, "NOEXEC:"), (args.nopassword, "NOPASSWD:"), (args.setenv, "SETENV:")];
     let tags: String = tags.into_iter().filter(|(on, _)| *on).map(|(_, tag)| tag).collect();
+    let mut settings = String::new();
+    for setting in defaults {
+        settings += &format!("Defaults:{who} {}\n", one(setting)?);
+    }
     Ok(format!(
-        "{who} {}={runas}{tags} {}\n",
+        "{settings}{who} {}={runas}{tags} {}\n",
         args.host,
         commands.iter().map(|one| escape_command(one)).collect::<Vec<_>>().join(", ")
     ))
@@ -183,6 +195,10 @@ mod tests {
                 "%adm web=(ALL:ALL)NOEXEC:NOPASSWD:SETENV: /bin/a, ALL\n",
             ),
             (json!({"user": "bob", "commands": "ALL", "nopassword": false}), "bob ALL= ALL\n"),
+            (
+                json!({"group": "adm", "commands": "ALL", "defaults": ["!requiretty", "env_reset"]}),
+                "Defaults:%adm !requiretty\nDefaults:%adm env_reset\n%adm ALL=NOPASSWD: ALL\n",
+            ),
         ] {
             let mut args = args;
             args["name"] = "rule".into();

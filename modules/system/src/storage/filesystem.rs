@@ -2,7 +2,8 @@
 
 mod uuid;
 
-use contract::{arguments, module};
+use crate::added_arguments::module_with_added_arguments;
+use contract::arguments;
 use host::files::FileKind;
 use host::overlay::makers::HostObject;
 use host::system::devices::{described, is_table};
@@ -38,7 +39,15 @@ arguments! {
     }
 }
 
-module! {
+arguments! {
+    struct AddedArgs {
+        /// The lock table of a new `gfs2` file system, as `CLUSTER:LOCKSPACE`, unless `opts` sets
+        /// one. Ignored for other types; set their label in `opts`.
+        label: Option<String>,
+    }
+}
+
+module_with_added_arguments! {
     name: "filesystem", collection: "community.general", aliases: [], effects: World,
     doc: "Creates a file system on a block device. Existing content is overwritten only with \
           `force`, whether it is another file system, a partition table, or a member of a RAID, \
@@ -46,7 +55,7 @@ module! {
     examples: [r#"{"dev": "/dev/sdb1", "fstype": "ext4"}"#, r#"{"dev": "/dev/sdb1", "state": "absent"}"#],
 }
 
-fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, ModuleError> {
     if host.files().stat_followed(Path::new(&args.dev))?.is_none()
         && !host.is_planned_device(&args.dev)
     {
@@ -87,7 +96,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Failure::new(message).hint("its data would be lost; is it the right device?"),
         ));
     }
-    let command = mkfs_command(args, kind, now != Value::Null)?;
+    let mut command = mkfs_command(args, kind, now != Value::Null)?;
+    if let Some(label) = added.label.as_deref().filter(|_| kind == "gfs2") {
+        add_lock_table(&mut command, label);
+    }
     // Check for the tool before wiping anything.
     let program =
         if command.argv[0] == "mkfs" { format!("mkfs.{kind}") } else { command.argv[0].clone() };
@@ -188,6 +200,7 @@ fn mkfs_command(args: &Args, kind: &str, replace: bool) -> Result<Command, Modul
         "vfat" => (&["mkfs.vfat"], "-I", "-i"),
         "swap" => (&["mkswap"], "-f", "-U"),
         "LVM2_member" => (&["pvcreate"], "-f", "-u"),
+        "gfs2" => (&["mkfs.gfs2"], "-O", "-U"),
         "bcachefs" => (&["mkfs.bcachefs"], "--force", "--uuid"),
         _ => {
             return Err(Failure::new(format!(
@@ -197,7 +210,7 @@ fn mkfs_command(args: &Args, kind: &str, replace: bool) -> Result<Command, Modul
         }
     };
     let mut argv: Vec<String> = program.iter().map(|w| w.to_string()).collect();
-    argv.extend((replace || kind.starts_with("ext")).then(|| force.to_string()));
+    argv.extend((replace || kind.starts_with("ext") || kind == "gfs2").then(|| force.to_string()));
     // A new file system gets a random UUID anyway, and only mke2fs accepts keywords such as
     // `random`.
     if let Some(id) =
@@ -219,6 +232,14 @@ fn mkfs_command(args: &Args, kind: &str, replace: bool) -> Result<Command, Modul
     argv.extend(args.opts.iter().flat_map(|o| o.split_whitespace()).map(str::to_string));
     argv.push(args.dev.clone());
     Ok(Command::new(argv))
+}
+
+/// Adds the lock table to a `mkfs.gfs2` command, before the device, unless it has one.
+fn add_lock_table(command: &mut Command, table: &str) {
+    if !command.argv.iter().any(|word| word.starts_with("-t")) {
+        let device = command.argv.len().saturating_sub(1);
+        command.argv.splice(device..device, ["-t".to_owned(), table.to_owned()]);
+    }
 }
 
 /// Returns the size in bytes of a device or image file.
@@ -322,6 +343,22 @@ mod tests {
         bench.assert_converges(&MODULE, json!({"dev": "/scratch/disk", "state": "absent"}));
         let (_, changes) = bench.assert_converges(&MODULE, given("ext4", false));
         assert_eq!(changes.len(), 1);
+    }
+
+    #[test]
+    fn the_label_of_gfs2_is_its_lock_table() {
+        for (opts, expected) in [("-j 2", "-O -j 2 -t web:data /"), ("-t a:b", "-O -t a:b /")] {
+            let mut bench = contract::test_support::Bench::new();
+            if !bench.host.has_program("wipefs") {
+                return;
+            }
+            bench.write("disk", vec![0; 1 << 20]);
+            bench.program("mkfs.gfs2", "#!/bin/sh\necho \"$@\" >\"$0.said\"\n");
+            let args = json!({"dev": "/scratch/disk", "fstype": "gfs2", "label": "web:data", "opts": opts});
+            bench.run(true, &MODULE, args);
+            let said = bench.read("mkfs.gfs2.said").unwrap();
+            assert!(said.starts_with(expected), "{said}");
+        }
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! The `uri` module: sends HTTP requests.
 
+use crate::added_arguments::module_with_added_arguments;
 use crate::web::get_url::{MAX_DOWNLOAD_TIME, file_name, http_date};
 use base64::Engine;
 use host::Host;
@@ -96,7 +97,14 @@ contract::arguments! {
     } with file attributes
 }
 
-contract::module! {
+contract::arguments! {
+    struct AddedArgs {
+        /// Path of a Unix socket to send the request through, instead of connecting to the URL's host.
+        unix_socket: Option<PathBuf>,
+    }
+}
+
+module_with_added_arguments! {
     name: "uri", collection: "ansible.builtin", aliases: [], effects: World, foresight: Reads,
     traits: [
         declares_nothing,
@@ -111,7 +119,7 @@ contract::module! {
     examples: [r#"{"url": "http://127.0.0.1:1/", "creates": "/etc/passwd"}"#],
 }
 
-fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, ModuleError> {
     let began = Instant::now();
     for (path, skip_if, word) in
         [(&args.creates, true, "exists"), (&args.removes, false, "does not exist")]
@@ -127,7 +135,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             return Ok(outcome);
         }
     }
-    let asked = request(args, host)?;
+    let mut asked = request(args, host)?;
+    if let Some(socket) = &added.unix_socket {
+        asked.connections = Some(http::Connections::through_socket(socket.clone()));
+        asked.use_proxy = false;
+    }
     let answer = match host.fetch(&asked) {
         Err(ModuleError::Failed(failure)) if args.status_code.contains(&-1) => {
             let outcome = Outcome { returns: failure.returns, ..Outcome::new() };
@@ -493,6 +505,25 @@ mod tests {
     use super::*;
     use contract::test_support::{Bench, Server, returned};
     use serde_json::json;
+
+    #[test]
+    fn requests_go_through_a_unix_socket() {
+        use std::io::{BufRead, BufReader, Write};
+        let mut bench = Bench::new();
+        let listener = std::os::unix::net::UnixListener::bind(bench.path("api")).unwrap();
+        let server = std::thread::spawn(move || {
+            let (stream, _) = listener.accept().unwrap();
+            let lines = BufReader::new(&stream).lines().map(Result::unwrap);
+            let head: Vec<String> = lines.take_while(|line| !line.is_empty()).collect();
+            (&stream).write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\npong").unwrap();
+            head
+        });
+        let args = json!({"url": "http://localhost:1/ping", "unix_socket": "/scratch/api", "return_content": true});
+        let (outcome, _) = bench.apply(&MODULE, args.clone());
+        assert_eq!(returned(&outcome, "content"), "pong");
+        assert_eq!(server.join().unwrap()[0], "GET /ping HTTP/1.1");
+        assert!(bench.failure(&MODULE, args).contains("cannot connect to"));
+    }
 
     #[test]
     fn requests_and_parses_json() {

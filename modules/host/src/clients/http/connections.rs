@@ -2,6 +2,7 @@
 
 use super::proxy::AbsoluteTargetConnector;
 use super::reason::ReasonPhraseRecorder;
+use super::unix_socket::{NoResolver, UnixConnector};
 use super::{Pem, Request, tls};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -20,6 +21,8 @@ const MAX_IDLE_CONNECTIONS: usize = 32;
 #[derive(Clone, Default)]
 pub struct Connections {
     idle: Arc<Mutex<Vec<(PoolKey, PooledClient)>>>,
+    /// The Unix socket that replaces TCP, if any.
+    socket: Option<PathBuf>,
 }
 
 impl std::fmt::Debug for Connections {
@@ -62,6 +65,11 @@ impl PoolKey {
 }
 
 impl Connections {
+    /// Returns connections through a Unix socket. They are not reused, so they suit any request.
+    pub fn through_socket(path: PathBuf) -> Connections {
+        Connections { socket: Some(path), ..Connections::default() }
+    }
+
     /// Removes and returns an idle connection with the same server and settings from the pool, if
     /// there is one.
     pub(super) fn take(&self, purpose: &PoolKey) -> Option<PooledClient> {
@@ -73,7 +81,7 @@ impl Connections {
     /// Returns a connection to the pool for reuse, unless the pool is full.
     pub(super) fn return_to_pool(&self, purpose: PoolKey, line: PooledClient) {
         let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
-        if idle.len() < MAX_IDLE_CONNECTIONS {
+        if idle.len() < MAX_IDLE_CONNECTIONS && self.socket.is_none() {
             idle.push((purpose, line));
         }
     }
@@ -101,16 +109,19 @@ impl PooledClient {
             .user_agent(request.agent.as_str())
             .proxy(proxy)
             .build();
+        let socket = request.connections.as_ref().and_then(|pool| pool.socket.clone());
         let connector =
             ().chain(ConnectProxyConnector::default())
+                .chain(UnixConnector(socket.clone()))
                 .chain(TcpConnector::default())
                 .chain(tls::TlsConnector::of(request));
         let phrase = ReasonPhraseRecorder::with_timeout(request.patience);
         let connector = connector.chain(phrase.clone()).chain(whole);
-        PooledClient {
-            agent: ureq::Agent::with_parts(config, connector, DefaultResolver::default()),
-            phrase,
-        }
+        let agent = match socket {
+            Some(_) => ureq::Agent::with_parts(config, connector, NoResolver),
+            None => ureq::Agent::with_parts(config, connector, DefaultResolver::default()),
+        };
+        PooledClient { agent, phrase }
     }
 
     /// Sends `built` with the body and timeouts of `request`.

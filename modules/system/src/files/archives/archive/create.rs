@@ -2,8 +2,9 @@
 
 use super::pack::{build_tar, build_zip, compress};
 use super::{Kind, Member, Owner, Unpacked, remove, unpack};
+use crate::added_arguments::module_with_added_arguments;
 use crate::commands::command::expand_glob;
-use contract::{arguments, module};
+use contract::arguments;
 use host::Host;
 use host::files::content::large_content::LargeContent;
 use host::files::{Content, FileKind, Stat, shown_path};
@@ -18,6 +19,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 choices! { pub enum Format { Bz2 = "bz2", Gz = "gz", Tar = "tar", Xz = "xz", Zip = "zip" } }
+choices! { pub(super) enum Packing { Bz2 = "bz2", Gz = "gz", Tar = "tar", Xz = "xz", Zip = "zip", Zstd = "zstd" } }
 
 arguments! {
     pub struct Args {
@@ -39,10 +41,17 @@ arguments! {
     } with file attributes
 }
 
-module! {
+arguments! {
+    struct AddedArgs {
+        /// The archive or compression format.
+        format: Packing = Packing::Gz,
+    }
+}
+
+module_with_added_arguments! {
     name: "archive", collection: "community.general", aliases: [], effects: Local,
-    doc: "Packs files and directories on the host into a tar archive (plain, gzip, xz or bzip2) \
-          or a zip archive. A single file is only compressed. An existing archive with the same \
+    doc: "Packs files and directories on the host into a tar archive (plain, gzip, xz, zstd or \
+          bzip2) or a zip archive. A single file is only compressed. An existing archive with the same \
           contents is left unchanged. Zip archives are built in memory.",
     examples: [
         r#"{"path": "/etc/hostname", "dest": "/scratch/hostname.gz"}"#,
@@ -52,8 +61,9 @@ module! {
 }
 
 /// The paths to archive.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Sources {
+    format: Packing,
     expanded: Vec<PathBuf>,
     excluded: Vec<PathBuf>,
     targets: Vec<PathBuf>,
@@ -64,8 +74,8 @@ struct Sources {
     single: bool,
 }
 
-fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let sources = Sources::from_args(args, host)?;
+fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let sources = Sources::from_args(args, added.format, host)?;
     let dest = match &args.dest {
         Some(dest) => host.resolve(dest)?,
         None if sources.single
@@ -75,7 +85,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         {
             let first =
                 sources.expanded.first().map(|path| path.display().to_string()).unwrap_or_default();
-            PathBuf::from(format!("{first}.{}", args.format.word()))
+            PathBuf::from(format!("{first}.{}", sources.format.word()))
         }
         None => {
             return Err(ModuleError::failed(
@@ -121,7 +131,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     // Like Ansible, do not list the directories of a zip archive.
     let member_names = members
         .iter()
-        .filter(|(_, member)| args.format != Format::Zip || member.kind != Kind::Directory);
+        .filter(|(_, member)| sources.format != Packing::Zip || member.kind != Kind::Directory);
     let archived: Vec<PathBuf> = member_names.map(|(path, _)| path.clone()).collect();
     let outcome = Outcome::new()
         .with("archived", list(&archived))
@@ -141,9 +151,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 impl Sources {
     /// Expands the task's path patterns and sorts the results into existing, missing and excluded
     /// paths. Fails if no path results, unless the archive exists already.
-    fn from_args(args: &Args, host: &mut Host) -> Result<Sources, ModuleError> {
-        let mut sources =
-            Sources { excluded: expand_globs(&args.exclude_path, host)?, ..Sources::default() };
+    fn from_args(args: &Args, format: Packing, host: &mut Host) -> Result<Sources, ModuleError> {
+        let mut sources = Sources {
+            format,
+            expanded: Vec::new(),
+            excluded: expand_globs(&args.exclude_path, host)?,
+            targets: Vec::new(),
+            missing: Vec::new(),
+            root: Vec::new(),
+            single: false,
+        };
         sources.expanded = expand_globs(&args.path, host)?;
         if let Some(dest) = &args.dest {
             // Do not let a pattern match the archive from an earlier run.
@@ -182,7 +199,7 @@ impl Sources {
             || sources.expanded.len() > 1
             || args.path.iter().any(|path| is_pattern(path));
         let archives =
-            matches!(args.format, Format::Tar | Format::Zip) || args.force_archive || several;
+            matches!(sources.format, Packing::Tar | Packing::Zip) || args.force_archive || several;
         sources.single = !archives && !sources.has_directory(host)?;
         Ok(sources)
     }
@@ -230,7 +247,7 @@ impl Sources {
                         .iter()
                         .any(|pattern| wildcard::matches(pattern, &text));
                 match if wanted {
-                    read_member(args.format == Format::Zip || self.single, &path, name, host)?
+                    read_member(self.format == Packing::Zip || self.single, &path, name, host)?
                 } else {
                     None
                 } {
@@ -410,10 +427,10 @@ fn desired_archive_bytes(
         let content = members.iter().find_map(|member| {
             if let Kind::File(content) = &member.kind { Some(content.clone()) } else { None }
         });
-        return compress(args.format, content.unwrap_or_default(), host);
+        return compress(sources.format, content.unwrap_or_default(), host);
     }
-    match args.format {
-        Format::Zip => build_zip(&members, host).map(LargeContent::from),
+    match sources.format {
+        Packing::Zip => build_zip(&members, host).map(LargeContent::from),
         format => {
             let tar = build_tar(&members)
                 .map_err(|e| Failure::new(format!("cannot pack {}: {e}", dest.display())))?;
@@ -432,16 +449,17 @@ fn has_same_members(args: &Args, sources: &Sources, members: &[&Member], old: &U
         }
         Unpacked::Archive(old) => old,
     };
-    let handler = match args.format {
-        Format::Gz => "TgzArchive",
-        Format::Xz => "TarXzArchive",
-        Format::Bz2 => "TarBzipArchive",
-        Format::Tar => "TarArchive",
-        Format::Zip => "ZipArchive",
+    let handler = match sources.format {
+        Packing::Gz => "TgzArchive",
+        Packing::Xz => "TarXzArchive",
+        Packing::Bz2 => "TarBzipArchive",
+        Packing::Zstd => "TarZstdArchive",
+        Packing::Tar => "TarArchive",
+        Packing::Zip => "ZipArchive",
     };
     // Zip archives store neither owners nor exact times.
     let same = |one: &Member, other: &Member| {
-        let exact = args.format == Format::Zip
+        let exact = sources.format == Packing::Zip
             || one.owner == other.owner && one.modified == other.modified && one.mode == other.mode;
         one.path == other.path && one.kind == other.kind && exact
     };

@@ -1,6 +1,6 @@
 //! Serializes members into an archive.
 
-use super::create::Format;
+use super::create::Packing;
 use super::{Kind, Member};
 use host::files::content::large_content::{Gathering, LargeContent};
 use host::files::shown_path;
@@ -96,27 +96,33 @@ pub(super) fn build_zip(members: &[&Member], host: &mut Host) -> Result<Vec<u8>,
     Ok(writer.finish().map_err(broken)?.into_inner())
 }
 
-/// Compresses the bytes with gzip, xz or bzip2; for the formats tar and zip, returns them
+/// Compresses the bytes with gzip, xz, zstd or bzip2; for the formats tar and zip, returns them
 /// unchanged.
 pub(super) fn compress(
-    format: Format,
+    format: Packing,
     plain: LargeContent,
     host: &mut Host,
 ) -> Result<LargeContent, ModuleError> {
     let broken = |e: std::io::Error| ModuleError::failed(format!("cannot compress: {e}"));
     match format {
-        Format::Gz => {
+        Packing::Gz => {
             let mut encoder =
                 flate2::write::GzEncoder::new(Gathering::default(), flate2::Compression::default());
             encoder.write_all(&plain).map_err(broken)?;
             encoder.finish().and_then(Gathering::finish).map_err(broken)
         }
-        Format::Xz => {
+        Packing::Xz => {
             let mut encoder = liblzma::write::XzEncoder::new(Gathering::default(), 6);
             encoder.write_all(&plain).map_err(broken)?;
             encoder.finish().and_then(Gathering::finish).map_err(broken)
         }
-        Format::Bz2 => {
+        Packing::Zstd => {
+            let mut packed = Gathering::default();
+            zstd::stream::copy_encode(&plain[..], &mut packed, zstd::DEFAULT_COMPRESSION_LEVEL)
+                .map_err(broken)?;
+            packed.finish().map_err(broken)
+        }
+        Packing::Bz2 => {
             if !host.has_program("bzip2") {
                 return Err(host.missing_program(
                     "bzip2",
@@ -127,6 +133,6 @@ pub(super) fn compress(
                 Command { stdin: Some(plain.into_vec()), ..Command::new(["bzip2", "-c"]) };
             Ok(host.query(&command)?.require("packing with bzip2")?.stdout.into())
         }
-        Format::Tar | Format::Zip => Ok(plain),
+        Packing::Tar | Packing::Zip => Ok(plain),
     }
 }

@@ -36,6 +36,13 @@ fn packs_the_requested_files() {
             "archive",
         ),
         (
+            json!({"path": "/scratch/d", "dest": "/scratch/o", "format": "zstd"}),
+            "o",
+            "TarZstdArchive d/a d/l d/sub d/sub/b",
+            "archive",
+        ),
+        (json!({"path": "/scratch/x.txt", "format": "zstd"}), "x.txt.zstd", "file x\n", "compress"),
+        (
             json!({"path": "/scratch/d/", "dest": "/scratch/o", "format": "zip"}),
             "o",
             "ZipArchive a l sub sub/b",
