@@ -48,6 +48,7 @@
 "set_* as another user": acts on the controller only
 "cloudflare_dns as another user": only speaks to a server
 "consul_kv as another user": only speaks to a server
+"docker_compose_v2 as another user": only runs the Docker CLI
 "ec2_metadata_facts as another user": only speaks to a server
 "etcd3 as another user": only speaks to a server
 "helm* as another user": only speaks to a server
@@ -77,6 +78,7 @@
 
 # Over a link.
 "apt_key over a link": its keys are read only, and the keyring is apt's
+"docker_compose_v2 over a link": its files are read only
 "gem over a link": the folders that gems go into are the program's to write
 "k8s over a link": its files are read only
 "mongodb_user over a link": its file is looked for, neither read nor written

@@ -52,6 +52,7 @@ register! {
     system::source_control::deploy_helper,
     system::packages::dnf,
     containers::docker::image::build,
+    containers::docker::compose,
     containers::docker::container,
     containers::docker::exec,
     containers::docker::image,

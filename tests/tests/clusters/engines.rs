@@ -201,6 +201,45 @@ fn an_engine_is_reached_with_certificates() {
 }
 
 #[test]
+fn compose_projects_are_planned_from_planned_files() {
+    let Some(bench) = Bench::new(&SERVICES) else { return };
+    let compose = tests::conda::programs("docker-compose", &["docker-compose"]).unwrap();
+    let plugins = bench.hosts.root(0).join("usr/local/lib/docker/cli-plugins");
+    std::fs::create_dir_all(&plugins).unwrap();
+    std::fs::copy(compose.join("docker-compose"), plugins.join("docker-compose")).unwrap();
+    bench.sh("tar -C / -ch bin/busybox | docker import - app:1");
+    let project = |word: &str, state: &str| {
+        format!(
+            r#"
+- file: {{path: /srv/shop, state: directory}}
+- copy: {{dest: /srv/shop/.env, content: "WORD={word}"}}
+- copy:
+    dest: /srv/shop/compose.yaml
+    content: |
+      x-app: &app {{image: "app:1", pull_policy: never, command: [/bin/busybox, sleep, "1000"], stop_grace_period: 0s}}
+      services:
+        web: {{<<: *app, environment: [WORD]}}
+        db: {{<<: *app, volumes: ["./files:/files", "data:/data"]}}
+      volumes: {{data: null}}
+- docker_compose_v2: {{project_src: /srv/shop, state: {state}, remove_volumes: true}}
+"#
+        )
+    };
+    let plan = bench.settles(&project("one", "present")).out;
+    assert!(
+        plan.contains("+ container shop-web-1") && plan.contains("+ volume shop_data"),
+        "{plan}"
+    );
+    let plan = bench.settles(&project("two", "present")).out;
+    assert!(plan.contains("env.WORD") && !plan.contains("shop-db-1"), "{plan}");
+    assert_eq!(bench.sh("docker inspect -f '{{index .Config.Env 0}}' shop-web-1"), "WORD=two");
+    bench.settles(&project("two", "stopped"));
+    assert_eq!(bench.sh("docker ps -q"), "");
+    assert!(bench.settles(&project("two", "absent")).out.contains("- volume shop_data"));
+    assert_eq!(bench.sh("docker ps -aq; docker volume ls -q"), "");
+}
+
+#[test]
 fn databases_admit_the_declared_users() {
     let Some(bench) = Bench::new(&SERVICES) else { return };
     let tasks = |password: &str, privileges: &str| {

@@ -2,6 +2,7 @@
 //! API.
 
 pub mod compare;
+pub mod compose;
 pub mod container;
 pub mod exec;
 pub mod image;
