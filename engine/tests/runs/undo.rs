@@ -168,7 +168,7 @@ fn secrets_are_kept_only_on_request() {
         let environment = [("ENGINE_UNDO_SECRETS", opt_in)];
         project.write("a/key", "-----BEGIN PRIVATE KEY-----\nhand-made\n");
         for secret in ["first-secret", "second-secret"] {
-            let task = conf(secret).replacen('{', "{no_log: true, ", 1);
+            let task = conf(secret).replace("{copy: {", "{no_log: true, copy: {backup: true, ");
             declare(&project, "", &[&task, "{file: {path: '{{ root }}/key', state: absent}}"]);
             project.run_with(0, APPLY, &environment);
         }

@@ -67,7 +67,10 @@ impl Files<'_> {
         self.adjust_for_unprivileged_user(&at, &mut attributes, &Desired::default());
         if self.host.live {
             self.host.require_approval()?;
+            let is_secret = self.host.secret || self.host.holds_secret(&at);
+            let was_secret = std::mem::replace(&mut self.host.secret, is_secret);
             let watched = self.host.before_path_change(&copy, true, false);
+            self.host.secret = was_secret;
             let result = system::replace(&copy, &at, &content, &attributes);
             self.host.after_path_change(watched);
             result.map_err(|e| failed("back up", path, &e))?;

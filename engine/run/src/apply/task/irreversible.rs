@@ -11,7 +11,8 @@ use protocol::change::Action;
 /// command that `changed_when` declares harmless is trusted to be so.
 pub(super) fn note(ctx: &TaskContext<'_>, outcome: &TaskOutcome) {
     let has_changed = outcome.changed == Changed::Yes;
-    if !ctx.run.live || outcome.earlier || !has_changed && outcome.status != Status::Failed {
+    let may_have_changed = outcome.status == Status::Failed && ctx.task.changed_when.is_none();
+    if !ctx.run.live || outcome.earlier || !(has_changed || may_have_changed) {
         return;
     }
     let module = short_name(&ctx.task.action.module);

@@ -392,6 +392,8 @@ impl Recorder<'_> {
                 self.writer.save(hash, &content).err().inspect(|why| self.capture.warn(why))
             }
         };
+        // An undo must not keep or show the new content either.
+        let is_secret = is_secret || self.host.secret;
         let before = state.clone();
         self.append(&Record::Before { resource: resource.clone(), state, is_secret, unsaved });
         self.capture.watched.push(Watched { resource, detail, before, must_differ: false });

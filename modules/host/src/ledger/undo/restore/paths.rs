@@ -66,6 +66,8 @@ impl<'a> Attempt<'a> {
         resource: &Resource,
         history: &ResourceHistory,
     ) -> Result<(State, Target), ModuleError> {
+        // This keeps the current content out of the undo's own undo data.
+        self.host.secret = history.is_secret;
         if self.has_real_parent(path)? {
             self.locate(resource, history)
         } else {
