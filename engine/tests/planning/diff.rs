@@ -247,6 +247,23 @@ fn what_is_no_longer_declared_is_not_shown_as_removed() {
 }
 
 #[test]
+fn the_comment_says_what_a_removal_includes_and_invents_no_old_values() {
+    let tasks = "
+    - user: {name: shop}
+    - apt: {name: nginx, state: present}
+    - {group: {name: shop, gid: 1}, notify: Restart}
+  handlers:
+    - {name: Restart, service: {name: cron, state: restarted}}";
+    let project = repository(&[("site.yaml", &playbook(tasks))]);
+    edit(&project, "site.yaml", "{name: shop}", "{name: shop, state: absent, remove: true}");
+    edit(&project, "site.yaml", "present", "absent, purge: true");
+    edit(&project, "site.yaml", "gid: 1", "gid: 2");
+    let output = project.run(0, &format!("{DIFF} --format markdown"));
+    assert!(output.contains("**remove** user `shop` and home directory `~shop`"), "{output}");
+    assert!(output.contains("state `restarted`") && !output.contains("(none)"), "{output}");
+}
+
+#[test]
 fn a_host_that_changes_its_group_gets_the_other_groups_resources() {
     let project = shop();
     edit(&project, "hosts.yaml", "{web-1: , web-2: }", "{web-1: }");

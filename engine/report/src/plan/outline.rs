@@ -472,6 +472,13 @@ pub(crate) fn format_values(action: Action, field: &PlannedField) -> (Option<Str
         value => value.to_string(),
     };
     match action {
+        // A diff has the arguments of a removal, and no current state to compare a `state` with.
+        Action::Delete | Action::Update
+            if matches!(field.before, Value::Null)
+                && (action == Action::Delete || field.name == "state") =>
+        {
+            (None, format_value(&field.after))
+        }
         Action::Delete => (None, format_value(&field.before)),
         Action::Update if !is_unknown_value(&field.before) => {
             (Some(format_value(&field.before)), format_value(&field.after))

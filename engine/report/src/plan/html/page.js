@@ -214,7 +214,7 @@
       count += found.length * of.hosts.length;
       for (const host of of.hosts) reached.add(host);
     }
-    at("count").textContent = count ? `${count} on ${reached.size} host${reached.size === 1 ? "" : "s"}` : "Nothing to show.";
+    at("count").textContent = count ? `${count} ${count === 1 ? "entry" : "entries"} on ${reached.size} host${reached.size === 1 ? "" : "s"}` : "Nothing to show.";
     const items = [];
     for (const [number, heading] of (data.parts.length ? data.parts : [null]).entries()) {
       const own = groups.filter((of) => of.part === number);

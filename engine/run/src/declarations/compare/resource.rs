@@ -172,6 +172,7 @@ impl Combined {
         let is_removal = first.action == Action::Delete;
         let kind = old.filter(|_| is_removal).map(|old| old.first().kind.clone());
         let verdict = self.verdict(old);
+        let home = self.removed_home(old);
         // The attributes of a resource that was absent, or becomes so, are not worth comparing.
         let old = old.filter(|old| (old.first().action == Action::Delete) == is_removal);
         let is_changed = |attribute: &&Attribute| match old {
@@ -189,7 +190,11 @@ impl Combined {
             let before = old.map(|old| old.attribute(name));
             attribute_field(name, before, self.attribute(name))
         };
-        let fields = names.iter().map(describe).collect();
+        let mut fields: Vec<PlannedField> = names.iter().map(describe).collect();
+        if let Some(home) = home {
+            fields.retain(|field| field.name != "home" && field.name != "remove");
+            fields.push(planned_field("home", home.into(), Value::Null));
+        }
         let causes_change = |part: &&Positioned| {
             old.is_none() || part.1.attributes.iter().any(|attribute| is_changed(&attribute))
         };
@@ -209,6 +214,18 @@ impl Combined {
             notifies: parts.iter().flat_map(|(_, part)| notified(&part.origin)).collect(),
             is_recurring: self.is_recurring(),
         }
+    }
+
+    /// Returns the home directory that is removed together with a user, as `~NAME` unless a revision
+    /// declares its path.
+    fn removed_home(&self, old: Option<&Combined>) -> Option<String> {
+        let user = self.first();
+        let removes_home = self.attribute("remove").is_some_and(|remove| &*remove.shown != "false");
+        if user.kind != "user" || user.action != Action::Delete || !removes_home {
+            return None;
+        }
+        let home = old.and_then(|old| old.attribute("home")).or(self.attribute("home"));
+        Some(home.map_or_else(|| format!("~{}", user.name), |home| home.shown.to_string()))
     }
 
     fn causes(&self) -> impl Iterator<Item = (&String, &String)> {
