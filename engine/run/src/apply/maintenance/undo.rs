@@ -130,13 +130,18 @@ impl Run {
                 has_failed: false,
             });
         }
-        join_all(all.into_iter().map(HostUndo::perform_steps)).await;
+        let mut steps = Vec::new();
+        for host in &mut all {
+            steps.push(host.perform_steps());
+        }
+        join_all(steps).await;
+        all.into_iter().for_each(HostUndo::finish);
         Ok(())
     }
 }
 
 impl<'a> HostUndo<'a> {
-    async fn perform_steps(mut self) {
+    async fn perform_steps(&mut self) {
         for (label, reason) in self.history.gaps(self.runs) {
             self.remains.entry(reason).or_default().insert(label);
         }
@@ -162,7 +167,6 @@ impl<'a> HostUndo<'a> {
         self.perform_for_all("remove new groups", UndoStep::RemoveGroups).await;
         let packages = UndoStep::RemovePackages(self.undo.removes_packages);
         self.perform_for_all("remove new packages", packages).await;
-        self.finish();
     }
 
     async fn perform_for_all(&mut self, name: &str, step: UndoStep) {
@@ -180,7 +184,7 @@ impl<'a> HostUndo<'a> {
     /// Sends the requests of one step, and reports them as one task.
     async fn perform(&mut self, name: &str, requests: Vec<(&'a Login, UndoStep)>) {
         let (run, history) = (self.run, self.history);
-        let task = recorded_task_name(name, "undo", "", name, false);
+        let task = recorded_task_name(name, "undo", "undo", name, false);
         let (started_at, mut result) = (Instant::now(), TaskResult::plain(Status::Ok, None));
         for (login, step) in requests {
             if self.stop.is_some() || run.stopped() {
