@@ -12,5 +12,6 @@ mod pipeline;
 mod plans;
 mod resume;
 mod rules;
+mod snapshots;
 mod tools;
 mod undo;

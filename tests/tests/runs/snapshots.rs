@@ -1,0 +1,26 @@
+//! What `engine plan --record` saves about a real host.
+
+use tests::{Hosts, Program};
+
+const PLAYBOOK: &str = "
+- hosts: all
+  become: true
+  gather_facts: false
+  tasks:
+    - service: {name: kmod, state: started}
+    - service: {name: systemd-journald, state: started}
+    - {command: ssh -V, check_mode: false, changed_when: false, register: version}
+";
+
+#[test]
+fn a_snapshot_has_unit_aliases_and_versions() {
+    let Some(hosts) = Hosts::for_case(1, &[]) else { return };
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("ubuntu")).unwrap();
+    std::fs::write(folder.path().join("site.yaml"), PLAYBOOK).unwrap();
+    let args = ["plan", "-i", "hosts.yaml", "--record", "snapshot.json"];
+    Program::engine(args, folder.path(), folder.path()).run().expect(0);
+    let snapshot = std::fs::read_to_string(folder.path().join("snapshot.json")).unwrap();
+    assert!(snapshot.contains(r#""kmod": "systemd-modules-load.service""#), "{snapshot}");
+    assert!(snapshot.contains("OpenSSH_") && !snapshot.contains("journald"), "{snapshot}");
+}
