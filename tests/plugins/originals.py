@@ -22,7 +22,7 @@ def collections(ansible: Path, cache: Path, plugins: list[Plugin]) -> Path:
     if not list(directory.glob("*.whl")):
         subprocess.run([ansible / "pip", "download", "-q", "--no-deps", "-d", directory, PACKAGE], check=True)
     names = {"/".join(plugin.name.split(".")[:2]) for plugin in plugins if plugin.documented is None}
-    for name in sorted(names | {"community/library_inventory_filtering_v1"}):
+    for name in sorted((names - {"ansible/builtin"}) | {"community/library_inventory_filtering_v1"}):
         prefix = f"ansible_collections/{name}/"
         if (directory / prefix).exists():
             continue
