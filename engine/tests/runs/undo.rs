@@ -123,7 +123,8 @@ fn what_stays_is_listed_before_and_after() {
     for text in ["a/conf: it was changed since", "it holds upload", "`Migrate`", "`Register`"] {
         assert_eq!(output.matches(text).count(), 2, "{text}: {output}");
     }
-    assert!(output.contains("The undo is partial") && !output.contains("Look"), "{output}");
+    assert!(output.contains("The undo is partial"), "{output}");
+    assert!(output.contains("`Look`: these commands reported no change"), "{output}");
     assert_eq!(confs(&project), ["edited", "by hand"]);
     assert!(project.path("b/data/upload").exists() && !project.path("a/data").exists());
     assert!(project.run(2, UNDO).contains("Nothing more can be undone"));
@@ -149,6 +150,7 @@ fn the_last_apply_is_the_same_on_all_hosts_and_to_selects_another() {
     declare(&project, "", &[&conf("3")]);
     project.run(0, "apply -i hosts --yes --limit a");
     let (before, ids) = (store(&project), runs(&project));
+    declare(&project, "", &[&conf("3"), "{command: 'true', changed_when: false}"]);
     project.run(0, "apply -i hosts --yes --limit a");
     assert_eq!(store(&project), before, "an unchanged apply keeps nothing");
 

@@ -84,6 +84,9 @@ pub struct RunReport {
     /// The tasks whose effects no agent could record for an undo, each with the reason.
     #[serde(default)]
     pub irreversible: Vec<(String, String)>,
+    /// The other tasks that ran commands, although they reported no change.
+    #[serde(default)]
+    pub unreported: Vec<String>,
 }
 
 /// The ledger data that `ReadLedger` does not return.

@@ -241,6 +241,9 @@ pub(crate) async fn send_as(
     let mut response = sent?;
     rules::note_refusal(ctx, &response);
     ctx.run.check_undo_data(ctx.host, &ctx.name.name, &mut response);
+    if live && response.changes.iter().any(|change| change.action == Action::Run) {
+        ctx.run.note_command(ctx.host, &ctx.name.name);
+    }
     if live && module == STARTER {
         ctx.run.note_irreversible(ctx.host, &ctx.name.name, "background tasks are not undone");
     } else if live && is_delegated && response.changes.iter().any(|change| !change.may_be_none()) {

@@ -7,8 +7,7 @@ use plan::event::{Changed, Status};
 use playbook::{controller_actions, short_name};
 use protocol::change::Action;
 
-/// Notes a finished task if it has run a command, or reports a change that it does not describe. A
-/// command that `changed_when` declares harmless is trusted to be so.
+/// Notes a finished task if it reports a command, or a change that it does not describe.
 pub(super) fn note(ctx: &TaskContext<'_>, outcome: &TaskOutcome) {
     let has_changed = outcome.changed == Changed::Yes;
     let may_have_changed = outcome.status == Status::Failed && ctx.task.changed_when.is_none();

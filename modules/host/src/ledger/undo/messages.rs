@@ -118,6 +118,8 @@ pub struct RunEnd {
     pub has_succeeded: bool,
     /// The tasks whose effects no agent could record, each with the reason.
     pub irreversible: Vec<(String, String)>,
+    /// The other tasks that ran commands, although they reported no change.
+    pub unreported: Vec<String>,
     /// The users that its tasks became.
     pub users: BTreeSet<String>,
 }

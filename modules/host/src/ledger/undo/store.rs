@@ -133,6 +133,7 @@ pub(in crate::ledger) fn finish_run(report: &RunReport) -> Result<(), String> {
         has_reported,
         has_succeeded: own.failed == 0 && !report.is_interrupted,
         irreversible: report.irreversible.clone(),
+        unreported: report.unreported.clone(),
         users: report.users.clone(),
     };
     describe(&directory, recording, |run| {

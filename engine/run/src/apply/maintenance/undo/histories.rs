@@ -111,6 +111,10 @@ impl HostHistory {
         let mut gaps = Vec::new();
         for run in self.stored().filter(|run| runs.contains(&run.id)) {
             gaps.extend(run.ends.iter().flat_map(|end| end.irreversible.iter().cloned()));
+            for task in run.ends.iter().flat_map(|end| &end.unreported) {
+                let reason = "these commands reported no change, but undo cannot verify that";
+                gaps.push((task.clone(), reason.to_owned()));
+            }
             let same_run = self.stored().filter(|other| other.id == run.id);
             let has_ended = same_run.flat_map(|other| &other.ends).any(|end| end.run == run.id);
             if run.is_expired {

@@ -350,7 +350,7 @@ impl Run {
         let Some(mut report) = self.report_of(host) else { return };
         report.commit = self.commit.get();
         report.recording = self.recording(host);
-        report.irreversible = self.records.ledger_use.irreversible(host);
+        self.records.ledger_use.add_irreversible(host, &mut report);
         let (query, running) = (Query::Finish(report), self.remotes.agent_targets(host));
         // A reboot or `reset_connection` has ended these agents. Their declarations are in the
         // journal.

@@ -29,6 +29,8 @@ struct HostUse {
     plays: BTreeSet<String>,
     /// The tasks that an undo cannot revert, each with the reason.
     irreversible: IndexSet<(String, String)>,
+    /// The tasks that have run commands.
+    commands: IndexSet<String>,
 }
 
 impl LedgerUse {
@@ -55,9 +57,18 @@ impl LedgerUse {
         lock(&self.0).entry(host.to_owned()).or_default().irreversible.insert((task, reason));
     }
 
-    pub(crate) fn irreversible(&self, host: &str) -> Vec<(String, String)> {
+    pub(crate) fn note_command(&self, host: &str, task: String) {
+        lock(&self.0).entry(host.to_owned()).or_default().commands.insert(task);
+    }
+
+    /// Adds the tasks that an undo cannot revert to the report of a host.
+    pub(crate) fn add_irreversible(&self, host: &str, report: &mut RunReport) {
         let hosts = lock(&self.0);
-        hosts.get(host).map(|own| own.irreversible.iter().cloned().collect()).unwrap_or_default()
+        let Some(own) = hosts.get(host) else { return };
+        let listed: BTreeSet<&String> = own.irreversible.iter().map(|(task, _)| task).collect();
+        report.irreversible = own.irreversible.iter().cloned().collect();
+        report.unreported =
+            own.commands.iter().filter(|task| !listed.contains(task)).cloned().collect();
     }
 
     pub(crate) fn logins(&self, host: &str) -> Vec<Login> {

@@ -100,6 +100,14 @@ impl Run {
         }
     }
 
+    /// Notes a task that has run a command. Even if `changed_when` hides that, an undo cannot know
+    /// that the command changed nothing.
+    pub(crate) fn note_command(&self, host: &str, task: &str) {
+        if self.live && self.settings.project.is_some() {
+            self.records.ledger_use.note_command(host, format!("`{task}`"));
+        }
+    }
+
     /// Notes a task whose effects an undo cannot revert.
     pub(crate) fn note_irreversible(&self, host: &str, task: &str, reason: &str) {
         if self.live && self.settings.project.is_some() {
