@@ -46,6 +46,10 @@ class Checker:
                 continue
             if name not in plugin.samples and name not in plugin.refused:
                 yield f"{name}: is not in `samples`, `refused` or `no_effect`"
+            values = json.dumps([sample.value for sample in samples(plugin.samples, name)], default=str)
+            for part in about.get("suboptions", []) if name in plugin.samples else []:
+                if f'"{part}":' not in values:
+                    yield f"{name}: no sample sets `{part}`"
             sources = [source for source in self.sources(name, about) if str(source) not in plugin.no_effect]
             for sample in samples(plugin.refused, name):
                 yield from self.check_refused(name, sample, sources)

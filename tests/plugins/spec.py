@@ -54,6 +54,10 @@ class Sample:
     terms: Sequence[Any] | None = None
     #: Additional command-line arguments.
     arguments: Sequence[str] = ()
+    #: A run that precedes this one by 100 seconds, and whose cache it inherits.
+    previous: Sample | None = None
+    #: Files whose content after the run is added to the messages.
+    reads: Sequence[str] = ()
     #: Whether the run fails with this value.
     fails: bool = False
     #: The exact hosts of the resulting inventory.

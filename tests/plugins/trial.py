@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 import shutil
 import subprocess
-from dataclasses import dataclass
+import time
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -65,8 +67,12 @@ class Runner:
 
     def run(self, plugin: Plugin, sample: Sample, unset: str = "", source: Source | None = None) -> Observation:
         """Runs the sample without the option `unset`, and with its value in `source`."""
+        cached: dict[str, str] = {}
+        if sample.previous:
+            self.run(plugin, replace(sample.previous, value=sample.value), unset, source)
+            cached = {name: Path(HOME, name).read_text() for name in cache_files()}
         options = merged(plugin.options, {**sample.options, unset: None})
-        env, files = merged(plugin.env, sample.env), merged(plugin.files, sample.files)
+        env, files = merged(plugin.env, sample.env), merged({**plugin.files, **cached}, sample.files)
         variables: dict[str, Any] = {}
         if source and source.kind == "option":
             options[source.name] = sample.value
@@ -89,10 +95,14 @@ class Runner:
                 files["site.yml"] = lookup_playbook(plugin.name, list(terms), options)
             files["variables.json"] = json.dumps(variables)
             command = ["ansible-playbook", "-i", "localhost,", "-c", "local", "-e", "@variables.json", "site.yml"]
-        return self.observe(plugin, [*command, *sample.arguments], env, files)
+        seen = self.observe(plugin, [*command, *sample.arguments], env, files)
+        seen.messages += "".join(Path(HOME, name).read_text() for name in sample.reads)
+        return seen
 
     def observe(self, plugin: Plugin, command: list[str], env: dict[str, str], files: dict[str, str]) -> Observation:
         home = create_home(files)
+        for name in cache_files():
+            os.utime(home / name, (time.time() - 100,) * 2)
         self.mock.serve, self.mock.log = plugin.serve, []
         trusted = str(CERTIFICATES / "trusted-ca.pem")
         base = {"HOME": HOME, "PATH": f"{HOME}/bin:/usr/bin:/bin", "LC_ALL": "C.UTF-8", "SSL_CERT_FILE": trusted}
@@ -113,9 +123,14 @@ class Runner:
         elif not failed:
             result = json.loads(process.stdout)
         calls = self.mock.log + (home / "commands.log").read_text().splitlines()
+        calls += [f"cached in {re.sub('[0-9a-f]{16}$', '', name)}" for name in cache_files()]
         for pattern in [*ALWAYS_VOLATILE, *plugin.volatile]:
             calls = [re.sub(pattern, "…", call) for call in calls]
         return Observation(failed, result, messages, sorted(calls))
+
+
+def cache_files() -> list[str]:
+    return [str(path.relative_to(HOME)) for path in Path(HOME).glob("inventory-cache*/*")]
 
 
 def merged(base: dict[str, Any], changes: dict[str, Any]) -> dict[str, Any]:
