@@ -185,6 +185,31 @@ fn secrets_are_kept_only_on_request() {
 }
 
 #[test]
+fn a_public_key_stays_with_its_private_key_and_temporary_files_stay_gone() {
+    let project = project();
+    project.write("a/key", "-----BEGIN PRIVATE KEY-----\n");
+    project.write("a/key.pub", "old");
+    declare(
+        &project,
+        "",
+        &[
+            "{copy: {dest: '{{ root }}/{{ item }}', content: new}, loop: [key, key.pub]}",
+            "{tempfile: {path: '{{ root }}', state: directory}, register: scratch}",
+            "{command: 'touch {{ scratch.path }}/leftover'}",
+            "{file: {path: '{{ scratch.path }}', state: absent}}",
+        ],
+    );
+    project.run(0, APPLY);
+    let output = project.run(2, UNDO);
+    assert!(
+        output.contains("a private key that stays") && !output.contains("leftover"),
+        "{output}"
+    );
+    assert_eq!(project.lines("a/key.pub"), ["new"]);
+    assert_eq!(project.path("b").read_dir().unwrap().count(), 1);
+}
+
+#[test]
 fn limits_are_kept_and_missing_data_is_reported() {
     let project = project();
     for content in ["one", "two", "three"] {

@@ -82,9 +82,35 @@ impl<'a> Attempt<'a> {
         history: &ResourceHistory,
     ) -> Restored {
         match self.locate_path(path, resource, history)? {
-            (Some(current), Target { state: None, .. }) => self.remove(path, &current),
+            (Some(current), Target { state: None, .. }) => {
+                self.require_restorable_private_key(resource)?;
+                self.remove(path, &current)
+            }
             _ => Ok(()),
         }
+    }
+
+    /// Fails for `KEY.pub` if `KEY` stays as the run has left it, since the two must match.
+    fn require_restorable_private_key(&self, resource: &Resource) -> Restored {
+        let Resource::Path(path) = resource else { return Ok(()) };
+        let Some(key) = path.strip_suffix(".pub") else { return Ok(()) };
+        let key = Resource::Path(key.to_owned());
+        let is_unsaved = |own: &ResourceHistory| own.unsaved.is_some() && own.original().is_some();
+        if self.history.resources.get(&key).is_some_and(is_unsaved)
+            || self.history.irreversible.iter().any(|(label, _)| *label == key.label())
+        {
+            return Err("it belongs to a private key that stays".into());
+        }
+        Ok(())
+    }
+
+    /// Returns true if the runs have created one of the directories above a path.
+    fn is_in_new_directory(&self, path: &str) -> bool {
+        let mut parents = path.match_indices('/').map(|(end, _)| &path[..end]);
+        parents.any(|parent| {
+            let parent = self.history.resources.get(&Resource::Path(parent.to_owned()));
+            parent.is_some_and(|parent| parent.original().is_none())
+        })
     }
 
     /// Removes a file, a link or an empty directory.
@@ -124,6 +150,12 @@ impl<'a> Attempt<'a> {
         let Some(wanted) = target.state.as_ref().filter(|_| target.state != current) else {
             return require_original(&target);
         };
+        // A command may have created it in a temporary directory, which a task then removed.
+        if matches!(resource, Resource::Path(own) if current.is_none() && self.is_in_new_directory(own))
+        {
+            return Ok(());
+        }
+        self.require_restorable_private_key(resource)?;
         if !self.has_real_parent(path)? {
             return Err("its directory is gone, or has become a link".into());
         }
