@@ -76,8 +76,7 @@
       listen: Connect anew
       wait_for_connection: {delay: 5, timeout: 120}
       when: over_bus
-    # Hosts may be enrolled before the bus exists, so this is not an error.
-    - name: Check that the host is on the bus
+    - name: Wait for the host to join the bus
       listen: Connect anew
       shell: |
         for attempt in $(seq 20); do
@@ -85,7 +84,14 @@
           journalctl -q -o cat "_SYSTEMD_INVOCATION_ID=$start" | grep -q 'waits for controllers' && exit 0
           sleep 0.5
         done
-        echo 'the host is not on the bus yet, so keep sshd running; see `journalctl -u engine-agent`' >&2
         exit 1
       when: not over_bus
+      register: joined
+      changed_when: false
+      failed_when: false
+    # Hosts may be enrolled before the bus exists, so this does not fail the command.
+    - name: Check that the host is on the bus
+      listen: Connect anew
+      fail: {msg: "the host is not on the bus yet, so keep sshd running; see `journalctl -u engine-agent` there"}
+      when: not over_bus and joined.rc != 0
       ignore_errors: true
