@@ -96,6 +96,9 @@ HCLOUD = Plugin(
         "an unsupported cache is named": Sample(
             options={**CACHE, "cache_plugin": "redis"}, shows=["`cache_plugin` is `redis`"], differs="it has no Redis server"
         ),
+        "a fatal failure keeps its reason": Sample(
+            options={"api_token": "wrong"}, env={"ANSIBLE_INVENTORY_UNPARSED_FAILED": "true"}, fails=True, shows=["401"]
+        ),
         "keyed_groups must be a list": Sample(options={"keyed_groups": {"key": "hcloud_name"}}, fails=True),
         "compose must be a dictionary": Sample(options={"compose": [{"a": "1"}]}, fails=True),
     },

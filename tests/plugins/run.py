@@ -91,7 +91,7 @@ class Checker:
             yield f"the hosts are {seen.hosts()}, not {sorted(sample.hosts)}"
         yield from (f"{text!r} is missing" for text in sample.shows if text not in str(seen))
         yield from (f"{text!r} is present" for text in sample.hides if text in str(seen))
-        if source is None and self.engine.run(self.plugin, sample).effect() != seen.effect():
+        if sample == Sample() and self.engine.run(self.plugin, sample).effect() != seen.effect():
             yield "two identical runs differ, so `volatile` is incomplete"
         if self.original and not sample.differs and self.plugin.documented is None:
             reference = self.original.run(self.plugin, sample, name, source)

@@ -88,7 +88,6 @@ class Runner:
             # JSON is valid YAML.
             files[plugin.file_name] = json.dumps({"plugin": plugin.name, **options}, indent=1)
             command = ["ansible-inventory", "-i", plugin.file_name, "--list"]
-            env["ANSIBLE_INVENTORY_UNPARSED_FAILED"] = "true"
         else:
             if plugin.kind == "lookup":
                 terms = plugin.terms if sample.terms is None else sample.terms
@@ -116,7 +115,9 @@ class Runner:
             timeout=120,
             check=False,
         )
-        failed, messages, result = process.returncode != 0, process.stderr, None
+        messages, result = process.stderr, None
+        # `ansible-inventory` only warns about a source that fails.
+        failed = process.returncode != 0 or plugin.kind == "inventory" and "No inventory was parsed" in messages
         if plugin.kind != "inventory":
             messages += process.stdout
             result = (home / "result").read_text() if (home / "result").exists() else None

@@ -5,6 +5,7 @@
 mod bench;
 mod clusters;
 mod hosts;
+mod plugin_options;
 mod readme;
 mod runs;
 mod terminal;

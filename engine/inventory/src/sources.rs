@@ -42,13 +42,12 @@ pub(super) fn read(
     }
     if reading.needs_all && read < sources.len() {
         let summary = "Completely failed to parse inventory source";
-        return Err(vec![Diagnostic::input(summary)]);
+        return Err(unparsed_error(summary, &draft));
     }
     if read == 0 && reading.lenient {
         if reading.needs_one && !sources.is_empty() {
-            return Err(vec![Diagnostic::input(
-                "No inventory was parsed, please check your configuration and options.",
-            )]);
+            let summary = "No inventory was parsed, please check your configuration and options.";
+            return Err(unparsed_error(summary, &draft));
         }
         draft.warn(Diagnostic::input(
             "No inventory was parsed, only implicit localhost is available",
@@ -74,6 +73,12 @@ fn skip_source(written: &str, before: Inventory, draft: &mut InventoryBuilder) {
         )));
     }
     draft.warn(Diagnostic::input(format!("Unable to parse {written} as an inventory source")));
+}
+
+/// Builds the error for skipped sources. It includes the warnings, because they say why.
+fn unparsed_error(summary: &str, draft: &InventoryBuilder) -> Vec<Diagnostic> {
+    let reasons = draft.inventory.warnings.iter().map(|warning| warning.summary.clone());
+    vec![reasons.fold(Diagnostic::input(summary), Diagnostic::note)]
 }
 
 /// Returns the directory that contains a source's `group_vars/` and `host_vars/`.

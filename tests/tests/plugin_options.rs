@@ -1,0 +1,27 @@
+//! Runs `tests/plugins`, which checks the native plugins against their originals' option lists.
+
+use std::process::Command;
+use tests::program::{built, repository};
+use tests::python::{ANSIBLE, installed};
+
+#[test]
+fn every_option_is_honoured_or_refused() {
+    if std::env::var_os("ENGINE_TESTS").is_some_and(|value| value == "local") {
+        eprintln!("not run: ENGINE_TESTS=local skips tests that install Ansible");
+        return;
+    }
+    let [core, _collections] = ANSIBLE;
+    let ansible = installed(&core.replace("==", "-"), &[core]).unwrap();
+    let output = Command::new("python3")
+        .arg("-B")
+        .arg(repository().join("tests/plugins/run.py"))
+        .arg("--engine")
+        .arg(built("engine"))
+        .arg("--ansible")
+        .arg(ansible.join("bin"))
+        .output()
+        .unwrap();
+    let (stdout, stderr) =
+        (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    assert!(output.status.success(), "{stdout}{stderr}");
+}
