@@ -419,7 +419,7 @@ fn desired_archive_bytes(
     if let Some(existing) = existing
         // A file that cannot be unpacked is simply replaced.
         && let Ok(old) = unpack(existing.clone(), &dest.display().to_string(), host)
-        && has_same_members(args, sources, &members, &old)
+        && has_same_members(sources, &members, &old)
     {
         return Ok(existing);
     }
@@ -441,7 +441,7 @@ fn desired_archive_bytes(
 
 /// Returns true if the existing archive `old` holds exactly these members, in the wanted archive
 /// format.
-fn has_same_members(args: &Args, sources: &Sources, members: &[&Member], old: &Unpacked) -> bool {
+fn has_same_members(sources: &Sources, members: &[&Member], old: &Unpacked) -> bool {
     let old = match old {
         Unpacked::File(content) => {
             return sources.single
