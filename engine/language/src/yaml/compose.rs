@@ -234,7 +234,11 @@ impl Composer<'_, '_, '_> {
             if matches!(event.data, EventData::MappingEnd) {
                 break;
             }
-            let merges = matches!(&event.data, EventData::Scalar { value, tag: None, style: ScalarStyle::Plain, .. } if value == "<<");
+            let merges = match &event.data {
+                EventData::Scalar { tag: Some(tag), .. } => standard_tag_name(tag) == Some("merge"),
+                EventData::Scalar { value, style: ScalarStyle::Plain, .. } => value == "<<",
+                _ => false,
+            };
             let key = self.node(event)?;
             let event = self.next()?;
             let value = self.node(event)?;
@@ -314,7 +318,7 @@ fn scalar(place: Place, tag: Option<&str>, text: String, style: ScalarStyle) -> 
         Some("!vault" | "!vault-encrypted") => Data::Vault(text.into()),
         Some("!unsafe") => Data::Unsafe(Node::new(place.clone(), Data::Str(text.into()))),
         Some(tag) => match standard_tag_name(tag) {
-            Some("str") => Data::Str(text.into()),
+            Some("str" | "merge") => Data::Str(text.into()),
             Some("binary") => Data::Str(decode_binary(&text, &place)?.into()),
             Some(kind @ ("int" | "float" | "bool" | "null" | "timestamp")) => {
                 parse_tagged_scalar(kind, &text, &place)?

@@ -97,9 +97,16 @@ fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
             ..PasswordFile::default()
         },
     };
+    if let (Some(stored), Some(wanted)) = (&kept.ident, &ident)
+        && stored != wanted
+    {
+        return Err(template_error(format!(
+            "the option `ident` is {wanted}, but the password file has {stored}"
+        )));
+    }
     if let Some(scheme) = scheme.filter(|_| kept.salt.is_none()) {
         kept.salt = Some(scheme.salt()?);
-        kept.ident = ident.or_else(|| (scheme == Scheme::Bcrypt).then(|| "2b".to_owned()));
+        kept.ident = ident.clone().or_else(|| (scheme == Scheme::Bcrypt).then(|| "2b".to_owned()));
     }
     if is_kept && !is_complete {
         write_password_file(&path, &kept)
@@ -112,7 +119,7 @@ fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
             &kept.password,
             kept.salt.as_deref().unwrap_or_default(),
             None,
-            kept.ident.as_deref(),
+            kept.ident.as_deref().or(ident.as_deref()),
         )
         .map(Value::from),
         None => Ok(Value::from(kept.password)),

@@ -37,8 +37,12 @@ const FORCE_BASIC_AUTH: Origins =
     origins!("force_basic_auth", "force_basic_auth", "FORCE_BASIC_AUTH");
 const TIMEOUT: Origins = origins!("timeout", "timeout", "TIMEOUT");
 const UNIX_SOCKET: Origins = origins!("unix_socket", "unix_socket", "UNIX_SOCKET");
-const UNREDIRECTED_HEADERS: Origins =
-    origins!("unredirected_headers", "unredirected_headers", "UNREDIR_HEADERS");
+const UNREDIRECTED_HEADERS: Origins = &[
+    Argument("unredirected_headers"),
+    Variable("ansible_lookup_url_unredir_headers"),
+    Env("ANSIBLE_LOOKUP_URL_UNREDIR_HEADERS"),
+    Ini("url_lookup", "unredirected_headers"),
+];
 const USE_GSSAPI: Origins = origins!("use_gssapi", "use_gssapi", "USE_GSSAPI");
 const USE_NETRC: Origins = origins!("use_netrc", "use_netrc", "USE_NETRC");
 

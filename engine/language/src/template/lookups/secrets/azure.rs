@@ -29,6 +29,15 @@ fn logins(settings: &Settings<'_>) -> Result<Vec<Chosen>, Error> {
         let names: &[&str] = if name == "tenant" { &["tenant", "tenant_id"] } else { &[name] };
         chosen.fields.extend(settings.argument(names)?.map(|value| (name, value)));
     }
+    // These apply whichever source has the credentials.
+    for (name, variable) in [
+        ("cloud_environment", "AZURE_CLOUD_ENVIRONMENT"),
+        ("subscription_id", "AZURE_SUBSCRIPTION_ID"),
+    ] {
+        if let Some(value) = settings.around.get(variable) {
+            chosen.fields.entry(name).or_insert_with(|| value.to_owned());
+        }
+    }
     if settings.flag("use_cli", false)? {
         chosen.source = Some("cli".into());
     }
