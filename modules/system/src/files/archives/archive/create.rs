@@ -103,7 +103,7 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
     let done =
         args.remove && existing && members.iter().all(|(_, member)| member.kind == Kind::Directory);
     if !sources.targets.is_empty() && !done {
-        let content = desired_archive_bytes(args, &sources, &members, &dest, host)?;
+        let content = desired_archive_bytes(&sources, &members, &dest, host)?;
         host.edit(&dest, Content::of(content), args.desired(), false, None)?;
         if args.remove {
             remove::remove_archived(&sources.targets, &members, &left, host)?;
@@ -405,7 +405,6 @@ fn owner(stat: &Stat, host: &mut Host) -> Result<Owner, ModuleError> {
 /// Returns the desired content of `dest`: its current bytes if it already has the same members,
 /// otherwise a newly packed archive.
 fn desired_archive_bytes(
-    args: &Args,
     sources: &Sources,
     members: &[(PathBuf, Member)],
     dest: &Path,
