@@ -296,6 +296,19 @@ fn a_resumed_apply_and_its_pruning_are_undone_as_a_whole() {
 }
 
 #[test]
+fn resuming_an_undone_apply_makes_its_changes_again() {
+    let project = project();
+    let gate = "{assert: {that: \"(playbook_dir ~ '/ready') is file\"}}";
+    declare(&project, "", &[&conf("new"), gate]);
+    project.run(3, &format!("{APPLY} --undo-on-failure"));
+    project.write("ready", "");
+    project.run(0, &format!("{APPLY} --resume"));
+    assert_eq!(confs(&project), ["new", "new"]);
+    project.run(0, UNDO);
+    assert_eq!(confs(&project), ["by hand", "by hand"]);
+}
+
+#[test]
 fn the_rules_of_the_inventory_apply() {
     let project = project();
     declare(&project, "", &[&conf("new"), "{file: {path: '{{ root }}/data', state: directory}}"]);

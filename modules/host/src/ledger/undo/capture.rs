@@ -211,12 +211,16 @@ impl Host {
         zone: Option<&str>,
     ) {
         self.with_recorder(&mut |recorder| {
+            recorder.capture.covered = Some((change.kind.clone(), change.name.clone()));
+            // Tasks of the `ufw` module change the same files.
+            if backend == Backend::Ufw {
+                return recorder.watch_ufw();
+            }
             for changed in &change.fields {
                 let (backend, zone) = (backend.name().to_owned(), zone.map(str::to_owned));
                 let port = Resource::Port { name: ports.to_string(), backend, zone };
                 recorder.add_flag(port, &changed.name, changed.before.truthy());
             }
-            recorder.capture.covered = Some((change.kind.clone(), change.name.clone()));
         });
     }
 
@@ -523,10 +527,7 @@ impl Recorder<'_> {
                     }
                 }
             }
-            "firewall" | "firewall rule" => {
-                UFW_FILES.iter().for_each(|file| self.watch_path(Path::new(file), Detail::CONTENT));
-                self.add_restart(&Resource::Ufw, true);
-            }
+            "firewall" | "firewall rule" => self.watch_ufw(),
             _ => self.add_irreversible(&label, UNSUPPORTED),
         }
     }
@@ -552,6 +553,11 @@ impl Recorder<'_> {
                 _ => self.add_irreversible(&service.label(), UNSUPPORTED),
             }
         }
+    }
+
+    fn watch_ufw(&mut self) {
+        UFW_FILES.iter().for_each(|file| self.watch_path(Path::new(file), Detail::CONTENT));
+        self.add_restart(&Resource::Ufw, true);
     }
 
     fn watch_user(&mut self, change: &Change) {
