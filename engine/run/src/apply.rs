@@ -81,12 +81,19 @@ impl Run {
         }
         self.publish_takeover_data(paths).await;
         let mut number = 0;
+        let mut entered_dirs = IndexSet::new();
         for path in paths {
             for used in self.flatten(path, &[], 0)? {
                 number += 1;
                 let used = PlayUse { number, ..used };
                 let dir = used.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
                 self.fleet.enter_playbook_dir(&dir, self.templates.vault())?;
+                if entered_dirs.insert(dir.clone()) {
+                    self.fleet
+                        .playbook_vars_warnings()
+                        .into_iter()
+                        .for_each(|warning| self.warn(warning));
+                }
                 play::run(self, &used, &dir).await?;
                 self.report_file_warnings();
                 let errors = std::mem::take(&mut *language::locks::lock(&self.errors));

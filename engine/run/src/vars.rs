@@ -329,6 +329,15 @@ impl Fleet {
         Ok(())
     }
 
+    /// Returns the warnings about the current playbook's `group_vars/` and `host_vars/`, without those
+    /// that the inventory has because it is in the same directory.
+    pub(crate) fn playbook_vars_warnings(&self) -> Vec<Diagnostic> {
+        let mut warnings = read(&self.playbook_vars).warnings.clone();
+        let inventory = read(&self.inventory);
+        warnings.retain(|own| inventory.warnings.iter().all(|other| other.summary != own.summary));
+        warnings
+    }
+
     /// Switches to the `group_vars/` and `host_vars/` of another playbook, and invalidates cached
     /// values.
     pub fn enter_playbook(&self, playbook_vars: PlaybookVars) {
