@@ -252,6 +252,7 @@ impl Bus {
             .args(["--bus", &self.url_for(name)])
             .env("HOME", &home)
             .current_dir(home.join(folder))
+            .env_remove("ENGINE_BUS_FOLDER")
             .env_remove("XDG_CONFIG_HOME");
         let log = std::fs::File::create(self.path(&format!("{name}.log"))).unwrap();
         Running(
