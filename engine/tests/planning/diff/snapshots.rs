@@ -101,7 +101,7 @@ fn a_snapshot_holds_no_secret() {
 #[test]
 fn a_snapshot_records_a_version_and_no_other_output_of_the_program() {
     let tasks = "
-    - command: '{{ playbook_dir }}/.shop {{ item }}'
+    - command: 'PROGRAM {{ item }}'
       loop: [--version, --status, -V]
       check_mode: false
       changed_when: false
@@ -111,6 +111,8 @@ fn a_snapshot_records_a_version_and_no_other_output_of_the_program() {
     let script =
         "case $1 in --version) echo shop 1.2 >&2;; -V) echo hidden;; *) echo hidden 1.2;; esac";
     write_script(&project, ".shop", script);
+    edit(&project, "site.yaml", "PROGRAM", &project.path(".shop").display().to_string());
+    commit(&project);
     project.run(0, RECORD);
     assert!(!project.lines(".snapshot.json").concat().contains("hidden"));
     edit(&project, "site.yaml", "stderr_lines[0]", "stderr | upper");
