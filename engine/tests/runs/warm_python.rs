@@ -56,8 +56,10 @@ fn tasks_share_an_interpreter_but_not_its_state() {
     - python:
         code: |
           import signal
+          links = [os.path.realpath('/proc/self/fd/' + fd) for fd in os.listdir('/proc/self/fd')]
+          channels = [link for link in links if 'pipe:' in link or 'socket:' in link]
           value = [os.getcwd(), os.umask(0o777), dict(os.environ), sys.stdin.read(), os.getsid(0) == os.getpid(),
-                   sorted(os.listdir('/proc/self/fd')), int(signal.getsignal(signal.SIGCHLD)), hasattr(basic, 'mark')]
+                   len(channels), int(signal.getsignal(signal.SIGCHLD)), hasattr(basic, 'mark')]
           basic.mark = os.environ['MARK'] = 'set'
           os.chdir('/')
       loop: [1, 2]

@@ -5,6 +5,7 @@ use galaxy::Installer;
 use galaxy::python::{self, Wheel};
 use galaxy::requirements::Kind;
 use language::diagnostic::{Diagnostic, Kind as ErrorKind, Result};
+use std::path::PathBuf;
 use terminal::legible::line;
 use terminal::paint::Paint;
 
@@ -44,7 +45,7 @@ impl PythonPackages {
         let wheels = self.wanted(installer, is_needed);
         let is_current = wheels.is_empty()
             || index().is_none()
-            || python::is_installed(&wheels, &installer.places.target(Kind::Collection)?);
+            || python::is_installed(&wheels, &collections_root(installer)?);
         Ok(if is_current { String::new() } else { report(&wheels) })
     }
 
@@ -65,7 +66,7 @@ impl PythonPackages {
         if wheels.is_empty() {
             return Ok(unchanged(wheels, None));
         }
-        let target = match installer.places.target(Kind::Collection) {
+        let target = match collections_root(installer) {
             Err(error) if !self.only_locked => {
                 return Ok(unchanged(self.locked.clone(), Some(error)));
             }
@@ -83,6 +84,14 @@ impl PythonPackages {
             Err(error) => Err(error),
         }
     }
+}
+
+/// Returns the directory that contains the `ansible_collections` into which collections are
+/// installed.
+fn collections_root(installer: &Installer<'_>) -> Result<PathBuf> {
+    let mut directory = installer.places.target(Kind::Collection)?;
+    directory.pop();
+    Ok(directory)
 }
 
 /// Returns the configured package index or directory of wheels; `None` if fetching is off.
