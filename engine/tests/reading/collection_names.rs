@@ -58,6 +58,22 @@ fn the_original_runs_if_only_it_documents_an_argument() {
 }
 
 #[test]
+fn a_fallback_keeps_the_resources_of_the_built_in_module() {
+    let site = |arguments: &str| {
+        format!(
+            "- hosts: localhost\n  gather_facts: false\n  tasks:\n    - ini_file: {{{arguments}}}\n"
+        )
+    };
+    let project =
+        Project::new(&[("site.yaml", &site("path: a.ini, section: a, option: b, value: c"))]);
+    install_module(&project, "community/general", "ini_file");
+    project.run(0, "apply --yes site.yaml --project shop");
+    project.write("site.yaml", site("path: a.ini, colour: red"));
+    project.run(0, "apply --yes site.yaml --project shop --prune --prune-max 10");
+    assert!(project.lines("a.ini").contains(&"b = c".to_owned()));
+}
+
+#[test]
 fn an_argument_that_the_original_lacks_too_is_an_error() {
     for arguments in ["colour: red, shade: dark", "state: gone"] {
         let project = Project::with_tasks(&format!("\n    - ini_file: {{path: a, {arguments}}}"));

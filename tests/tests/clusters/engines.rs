@@ -233,7 +233,7 @@ fn compose_projects_are_planned_from_planned_files() {
     let plan = bench.settles(&project("two", "present")).out;
     assert!(plan.contains("env.WORD") && !plan.contains("shop-db-1"), "{plan}");
     assert_eq!(bench.sh("docker inspect -f '{{index .Config.Env 0}}' shop-web-1"), "WORD=two");
-    bench.settles(&project("two", "stopped"));
+    assert!(!bench.settles(&project("two", "stopped")).out.contains("no longer declared"));
     assert_eq!(bench.sh("docker ps -q"), "");
     assert!(bench.settles(&project("two", "absent")).out.contains("- volume shop_data"));
     assert_eq!(bench.sh("docker ps -aq; docker volume ls -q"), "");

@@ -148,7 +148,14 @@ pub(crate) async fn dispatch(
             external::find(ctx, scope, called),
         ) {
             (Some(plugin), _) => Box::pin(python::run(ctx, scope, plugin, args)).await,
-            (None, Some(path)) => Box::pin(external::run(ctx, scope, name, &path, args)).await,
+            (None, Some(path)) => {
+                // The original declares no resources, but still manages those that the built-in
+                // module has recorded for this task.
+                if library::originals::unmarked_name(called) != called {
+                    ctx.note_unevaluated();
+                }
+                Box::pin(external::run(ctx, scope, name, &path, args)).await
+            }
             (None, None) => on_host(ctx, scope, name, args).await,
         },
     }

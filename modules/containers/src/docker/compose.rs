@@ -108,7 +108,7 @@ module! {
     ],
 }
 
-/// The overlay's kind for the projects that a plan changes.
+/// The kind of a project in the ledger and in the overlay.
 const PROJECT_KIND: &str = "compose project";
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
@@ -121,7 +121,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(host.missing_program("docker", "install Docker's command line"));
     }
     let project = Project::open(args, host)?;
-    if host.is_live() { apply(args, &project, host) } else { plan(args, project, host) }
+    // The ledger holds the project as a whole, since a run lists only the parts that it changes.
+    let name = project.name.clone().unwrap_or_else(|| project.directory.display().to_string());
+    host.declare(PROJECT_KIND, name, args.state == State::Absent);
+    host.untracked(|host| {
+        if host.is_live() { apply(args, &project, host) } else { plan(args, project, host) }
+    })
 }
 
 /// Runs Compose, and records the changes that it reports.

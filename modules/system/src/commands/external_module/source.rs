@@ -22,6 +22,9 @@ fn enables(source: &str, keyword: &str) -> bool {
 /// in its collection. `AnsibleModule` then skips the module if the class has no support.
 pub(super) fn may_support_check_mode(source: &str) -> bool {
     const KEYWORD: &str = "supports_check_mode";
+    if documents_no_check_mode(source) {
+        return false;
+    }
     if source.contains(KEYWORD) {
         return enables(source, KEYWORD);
     }
@@ -31,6 +34,11 @@ pub(super) fn may_support_check_mode(source: &str) -> bool {
         calls.any(|(at, _)| !source[..at].ends_with(|c: char| c.is_alphanumeric()));
     let uses_module_class = source.contains("Module(") || source.contains("Module)");
     has_library && uses_module_class && !builds_plain_module
+}
+
+/// Returns true if the module's documentation has the attribute `check_mode` with `support: none`.
+fn documents_no_check_mode(source: &str) -> bool {
+    source.split("check_mode:").skip(1).any(|rest| rest.trim_start().starts_with("support: none"))
 }
 
 /// Returns true if some argument may be a secret, which only the module itself knows for certain.
@@ -67,6 +75,10 @@ mod tests {
             ("from ansible.module_utils.six import PY3\nos.remove(path)", false),
             ("from ..module_utils.api import call\nAnsibleModule({})", false),
             ("from ..module_utils.api import call\ncall()", false),
+            (
+                "check_mode:\n    support: none\nfrom ..module_utils.base import A\nShopModule({})",
+                false,
+            ),
             ("from ..module_utils.base import ShopAnsibleModule\nShopAnsibleModule({})", true),
         ] {
             assert_eq!(may_support_check_mode(source), expected, "{source}");

@@ -6,6 +6,7 @@ use crate::graph::Step;
 use host::ledger::{SkippedTask, SkippedTasks};
 use language::yaml::Node;
 use plan::event::TaskName;
+use playbook::library::originals::unmarked_name;
 use playbook::{Task, short_name};
 
 /// A path with fewer literal characters around its templates would match unrelated resources.
@@ -71,7 +72,7 @@ fn argument<'t>(task: &'t Task, names: &[&str]) -> Option<&'t str> {
 }
 
 fn describe(task: &Task, name: &str, place: &str) -> SkippedTask {
-    let module = match short_name(&task.action.module) {
+    let module = match short_name(unmarked_name(&task.action.module)) {
         "template" => "copy",
         module => module,
     };
