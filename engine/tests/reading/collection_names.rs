@@ -67,9 +67,10 @@ fn a_fallback_keeps_the_resources_of_the_built_in_module() {
     let project =
         Project::new(&[("site.yaml", &site("path: a.ini, section: a, option: b, value: c"))]);
     install_module(&project, "community/general", "ini_file");
-    project.run(0, "apply --yes site.yaml --project shop");
+    project.write("hosts", "localhost ansible_connection=local\n");
+    project.run(0, "apply --yes -i hosts site.yaml --project shop");
     project.write("site.yaml", site("path: a.ini, colour: red"));
-    project.run(0, "apply --yes site.yaml --project shop --prune --prune-max 10");
+    project.run(0, "apply --yes -i hosts site.yaml --project shop --prune --prune-max 10");
     assert!(project.lines("a.ini").contains(&"b = c".to_owned()));
 }
 
