@@ -9,15 +9,14 @@ from typing import Any
 
 from spec import HOME, Request, Sample
 
-#: All plugins read these with the same code. The samples are in `inventory_hosters.py`.
-CACHE_OPTIONS = ["cache_connection", "cache_plugin", "cache_prefix", "cache_timeout"]
+#: All plugins read these with the same code. Their samples are those of `hcloud`.
+SHARED_OPTIONS = ["cache_connection", "cache_plugin", "cache_prefix", "cache_timeout", "leading_separator", "strict", "use_extra_vars"]
 CACHE = {"cache": True, "cache_plugin": "jsonfile", "cache_connection": f"{HOME}/inventory-cache"}
 OWN_CACHE_FORMAT = "the cache files have other names"
 
 
 def constructed(variable: str) -> dict[str, Any]:
-    """Returns samples for the `constructed` options. `variable` is a string that all hosts have."""
-    plain = [{"key": "'x'"}]
+    """Returns samples for the options that build variables and groups. `variable` is a string that all hosts have."""
     return {
         "compose": Sample({"copied": variable}, shows=['"copied": "']),
         "groups": Sample({"named": f"{variable} is defined"}, shows=['"named": {"hosts"']),
@@ -29,15 +28,12 @@ def constructed(variable: str) -> dict[str, Any]:
             ],
             shows=['"keyed": {"children": ["by__', '"filled_a_none"', '"bare_a"'],
         ),
-        "leading_separator": Sample(False, options={"keyed_groups": plain}, shows=['"x": {"hosts"']),
-        "strict": Sample(True, options={"groups": {"broken": "no_such_variable"}}, fails=True),
-        "use_extra_vars": Sample(True, options={"compose": {"copied": "extra"}}, arguments=["-e", "extra=given"]),
     }
 
 
 def cached() -> dict[str, Any]:
     """Returns the sample for `cache`: the second run sends no request."""
-    return {"cache": Sample(True, options=CACHE, previous=Sample(options=CACHE), hides=["://"], differs=OWN_CACHE_FORMAT)}
+    return {"cache": Sample(True, options=CACHE, previous=Sample(options=CACHE), hides=["GET ", "POST "], differs=OWN_CACHE_FORMAT)}
 
 
 def switched(env: dict[str, str | None], files: dict[str, str | None] | None = None, **sample: Any) -> Sample:

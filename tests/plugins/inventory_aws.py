@@ -7,7 +7,7 @@ import json
 from typing import Any
 from urllib.parse import parse_qsl
 
-from common import CACHE_OPTIONS, cached, constructed, switched
+from common import SHARED_OPTIONS, cached, constructed, switched
 from spec import HOME, URL, Plugin, Request, Response, Sample
 
 REGIONS = {"eu-west-1": ["web", "db"], "us-west-2": ["far"]}
@@ -112,7 +112,7 @@ def plugin(name: str, variable: str, samples: dict[str, Any], **more: Any) -> Pl
         files={".aws/config": CONFIG},
         serve=serve,
         host_names=[*host_names, "sts.amazonaws.com", "rds.amazonaws.com", "sts.cn-north-1.amazonaws.com.cn", "ec2.cn-north-1.amazonaws.com.cn"],
-        shared=CACHE_OPTIONS,
+        shared=SHARED_OPTIONS,
         undocumented_env={"region": ["AWS_DEFAULT_REGION"]},
         samples={
             **constructed(variable),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from common import CACHE_OPTIONS, cached, constructed, rsa_key_and_certificate, switched
+from common import SHARED_OPTIONS, cached, constructed, rsa_key_and_certificate, switched
 from spec import HOME, OTHER_URL, UNTRUSTED_URL, Plugin, Request, Response, Sample
 
 #: Each subscription's machines, by resource group.
@@ -67,6 +67,7 @@ esac
 """
 PROFILE = "[staging]\nsubscription_id = test\nclient_id = staging\nsecret = s\ntenant = x\n"
 NO_LOGIN = dict.fromkeys(["client_id", "secret", "tenant", "subscription_id"])
+LOGIN_ENV: dict[str, str | None] = {"AZURE_CLIENT_ID": "c", "AZURE_SECRET": "s", "AZURE_TENANT": "x", "AZURE_SUBSCRIPTION_ID": "prod"}
 USER = {"secret": None, "ad_user": "ann", "password": "p"}
 BATCHES = "tunes the original's batch requests, which are not used"
 
@@ -85,7 +86,7 @@ PLUGINS = [
         },
         serve=serve,
         host_names=["login.microsoftonline.com", "login.microsoftonline.us", "management.azure.com", "management.usgovcloudapi.net"],
-        shared=CACHE_OPTIONS,
+        shared=SHARED_OPTIONS,
         volatile=[r"client_assertion=ey\S+", r"content-length: \d+"],
         undocumented_env={
             **{name: [f"AZURE_{name.upper()}"] for name in ("ad_user", "adfs_authority_url", "cert_validation_mode", "client_id")},
@@ -102,7 +103,7 @@ PLUGINS = [
             **constructed("name"),
             **cached(),
             "ad_user": Sample("bob", options=USER, shows=["username=bob"]),
-            "adfs_authority_url": Sample(OTHER_URL, shows=[f"{OTHER_URL}/x/oauth2"]),
+            "adfs_authority_url": Sample(OTHER_URL, options=NO_LOGIN, env=LOGIN_ENV, shows=[f"{OTHER_URL}/x/oauth2"]),
             "auth_source": (Sample("msi", shows=["/metadata/identity"]), Sample("cli", shows=["az account"])),
             "cert_validation_mode": Sample("ignore", options={"cloud_environment": OTHER_URL}),
             "client_id": Sample("other", shows=["client_id=other"]),

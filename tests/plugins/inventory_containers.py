@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from common import cached, constructed, options_of, switched
+from common import SHARED_OPTIONS, cached, constructed, options_of, switched
 from spec import HOME, OTHER_URL, UNTRUSTED_URL, URL, Plugin, Request, Response, Sample
 
 
@@ -32,6 +32,7 @@ DOCKER = Plugin(
     file_name="docker.yml",
     serve=docker,
     sockets=["/run/docker.sock"],
+    shared=SHARED_OPTIONS,
     samples={
         **constructed("docker_name"),
         "add_legacy_groups": Sample(True, shows=['"stack_shop"']),
@@ -50,11 +51,12 @@ DOCKER = Plugin(
         "private_ssh_port": Sample(2222, options=SSH, shows=["12222"]),
         "timeout": 5,
         "tls": Sample(True, options=TLS),
-        "tls_hostname": Sample("other.example.org", options=VERIFIED, fails=True),
+        "tls_hostname": Sample("wrong.example.org", options=VERIFIED, fails=True),
         "use_ssh_client": True,
         "validate_certs": Sample(True, options={**TLS, "tls": True}, fails=True),
         "verbose_output": Sample(True, shows=["docker_config"]),
     },
+    scenarios={"groups see the host's variables first": Sample(options={"groups": {"front": "docker_name == 'web'"}}, shows=['"front"'])},
     no_effect={"debug": "it only makes the original log"},
 )
 

@@ -8,7 +8,7 @@ import re
 from typing import Any
 from urllib.parse import parse_qsl
 
-from common import CACHE_OPTIONS, cached, constructed, rsa_key_and_certificate
+from common import SHARED_OPTIONS, cached, constructed, rsa_key_and_certificate
 from spec import HOME, URL, Plugin, Request, Response, Sample
 
 #: Each folder's folders and projects.
@@ -109,12 +109,11 @@ PLUGINS = [
         files={"account.json": ACCOUNT},
         serve=serve,
         host_names=[f"{name}.googleapis.com" for name in ("www", "compute", "cloudresourcemanager", "sts", "iamcredentials", "oauth2")],
-        shared=CACHE_OPTIONS,
+        shared=SHARED_OPTIONS,
         volatile=[r"assertion=\S+"],
         samples={
             **constructed("name"),
             **cached(),
-            "strict": Sample(True, options={"groups": {"broken": "nothing"}}, fails=True, differs="the original ignores it"),
             "access_token": "t2",
             "auth_kind": "accesstoken",
             "filters": (Sample(["name = db"], hosts=["db"]), Sample(["(name = db)"], hides=["%28%28"])),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from common import CACHE, CACHE_OPTIONS, OWN_CACHE_FORMAT, cached, constructed, delay_if_slow, options_of, switched
+from common import CACHE, OWN_CACHE_FORMAT, SHARED_OPTIONS, cached, constructed, delay_if_slow, options_of, switched
 from spec import HOME, UNTRUSTED_URL, URL, Plugin, Request, Response, Sample
 
 
@@ -62,6 +62,9 @@ HCLOUD = Plugin(
     samples={
         **constructed("hcloud_name"),
         **cached(),
+        "leading_separator": Sample(False, options={"keyed_groups": [{"key": "'x'"}]}, shows=['"x": {"hosts"']),
+        "strict": Sample(True, options={"groups": {"broken": "no_such_variable"}}, fails=True),
+        "use_extra_vars": Sample(True, options={"compose": {"copied": "extra"}}, arguments=["-e", "extra=given"]),
         "cache_connection": cache_sample(f"{HOME}/inventory-cache-2", "cached in inventory-cache-2/"),
         "cache_plugin": cache_sample("jsonfile", "cached in"),
         "cache_prefix": (cache_sample("own_", "/own_hetzner"), cache_sample("", "/hetzner")),
@@ -155,7 +158,7 @@ VULTR = Plugin(
     options={"api_key": "t"},
     serve=vultr,
     host_names=["api.vultr.com"],
-    shared=CACHE_OPTIONS,
+    shared=SHARED_OPTIONS,
     undocumented_env={"api_key": ["VULTR_API_KEY"], "api_endpoint": ["VULTR_API_ENDPOINT"]},
     samples={
         **constructed("vultr_label"),
@@ -193,7 +196,7 @@ LINODE = Plugin(
     options={"access_token": "t"},
     serve=linode,
     host_names=["api.linode.com"],
-    shared=CACHE_OPTIONS,
+    shared=SHARED_OPTIONS,
     samples={
         **constructed("label"),
         **cached(),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from common import CACHE_OPTIONS, cached, constructed
+from common import SHARED_OPTIONS, cached, constructed
 from spec import OTHER_URL, UNTRUSTED_URL, URL, Plugin, Request, Response, Sample
 
 PROXMOX_DATA: dict[str, Any] = {
@@ -42,7 +42,7 @@ PROXMOX = Plugin(
     file_name="proxmox.yml",
     options={"url": URL, "user": "ann@pve", "token_id": "i", "token_secret": "s"},
     serve=proxmox,
-    shared=CACHE_OPTIONS,
+    shared=SHARED_OPTIONS,
     samples={
         **constructed("proxmox_name"),
         **cached(),
@@ -83,6 +83,7 @@ LIBVIRT = Plugin(
     "community.libvirt.libvirt",
     options={"uri": "test:///default"},
     files={"bin/virsh": VIRSH},
+    shared=SHARED_OPTIONS,
     samples={
         **constructed("info.state"),
         "alternate_id_groups": Sample(False, hides=['"uuid-web"']),

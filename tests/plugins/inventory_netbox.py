@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from common import CACHE_OPTIONS, cached, constructed, delay_if_slow
+from common import SHARED_OPTIONS, cached, constructed, delay_if_slow
 from spec import HOME, OTHER_URL, UNTRUSTED_URL, URL, Plugin, Request, Response, Sample
 
 
@@ -76,7 +76,7 @@ PLUGINS = [
         "netbox.netbox.nb_inventory",
         options={"api_endpoint": URL, "token": "t"},
         serve=serve,
-        shared=CACHE_OPTIONS,
+        shared=SHARED_OPTIONS,
         samples={
             **constructed("name"),
             **cached(),

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from common import CACHE_OPTIONS, cached, constructed, switched
+from common import SHARED_OPTIONS, cached, constructed, switched
 from spec import HOME, UNTRUSTED_URL, URL, Plugin, Request, Response, Sample
 
 
@@ -86,7 +86,7 @@ PLUGINS = [
         file_name="openstack.yml",
         files={"clouds.yaml": clouds(shop={"region_name": "one"}), "other.yaml": clouds(other={"region_name": "two"})},
         serve=serve,
-        shared=CACHE_OPTIONS,
+        shared=SHARED_OPTIONS,
         comparable=comparable,
         samples={
             **constructed("openstack.name"),

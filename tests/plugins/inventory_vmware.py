@@ -6,7 +6,7 @@ import json
 import re
 from typing import Any
 
-from common import CACHE_OPTIONS, cached, constructed
+from common import SHARED_OPTIONS, cached, constructed
 from spec import Plugin, Request, Response, Sample
 
 
@@ -75,7 +75,7 @@ def serve(request: Request) -> Any:
         result = "<returnval>" + "".join(f'<{name} type="Folder">{value}</{name}>' for name, value in SERVICES.items()) + "</returnval>"
     elif method == "CreateContainerView":
         result = f'<returnval type="ContainerView">{element(body, "type")}-in-{element(body, "container")}</returnval>'
-    elif method == "FindByInventoryPath" and element(body, "inventoryPath") == "/DC/shop":
+    elif method == "FindByInventoryPath" and element(body, "inventoryPath").strip("/") == "DC/shop":
         result = '<returnval type="Folder">shop</returnval>'
     elif method == "RetrievePropertiesEx":
         result = retrieve(body)
@@ -92,7 +92,7 @@ def plugin(name: str, samples: dict[str, Any], refused: dict[str, Any], no_effec
         options={"hostname": "vcenter.example.org", "username": "ann", "password": "p"},
         serve=serve,
         host_names=["vcenter.example.org", "other.example.org"],
-        shared=CACHE_OPTIONS,
+        shared=SHARED_OPTIONS,
         samples={
             **constructed("name"),
             **cached(),
@@ -130,7 +130,7 @@ EARLIER = {
     "enable_backward_compatibility": Sample(False, hides=['"config.name"']),
     "filters": (Sample(["name == 'db'"], hosts=["db_1"]), Sample(["name != 'db'"], hosts=["web_1"])),
     "with_nested_properties": Sample(False, hides=['"config": {']),
-    "with_sanitized_property_name": Sample(True, shows=["guest_id"]),
+    "with_sanitized_property_name": Sample(True, options={"groups": {"raw": "config.guestId is defined"}}, shows=["guest_id", '"raw"']),
     "with_tags": Sample(True, shows=['"categories": ["colour"]']),
 }
 ONLY_IN_ORIGINAL = {"resources": [{"datacenter": ["DC"]}], "subproperties": [{"property": "a", "subelements": ["b"]}], "with_path": True}

@@ -86,7 +86,7 @@ class MockServer:
                 self.end_headers()
                 try:
                     self.wfile.write(data)
-                except ConnectionError:
+                except (ConnectionError, ssl.SSLError):
                     pass  # The client timed out, which some samples intend.
 
             do_GET = do_POST = do_PUT = do_DELETE = do_LIST = do_CONNECT = respond

@@ -13,6 +13,7 @@ import shutil
 import subprocess
 import sys
 from dataclasses import dataclass
+from functools import cached_property
 from pathlib import Path
 from typing import Any, Iterator
 
@@ -31,6 +32,10 @@ class Checker:
     engine: Runner
     original: Runner | None
     verbose: bool
+
+    @cached_property
+    def baseline(self) -> Observation:
+        return self.engine.run(self.plugin, Sample())
 
     def problems(self, documented: dict[str, Any], only: str) -> Iterator[str]:
         plugin = self.plugin
@@ -71,7 +76,10 @@ class Checker:
                 yield f"{source}: is not refused by name\n{seen.messages}"
 
     def check_honoured(self, name: str, sample: Sample, sources: list[Source]) -> Iterator[str]:
-        control = self.engine.run(self.plugin, sample, name)
+        # Most samples need no setup, so their run without the option is the baseline.
+        setup = Sample(options=sample.options, env=sample.env, files=sample.files, terms=sample.terms, arguments=sample.arguments)
+        is_baseline = setup == Sample() and not sample.previous and name not in self.plugin.options
+        control = self.baseline if is_baseline else self.engine.run(self.plugin, sample, name)
         first, *others = [self.engine.run(self.plugin, sample, name, source) for source in sources]
         if first.effect() == control.effect():
             yield f"{sources[0]}: {sample.value!r} is accepted and ignored"
@@ -91,7 +99,7 @@ class Checker:
             yield f"the hosts are {seen.hosts()}, not {sorted(sample.hosts)}"
         yield from (f"{text!r} is missing" for text in sample.shows if text not in str(seen))
         yield from (f"{text!r} is present" for text in sample.hides if text in str(seen))
-        if sample == Sample() and self.engine.run(self.plugin, sample).effect() != seen.effect():
+        if sample == Sample() and self.baseline.effect() != seen.effect():
             yield "two identical runs differ, so `volatile` is incomplete"
         if self.original and not sample.differs and self.plugin.documented is None:
             reference = self.original.run(self.plugin, sample, name, source)
