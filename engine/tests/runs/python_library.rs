@@ -18,7 +18,7 @@ const CORE_FILES: [(&str, &str); 7] = [
     ("ansible/plugins/__init__.py", ""),
     ("ansible/module_utils/__init__.py", ""),
     ("ansible/module_utils/basic.py", ""),
-    ("ansible/module_utils/api.py", "LIMIT = 7\n"),
+    ("ansible/module_utils/api.py", "import ansible\nLIMIT, PACKAGE = 7, ansible.__file__\n"),
 ];
 
 /// Runs `engine` on a machine that has only the system's Python, and no Ansible.
@@ -208,7 +208,9 @@ fn plugins_can_look_up_modules_and_collections() {
     project.write(
         "test_plugins/loaders.py",
         "import importlib, os
+from ansible.module_utils.api import PACKAGE
 from ansible.plugins.loader import module_loader
+assert os.path.isfile(PACKAGE)
 def directory(name):
     return os.path.dirname(importlib.import_module('ansible_collections.' + name).__file__)
 class TestModule:
@@ -222,4 +224,31 @@ class TestModule:
     lock_wheel(&project);
     run(&project, 0, "install", "wheels");
     run(&project, 0, "apply --yes site.yaml", "off");
+}
+
+#[test]
+fn an_action_that_raises_fails_or_is_skipped_whatever_its_result_has() {
+    let project = Project::with_tasks(
+        "
+    - {stop: {error: AnsibleActionFail}, register: failure, ignore_errors: true}
+    - {stop: {error: AnsibleActionSkip}, register: skip}
+    - assert:
+        that:
+          - failure is failed and failure.msg == 'no way' and failure.extra == 1
+          - skip is skipped and skip is not failed
+",
+    );
+    project.write(
+        "action_plugins/stop.py",
+        "from ansible import errors
+from ansible.plugins.action import ActionBase
+class ActionModule(ActionBase):
+    def run(self, tmp=None, task_vars=None):
+        error = getattr(errors, self._task.args['error'])('no way', result={'extra': 1})
+        # As in ansible-core 2.19 and later.
+        vars(error)['result'] = {'extra': 1}
+        raise error
+",
+    );
+    project.run(0, "apply --yes site.yaml");
 }

@@ -579,7 +579,11 @@ class FetchedLibrary:
         if name == 'ansible.module_utils':
             return importlib.machinery.PathFinder.find_spec(name, [os.path.join(fetched, 'ansible')])
         if name == 'ansible':
-            return StandIns().find_spec(name)
+            # The module library finds its own files through this path.
+            file = os.path.join(fetched, 'ansible', '__init__.py')
+            spec = StandIns().find_spec(name)
+            spec.origin, spec.has_location = file, True
+            return spec
 
 
 def find_in_fetched(path):

@@ -253,7 +253,9 @@ def carried_out(module, told):
             raise TypeError('returned %s instead of %s' % (type(result), dict))
         return result
     except (AnsibleActionFail, AnsibleActionSkip) as stopped:
-        return stopped.result
+        # Since ansible-core 2.19, the exception's result has neither the status nor the message.
+        status = 'skipped' if isinstance(stopped, AnsibleActionSkip) else 'failed'
+        return {**stopped.result, status: True, 'msg': stopped.message}
     finally:
         if action._connection._shell._made:
             action._remove_tmp_path(action._connection._shell._made)
