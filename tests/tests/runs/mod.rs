@@ -10,6 +10,7 @@ mod libraries;
 mod packages;
 mod pipeline;
 mod plans;
+mod python_modules;
 mod resume;
 mod rules;
 mod snapshots;
