@@ -5,6 +5,7 @@ use super::store;
 use crate::formats::shell::io_error_message;
 use indexmap::IndexMap;
 use protocol::ledger::Name;
+use std::collections::HashSet;
 use std::path::PathBuf;
 
 /// What the runs to revert have recorded.
@@ -17,6 +18,8 @@ pub(super) struct History {
     /// The label and reason of each change that cannot be undone.
     pub(super) irreversible: Vec<(String, String)>,
     pub(super) directories: Vec<PathBuf>,
+    /// The paths that did not exist before the oldest run, including temporary ones.
+    new_paths: HashSet<String>,
 }
 
 #[derive(Default)]
@@ -98,6 +101,11 @@ impl History {
         history
     }
 
+    /// Returns true if the runs have created one of the directories above a path.
+    pub(super) fn is_in_new_directory(&self, path: &str) -> bool {
+        path.match_indices('/').any(|(end, _)| self.new_paths.contains(&path[..end]))
+    }
+
     fn add(&mut self, run: usize, is_unfinished_undo: bool, record: Record) {
         match record {
             Record::Before { resource, state, is_secret, unsaved } => {
@@ -144,6 +152,11 @@ impl History {
 
     fn remove_unchanged(&mut self) {
         self.resources.retain(|resource, own| {
+            if let Resource::Path(path) = resource
+                && own.original().is_none()
+            {
+                self.new_paths.insert(path.clone());
+            }
             own.transitions.retain_mut(|transition| {
                 if let (Resource::User(_), Some(before), Some(Some(after))) =
                     (resource, &mut transition.before, &mut transition.after)

@@ -104,15 +104,6 @@ impl<'a> Attempt<'a> {
         Ok(())
     }
 
-    /// Returns true if the runs have created one of the directories above a path.
-    fn is_in_new_directory(&self, path: &str) -> bool {
-        let mut parents = path.match_indices('/').map(|(end, _)| &path[..end]);
-        parents.any(|parent| {
-            let parent = self.history.resources.get(&Resource::Path(parent.to_owned()));
-            parent.is_some_and(|parent| parent.original().is_none())
-        })
-    }
-
     /// Removes a file, a link or an empty directory.
     fn remove(&mut self, path: &Path, current: &Fields) -> Restored {
         let kind = field(current, "kind");
@@ -151,7 +142,7 @@ impl<'a> Attempt<'a> {
             return require_original(&target);
         };
         // A command may have created it in a temporary directory, which a task then removed.
-        if matches!(resource, Resource::Path(own) if current.is_none() && self.is_in_new_directory(own))
+        if matches!(resource, Resource::Path(own) if current.is_none() && self.history.is_in_new_directory(own))
         {
             return Ok(());
         }
