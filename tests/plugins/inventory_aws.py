@@ -119,7 +119,7 @@ def plugin(name: str, variable: str, samples: dict[str, Any], **more: Any) -> Pl
             **cached(),
             "access_key": Sample("OTHER", shows=["Credential=OTHER"]),
             "assume_role_arn": Sample(ROLE, shows=["Credential=AssumeRole"]),
-            "endpoint_url": (URL, Sample(URL, options={"assume_role_arn": ROLE}, hides=["amazonaws.com"])),
+            "endpoint_url": (URL, Sample(URL, options={"assume_role_arn": ROLE, "region": "eu-west-1"}, hides=["amazonaws.com"])),
             "hostvars_prefix": "x_",
             "hostvars_suffix": "_x",
             "profile": Sample("staging", options=NO_KEYS, shows=["Credential=STAGING"]),

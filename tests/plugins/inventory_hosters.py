@@ -52,6 +52,8 @@ def cache_sample(value: Any, shows: str) -> Sample:
     return Sample(value, options=CACHE, previous=Sample(options=CACHE), shows=[shows], differs=OWN_CACHE_FORMAT)
 
 
+EXTRA_VARIABLES = "`ansible-inventory` also lists extra variables with each host"
+
 HCLOUD = Plugin(
     "inventory",
     "hetzner.hcloud.hcloud",
@@ -64,7 +66,7 @@ HCLOUD = Plugin(
         **cached(),
         "leading_separator": Sample(False, options={"keyed_groups": [{"key": "'x'"}]}, shows=['"x": {"hosts"']),
         "strict": Sample(True, options={"groups": {"broken": "no_such_variable"}}, fails=True),
-        "use_extra_vars": Sample(True, options={"compose": {"copied": "extra"}}, arguments=["-e", "extra=given"]),
+        "use_extra_vars": Sample(True, options={"compose": {"copied": "extra"}}, arguments=["-e", "extra=given"], differs=EXTRA_VARIABLES),
         "cache_connection": cache_sample(f"{HOME}/inventory-cache-2", "cached in inventory-cache-2/"),
         "cache_plugin": cache_sample("jsonfile", "cached in"),
         "cache_prefix": (cache_sample("own_", "/own_hetzner"), cache_sample("", "/hetzner")),
@@ -78,7 +80,7 @@ HCLOUD = Plugin(
             Sample("private_ipv4", options={"network": "inner"}, shows=['"ansible_host": "10.0.0.1"']),
         ),
         "group": "cloud",
-        "hostname": Sample("{{ stage }}-{{ hcloud_name }}", arguments=["-e", "stage=a"], hosts=["a-db", "a-web"]),
+        "hostname": Sample("{{ stage }}-{{ hcloud_name }}", arguments=["-e", "stage=a"], hosts=["a-db", "a-web"], differs=EXTRA_VARIABLES),
         "hostvars_prefix": ("x_", Sample("", shows=['"location": "fsn1"', '"image_name": "golden"'])),
         "hostvars_suffix": "_x",
         "images": Sample(["rocky"], hosts=["db"]),

@@ -12,7 +12,7 @@ import re
 import shutil
 import subprocess
 import sys
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from pathlib import Path
 from typing import Any, Iterator
@@ -102,10 +102,13 @@ class Checker:
         if sample == Sample() and self.baseline.effect() != seen.effect():
             yield "two identical runs differ, so `volatile` is incomplete"
         if self.original and not sample.differs and self.plugin.documented is None:
-            reference = self.original.run(self.plugin, sample, name, source)
+            # For `requests`, this variable overrides a plugin's own TLS options.
+            uses_trusted_ca = not any(":8443" in call for call in seen.calls)
+            env = {} if uses_trusted_ca else {"REQUESTS_CA_BUNDLE": ""}
+            reference = self.original.run(self.plugin, replace(sample, env={**sample.env, **env}), name, source)
             expected, actual = (self.comparable(observation) for observation in (reference, seen))
             if expected != actual:
-                details = reference.messages if reference.failed else difference(expected, actual)
+                details = reference.messages[:1000] if reference.failed else difference(expected, actual)
                 yield f"differs from the original\n{details}"
 
     def comparable(self, seen: Observation) -> str:

@@ -122,7 +122,8 @@ class Runner:
             messages += process.stdout
             result = (home / "result").read_text() if (home / "result").exists() else None
         elif not failed:
-            result = json.loads(process.stdout)
+            # Some originals print messages before the inventory.
+            result = json.loads(process.stdout[process.stdout.index("{\n") :])
         calls = self.mock.log + (home / "commands.log").read_text().splitlines()
         calls += [f"cached in {re.sub('[0-9a-f]{16}$', '', name)}" for name in cache_files()]
         for pattern in [*ALWAYS_VOLATILE, *plugin.volatile]:
