@@ -162,9 +162,9 @@ pub enum UndoStep {
     RemovePaths,
     /// Restores the groups and users that were changed or removed.
     RestoreAccounts,
-    /// Restores the paths that were changed or removed.
+    /// Restores the paths and mounts that were changed or removed.
     RestorePaths,
-    /// Restores crontabs, mounts and kernel parameters.
+    /// Restores crontabs and kernel parameters.
     RestoreSettings,
     /// Returns packages to their previous versions.
     RestorePackages,

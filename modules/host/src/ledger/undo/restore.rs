@@ -96,7 +96,13 @@ impl<'a> Restore<'a> {
                 attempt.each(&mut Attempt::restore_user)?;
             }
             UndoStep::RestorePaths => attempt.restore_paths()?,
-            UndoStep::RestoreSettings => attempt.each(&mut Attempt::restore_setting)?,
+            UndoStep::RestoreSettings => {
+                attempt.each(&mut |attempt, resource, history| match resource {
+                    // Mounts are restored before the paths in them.
+                    Resource::Mount(_) => Ok(()),
+                    _ => attempt.restore_setting(resource, history),
+                })?;
+            }
             UndoStep::RestorePackages | UndoStep::RemovePackages(_) => {
                 attempt.change_packages(self.modules, &self.packages)?;
             }

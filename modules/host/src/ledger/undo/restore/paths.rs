@@ -40,11 +40,15 @@ impl<'a> Attempt<'a> {
     }
 
     pub(super) fn restore_paths(&mut self) -> Result<(), ModuleError> {
-        for (path, resource, history) in self.paths_top_down() {
-            if matches!(resource, Resource::Path(_)) {
-                let result = self.restore_path(&path, resource, history);
-                self.note(&resource.label(), result)?;
-            }
+        let mut all = self.paths_top_down();
+        // Mounting reads this file.
+        all.sort_by_key(|(path, ..)| path != Path::new("/etc/fstab"));
+        for (path, resource, history) in all {
+            let result = match resource {
+                Resource::Mount(_) => self.restore_setting(resource, history),
+                _ => self.restore_path(&path, resource, history),
+            };
+            self.note(&resource.label(), result)?;
         }
         Ok(())
     }
@@ -81,6 +85,13 @@ impl<'a> Attempt<'a> {
         resource: &Resource,
         history: &ResourceHistory,
     ) -> Restored {
+        let planned_mount = self.host.remembered("mount", &path.to_string_lossy());
+        if planned_mount == Some(Value::Null) && history.original().is_none() {
+            // A plan cannot see the directory under a mount. The apply checks it.
+            self.require_removable("directory", &shown_path(path))?;
+            let absent = Desired { entry: Some(Entry::Absent), ..Desired::default() };
+            return Ok(self.host.files().converge(path, &absent).map(drop)?);
+        }
         match self.locate_path(path, resource, history)? {
             (Some(current), Target { state: None, .. }) => {
                 self.require_restorable_private_key(resource)?;
