@@ -20,13 +20,18 @@ fn undo(site: &Site, more: &[&str]) -> String {
     text
 }
 
-/// Asserts that a site is as expected, except for what commands have made and what `output` lists.
+/// Asserts that a site is as expected, except for the files that commands have made and the new
+/// directories that hold them. `output` must list both.
 fn assert_restored(site: &Site, expected: &Tree, of_commands: &BTreeSet<PathBuf>, output: &str) {
     let found = site.out(false);
     let listed = output.split_once("Cannot be undone:").map_or("", |(_, listed)| listed);
     assert!(of_commands.is_empty() || listed.contains("commands"), "{output}");
     for path in found.keys().chain(expected.keys()).filter(|path| !of_commands.contains(*path)) {
-        assert_eq!(found.get(path), expected.get(path), "{}\n{output}", path.display());
+        if !expected.contains_key(path) && of_commands.iter().any(|file| file.starts_with(path)) {
+            assert!(listed.contains(&format!("out/{}", path.display())), "{output}");
+        } else {
+            assert_eq!(found.get(path), expected.get(path), "{}\n{output}", path.display());
+        }
     }
 }
 
