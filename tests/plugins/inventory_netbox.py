@@ -62,6 +62,8 @@ def serve(request: Request) -> Any:
     for name in set(FILTERS.get(kind, [])) & set(request.query):
         values = [{"name": item["name"], "site": "ams", "rack_id": str(item.get("rack", {}).get("id"))}[name] for item in items]
         items = [item for item, value in zip(items, values) if value in request.query[name]]
+    if kind == "ipam/services" and {"device_id", "virtual_machine_id"} & set(request.query):
+        items = [item for item in items if str(item["parent_object_id"]) in request.query.get("device_id", [])]
     items = [{key: value for key, value in item.items() if key != request.parameter("exclude")} for item in items]
     return {"count": len(items), "next": None, "results": items}
 
@@ -128,7 +130,12 @@ PLUGINS = [
         },
         refused={"follow_redirects": "none"},
         scenarios={
-            "a token with few permissions": Sample(options={"token": "t-few"}, hosts=["server", "sw1", "vm1", "vm2"], shows=["may be incomplete"]),
+            "a token with few permissions": Sample(
+                options={"token": "t-few"},
+                hosts=["server", "sw1", "vm1", "vm2"],
+                shows=["may be incomplete"],
+                differs="`racks` is still set, from the device",
+            ),
             "an invalid token": Sample(options={"token": "wrong"}, fails=True, shows=["check `token`"]),
         },
     )
