@@ -4,7 +4,13 @@ from __future__ import annotations
 
 from typing import Any
 
-from common import SHARED_OPTIONS, cached, constructed, rsa_key_and_certificate, switched
+from common import (
+    SHARED_OPTIONS,
+    cached,
+    constructed,
+    rsa_key_and_certificate,
+    switched,
+)
 from spec import HOME, OTHER_URL, UNTRUSTED_URL, Plugin, Request, Response, Sample
 
 #: Each subscription's machines, by resource group.

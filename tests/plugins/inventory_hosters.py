@@ -4,7 +4,16 @@ from __future__ import annotations
 
 from typing import Any
 
-from common import CACHE, OWN_CACHE_FORMAT, SHARED_OPTIONS, cached, constructed, delay_if_slow, options_of, switched
+from common import (
+    CACHE,
+    OWN_CACHE_FORMAT,
+    SHARED_OPTIONS,
+    cached,
+    constructed,
+    delay_if_slow,
+    options_of,
+    switched,
+)
 from spec import HOME, UNTRUSTED_URL, URL, Plugin, Request, Response, Sample
 
 

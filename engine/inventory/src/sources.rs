@@ -67,9 +67,12 @@ fn skip_source(written: &str, before: Inventory, draft: &mut InventoryBuilder) {
     for error in std::mem::take(&mut draft.errors) {
         let words = error.label.as_ref().map_or_else(String::new, |label| format!(": {label}"));
         let place = error.place.as_ref().map_or_else(String::new, |place| format!(" ({place})"));
+        let details: Vec<String> =
+            error.notes.iter().chain(&error.hints).map(|line| format!("; {line}")).collect();
         draft.warn(Diagnostic::input(format!(
-            "Failed to parse inventory {written}: {}{words}{place}",
-            error.summary
+            "Failed to parse inventory {written}: {}{words}{place}{}",
+            error.summary,
+            details.concat()
         )));
     }
     draft.warn(Diagnostic::input(format!("Unable to parse {written} as an inventory source")));

@@ -98,6 +98,9 @@ pub(crate) struct Rules {
     pub(crate) strict_compose: bool,
     /// If true, group names are not sanitised.
     pub(crate) raw_group_names: bool,
+    /// If true, `groups` and `keyed_groups` see the plugin's data even if the host has a variable of
+    /// the same name.
+    pub(crate) data_hides_variables: bool,
     /// Hosts to which only `compose` applies.
     pub(crate) compose_only: HashSet<String>,
 }
@@ -128,7 +131,15 @@ pub(crate) fn construct_for_hosts(
     for (host, name, value) in composed {
         draft.host_var(&host, &name, Var::Data(value));
     }
-    let groups = construction.groups(hosts, draft)?;
+    // Unlike `compose`, groups see a host's own variables in preference to the plugin's data.
+    let visible_data = |(host, facts): &KnownHost| {
+        let own = draft.inventory.hosts.get(host).filter(|_| !rules.data_hides_variables);
+        let mut facts = Map::clone(facts);
+        facts.retain(|name, _| own.is_none_or(|own| !own.vars.contains_key(&name.to_string())));
+        (host.clone(), Arc::new(facts))
+    };
+    let hosts: Vec<KnownHost> = hosts.iter().map(visible_data).collect();
+    let groups = construction.groups(&hosts, draft)?;
     for (host, group, parent) in groups {
         draft.host(&host, &group);
         if let Some(parent) = parent.filter(|parent| *parent != group) {

@@ -7,7 +7,7 @@
 
 mod objects;
 
-use crate::formats::constructed::sanitize_group_name;
+use crate::formats::constructed::{Rules, sanitize_group_name};
 use crate::options::Options;
 use crate::plugins::{
     DiscoveredInventory, FoundGroup, FoundHost, Plugin, Selectors, Unsupported, at,
@@ -376,7 +376,9 @@ fn hosts(
     options: &Options<'_>,
     wanted: &PluginProfile,
 ) -> Result<DiscoveredInventory> {
-    let mut findings = DiscoveredInventory::default();
+    // Expressions use the properties' original names, even if the variables are renamed.
+    let rules = Rules { data_hides_variables: true, ..Rules::default() };
+    let mut findings = DiscoveredInventory { rules, ..DiscoveredInventory::default() };
     let (strict, mut names) = (options.flag("strict", false)?, HashSet::new());
     let is_grouped = options.node("keyed_groups").is_some();
     let by_paths = !wanted.is_earlier && options.flag("group_by_paths", false)?;
