@@ -33,6 +33,9 @@ pub use record::{Recorder, differs};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
+/// The new value of a field whose change is in a secret or unknown part.
+pub const HIDDEN_CHANGE: &str = "(changed)";
+
 /// The changes that a run has found. It contains no secrets, and stores diffs instead of full file
 /// contents.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]

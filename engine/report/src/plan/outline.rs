@@ -533,7 +533,7 @@ pub(crate) fn changed_lines(field: &PlannedField) -> Option<String> {
     if field.name != "content"
         || is_partial
         || is_unknown_value(&field.after)
-        || field.after.as_str() == Some(AS_DECLARED)
+        || matches!(field.after.as_str(), Some(AS_DECLARED | plan::HIDDEN_CHANGE))
     {
         return None;
     }

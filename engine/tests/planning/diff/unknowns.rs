@@ -136,6 +136,8 @@ fn secrets_are_compared_by_their_ciphertext() {
     encrypt_inline("hidden-inline-2");
     encrypt("files/key", "hidden-key-2");
     assert_eq!(changes(&project), ["db-1 ? file /srv/inline", "db-1 ? file /srv/key"]);
+    let output = project.run(0, DIFF);
+    assert!(output.contains("file /srv/key  content (changed)"), "{output}");
     encrypt("group_vars/db.yaml", "vault_token: hidden-token-2\n");
     assert!(changes(&project).contains(&"db-1 ? file /srv/from-file".to_owned()));
     for format in ["text", "json", "markdown", "html"] {

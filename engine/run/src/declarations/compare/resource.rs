@@ -306,7 +306,7 @@ fn attribute_field(
         if before.as_str().is_some_and(|text| text.contains('\n')) {
             before = "(not shown)".into();
         }
-        after = "(changed)".into();
+        after = plan::HIDDEN_CHANGE.into();
     }
     planned_field(name, before, after)
 }
