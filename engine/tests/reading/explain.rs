@@ -459,7 +459,7 @@ url: \"db://{{ db.user }}:{{ password }}@{{ token }}/{{ quiet | default('') }}\"
     assert!(inline.contains("!vault"), "{inline}");
     let winners = "db: {user: ann, password: \"{{ password }}\"}\n";
     project.write("host_vars/web-1.yaml", format!("replaced: public\n{winners}{inline}"));
-    project.write("host_vars/web-2.yaml", format!("{winners}{inline}"));
+    project.write("host_vars/web-2.yaml", format!("replaced: public\n{winners}{inline}"));
 
     let options = ["--vault-password-file", "key", "--sensitive", "declared"];
     for hosts in ["web-1", "web-1,web-2"] {

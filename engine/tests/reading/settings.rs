@@ -118,6 +118,7 @@ fn an_installed_ansible_runs_inventory_plugins() {
     // inventory. The inventory is started with a `-c` script that removes the current directory
     // from the module search path.
     std::fs::create_dir_all(path("ansible/module_utils")).unwrap();
+    std::fs::write(path("ansible/module_utils/basic.py"), "").unwrap();
     let inventory = r#"{"web": {"hosts": ["w1"]}, "_meta": {"hostvars": {"w1": {"ansible_connection": "local"}}}}"#;
     let python = format!(
         "#!/bin/sh\ncase $1$3 in\n  -cansible) shift 2; echo \"$@\" > asked; echo '{inventory}' ;;\n  -c) echo {} ;;\nesac\n",
