@@ -227,7 +227,7 @@ fn compose_projects_are_planned_from_planned_files() {
     };
     let plan = bench.settles(&project("one", "present")).out;
     assert!(
-        plan.contains("+ container shop-web-1") && plan.contains("+ volume shop_data"),
+        plan.contains("+ container shop-db-1, shop-web-1") && plan.contains("+ volume shop_data"),
         "{plan}"
     );
     let plan = bench.settles(&project("two", "present")).out;
