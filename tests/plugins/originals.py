@@ -20,7 +20,7 @@ def collections(ansible: Path, cache: Path, plugins: list[Plugin]) -> Path:
     directory = cache / f"plugins-{PACKAGE.replace('==', '-')}"
     directory.mkdir(parents=True, exist_ok=True)
     if not list(directory.glob("*.whl")):
-        subprocess.run([ansible / "pip", "download", "-q", "--no-deps", "-d", directory, PACKAGE], check=True)
+        subprocess.run([ansible / "pip", "download", "-q", "--no-deps", "--ignore-requires-python", "-d", directory, PACKAGE], check=True)
     names = {"/".join(plugin.name.split(".")[:2]) for plugin in plugins if plugin.documented is None}
     for name in sorted((names - {"ansible/builtin"}) | {"community/library_inventory_filtering_v1"}):
         prefix = f"ansible_collections/{name}/"

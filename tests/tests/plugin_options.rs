@@ -2,7 +2,7 @@
 
 use std::process::Command;
 use tests::program::{built, repository};
-use tests::python::{ANSIBLE, installed};
+use tests::python::installed;
 
 #[test]
 fn every_option_is_honoured_or_refused() {
@@ -10,8 +10,8 @@ fn every_option_is_honoured_or_refused() {
         eprintln!("not run: ENGINE_TESTS=local skips tests that install Ansible");
         return;
     }
-    let [core, _collections] = ANSIBLE;
-    let ansible = installed(&core.replace("==", "-"), &[core]).unwrap();
+    // Only `ansible-doc` is needed, and this release still runs on Python 3.11.
+    let ansible = installed("ansible-core-2.19.3", &["ansible-core==2.19.3"]).unwrap();
     let output = Command::new("python3")
         .arg("-B")
         .arg(repository().join("tests/plugins/run.py"))
