@@ -91,7 +91,7 @@ LIBVIRT = Plugin(
         "inventory_hostname": Sample("uuid", hosts=["uuid-db", "uuid-web"]),
         "uri": Sample("test:///other", shows=['"ansible_libvirt_uri": "test:///other"']),
     },
-    scenarios={"guests are reached through their agent": Sample(shows=["community.libvirt.libvirt_qemu", '"addr": "192.0.2.1"'])},
+    scenarios={"guests are reached over SSH": Sample(shows=['"addr": "192.0.2.1"'], hides=["ansible_connection"])},
 )
 
 PLUGINS = [PROXMOX, LIBVIRT]

@@ -41,15 +41,6 @@ fn uri(options: &Options<'_>) -> Result<String> {
     options.required_text("libvirt", &["uri"], &["LIBVIRT_DEFAULT_URI"])
 }
 
-/// Returns the connection plugin for the hypervisor in a domain's XML, if there is one.
-fn connection_plugin(xml: &str) -> Option<&'static str> {
-    match xml.split_once("<domain type='")?.1.split('\'').next()? {
-        "kvm" | "qemu" | "hvf" => Some("community.libvirt.libvirt_qemu"),
-        "lxc" => Some("community.libvirt.libvirt_lxc"),
-        _ => None,
-    }
-}
-
 /// Runs `virsh` and returns each domain's ID, info, XML, interface addresses and guest info as raw
 /// text.
 fn query_service(options: &Options<'_>) -> Result<Value> {
@@ -130,10 +121,8 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
         if wanted.found(&called) {
             let groups = if grouped { vec![other] } else { Vec::new() };
             let mut vars = variables(machine);
-            if let Some(plugin) = connection_plugin(&text(machine, "xml")) {
-                vars.insert(Value::str("ansible_connection"), Value::str(plugin));
-                vars.insert(Value::str("ansible_libvirt_uri"), Value::str(&uri));
-            }
+            // The original also selects a libvirt connection. `engine` has none, and uses SSH.
+            vars.insert(Value::str("ansible_libvirt_uri"), Value::str(&uri));
             found.push(FoundHost { names: vec![called], vars, groups, ..FoundHost::default() });
         }
     }
