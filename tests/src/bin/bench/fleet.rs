@@ -59,12 +59,15 @@ async fn host(
         notices: Vec::new(),
     };
     output.write_all(&messages::encode(&hello)?).await?;
-    let mut bytes = Vec::new();
+    let mut frame = Vec::new();
     loop {
-        let length = input.read_u32_le().await?;
-        bytes.resize(length as usize, 0);
-        input.read_exact(&mut bytes).await?;
-        match messages::decode(&bytes)? {
+        let header = input.read_u32_le().await?;
+        // The highest bit marks a compressed frame, and is not part of the length.
+        frame.resize(4 + (header & (u32::MAX >> 1)) as usize, 0);
+        frame[..4].copy_from_slice(&header.to_le_bytes());
+        input.read_exact(&mut frame[4..]).await?;
+        let Some(message) = messages::read_frame(&mut frame.as_slice())? else { return Ok(()) };
+        match message {
             ToAgent::Run(request) => {
                 output
                     .write_all(&messages::encode(&FromAgent::Done(simulate_response(&request)))?)
