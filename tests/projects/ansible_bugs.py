@@ -94,9 +94,17 @@ def avoid_fatal_failure(task: Task, around: Surroundings) -> None:
     if may_fail(task):
         task.pop("run_once", None)
     if task.get("meta") == "flush_handlers":
-        for handler in around.play["handlers"]:
-            if handler.get("run_once") or around.play.get("any_errors_fatal"):
-                handler.pop("failed_when", None)
+        avoid_fatal_handler_failure(around.play)
+
+
+def avoid_fatal_handler_failure(play: Task) -> None:
+    for handler in play["handlers"]:
+        if handler.get("run_once") or play.get("any_errors_fatal"):
+            handler.pop("failed_when", None)
+
+
+def ends_with_rescue(tasks: Tasks) -> bool:
+    return bool(tasks) and ("rescue" in tasks[-1] or ends_with_rescue(tasks[-1].get("block", [])))
 
 
 def avoid_pending_failure(task: Task, around: Surroundings) -> None:
@@ -108,8 +116,11 @@ def avoid_pending_failure(task: Task, around: Surroundings) -> None:
     forces_handlers = around.play.get("force_handlers")
     if around.has_always:
         task.pop("run_once", None)
-        around.play.pop("max_fail_percentage", None)
         around.unsafe_actions.add("end_role")
+    if forces_handlers or around.has_always:
+        around.play.pop("max_fail_percentage", None)
+    if forces_handlers and around.has_always:
+        around.unsafe_actions.add("end_host")
     if forces_handlers or around.is_in_always or around.is_included:
         around.unsafe_actions.update(["end_play", "end_batch"])
     if forces_handlers or around.has_always or around.is_included:
@@ -124,4 +135,6 @@ def without_ansible_bugs(project: Project) -> Project:
         for name in play["roles"]:
             visit_role(name, around)
         visit_tasks(play["tasks"] + play["post_tasks"], around)
+        if any(ends_with_rescue(play[section]) for section in ["pre_tasks", "tasks", "post_tasks"]):
+            avoid_fatal_handler_failure(play)
     return project
