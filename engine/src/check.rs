@@ -58,8 +58,8 @@ pub struct Report {
 
 impl Report {
     /// Returns the number of findings with this severity.
-    pub fn count(&self, weight: Severity) -> usize {
-        self.findings.iter().filter(|finding| finding.weight == weight).count()
+    pub fn count(&self, severity: Severity) -> usize {
+        self.findings.iter().filter(|finding| finding.weight == severity).count()
     }
 }
 
@@ -68,7 +68,7 @@ impl Report {
 pub fn check(
     paths: &[PathBuf],
     inventory: Option<&Inventory>,
-    extra: &[String],
+    extra_var_names: &[String],
     loader: &Loader,
     templates: &Templates,
 ) -> Report {
@@ -77,27 +77,28 @@ pub fn check(
         walker.names.define_inventory_variables(inventory);
         walker.conditions.record_inventory_types(inventory);
     }
-    for name in extra {
+    for name in extra_var_names {
         walker.names.define(name);
         walker.mark_set_at_run_time(name);
     }
     paths.iter().for_each(|path| walker.check_path(path));
     let all_names_known = inventory.is_some() && !walker.names.has_dynamic_names;
-    let mut wanted: Vec<String> = Vec::new();
+    let mut undefined_names: Vec<String> = Vec::new();
     for VariableUse { name, place, conditional, .. } in walker.names.undefined() {
         if !all_names_known {
-            wanted.push(name);
+            undefined_names.push(name);
             continue;
         }
-        let found =
+        let undefined =
             Diagnostic::input(format!("the variable `{name}` is not defined anywhere")).at(&place);
-        let mut found = found.nearest(&name, walker.names.defined());
-        if found.hints.is_empty() {
-            found = found.hint("if you set it with `-e` when applying, pass the same `-e` here");
+        let mut undefined = undefined.nearest(&name, walker.names.defined());
+        if undefined.hints.is_empty() {
+            undefined =
+                undefined.hint("if you set it with `-e` when applying, pass the same `-e` here");
         }
         match conditional {
-            true => walker.warning(found.note("it is used only under conditions")),
-            false => walker.error(found),
+            true => walker.warning(undefined.note("it is used only under conditions")),
+            false => walker.error(undefined),
         }
     }
     let missing: Vec<_> =
@@ -130,15 +131,15 @@ pub fn check(
             }
         }
     }
-    wanted.sort();
+    undefined_names.sort();
     walker
-        .changed_meanings
+        .templating_changes
         .warnings(&walker.names.texts)
         .into_iter()
         .for_each(|warning| walker.warning(warning));
-    let refused = walker.conditions.non_boolean_findings(templates);
+    let condition_findings = walker.conditions.non_boolean_findings(templates);
     let mut findings = walker.findings;
-    findings.extend(refused);
+    findings.extend(condition_findings);
     findings.extend(
         loader
             .warnings()
@@ -149,7 +150,7 @@ pub fn check(
         findings: sort_and_dedup(findings),
         files: loader.files().len(),
         tasks: walker.tasks.len(),
-        wanted,
+        wanted: undefined_names,
     }
 }
 

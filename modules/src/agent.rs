@@ -87,7 +87,7 @@ pub fn resume_as_full_agent(descriptor: &str) -> ExitCode {
     let serve = |handover| {
         serve_modules(
             FULL,
-            Start::After(Box::new(handover)),
+            Start::AfterHandover(Box::new(handover)),
             io::stdin(),
             Unbuffered,
             panics::ABORTS_PROCESS,
@@ -103,8 +103,8 @@ pub fn job() -> ExitCode {
 }
 
 /// Converts the agent's result to an exit code, printing an error to stderr.
-fn exit_code(done: io::Result<()>) -> ExitCode {
-    match done {
+fn exit_code(result: io::Result<()>) -> ExitCode {
+    match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("engine agent: {error}");
@@ -145,54 +145,55 @@ enum Start {
     /// The same, with only the core modules.
     Core(Option<RunIdentity>),
     /// In the middle of a connection, taking over from the core agent.
-    After(Box<Handover>),
+    AfterHandover(Box<Handover>),
 }
 
 /// Serves one connection with the given modules: starts the reader and runner threads, writes their
-/// responses, and releases the run lock at the end. `panics_end` is true if panics cannot be
+/// responses, and releases the run lock at the end. `panics_abort` is true if panics cannot be
 /// caught.
 fn serve_modules(
     Capabilities { find, new_host }: Capabilities,
     start: Start,
     input: impl Read + Send + 'static,
     mut output: impl Write,
-    panics_end: bool,
+    panics_abort: bool,
 ) -> io::Result<()> {
     let (to_main, events) = channel();
-    if panics_end {
+    if panics_abort {
         let to_main = to_main.clone();
         panics::install_hook(move |panic_message| {
             drop(to_main.send(Event::Panicked(panic_message)))
         });
     }
     let (to_runner, jobs) = channel();
-    let (to_blobs, pieces) = sync_channel(MAX_BUFFERED_CHUNKS);
-    let blobs = Contents::new(to_main.clone(), pieces);
+    let (to_blobs, chunks) = sync_channel(MAX_BUFFERED_CHUNKS);
+    let blobs = Contents::new(to_main.clone(), chunks);
     let mut host = new_host(Box::new(blobs));
     let children = host.children();
     let user = host.names().user_name(rustix::process::geteuid().as_raw()).unwrap_or_default();
-    let (mut download, full) = handover::channel();
-    let full = matches!(start, Start::Core(_)).then_some(full);
+    let (mut download, full_agent) = handover::channel();
+    let full_agent = matches!(start, Start::Core(_)).then_some(full_agent);
     let (progress, is_held) = match start {
         Start::Full(claim) | Start::Core(claim) => (send_hello(&mut output, &user, claim)?, false),
-        Start::After(handover) => handover.restore(&mut host)?,
+        Start::AfterHandover(handover) => handover.restore(&mut host)?,
     };
     ending::watch(&children, &to_main);
-    let (from_reader, reader_children, held) =
+    let (reader_events, reader_children, held) =
         (to_main.clone(), Arc::clone(&children), Arc::new(AtomicBool::new(is_held)));
-    let hold = Arc::clone(&held);
+    let reader_held = Arc::clone(&held);
     thread::spawn(move || {
-        let end = receive(input, (&to_runner, &to_blobs, &from_reader), &mut download, &hold);
-        if let Err(error) = end {
+        let result =
+            receive(input, (&to_runner, &to_blobs, &reader_events), &mut download, &reader_held);
+        if let Err(error) = result {
             reader_children.end();
             // The main thread may already have returned for the same reason.
-            let _ = from_reader.send(Event::Lost(error));
+            let _ = reader_events.send(Event::Lost(error));
         }
     });
     let runner = thread::spawn(move || {
-        run_all((find, full), host, (&user, progress), &jobs, &to_main, &held)
+        run_all((find, full_agent), host, (&user, progress), &jobs, &to_main, &held)
     });
-    let end = forward_events(&mut Output::new(output), &events, &children);
+    let result = forward_events(&mut Output::new(output), &events, &children);
     if children.end() {
         // Interrupting this program would be worse than letting it finish. Its result is journalled
         // for the next run, which waits for it.
@@ -204,7 +205,7 @@ fn serve_modules(
     sync_directories();
     leftovers::leave();
     run_lock::release();
-    end
+    result
 }
 
 /// Takes the lock if a run asks for it, and sends the first message.
@@ -242,21 +243,25 @@ fn send_hello(
 /// Tries to take the host's lock for a run. On success, also settles pending lockout rollbacks,
 /// removes leftover temporary files, and adds the pending handlers to the response.
 fn try_lock_host(claim: &RunIdentity) -> LockAnswer {
-    let claimed = run_lock::take(claim);
-    if claimed.holder.is_some() {
+    let lock_answer = run_lock::take(claim);
+    if lock_answer.holder.is_some() {
         tracing::debug!("another run holds the lock");
-        return claimed;
+        return lock_answer;
     }
     rollback::access::settle_earlier_rollbacks();
     rollback::access::report_rollbacks(true);
     leftovers::clear();
-    LockAnswer { owed: pending_handlers::known(true), notices: store::take_notices(), ..claimed }
+    LockAnswer {
+        owed: pending_handlers::known(true),
+        notices: store::take_notices(),
+        ..lock_answer
+    }
 }
 
 /// An event for the main thread.
 enum Event {
     /// A module has started.
-    Began(RunningStep),
+    Started(RunningStep),
     /// A panic with this message has ended the running module, and therefore the agent.
     Panicked(String),
     /// A message to send to the controller.
@@ -298,7 +303,7 @@ type Senders<'a> = (&'a Sender<ToAgent>, &'a SyncSender<ContentChunk>, &'a Sende
 /// content, until `Stop`. Fails when the connection ends.
 fn receive(
     mut input: impl Read,
-    (jobs, blobs, answers): Senders<'_>,
+    (jobs, blobs, events): Senders<'_>,
     download: &mut Download,
     held: &AtomicBool,
 ) -> io::Result<()> {
@@ -317,10 +322,10 @@ fn receive(
                 blobs.send(ContentChunk { hash, data: Data::Bytes(data, last) }).ok()
             }
             ToAgent::LargeBlob { hash, size } => {
-                blobs.send(ContentChunk { hash, data: Data::Much(size) }).ok()
+                blobs.send(ContentChunk { hash, data: Data::TooLarge(size) }).ok()
             }
             ToAgent::NoBlob { hash, why } => {
-                blobs.send(ContentChunk { hash, data: Data::None(why) }).ok()
+                blobs.send(ContentChunk { hash, data: Data::Unavailable(why) }).ok()
             }
             ToAgent::SmallBlobs(all) => {
                 blobs.send(ContentChunk { hash: String::new(), data: Data::Small(all) }).ok()
@@ -331,13 +336,13 @@ fn receive(
             // Respond immediately: the requesting host is waiting in the middle of a task, and this
             // host may be too.
             ToAgent::FindPackageFiles(names) => {
-                answers.send(Event::send(FromAgent::PackageFiles(installed_files(&names)))).ok()
+                events.send(Event::send(FromAgent::PackageFiles(installed_files(&names)))).ok()
             }
             // An interrupted run asks for this while a task may still occupy the runner.
             ToAgent::PutBack(id) => {
-                let answers = answers.clone();
+                let events = events.clone();
                 thread::spawn(move || {
-                    answers
+                    events
                         .send(Event::send(FromAgent::Guard(rollback::access::roll_back(&id))))
                         .is_ok()
                 });
@@ -368,19 +373,19 @@ fn receive(
 pub fn run_async_job(input: impl Read) -> io::Result<()> {
     let mut job = Job::receive(input)?;
     let mut host = Host::new(Box::new(BundledContents(std::mem::take(&mut job.contents))));
-    let (children, watched, limit) =
+    let (children, watchdog_job, timeout) =
         (host.children(), job.clone(), Duration::from_secs(job.seconds));
     let (timed_out, ended) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicBool::new(false)));
-    let (late, done) = (Arc::clone(&timed_out), Arc::clone(&ended));
+    let (watchdog_timed_out, watchdog_ended) = (Arc::clone(&timed_out), Arc::clone(&ended));
     thread::spawn(move || {
-        thread::sleep(limit);
-        late.store(true, Ordering::SeqCst);
-        if done.load(Ordering::SeqCst) {
+        thread::sleep(timeout);
+        watchdog_timed_out.store(true, Ordering::SeqCst);
+        if watchdog_ended.load(Ordering::SeqCst) {
             return;
         }
         children.end();
         // There is nobody to report a write error to.
-        let _ = watched.mark_timed_out();
+        let _ = watchdog_job.mark_timed_out();
         std::process::exit(1);
     });
     let _held = job.hold()?;
@@ -411,18 +416,19 @@ fn forward_events(
 ) -> io::Result<()> {
     let mut running: Option<RunningStep> = None;
     loop {
-        let due = output.due().map(|due| due.saturating_duration_since(Instant::now()));
-        let overrun = || {
+        let flush_in =
+            output.due().map(|deadline| deadline.saturating_duration_since(Instant::now()));
+        let time_until_overrun = || {
             running.as_ref().and_then(|step| {
                 Some((step.limit? + OVERRUN_GRACE).saturating_sub(step.since.elapsed()))
             })
         };
-        let event = match due.or_else(overrun) {
+        let event = match flush_in.or_else(time_until_overrun) {
             Some(left) => events.recv_timeout(left),
             None => events.recv().map_err(|_| RecvTimeoutError::Disconnected),
         };
         match event {
-            Ok(Event::Began(step)) => running = Some(step),
+            Ok(Event::Started(step)) => running = Some(step),
             Ok(Event::Send(message)) => {
                 if matches!(*message, FromAgent::Done(_)) {
                     running = None;
@@ -433,7 +439,7 @@ fn forward_events(
                 running = None;
                 output.send_batched(*response)?;
             }
-            Err(RecvTimeoutError::Timeout) if due.is_some() => output.flush()?,
+            Err(RecvTimeoutError::Timeout) if flush_in.is_some() => output.flush()?,
             Ok(Event::SendAndWait(message, written)) => {
                 output.send(*message)?;
                 // If the module has ended, nothing is waiting any more.
@@ -481,10 +487,10 @@ fn forward_events(
 
 /// Notifies the controller that the agent is exiting and that the request `id` has failed. Used for
 /// a module that cannot be stopped otherwise.
-fn report_abort(output: &mut Output<impl Write>, id: u64, why: Failure) -> io::Result<()> {
+fn report_abort(output: &mut Output<impl Write>, id: u64, failure: Failure) -> io::Result<()> {
     // Send this first, so that the controller sends no further requests to this agent.
     output.send(FromAgent::BreaksOff)?;
-    output.send(FromAgent::Done(failed(id, why, Vec::new())))
+    output.send(FromAgent::Done(failed(id, failure, Vec::new())))
 }
 
 /// Restricts the C library's name service to plain files and DNS, because a static executable

@@ -284,12 +284,12 @@ pub fn only_reads(name: &str) -> bool {
 /// Returns true if a task with this module, given by its short name, stops, disables or masks the
 /// unit in its argument `name`.
 pub fn stops_unit(module: &str, args: &Map) -> bool {
-    let is = |name: &str, wanted: bool| {
+    let flag_equals = |name: &str, wanted: bool| {
         args.get(name).is_some_and(|value| bool::from_value(value).is_ok_and(|flag| flag == wanted))
     };
     let stops = args.get("state").and_then(Value::as_str) == Some("stopped")
-        || is("enabled", false)
-        || is("masked", true);
+        || flag_equals("enabled", false)
+        || flag_equals("masked", true);
     stops && traits(module).controls_systemd_units
 }
 
@@ -310,8 +310,8 @@ pub(crate) fn destination_path(module: Option<&Module>, args: &Map) -> Option<St
         .filter(|path| path.first_unknown().is_none())?
         .reveal()
         .to_string();
-    let fills = module.is_some_and(|module| traits(module.name).fills_directory);
-    Some(if fills && !path.ends_with('/') { path + "/" } else { path })
+    let fills_directory = module.is_some_and(|module| traits(module.name).fills_directory);
+    Some(if fills_directory && !path.ends_with('/') { path + "/" } else { path })
 }
 
 type Names = HashMap<&'static str, Vec<&'static Module>>;

@@ -73,20 +73,23 @@ impl Api {
     /// the server or of its API.
     fn discover_base_urls(&self) -> Result<ApiBaseUrls> {
         let url = &self.server.url;
-        let (own, below) = (format!("{url}/"), format!("{url}/api/"));
+        let (server_root, api_root) = (format!("{url}/"), format!("{url}/api/"));
         let has_path = url.splitn(4, '/').nth(3).is_some_and(|path| !path.is_empty());
-        let order = if has_path { [own, below] } else { [below, own] };
+        let candidates = if has_path { [server_root, api_root] } else { [api_root, server_root] };
         let mut parse_failure = None;
-        for root in order {
+        for root in candidates {
             match self.server.get_json(&root)? {
                 JsonResponse::Json(json) => {
-                    let at = |version: &str| {
+                    let base_url_for = |version: &str| {
                         json["available_versions"][version]
                             .as_str()
-                            .map(|to| with_trailing_slash(joined(&root, to)))
+                            .map(|relative| with_trailing_slash(joined(&root, relative)))
                     };
                     if json["available_versions"].is_object() {
-                        return Ok(ApiBaseUrls { roles: at("v1"), collections: at("v3") });
+                        return Ok(ApiBaseUrls {
+                            roles: base_url_for("v1"),
+                            collections: base_url_for("v3"),
+                        });
                     }
                 }
                 JsonResponse::NotFound => {}
@@ -120,7 +123,7 @@ impl Api {
     pub fn versions(&self, name: &str) -> Result<Option<Vec<Version>>> {
         let Some(url) = self.versions_url(name)? else { return Ok(None) };
         let mut versions = Vec::new();
-        let known = self.for_each_page(&format!("{url}?limit=100"), &mut |json| {
+        let exists = self.for_each_page(&format!("{url}?limit=100"), &mut |json| {
             // Pulp and Galaxy call the list `data`; older servers call it `results`.
             let list = json["data"].as_array().or_else(|| json["results"].as_array())?;
             versions
@@ -129,17 +132,18 @@ impl Api {
                 json["links"]["next"].as_str().or_else(|| json["next"].as_str()).map(str::to_owned),
             )
         })?;
-        Ok(known.then_some(versions))
+        Ok(exists.then_some(versions))
     }
 
-    /// Passes each page of a paginated list to `read`, which returns the link to the next page, if
-    /// any, or `None` for a malformed page. Returns false if the first page does not exist.
+    /// Passes each page of a paginated list to `read_page`, which returns the link to the next
+    /// page, if any, or `None` for a malformed page. Returns false if the first page does not
+    /// exist.
     fn for_each_page(
         &self,
-        first: &str,
-        read: &mut dyn FnMut(&Json) -> Option<Option<String>>,
+        first_url: &str,
+        read_page: &mut dyn FnMut(&Json) -> Option<Option<String>>,
     ) -> Result<bool> {
-        let mut url = first.to_owned();
+        let mut url = first_url.to_owned();
         for page in 0..MAX_PAGES {
             let Some(json) = self.server.json(&url)? else {
                 return if page == 0 {
@@ -148,7 +152,7 @@ impl Api {
                     Err(Box::new(self.unexpected_response(&url, "a page of its list is missing")))
                 };
             };
-            match read(&json) {
+            match read_page(&json) {
                 None => {
                     return Err(Box::new(
                         self.unexpected_response(&url, "the response is not a list"),
@@ -168,16 +172,19 @@ impl Api {
             }
         }
         Err(Box::new(
-            self.unexpected_response(first, &format!("its list has more than {MAX_PAGES} pages")),
+            self.unexpected_response(
+                first_url,
+                &format!("its list has more than {MAX_PAGES} pages"),
+            ),
         ))
     }
 
     /// Returns the error for a response from `url` that does not follow Galaxy's documented API.
-    fn unexpected_response(&self, url: &str, what: &str) -> Diagnostic {
+    fn unexpected_response(&self, url: &str, problem: &str) -> Diagnostic {
         let error = Diagnostic::new(
             Kind::System,
             format!(
-                "the galaxy server {} returned an unexpected response: {what}",
+                "the galaxy server {} returned an unexpected response: {problem}",
                 self.server.name
             ),
         );
@@ -193,7 +200,7 @@ impl Api {
         let url = format!("{url}{}/", escaped(version));
         let Some(json) = self.server.json(&url)? else { return Ok(None) };
         let text = |value: &Json| value.as_str().map(str::to_owned);
-        let found = (|| {
+        let parsed = (|| {
             let dependencies = json["metadata"]["dependencies"].as_object().into_iter().flatten();
             Some(Release {
                 version: version::parse(json["version"].as_str()?)?,
@@ -207,11 +214,11 @@ impl Api {
                     .as_array()
                     .into_iter()
                     .flatten()
-                    .filter_map(|one| text(&one["signature"]))
+                    .filter_map(|signature| text(&signature["signature"]))
                     .collect(),
             })
         })();
-        found.map(Some).ok_or_else(|| {
+        parsed.map(Some).ok_or_else(|| {
             Box::new(self.unexpected_response(
                 &url,
                 "`version`, `download_url` or `artifact.sha256` is missing or wrong",
@@ -224,11 +231,11 @@ impl Api {
     ///
     /// # Errors
     /// Fails if the version does not exist, the request fails or the response is malformed.
-    pub fn role(&self, name: &str, wanted: Option<&str>) -> Result<Option<RoleInfo>> {
+    pub fn role(&self, name: &str, requested_version: Option<&str>) -> Result<Option<RoleInfo>> {
         let Some(root) = self.roots()?.roles else { return Ok(None) };
-        let (owner, short) = name.split_once('.').unwrap_or(("", name));
+        let (owner, role_name) = name.split_once('.').unwrap_or(("", name));
         let url =
-            format!("{root}roles/?owner__username={}&name={}", escaped(owner), escaped(short));
+            format!("{root}roles/?owner__username={}&name={}", escaped(owner), escaped(role_name));
         let Some(json) = self.server.json(&url)? else { return Ok(None) };
         let Some(role) = json["results"].as_array().and_then(|results| results.first()) else {
             return Ok(None);
@@ -256,17 +263,20 @@ impl Api {
             tags.iter().max_by_key(|(tag, _)| version::loose(tag)).map(|(tag, _)| tag.clone());
         let branch =
             role["github_branch"].as_str().filter(|branch| !branch.is_empty()).unwrap_or("master");
-        let version = wanted.map(str::to_owned).or(newest).unwrap_or_else(|| branch.to_owned());
+        let version =
+            requested_version.map(str::to_owned).or(newest).unwrap_or_else(|| branch.to_owned());
         let source = tags.iter().find(|(tag, _)| *tag == version);
         if source.is_none()
             && !tags.is_empty()
-            && wanted.is_some_and(|wanted| wanted != branch && !looks_like_commit(wanted))
+            && requested_version.is_some_and(|requested_version| {
+                requested_version != branch && !looks_like_commit(requested_version)
+            })
         {
             let error = Diagnostic::input(format!("the role `{name}` has no version `{version}`"));
-            let mut known: Vec<&str> = tags.iter().map(|(tag, _)| tag.as_str()).collect();
-            known.sort_by_key(|tag| std::cmp::Reverse(version::loose(tag)));
-            let known = known.iter().take(8).copied().collect::<Vec<_>>().join(", ");
-            return Err(Box::new(error.note(format!("{} has {known}", self.server.name))));
+            let mut available: Vec<&str> = tags.iter().map(|(tag, _)| tag.as_str()).collect();
+            available.sort_by_key(|tag| std::cmp::Reverse(version::loose(tag)));
+            let available = available.iter().take(8).copied().collect::<Vec<_>>().join(", ");
+            return Err(Box::new(error.note(format!("{} has {available}", self.server.name))));
         }
         let repository = || {
             let part = |key: &str| role[key].as_str().filter(|part| !part.is_empty());
@@ -322,11 +332,11 @@ impl Api {
             timeout: request.timeout * 10,
             ..request
         };
-        let answer = self.server.ask(request)?;
-        if !matches!(answer.status, Some(200..300)) {
-            return Err(Box::new(self.server.http_error(&url, &answer)));
+        let response = self.server.ask(request)?;
+        if !matches!(response.status, Some(200..300)) {
+            return Err(Box::new(self.server.http_error(&url, &response)));
         }
-        let json: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
+        let json: Json = serde_json::from_slice(&response.body).unwrap_or_default();
         Ok(json["task"].as_str().map(|task| joined(&url, task)))
     }
 
@@ -334,8 +344,8 @@ impl Api {
     /// collection.
     ///
     /// # Errors
-    /// Fails if the import fails or is cancelled, or if the timeout `limit` expires.
-    pub fn wait_for(&self, task: &str, limit: Option<Duration>) -> Result<()> {
+    /// Fails if the import fails or is cancelled, or if the timeout `timeout` expires.
+    pub fn wait_for(&self, task: &str, timeout: Option<Duration>) -> Result<()> {
         let started = Instant::now();
         let mut pause = Duration::from_millis(100);
         loop {
@@ -349,9 +359,9 @@ impl Api {
                         .as_array()
                         .into_iter()
                         .flatten()
-                        .filter(|one| one["level"] != "INFO");
+                        .filter(|message| message["level"] != "INFO");
                     let server_messages = messages
-                        .filter_map(|one| one["message"].as_str())
+                        .filter_map(|message| message["message"].as_str())
                         .chain(json["error"]["description"].as_str());
                     return Err(Box::new(
                         server_messages
@@ -359,7 +369,7 @@ impl Api {
                             .fold(error, |error, server_messages| error.note(server_messages)),
                     ));
                 }
-                _ if limit.is_some_and(|limit| started.elapsed() > limit) => {
+                _ if timeout.is_some_and(|timeout| started.elapsed() > timeout) => {
                     let error = Diagnostic::new(
                         Kind::System,
                         format!("{} is still processing the collection", self.server.name),
@@ -377,10 +387,11 @@ fn looks_like_commit(version: &str) -> bool {
     version.len() >= 7 && version.chars().all(|digit| digit.is_ascii_hexdigit())
 }
 
-/// Resolves the download link `to` against `base`. Returns `None` unless the result is an HTTP(S)
-/// URL: a server may redirect to other servers, but not to local files.
-fn resolve_http_url(base: &str, to: &str) -> Option<String> {
-    Some(joined(base, to)).filter(|url| url.starts_with("https://") || url.starts_with("http://"))
+/// Resolves the download link `reference` against `base`. Returns `None` unless the result is an
+/// HTTP(S) URL: a server may redirect to other servers, but not to local files.
+fn resolve_http_url(base: &str, reference: &str) -> Option<String> {
+    Some(joined(base, reference))
+        .filter(|url| url.starts_with("https://") || url.starts_with("http://"))
 }
 
 /// Returns the URL with a trailing slash.

@@ -55,7 +55,7 @@ enum Member<'a> {
     File(&'a mut dyn Read, bool),
     Link(String),
     /// A hard link to an earlier member.
-    Same(String),
+    HardLink(String),
 }
 
 impl Tree {
@@ -66,26 +66,28 @@ impl Tree {
     /// Fails if the bytes are not an archive, or if it contains unsafe paths or devices or exceeds
     /// the size limits.
     pub fn read(bytes: &[u8]) -> Result<Tree, String> {
-        let (mut tree, mut left) = (Tree::default(), MAX_METADATA_BYTES);
+        let (mut tree, mut remaining_bytes) = (Tree::default(), MAX_METADATA_BYTES);
         walk(bytes, &mut |path, member| {
             let entry = match member {
                 Member::Link(target) => Entry::Link(target),
-                Member::Same(other) => tree
+                Member::HardLink(other) => tree
                     .entries
                     .get(&other)
                     .cloned()
                     .ok_or_else(|| entry_error(path, "is a link to a missing file"))?,
-                Member::File(content, is_program) if is_metadata(path) => {
+                Member::File(content, is_executable) if is_metadata(path) => {
                     let mut text = Vec::new();
-                    content.take(left + 1).read_to_end(&mut text)?;
-                    left = left
+                    content.take(remaining_bytes + 1).read_to_end(&mut text)?;
+                    remaining_bytes = remaining_bytes
                         .checked_sub(text.len() as u64)
                         .ok_or_else(|| entry_error(path, "is too large for a metadata file"))?;
                     let digest = HEXLOWER.encode(&Sha256::digest(&text));
                     tree.texts.insert(path.to_owned(), text);
-                    Entry::File(digest, is_program)
+                    Entry::File(digest, is_executable)
                 }
-                Member::File(content, is_program) => Entry::File(digest_of(content)?, is_program),
+                Member::File(content, is_executable) => {
+                    Entry::File(digest_of(content)?, is_executable)
+                }
             };
             tree.entries.insert(path.to_owned(), entry);
             Ok(())
@@ -119,14 +121,14 @@ impl Tree {
     /// usually wrap their content in one directory.
     pub fn enter(&mut self, folder: &str) {
         let root = if folder.is_empty() { String::new() } else { format!("{folder}/") };
-        let inside = |path: &String| path.strip_prefix(&root).map(str::to_owned);
+        let relative_path = |path: &String| path.strip_prefix(&root).map(str::to_owned);
         self.entries = std::mem::take(&mut self.entries)
             .into_iter()
-            .filter_map(|(path, entry)| Some((inside(&path)?, entry)))
+            .filter_map(|(path, entry)| Some((relative_path(&path)?, entry)))
             .collect();
         self.texts = std::mem::take(&mut self.texts)
             .into_iter()
-            .filter_map(|(path, text)| Some((inside(&path)?, text)))
+            .filter_map(|(path, text)| Some((relative_path(&path)?, text)))
             .collect();
         self.root.push_str(&root);
         self.entries.remove(ROLE_INFO);
@@ -160,25 +162,26 @@ impl Tree {
     pub fn unpack(&self, bytes: &[u8], folder: &Path) -> Result<(), String> {
         let mut copies = Vec::new();
         walk(bytes, &mut |path, member| {
-            let Some(inside) =
-                path.strip_prefix(&self.root).filter(|inside| self.entries.contains_key(*inside))
+            let Some(relative_path) = path
+                .strip_prefix(&self.root)
+                .filter(|relative_path| self.entries.contains_key(*relative_path))
             else {
                 return Ok(());
             };
             match member {
-                Member::File(content, is_program) => {
-                    let target = folder.join(inside);
+                Member::File(content, is_executable) => {
+                    let target = folder.join(relative_path);
                     std::fs::create_dir_all(target.parent().unwrap_or(folder))?;
                     // No symlinks exist yet, so this cannot write through one.
                     let mut file = File::create(&target)?;
                     io::copy(content, &mut file)?;
-                    file.set_permissions(Permissions::from_mode(if is_program {
+                    file.set_permissions(Permissions::from_mode(if is_executable {
                         0o755
                     } else {
                         0o644
                     }))?;
                 }
-                Member::Same(other) => copies.push((inside.to_owned(), other)),
+                Member::HardLink(other) => copies.push((relative_path.to_owned(), other)),
                 Member::Link(_) => {}
             }
             Ok(())
@@ -211,7 +214,7 @@ impl Tree {
 
 /// Returns true for manifests and other metadata files.
 fn is_metadata(path: &str) -> bool {
-    let ends = [
+    let suffixes = [
         "MANIFEST.json",
         "FILES.json",
         "galaxy.yml",
@@ -221,8 +224,8 @@ fn is_metadata(path: &str) -> bool {
         "meta/requirements.yml",
         "meta/runtime.yml",
     ];
-    ends.iter().any(|end| {
-        path.strip_suffix(end).is_some_and(|before| before.is_empty() || before.ends_with('/'))
+    suffixes.iter().any(|suffix| {
+        path.strip_suffix(suffix).is_some_and(|before| before.is_empty() || before.ends_with('/'))
     })
 }
 
@@ -232,10 +235,12 @@ fn is_metadata(path: &str) -> bool {
 fn link_stays_inside_root(path: &str, target: &str) -> bool {
     let depth = path.matches('/').count();
     let parts: Vec<Component<'_>> = Path::new(target).components().collect();
-    let up = parts.iter().take_while(|part| matches!(part, Component::ParentDir)).count();
-    up <= depth
+    let parent_steps = parts.iter().take_while(|part| matches!(part, Component::ParentDir)).count();
+    parent_steps <= depth
         && !target.is_empty()
-        && parts[up..].iter().all(|part| matches!(part, Component::Normal(_) | Component::CurDir))
+        && parts[parent_steps..]
+            .iter()
+            .all(|part| matches!(part, Component::Normal(_) | Component::CurDir))
 }
 
 /// Returns true for Python bytecode and git metadata.
@@ -281,8 +286,9 @@ fn walk(bytes: &[u8], visit: &mut dyn FnMut(&str, Member<'_>) -> io::Result<()>)
         if kind.is_dir() || path.is_empty() || is_bytecode_or_git_metadata(&path) {
             continue;
         }
-        let mut above = path.match_indices('/').map(|(at, _)| &path[..at]).chain([path.as_str()]);
-        if !links.is_empty() && above.any(|folder| links.contains(folder)) {
+        let mut ancestors =
+            path.match_indices('/').map(|(offset, _)| &path[..offset]).chain([path.as_str()]);
+        if !links.is_empty() && ancestors.any(|folder| links.contains(folder)) {
             return Err(entry_error(&path, "is inside a symlinked directory"));
         }
         let target = match member.link_name_bytes() {
@@ -291,13 +297,13 @@ fn walk(bytes: &[u8], visit: &mut dyn FnMut(&str, Member<'_>) -> io::Result<()>)
             None => String::new(),
         };
         if kind.is_file() || kind.is_contiguous() || kind.is_gnu_sparse() {
-            let is_program = member.header().mode()? & 0o111 != 0;
-            visit(&path, Member::File(&mut member, is_program))?;
+            let is_executable = member.header().mode()? & 0o111 != 0;
+            visit(&path, Member::File(&mut member, is_executable))?;
         } else if kind.is_symlink() {
             links.insert(path.clone());
             visit(&path, Member::Link(target))?;
         } else if kind.is_hard_link() {
-            visit(&path, Member::Same(normalize_member_path(target.as_bytes())?))?;
+            visit(&path, Member::HardLink(normalize_member_path(target.as_bytes())?))?;
         } else {
             return Err(entry_error(
                 &path,
@@ -371,8 +377,8 @@ impl Bzip2Process {
 }
 
 impl Read for Bzip2Process {
-    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        self.0.stdout.as_mut().map_or(Ok(0), |stdout| stdout.read(into))
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.0.stdout.as_mut().map_or(Ok(0), |stdout| stdout.read(buffer))
     }
 }
 
@@ -391,30 +397,34 @@ struct SizeLimitedReader<R> {
 }
 
 impl<R: Read> Read for SizeLimitedReader<R> {
-    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        let length = self.from.read(into)?;
-        let too_much =
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let length = self.from.read(buffer)?;
+        let limit_error =
             || io::Error::other(format!("it unpacks to more than {} GiB", UNPACKED >> 30));
-        self.left = self.left.checked_sub(length as u64).ok_or_else(too_much)?;
+        self.left = self.left.checked_sub(length as u64).ok_or_else(limit_error)?;
         Ok(length)
     }
 }
 
 /// Returns the files and links below a directory by relative path, skipping git metadata, Python
-/// bytecode and `ignored` paths.
+/// bytecode and `is_ignored` paths.
 pub fn files_below(
     folder: &Path,
-    ignored: &dyn Fn(&str) -> bool,
+    is_ignored: &dyn Fn(&str) -> bool,
 ) -> io::Result<BTreeMap<String, PathBuf>> {
     let (mut files, mut folders) = (BTreeMap::new(), vec![String::new()]);
-    while let Some(below) = folders.pop() {
-        for entry in std::fs::read_dir(folder.join(&below))? {
+    while let Some(relative_dir) = folders.pop() {
+        for entry in std::fs::read_dir(folder.join(&relative_dir))? {
             let entry = entry?;
             let name = entry.file_name().into_string().map_err(|name| {
                 entry_error(&name.to_string_lossy(), "has a name that is not valid UTF-8")
             })?;
-            let path = if below.is_empty() { name.clone() } else { format!("{below}/{name}") };
-            if is_bytecode_or_git_metadata(&path) || ignored(&path) {
+            let path = if relative_dir.is_empty() {
+                name.clone()
+            } else {
+                format!("{relative_dir}/{name}")
+            };
+            if is_bytecode_or_git_metadata(&path) || is_ignored(&path) {
                 continue;
             }
             let kind = entry.file_type()?;
@@ -451,10 +461,12 @@ pub fn pack(files: &BTreeMap<String, PathBuf>, texts: &[(&str, &[u8])]) -> Resul
         let mut folders = HashSet::new();
         for (name, path) in files {
             // `ansible-galaxy` expects an entry for every directory that the manifest lists.
-            for (at, _) in name.match_indices('/').filter(|(at, _)| folders.insert(&name[..*at])) {
+            for (offset, _) in
+                name.match_indices('/').filter(|(offset, _)| folders.insert(&name[..*offset]))
+            {
                 let mut header = header(0, 0o755);
                 header.set_entry_type(tar::EntryType::Directory);
-                archive.append_data(&mut header, &name[..at], io::empty())?;
+                archive.append_data(&mut header, &name[..offset], io::empty())?;
             }
             let target = std::fs::read_link(path)
                 .ok()
@@ -468,13 +480,13 @@ pub fn pack(files: &BTreeMap<String, PathBuf>, texts: &[(&str, &[u8])]) -> Resul
             // A link that points outside the archive is replaced by its target's content.
             let file = File::open(path)
                 .map_err(|error| entry_error(name, &format!("cannot be read: {error}")))?;
-            let about = file.metadata()?;
-            if about.is_file() {
-                let mode = if about.permissions().mode() & 0o111 != 0 { 0o755 } else { 0o644 };
+            let metadata = file.metadata()?;
+            if metadata.is_file() {
+                let mode = if metadata.permissions().mode() & 0o111 != 0 { 0o755 } else { 0o644 };
                 archive.append_data(
-                    &mut header(about.len(), mode),
+                    &mut header(metadata.len(), mode),
                     name,
-                    file.take(about.len()),
+                    file.take(metadata.len()),
                 )?;
             }
         }

@@ -17,7 +17,7 @@ use std::process::Command;
 /// # Errors
 /// Fails if the server cannot be reached or does not respond with status 200.
 pub fn download(url: &str, server: &Server) -> Result<LargeContent> {
-    let shown = without_password(url);
+    let display_url = without_password(url);
     if let Some(path) = url.strip_prefix("file://") {
         return file(Path::new(path));
     }
@@ -31,16 +31,19 @@ pub fn download(url: &str, server: &Server) -> Result<LargeContent> {
         use_netrc: true,
         ..request
     };
-    let answer = server.send_with_retries(&request).map_err(|why| {
-        Box::new(Diagnostic::new(Kind::System, format!("{shown} cannot be downloaded: {why}")))
+    let response = server.send_with_retries(&request).map_err(|why| {
+        Box::new(Diagnostic::new(
+            Kind::System,
+            format!("{display_url} cannot be downloaded: {why}"),
+        ))
     })?;
-    match answer.status {
-        Some(200) => Ok(answer.body),
+    match response.status {
+        Some(200) => Ok(response.body),
         status => {
             let error_text = format!(
-                "{shown} cannot be downloaded: the server answered {} {}",
+                "{display_url} cannot be downloaded: the server answered {} {}",
                 status.unwrap_or_default(),
-                answer.reason
+                response.reason
             );
             let error = Diagnostic::input(error_text);
             Err(Box::new(match status {
@@ -59,9 +62,9 @@ pub fn download(url: &str, server: &Server) -> Result<LargeContent> {
 /// # Errors
 /// Fails if the file cannot be read or is too large.
 pub fn file(path: &Path) -> Result<LargeContent> {
-    let failed = |error: &std::io::Error| language::files::unreadable(path, error);
-    let file = std::fs::File::open(path).map_err(|error| failed(&error))?;
-    let length = file.metadata().map_err(|error| failed(&error))?.len();
+    let read_error = |error: &std::io::Error| language::files::unreadable(path, error);
+    let file = std::fs::File::open(path).map_err(|error| read_error(&error))?;
+    let length = file.metadata().map_err(|error| read_error(&error))?.len();
     if length > PACKED {
         return Err(Box::new(Diagnostic::input(format!(
             "`{}` is larger than {} GiB",
@@ -69,7 +72,7 @@ pub fn file(path: &Path) -> Result<LargeContent> {
             PACKED >> 30
         ))));
     }
-    LargeContent::read(file).map_err(|error| failed(&error))
+    LargeContent::read(file).map_err(|error| read_error(&error))
 }
 
 /// Packs a role directory.
@@ -86,8 +89,8 @@ pub fn role_folder(folder: &Path) -> Result<LargeContent> {
 ///
 /// # Errors
 /// Fails if no collection is found.
-pub fn collection_folder(folder: &Path, only_below: bool) -> Result<Vec<LargeContent>> {
-    let one = |folder: &Path| -> Result<Option<LargeContent>> {
+pub fn collection_folder(folder: &Path, subdirs_only: bool) -> Result<Vec<LargeContent>> {
+    let pack_collection = |folder: &Path| -> Result<Option<LargeContent>> {
         if folder.join("MANIFEST.json").is_file() {
             return role_folder(folder).map(Some);
         }
@@ -96,17 +99,17 @@ pub fn collection_folder(folder: &Path, only_below: bool) -> Result<Vec<LargeCon
         info.version.get_or_insert_with(|| "0.0.0".into());
         manifest::build(folder, &info).map(|bytes| Some(bytes.into()))
     };
-    if let Some(packed) = if only_below { None } else { one(folder)? } {
+    if let Some(packed) = if subdirs_only { None } else { pack_collection(folder)? } {
         return Ok(vec![packed]);
     }
     let entries =
         std::fs::read_dir(folder).map_err(|error| language::files::unreadable(folder, &error))?;
-    let mut below: Vec<PathBuf> =
+    let mut subdirs: Vec<PathBuf> =
         entries.flatten().map(|entry| entry.path()).filter(|path| path.is_dir()).collect();
-    below.sort();
-    let packed: Vec<LargeContent> = below
+    subdirs.sort();
+    let packed: Vec<LargeContent> = subdirs
         .iter()
-        .map(|folder| one(folder))
+        .map(|folder| pack_collection(folder))
         .collect::<Result<Vec<_>>>()?
         .into_iter()
         .flatten()
@@ -136,44 +139,44 @@ pub struct Checkout {
 /// Fails if the repository or version does not exist, or if git would parse an argument as an
 /// option.
 pub fn git(url: &str, version: Option<&str>, folder: Option<&str>) -> Result<Checkout> {
-    let shown = without_password(url);
-    let folder_below = folder.unwrap_or_default();
-    for word in [url, version.unwrap_or_default(), folder_below] {
+    let display_url = without_password(url);
+    let subdir = folder.unwrap_or_default();
+    for word in [url, version.unwrap_or_default(), subdir] {
         if word.starts_with('-') {
             return Err(Box::new(Diagnostic::input(format!(
                 "`{word}` begins with a dash: git would parse it as an option"
             ))));
         }
     }
-    let place = tempfile::tempdir().map_err(|error| {
+    let temp_dir = tempfile::tempdir().map_err(|error| {
         Box::new(Diagnostic::new(
             Kind::System,
             format!("cannot create a directory for git: {error}"),
         ))
     })?;
-    let git = |words: &[&str]| run("git", words, place.path());
-    let refused = |error_text: String| {
+    let git = |args: &[&str]| run("git", args, temp_dir.path());
+    let git_error = |error_text: String| {
         let error = Diagnostic::input(format!(
-            "git cannot get {}{shown}",
+            "git cannot get {}{display_url}",
             version.map(|version| format!("`{version}` of ")).unwrap_or_default()
         ));
         Box::new(error.note(error_text).hint("check that `git ls-remote` works with this URL. The version must be a tag, branch or commit"))
     };
-    git(&["init", "--quiet", "--bare", "."])?.map_err(refused)?;
+    git(&["init", "--quiet", "--bare", "."])?.map_err(git_error)?;
     // Make a local path absolute, because git runs in a different directory.
-    let whole = if url.contains(':') {
+    let absolute_url = if url.contains(':') {
         url.into()
     } else {
         std::path::absolute(url).unwrap_or_else(|_| url.into())
     };
-    let url = whole.to_str().unwrap_or(url);
-    let wanted = version.unwrap_or("HEAD");
+    let url = absolute_url.to_str().unwrap_or(url);
+    let revision = version.unwrap_or("HEAD");
     // Try a shallow fetch first, and fall back to a full fetch for servers that do not allow
     // fetching a single commit.
-    let name = match git(&["fetch", "--quiet", "--depth=1", "--no-tags", "--", url, wanted])? {
+    let name = match git(&["fetch", "--quiet", "--depth=1", "--no-tags", "--", url, revision])? {
         Ok(_) => "FETCH_HEAD",
         Err(error_text) => {
-            let mut words = vec![
+            let mut args = vec![
                 "fetch",
                 "--quiet",
                 "--",
@@ -182,20 +185,19 @@ pub fn git(url: &str, version: Option<&str>, folder: Option<&str>) -> Result<Che
                 "+refs/tags/*:refs/tags/*",
             ];
             // Provide the names that a clone would have, such as `origin/main`.
-            words.push("+refs/heads/*:refs/remotes/origin/*");
-            words.extend((wanted == "HEAD").then_some("+HEAD:refs/default"));
-            git(&words)?.map_err(|_| refused(error_text.clone()))?;
-            if wanted == "HEAD" { "refs/default" } else { wanted }
+            args.push("+refs/heads/*:refs/remotes/origin/*");
+            args.extend((revision == "HEAD").then_some("+HEAD:refs/default"));
+            git(&args)?.map_err(|_| git_error(error_text.clone()))?;
+            if revision == "HEAD" { "refs/default" } else { revision }
         }
     };
     let commit = git(&["rev-parse", "--verify", "--quiet", &format!("{name}^{{commit}}")])?;
-    let commit = commit.map_err(|_| refused("it has no such tag, branch or commit".into()))?;
+    let commit = commit.map_err(|_| git_error("it has no such tag, branch or commit".into()))?;
     let commit = String::from_utf8_lossy(&commit).trim().to_owned();
-    let tree =
-        if folder_below.is_empty() { commit.clone() } else { format!("{commit}:{folder_below}") };
-    let packed = place.path().join("packed.tar");
-    let into = format!("--output={}", packed.display());
-    git(&["archive", "--format=tar", &into, &tree])?.map_err(refused)?;
+    let tree = if subdir.is_empty() { commit.clone() } else { format!("{commit}:{subdir}") };
+    let packed = temp_dir.path().join("packed.tar");
+    let output_flag = format!("--output={}", packed.display());
+    git(&["archive", "--format=tar", &output_flag, &tree])?.map_err(git_error)?;
     Ok(Checkout { commit, archive: file(&packed)? })
 }
 
@@ -210,42 +212,42 @@ pub fn mercurial(url: &str, version: Option<&str>) -> Result<Checkout> {
             "`{url}` or `{version}` begins with a dash: hg would parse it as an option"
         ))));
     }
-    let place = tempfile::tempdir().map_err(|error| {
+    let temp_dir = tempfile::tempdir().map_err(|error| {
         Box::new(Diagnostic::new(
             Kind::System,
             format!("cannot create a directory for hg: {error}"),
         ))
     })?;
-    let whole = if url.contains(':') {
+    let absolute_url = if url.contains(':') {
         url.into()
     } else {
         std::path::absolute(url).unwrap_or_else(|_| url.into())
     };
-    let url = whole.to_str().unwrap_or(url);
-    let refused = |error_text: String| {
+    let url = absolute_url.to_str().unwrap_or(url);
+    let hg_error = |error_text: String| {
         Box::new(
             Diagnostic::input(format!("hg cannot get `{version}` of {}", without_password(url)))
                 .note(error_text),
         )
     };
-    let hg = |words: &[&str]| run("hg", words, place.path());
-    hg(&["clone", "--quiet", "--noupdate", "--", url, "clone"])?.map_err(refused)?;
+    let hg = |args: &[&str]| run("hg", args, temp_dir.path());
+    hg(&["clone", "--quiet", "--noupdate", "--", url, "clone"])?.map_err(hg_error)?;
     let commit = hg(&["--cwd", "clone", "log", "--template", "{node}", "--rev", version])?
-        .map_err(refused)?;
+        .map_err(hg_error)?;
     hg(&["--cwd", "clone", "archive", "--rev", version, "--type", "tar", "../packed.tar"])?
-        .map_err(refused)?;
+        .map_err(hg_error)?;
     Ok(Checkout {
         commit: String::from_utf8_lossy(&commit).trim().to_owned(),
-        archive: file(&place.path().join("packed.tar"))?,
+        archive: file(&temp_dir.path().join("packed.tar"))?,
     })
 }
 
 /// Runs a program non-interactively in `folder`. The inner result is its stdout, or its stderr if
 /// it fails. The outer error means that it could not be started.
-fn run(program: &str, words: &[&str], folder: &Path) -> Result<Result<Vec<u8>, String>> {
+fn run(program: &str, args: &[&str], folder: &Path) -> Result<Result<Vec<u8>, String>> {
     let mut command = Command::new(program);
     command
-        .args(words)
+        .args(args)
         .current_dir(folder)
         .stdin(std::process::Stdio::null())
         .env("GIT_TERMINAL_PROMPT", "0")
@@ -272,16 +274,16 @@ fn run(program: &str, words: &[&str], folder: &Path) -> Result<Result<Vec<u8>, S
 /// # Errors
 /// Fails if it contains no collection.
 pub fn collections_in(sources: &LargeContent) -> Result<Vec<LargeContent>> {
-    let failed = |why: String| {
+    let unpack_error = |why: String| {
         Box::new(Diagnostic::input(format!("the repository cannot be unpacked: {why}")))
     };
-    let place = tempfile::tempdir().map_err(|error| failed(error.to_string()))?;
+    let temp_dir = tempfile::tempdir().map_err(|error| unpack_error(error.to_string()))?;
     archive::Tree::read(sources)
-        .and_then(|tree| tree.unpack(sources, place.path()))
-        .map_err(failed)?;
-    collection_folder(place.path(), false).map_err(|mut error| {
+        .and_then(|tree| tree.unpack(sources, temp_dir.path()))
+        .map_err(unpack_error)?;
+    collection_folder(temp_dir.path(), false).map_err(|mut error| {
         error.summary =
-            error.summary.replace(&place.path().display().to_string(), "the repository");
+            error.summary.replace(&temp_dir.path().display().to_string(), "the repository");
         error
     })
 }

@@ -92,8 +92,8 @@ impl Installer<'_> {
 
     /// Reports to the progress callback that `name` is being fetched, unless its origin is a local
     /// file or directory.
-    fn report_fetching(&self, from: &Origin, name: &str) {
-        if !matches!(from, Origin::File(_) | Origin::Folder(_) | Origin::Subfolders(_)) {
+    fn report_fetching(&self, origin: &Origin, name: &str) {
+        if !matches!(origin, Origin::File(_) | Origin::Folder(_) | Origin::Subfolders(_)) {
             (self.progress)(name);
         }
     }
@@ -121,9 +121,9 @@ impl Installer<'_> {
     ///
     /// # Errors
     /// Fails if a requirement cannot be satisfied or the requirements conflict.
-    pub fn resolve(&self, wanted: &[Requirement]) -> Result<Vec<Package>> {
+    pub fn resolve(&self, required: &[Requirement]) -> Result<Vec<Package>> {
         if let Some(lock) = self.lock.as_ref().filter(|_| !self.upgrade)
-            && let Ok(found) = lock.covers(wanted, self.previews)
+            && let Ok(found) = lock.covers(required, self.previews)
         {
             return Ok(found
                 .into_iter()
@@ -131,7 +131,7 @@ impl Installer<'_> {
                 .collect());
         }
         let (collections, roles): (Vec<_>, Vec<_>) =
-            wanted.iter().cloned().partition(|requirement| requirement.kind == Kind::Collection);
+            required.iter().cloned().partition(|requirement| requirement.kind == Kind::Collection);
         let mut packages = self.collections(&collections)?;
         packages.extend(self.roles(roles)?);
         Ok(packages)
@@ -139,26 +139,27 @@ impl Installer<'_> {
 
     /// Returns the locked packages for one requirement and its dependencies. Returns `None` when
     /// upgrading or if no lock file covers the requirement.
-    fn locked_with_dependencies(&self, wanted: &Requirement) -> Option<Vec<Package>> {
+    fn locked_with_dependencies(&self, requirement: &Requirement) -> Option<Vec<Package>> {
         let lock = self.lock.as_ref().filter(|_| !self.upgrade)?;
-        let found = lock.covers(std::slice::from_ref(wanted), self.previews).ok()?;
+        let found = lock.covers(std::slice::from_ref(requirement), self.previews).ok()?;
         Some(found.into_iter().map(|(kind, locked)| Package::locked(kind, locked)).collect())
     }
 
     /// Resolves the required collections and their dependencies to exact versions. Fetches those
     /// that do not come from Galaxy, to read their dependencies.
-    fn collections(&self, wanted: &[Requirement]) -> Result<Vec<Package>> {
-        let (on_galaxy, elsewhere): (Vec<_>, Vec<_>) =
-            wanted.iter().partition(|wanted| matches!(wanted.origin, Origin::Galaxy(..)));
+    fn collections(&self, required: &[Requirement]) -> Result<Vec<Package>> {
+        let (on_galaxy, by_location): (Vec<_>, Vec<_>) = required
+            .iter()
+            .partition(|requirement| matches!(requirement.origin, Origin::Galaxy(..)));
         let mut packages =
-            self.collections_by_location(elsewhere.into_iter().cloned().collect())?;
-        let mut wants = Vec::new();
-        for wanted in &on_galaxy {
-            let Origin::Galaxy(_, name) = &wanted.origin else { continue };
-            wants.push(Constraint {
+            self.collections_by_location(by_location.into_iter().cloned().collect())?;
+        let mut constraints = Vec::new();
+        for requirement in &on_galaxy {
+            let Origin::Galaxy(_, name) = &requirement.origin else { continue };
+            constraints.push(Constraint {
                 name: name.clone(),
-                range: wanted.range()?,
-                by: wanted.asked_by.clone(),
+                range: requirement.range()?,
+                by: requirement.asked_by.clone(),
             });
         }
         let mut fixed = BTreeMap::new();
@@ -186,7 +187,7 @@ impl Installer<'_> {
                         package.locked.name
                     )))
                 })?;
-                wants.push(Constraint {
+                constraints.push(Constraint {
                     name: name.clone(),
                     range,
                     by: package.locked.name.clone(),
@@ -199,23 +200,28 @@ impl Installer<'_> {
         }
         let preferred = self.preferred()?;
         let source = |name: &str| -> Result<Vec<Arc<Api>>> {
-            let named = on_galaxy.iter().find_map(|wanted| match &wanted.origin {
-                Origin::Galaxy(Some(source), wanted) if wanted == name => Some(source.as_str()),
-                _ => None,
-            });
-            Ok(self.servers_for(named))
+            let configured_source =
+                on_galaxy.iter().find_map(|requirement| match &requirement.origin {
+                    Origin::Galaxy(Some(source), required_name) if required_name == name => {
+                        Some(source.as_str())
+                    }
+                    _ => None,
+                });
+            Ok(self.servers_for(configured_source))
         };
         let mut solver = Solver::new(&source, &preferred, self.previews);
         solver.alone = self.no_dependencies;
         solver.any_ansible = self.any_ansible;
-        let here: BTreeSet<String> = fixed.keys().cloned().collect();
-        for (name, choice) in
-            solver.solve(wants, fixed)?.into_iter().filter(|(name, _)| !here.contains(name))
+        let fixed_names: BTreeSet<String> = fixed.keys().cloned().collect();
+        for (name, choice) in solver
+            .solve(constraints, fixed)?
+            .into_iter()
+            .filter(|(name, _)| !fixed_names.contains(name))
         {
             let signatures = on_galaxy
                 .iter()
-                .filter(|wanted| wanted.name.as_ref() == Some(&name))
-                .flat_map(|wanted| wanted.signatures.clone());
+                .filter(|requirement| requirement.name.as_ref() == Some(&name))
+                .flat_map(|requirement| requirement.signatures.clone());
             let signatures = signatures.collect();
             packages.push(self.package_for_choice(name, choice, &preferred, signatures)?);
         }
@@ -225,27 +231,31 @@ impl Installer<'_> {
     /// Fetches the collections that are named by their location, and those that they depend on by
     /// location, breadth first. If several locations have a collection, uses the first.
     fn collections_by_location(&self, mut current_level: Vec<Requirement>) -> Result<Vec<Package>> {
-        let first = self.first()?;
+        let first_api = self.first_server()?;
         let mut packages: Vec<Package> = Vec::new();
         let mut seen = BTreeSet::new();
         while !current_level.is_empty() {
-            current_level.retain(|wanted| {
-                seen.insert((lock::origin(wanted), wanted.name.clone(), wanted.version.clone()))
+            current_level.retain(|requirement| {
+                seen.insert((
+                    lock::origin(requirement),
+                    requirement.name.clone(),
+                    requirement.version.clone(),
+                ))
             });
-            let fetched = parallel_map(&current_level, |wanted| {
-                if let Some(mut locked) = self.locked_with_dependencies(wanted) {
+            let fetched = parallel_map(&current_level, |requirement| {
+                if let Some(mut locked) = self.locked_with_dependencies(requirement) {
                     // Keep only the packages from this source. Their dependencies are resolved later.
-                    let (how, source) = lock::origin(wanted);
+                    let (source_type, source) = lock::origin(requirement);
                     locked.retain(|package| {
-                        package.locked.how == how
+                        package.locked.how == source_type
                             && package.locked.source
                                 == host::clients::http::without_password(&source)
                     });
                     return Ok(locked);
                 }
-                self.report_fetching(&wanted.origin, &wanted.shown());
-                direct(wanted, None, &first)
-                    .map_err(|error| add_requirement_context(*error, wanted))
+                self.report_fetching(&requirement.origin, &requirement.shown());
+                direct(requirement, None, &first_api)
+                    .map_err(|error| add_requirement_context(*error, requirement))
             });
             current_level.clear();
             for package in fetched.into_iter().collect::<Result<Vec<_>>>()?.into_iter().flatten() {
@@ -282,12 +292,12 @@ impl Installer<'_> {
         }
         let existing =
             place::all_installed(Kind::Collection, &self.places.target(Kind::Collection)?);
-        let known = existing.into_iter().filter(|installed| installed.version.is_some());
-        let locked = known.map(|one| Locked {
-            name: one.name,
-            version: one.version,
+        let versioned = existing.into_iter().filter(|installed| installed.version.is_some());
+        let locked = versioned.map(|entry| Locked {
+            name: entry.name,
+            version: entry.version,
             how: "galaxy".into(),
-            dependencies: one.dependencies,
+            dependencies: entry.dependencies,
             ..Locked::default()
         });
         Ok(locked.collect())
@@ -338,18 +348,21 @@ impl Installer<'_> {
 
     /// Resolves and fetches roles and their dependencies, breadth first. If a role is required in
     /// several versions, uses the first and warns.
-    fn roles(&self, wanted: Vec<Requirement>) -> Result<Vec<Package>> {
+    fn roles(&self, required: Vec<Requirement>) -> Result<Vec<Package>> {
         let mut packages: Vec<Package> = Vec::new();
         let mut seen: BTreeMap<String, Requirement> = BTreeMap::new();
-        let mut current_level = wanted;
+        let mut current_level = required;
         while !current_level.is_empty() {
-            let mut fresh = Vec::new();
-            for wanted in current_level {
-                let name = wanted.name.clone().unwrap_or_default();
+            let mut unseen = Vec::new();
+            for requirement in current_level {
+                let name = requirement.name.clone().unwrap_or_default();
                 match seen.get(&name) {
-                    Some(first) if wanted.version.is_some() && first.version != wanted.version => {
-                        let version = |wanted: &Requirement| {
-                            wanted.version.clone().unwrap_or_else(|| "any version".into())
+                    Some(first)
+                        if requirement.version.is_some()
+                            && first.version != requirement.version =>
+                    {
+                        let version = |requirement: &Requirement| {
+                            requirement.version.clone().unwrap_or_else(|| "any version".into())
                         };
                         let warning = Diagnostic::input(format!(
                             "the role `{name}` is required in several versions: {} is installed",
@@ -359,7 +372,7 @@ impl Installer<'_> {
                             warning.note(format!("{} requires {}", first.asked_by, version(first)));
                         self.warn(
                             warning
-                                .note(format!("{} requires {}", wanted.asked_by, version(&wanted)))
+                                .note(format!("{} requires {}", requirement.asked_by, version(&requirement)))
                                 .hint(
                                     "specify the version in `requirements.yml`, which takes precedence",
                                 ),
@@ -367,13 +380,13 @@ impl Installer<'_> {
                     }
                     Some(_) => {}
                     None => {
-                        seen.insert(name, wanted.clone());
-                        fresh.push(wanted);
+                        seen.insert(name, requirement.clone());
+                        unseen.push(requirement);
                     }
                 }
             }
-            let fetched = parallel_map(&fresh, |wanted| {
-                self.role(wanted).map_err(|error| add_requirement_context(*error, wanted))
+            let fetched = parallel_map(&unseen, |requirement| {
+                self.role(requirement).map_err(|error| add_requirement_context(*error, requirement))
             });
             current_level = Vec::new();
             for found in fetched {
@@ -392,53 +405,56 @@ impl Installer<'_> {
 
     /// Resolves one role: from the lock file (with its dependencies), from the installed copy if it
     /// can be kept, or else by downloading it.
-    fn role(&self, wanted: &Requirement) -> Result<Vec<Package>> {
-        if let Some(locked) = self.locked_with_dependencies(wanted) {
+    fn role(&self, requirement: &Requirement) -> Result<Vec<Package>> {
+        if let Some(locked) = self.locked_with_dependencies(requirement) {
             return Ok(locked);
         }
-        let name = wanted.name.clone().unwrap_or_default();
+        let name = requirement.name.clone().unwrap_or_default();
         if self.keeps_installed && !self.upgrade && !self.force && self.lock.is_none() {
             let existing = installed(Kind::Role, &self.places.target(Kind::Role)?, &name);
             if let Some(existing) = existing.filter(|existing| {
                 existing.version.is_some()
-                    && (wanted.version.is_none() || existing.version == wanted.version)
+                    && (requirement.version.is_none() || existing.version == requirement.version)
             }) {
                 let meta = std::fs::read(existing.path.join("meta/main.yml")).unwrap_or_default();
-                let needs = requirements::of_role(&name, "meta/main.yml", &meta)?;
+                let dependencies = requirements::of_role(&name, "meta/main.yml", &meta)?;
                 let locked = Locked { name, version: existing.version, ..Locked::default() };
                 return Ok(vec![Package {
                     is_kept: true,
-                    needs,
+                    needs: dependencies,
                     ..Package::locked(Kind::Role, &locked)
                 }]);
             }
         }
-        self.report_fetching(&wanted.origin, &name);
-        let Origin::Galaxy(source, on_galaxy) = &wanted.origin else {
-            let first = self
+        self.report_fetching(&requirement.origin, &name);
+        let Origin::Galaxy(source, galaxy_name) = &requirement.origin else {
+            let first_api = self
                 .servers
                 .first()
                 .ok_or_else(|| Box::new(Diagnostic::input("no galaxy server is configured")))?;
-            return direct(wanted, None, first);
+            return direct(requirement, None, first_api);
         };
         for api in self.servers_for(source.as_deref()) {
-            let Some(info) = api.role(on_galaxy, wanted.version.as_deref())? else { continue };
+            let Some(info) = api.role(galaxy_name, requirement.version.as_deref())? else {
+                continue;
+            };
             let locked = Locked {
                 name: name.clone(),
                 version: Some(info.version),
                 how: "galaxy".into(),
                 source: host::clients::http::without_password(&api.server.url),
-                src: (*on_galaxy != name).then(|| on_galaxy.clone()),
+                src: (*galaxy_name != name).then(|| galaxy_name.clone()),
                 url: Some(info.url.clone()),
                 ..Locked::default()
             };
             return Ok(vec![Package::role(locked, fetch::download(&info.url, &api.server)?)?]);
         }
-        let error = Diagnostic::input(format!("no galaxy server has the role `{on_galaxy}`"));
-        let asked: Vec<&str> = self.servers.iter().map(|api| api.server.name.as_str()).collect();
+        let error = Diagnostic::input(format!("no galaxy server has the role `{galaxy_name}`"));
+        let server_names: Vec<&str> =
+            self.servers.iter().map(|api| api.server.name.as_str()).collect();
         Err(Box::new(
             error
-                .note(format!("asked: {}", asked.join(", ")))
+                .note(format!("asked: {}", server_names.join(", ")))
                 .hint("for a role from another source, specify its URL: `src: https://…`"),
         ))
     }
@@ -448,14 +464,14 @@ impl Installer<'_> {
     ///
     /// # Errors
     /// Fails if a package cannot be fetched or its digest differs from the lock file.
-    pub fn load(&self, packages: &mut [Package], wanted: &[Requirement]) -> Result<()> {
+    pub fn load(&self, packages: &mut [Package], required: &[Requirement]) -> Result<()> {
         // A dependency's URL may have a user name, which its own lock entry lacks.
-        let mut wanted = wanted.to_vec();
+        let mut required = required.to_vec();
         for package in packages
             .iter()
             .filter(|package| package.kind == Kind::Collection && !self.no_dependencies)
         {
-            wanted.extend(dependencies_by_location(&package.locked)?);
+            required.extend(dependencies_by_location(&package.locked)?);
         }
         let mut missing = Vec::new();
         for package in
@@ -467,7 +483,7 @@ impl Installer<'_> {
                 missing.push(package);
             }
         }
-        let loaded = parallel_map(&missing, |package| self.content(package, &wanted));
+        let loaded = parallel_map(&missing, |package| self.content(package, &required));
         for (package, loaded) in missing.into_iter().zip(loaded) {
             let loaded = loaded?;
             if package.locked.content.is_some() && package.locked.content != loaded.locked.content {
@@ -497,7 +513,7 @@ impl Installer<'_> {
     }
 
     /// Returns a package's content from the cache, or else from its source.
-    fn content(&self, package: &Package, wanted: &[Requirement]) -> Result<Package> {
+    fn content(&self, package: &Package, required: &[Requirement]) -> Result<Package> {
         let locked = &package.locked;
         let read = if package.kind == Kind::Role { Package::role } else { Package::collection };
         if let Some(digest) = &locked.content
@@ -508,12 +524,12 @@ impl Installer<'_> {
                 _ => self.cache.forget(digest),
             }
         }
-        let again = locked_requirement(package.kind, locked, wanted);
-        self.report_fetching(&again.origin, &locked.name);
+        let requirement = locked_requirement(package.kind, locked, required);
+        self.report_fetching(&requirement.origin, &locked.name);
         if locked.how != "galaxy" {
-            let found = direct(&again, locked.commit.as_deref(), &*self.first()?)?;
-            let one = found.into_iter().find(|found| found.locked.name == locked.name);
-            return one.ok_or_else(|| {
+            let found = direct(&requirement, locked.commit.as_deref(), &*self.first_server()?)?;
+            let matching = found.into_iter().find(|found| found.locked.name == locked.name);
+            return matching.ok_or_else(|| {
                 Box::new(Diagnostic::input(format!(
                     "`{}` is not in {} any more",
                     locked.name, locked.source
@@ -530,7 +546,7 @@ impl Installer<'_> {
             let server = self.servers_for(Some(&locked.source));
             return Package::role(
                 locked.clone(),
-                fetch::download(url, &server.first().unwrap_or(&self.first()?).server)?,
+                fetch::download(url, &server.first().unwrap_or(&self.first_server()?).server)?,
             );
         }
         let (release, api) = match &package.release {
@@ -541,7 +557,7 @@ impl Installer<'_> {
     }
 
     /// Returns the first configured Galaxy server.
-    fn first(&self) -> Result<Arc<Api>> {
+    fn first_server(&self) -> Result<Arc<Api>> {
         self.servers
             .first()
             .cloned()
@@ -568,7 +584,7 @@ impl Installer<'_> {
     /// from the server and the lock file.
     fn archive(&self, package: &Package, release: &Release, api: &Api) -> Result<Package> {
         let digest = format!("sha256:{}", release.sha256);
-        let differs = |checksum_source: &str| {
+        let checksum_error = |checksum_source: &str| {
             let error = Diagnostic::input(format!(
                 "the archive of `{}` {} does not match the checksum from {checksum_source}",
                 package.locked.name, release.version
@@ -579,7 +595,7 @@ impl Installer<'_> {
             )))
         };
         if package.locked.archive.as_ref().is_some_and(|archive| *archive != digest) {
-            return Err(differs("the lock file"));
+            return Err(checksum_error("the lock file"));
         }
         let bytes = match self.cache.get(&digest).filter(|bytes| cache::key_of(bytes) == digest) {
             Some(bytes) => bytes,
@@ -587,24 +603,24 @@ impl Installer<'_> {
         };
         if cache::key_of(&bytes) != digest {
             return Err(Box::new(
-                differs("the server")
+                checksum_error("the server")
                     .hint("the download may be damaged, or tampered with: try again, then contact the server's administrator"),
             ));
         }
-        let read = Package::collection(package.locked.clone(), bytes)?;
-        if let (Some(policy), Some(content)) = (&self.signatures, &read.content) {
+        let verified = Package::collection(package.locked.clone(), bytes)?;
+        if let (Some(policy), Some(content)) = (&self.signatures, &verified.content) {
             let mut signatures: Vec<Vec<u8>> =
                 release.signatures.iter().map(|text| text.clone().into_bytes()).collect();
             for address in &package.signatures {
                 signatures.push(servers::read_anywhere(address, &api.server)?);
             }
             policy.check(
-                &read.locked.name,
+                &verified.locked.name,
                 content.tree.text("MANIFEST.json").unwrap_or_default(),
                 &signatures,
             )?;
         }
-        Ok(read)
+        Ok(verified)
     }
 
     /// Installs the packages into their directories, in parallel.
@@ -641,12 +657,13 @@ impl Installer<'_> {
 /// not be able to make the installer read those.
 fn dependencies_by_location(collection: &Locked) -> Result<Vec<Requirement>> {
     let is_local = matches!(collection.how.as_str(), "file" | "dir" | "subdirs");
-    let mut found = Vec::new();
+    let mut dependencies = Vec::new();
     for (location, version) in &collection.dependencies {
-        let Some(needed) = requirements::of_dependency(&collection.name, location, version)? else {
+        let Some(requirement) = requirements::of_dependency(&collection.name, location, version)?
+        else {
             continue;
         };
-        let is_remote = match &needed.origin {
+        let is_remote = match &requirement.origin {
             Origin::Git(..) => true,
             Origin::Url(url) => !url.starts_with("file://"),
             _ => false,
@@ -657,16 +674,20 @@ fn dependencies_by_location(collection: &Locked) -> Result<Vec<Requirement>> {
                 collection.name
             ))));
         }
-        found.push(needed);
+        dependencies.push(requirement);
     }
-    Ok(found)
+    Ok(dependencies)
 }
 
 /// Adds the requirement's source position to an error or, if it has none, a note saying what
 /// requires it.
-fn add_requirement_context(error: Diagnostic, wanted: &Requirement) -> Box<Diagnostic> {
-    let by = format!("required by {}", wanted.asked_by);
-    Box::new(if wanted.place.line > 0 { error.at(&wanted.place) } else { error.note(by) })
+fn add_requirement_context(error: Diagnostic, requirement: &Requirement) -> Box<Diagnostic> {
+    let required_by = format!("required by {}", requirement.asked_by);
+    Box::new(if requirement.place.line > 0 {
+        error.at(&requirement.place)
+    } else {
+        error.note(required_by)
+    })
 }
 
 /// Maps `work` over `items` on up to `MAX_CONCURRENT_DOWNLOADS` threads, and returns the results in
@@ -678,12 +699,12 @@ pub(crate) fn parallel_map<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R
         for _ in 0..items.len().min(MAX_CONCURRENT_DOWNLOADS) {
             scope.spawn(|| {
                 loop {
-                    let at = next.fetch_add(1, Ordering::Relaxed);
-                    let (Some(item), Some(result)) = (items.get(at), results.get(at)) else {
+                    let index = next.fetch_add(1, Ordering::Relaxed);
+                    let (Some(item), Some(result)) = (items.get(index), results.get(index)) else {
                         break;
                     };
-                    let done = work(item);
-                    *result.lock().unwrap_or_else(PoisonError::into_inner) = Some(done);
+                    let output = work(item);
+                    *result.lock().unwrap_or_else(PoisonError::into_inner) = Some(output);
                 }
             });
         }
@@ -698,7 +719,7 @@ pub(crate) fn parallel_map<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R
 /// Joins the first eight names with commas for a message, adding "and N more" for the rest.
 pub(crate) fn abbreviated_list(names: impl Iterator<Item = String>) -> String {
     let names: Vec<String> = names.collect();
-    let more = names.len().saturating_sub(8);
-    let shown = names.iter().take(8).cloned().collect::<Vec<_>>().join(", ");
-    if more > 0 { format!("{shown} and {more} more") } else { shown }
+    let omitted = names.len().saturating_sub(8);
+    let listed = names.iter().take(8).cloned().collect::<Vec<_>>().join(", ");
+    if omitted > 0 { format!("{listed} and {omitted} more") } else { listed }
 }

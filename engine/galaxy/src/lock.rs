@@ -118,33 +118,37 @@ pub fn origin(requirement: &Requirement) -> (&'static str, String) {
 impl Locked {
     /// Returns true if this entry satisfies a requirement: its type, source and version, and its
     /// name if the requirement has one.
-    fn satisfies(&self, wanted: &Requirement, previews: bool) -> bool {
-        let (how, source) = origin(wanted);
-        if self.how != how || wanted.name.as_ref().is_some_and(|name| *name != self.name) {
+    fn satisfies(&self, requirement: &Requirement, allow_prereleases: bool) -> bool {
+        let (source_type, source) = origin(requirement);
+        if self.how != source_type
+            || requirement.name.as_ref().is_some_and(|name| *name != self.name)
+        {
             return false;
         }
-        match &wanted.origin {
-            Origin::Galaxy(_, name) if wanted.kind == Kind::Role => {
+        match &requirement.origin {
+            Origin::Galaxy(_, name) if requirement.kind == Kind::Role => {
                 self.src.as_ref().unwrap_or(&self.name) == name
-                    && (wanted.version.is_none() || wanted.version == self.version)
+                    && (requirement.version.is_none() || requirement.version == self.version)
             }
             Origin::Galaxy(..) => {
-                wanted.range().is_ok_and(|range| self.is_in_range(&range, previews))
+                requirement.range().is_ok_and(|range| self.is_in_range(&range, allow_prereleases))
             }
             _ => {
                 let version =
-                    if wanted.kind == Kind::Role { &self.version } else { &self.reference };
+                    if requirement.kind == Kind::Role { &self.version } else { &self.reference };
                 self.source == host::clients::http::without_password(&source)
-                    && wanted.version == *version
+                    && requirement.version == *version
             }
         }
     }
 
     /// Returns true if a collection's locked version is in a range. A locked pre-release is allowed
-    /// even without `previews`, because it was requested when it was locked.
-    pub fn is_in_range(&self, range: &Range, previews: bool) -> bool {
+    /// even without `allow_prereleases`, because it was requested when it was locked.
+    pub fn is_in_range(&self, range: &Range, allow_prereleases: bool) -> bool {
         let version = self.version.as_deref().and_then(version::parse);
-        version.is_some_and(|version| range.allows(&version, previews || !version.pre.is_empty()))
+        version.is_some_and(|version| {
+            range.allows(&version, allow_prereleases || !version.pre.is_empty())
+        })
     }
 }
 
@@ -232,15 +236,18 @@ impl Lock {
             let dependencies = package.locked.dependencies.iter();
             // Lock files are shared, and a dependency's URL may contain a password or token.
             let dependencies = dependencies.map(|(name, version)| {
-                let is_web = name.trim_start_matches("git+").starts_with("http");
-                let name =
-                    if is_web { host::clients::http::without_password(name) } else { name.clone() };
+                let is_http = name.trim_start_matches("git+").starts_with("http");
+                let name = if is_http {
+                    host::clients::http::without_password(name)
+                } else {
+                    name.clone()
+                };
                 (name, version.clone())
             });
             entries.push(Locked { dependencies: dependencies.collect(), ..package.locked.clone() });
         }
-        lock.collections.sort_by(|one, other| one.name.cmp(&other.name));
-        lock.roles.sort_by(|one, other| one.name.cmp(&other.name));
+        lock.collections.sort_by(|a, b| a.name.cmp(&b.name));
+        lock.roles.sort_by(|a, b| a.name.cmp(&b.name));
         lock
     }
 
@@ -258,17 +265,17 @@ impl Lock {
     /// Returns a description of the first requirement or dependency that is missing from the lock.
     pub fn covers(
         &self,
-        wanted: &[Requirement],
-        previews: bool,
+        required: &[Requirement],
+        allow_prereleases: bool,
     ) -> Result<Vec<(Kind, &Locked)>, String> {
         let mut found: Vec<(Kind, &Locked)> = Vec::new();
-        for requirement in wanted {
-            let answers: Vec<&Locked> = self
+        for requirement in required {
+            let matching: Vec<&Locked> = self
                 .entries(requirement.kind)
                 .iter()
-                .filter(|entry| entry.satisfies(requirement, previews))
+                .filter(|entry| entry.satisfies(requirement, allow_prereleases))
                 .collect();
-            if answers.is_empty() {
+            if matching.is_empty() {
                 let version = requirement
                     .version
                     .as_ref()
@@ -281,7 +288,7 @@ impl Lock {
                     requirement.asked_by
                 ));
             }
-            found.extend(answers.into_iter().map(|entry| (requirement.kind, entry)));
+            found.extend(matching.into_iter().map(|entry| (requirement.kind, entry)));
         }
         let mut seen: BTreeSet<(Kind, &str)> = BTreeSet::new();
         let mut next = 0;
@@ -295,14 +302,14 @@ impl Lock {
                     && let Ok(Some(source)) =
                         super::requirements::of_dependency(&entry.name, name, range)
                 {
-                    let before = found.len();
+                    let previous_len = found.len();
                     let entries = self.collections.iter();
                     found.extend(
                         entries
-                            .filter(|other| other.satisfies(&source, previews))
+                            .filter(|other| other.satisfies(&source, allow_prereleases))
                             .map(|other| (kind, other)),
                     );
-                    if found.len() == before {
+                    if found.len() == previous_len {
                         return Err(format!(
                             "collection `{}`, which `{}` needs",
                             source.shown(),
@@ -312,18 +319,20 @@ impl Lock {
                     continue;
                 }
                 let range = if kind == Kind::Collection { Range::parse(range).ok() } else { None };
-                let fits = |other: &&Locked| {
+                let is_match = |other: &&Locked| {
                     other.name == *name
-                        && range.as_ref().is_none_or(|range| other.is_in_range(range, previews))
+                        && range
+                            .as_ref()
+                            .is_none_or(|range| other.is_in_range(range, allow_prereleases))
                 };
-                let Some(other) = self.entries(kind).iter().find(fits) else {
+                let Some(other) = self.entries(kind).iter().find(is_match) else {
                     return Err(format!("{} `{name}`, which `{}` needs", kind.word(), entry.name));
                 };
                 found.push((kind, other));
             }
         }
-        let mut once = BTreeSet::new();
-        found.retain(|(kind, entry)| once.insert((*kind, entry.name.as_str())));
+        let mut unique = BTreeSet::new();
+        found.retain(|(kind, entry)| unique.insert((*kind, entry.name.as_str())));
         Ok(found)
     }
 }

@@ -72,15 +72,15 @@ impl Collection {
 fn one_or_many<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
     #[derive(Deserialize)]
     #[serde(untagged)]
-    enum Given {
+    enum OneOrMany {
         Many(Vec<String>),
         One(String),
         None(()),
     }
-    Ok(match Given::deserialize(deserializer)? {
-        Given::Many(many) => many,
-        Given::One(one) => vec![one],
-        Given::None(()) => Vec::new(),
+    Ok(match OneOrMany::deserialize(deserializer)? {
+        OneOrMany::Many(many) => many,
+        OneOrMany::One(one) => vec![one],
+        OneOrMany::None(()) => Vec::new(),
     })
 }
 
@@ -93,16 +93,16 @@ fn nothing_or_map<'de, D: serde::Deserializer<'de>>(
 #[derive(Deserialize)]
 struct Manifest {
     collection_info: Collection,
-    file_manifest_file: Listed,
+    file_manifest_file: FileEntry,
 }
 
 #[derive(Deserialize)]
 struct Files {
-    files: Vec<Listed>,
+    files: Vec<FileEntry>,
 }
 
 #[derive(Deserialize)]
-struct Listed {
+struct FileEntry {
     name: String,
     #[serde(default)]
     ftype: String,
@@ -116,17 +116,17 @@ struct Listed {
 /// Fails if the archive has no manifest or its files do not match the manifest.
 pub fn check(tree: &mut Tree) -> Result<Collection, String> {
     let read = |path: &str| tree.text(path).ok_or_else(|| format!("there is no `{path}` in it"));
-    let wrong =
+    let parse_error =
         |path: &str, error: &dyn std::fmt::Display| format!("its `{path}` cannot be read: {error}");
     let manifest: Manifest = serde_json::from_slice(read("MANIFEST.json")?)
-        .map_err(|error| wrong("MANIFEST.json", &error))?;
+        .map_err(|error| parse_error("MANIFEST.json", &error))?;
     let files = read("FILES.json")?;
     let digest = HEXLOWER.encode(&Sha256::digest(files));
     if manifest.file_manifest_file.chksum_sha256.as_deref() != Some(digest.as_str()) {
         return Err("its `FILES.json` does not match its checksum in `MANIFEST.json`".into());
     }
     let files: Files =
-        serde_json::from_slice(files).map_err(|error| wrong("FILES.json", &error))?;
+        serde_json::from_slice(files).map_err(|error| parse_error("FILES.json", &error))?;
     let mut entries = BTreeMap::new();
     for name in ["MANIFEST.json", "FILES.json"] {
         entries.extend(tree.entries.remove_entry(name));
@@ -136,8 +136,8 @@ pub fn check(tree: &mut Tree) -> Result<Collection, String> {
         // a directory.
         let found = tree.entries.remove_entry(&listed.name);
         match (found, listed.chksum_sha256.filter(|_| listed.ftype == "file")) {
-            (Some((name, Entry::File(digest, is_program))), Some(said))
-                if digest == said.to_lowercase() =>
+            (Some((name, Entry::File(digest, is_program))), Some(expected))
+                if digest == expected.to_lowercase() =>
             {
                 entries.insert(name, Entry::File(digest, is_program));
             }
@@ -215,21 +215,21 @@ pub fn source(folder: &Path) -> Result<Option<Collection>> {
 /// # Errors
 /// Fails if a file cannot be read, or `manifest` in `galaxy.yml` is invalid.
 pub fn build(folder: &Path, info: &Collection) -> Result<Vec<u8>> {
-    let failed = |error: std::io::Error| {
+    let read_error = |error: std::io::Error| {
         Box::new(Diagnostic::input(format!("`{}` cannot be read: {error}", folder.display())))
     };
-    let own = format!("{}-{}-*.tar.gz", info.namespace, info.name);
-    let never = [
+    let artifact_pattern = format!("{}-{}-*.tar.gz", info.namespace, info.name);
+    let always_ignored = [
         "galaxy.yml",
         "galaxy.yaml",
         "MANIFEST.json",
         "FILES.json",
         "*.retry",
         "tests/output",
-        own.as_str(),
+        artifact_pattern.as_str(),
     ];
-    let ignored = |path: &str| {
-        never
+    let is_ignored = |path: &str| {
+        always_ignored
             .iter()
             .copied()
             .chain(info.build_ignore.iter().map(String::as_str))
@@ -238,23 +238,23 @@ pub fn build(folder: &Path, info: &Collection) -> Result<Vec<u8>> {
     let mut files = match manifest_directives(folder, info)? {
         Some(directives) => {
             let is_generated = |path: &str| matches!(path, "MANIFEST.json" | "FILES.json");
-            let mut files = files_below(folder, &is_generated).map_err(failed)?;
+            let mut files = files_below(folder, &is_generated).map_err(read_error)?;
             files.retain(|name, path| path.is_file() && directives.includes(name));
             files
         }
-        None => files_below(folder, &ignored).map_err(failed)?,
+        None => files_below(folder, &is_ignored).map_err(read_error)?,
     };
     // A symlink to a directory outside the collection cannot be packed.
     files.retain(|_, path| {
         path.is_file() || path.read_link().is_ok_and(|target| target.is_relative() && path.is_dir())
     });
-    let listing = files_json_entries(&files).map_err(failed)?;
+    let listing = files_json_entries(&files).map_err(read_error)?;
     let listing = format!("{:#}", json!({ "files": listing, "format": 1 }));
     let digest = HEXLOWER.encode(&Sha256::digest(&listing));
-    let about = json!({ "name": "FILES.json", "ftype": "file", "chksum_type": "sha256", "chksum_sha256": digest, "format": 1 });
+    let files_entry = json!({ "name": "FILES.json", "ftype": "file", "chksum_type": "sha256", "chksum_sha256": digest, "format": 1 });
     let manifest = format!(
         "{:#}",
-        json!({ "collection_info": info, "file_manifest_file": about, "format": 1 })
+        json!({ "collection_info": info, "file_manifest_file": files_entry, "format": 1 })
     );
     archive::pack(
         &files,
@@ -271,9 +271,9 @@ fn files_json_entries(files: &BTreeMap<String, PathBuf>) -> std::io::Result<Vec<
     let mut list = vec![entry(".", None)];
     let mut folders = std::collections::BTreeSet::new();
     for (name, path) in files {
-        for (at, _) in name.match_indices('/') {
-            if folders.insert(&name[..at]) {
-                list.push(entry(&name[..at], None));
+        for (offset, _) in name.match_indices('/') {
+            if folders.insert(&name[..offset]) {
+                list.push(entry(&name[..offset], None));
             }
         }
         let digest = if path.is_dir() {
@@ -321,7 +321,7 @@ impl SignaturePolicy {
             "all" | "-1" => Some(Required::All),
             number => number.parse().ok().filter(|count| *count > 0).map(Required::Count),
         };
-        let wrong = || {
+        let invalid_count_error = || {
             Box::new(
                 Diagnostic::new(Kind::Usage, format!("`{text}` is not a valid signature count"))
                     .hint(
@@ -329,7 +329,7 @@ impl SignaturePolicy {
                     ),
             )
         };
-        Ok((required.ok_or_else(wrong)?, strict))
+        Ok((required.ok_or_else(invalid_count_error)?, strict))
     }
 
     /// Verifies the signatures of a collection's manifest.
@@ -338,23 +338,23 @@ impl SignaturePolicy {
     /// Fails if too few signatures are valid.
     pub fn check(&self, name: &str, manifest: &[u8], signatures: &[Vec<u8>]) -> Result<()> {
         let mut failures = Vec::new();
-        let mut good = 0;
+        let mut valid_count = 0;
         for signature in signatures {
             match self.verify(manifest, signature)? {
-                None => good += 1,
+                None => valid_count += 1,
                 Some(failure_reason) => failures.push(failure_reason),
             }
         }
         let is_enough = match self.required {
             _ if signatures.is_empty() => !self.strict,
             Required::All => failures.is_empty(),
-            Required::Count(count) => good >= count,
+            Required::Count(count) => valid_count >= count,
         };
         if is_enough {
             return Ok(());
         }
         let error = Diagnostic::input(format!(
-            "the collection `{name}` is not signed as it must be: {good} of its {} signatures are good",
+            "the collection `{name}` is not signed as it must be: {valid_count} of its {} signatures are good",
             signatures.len()
         ));
         let error = failures.into_iter().fold(error, Diagnostic::note);
@@ -366,7 +366,7 @@ impl SignaturePolicy {
     /// Verifies one detached manifest signature with `gpg`. Returns the failure reason, or `None`
     /// if the signature is valid or its errors are ignored.
     fn verify(&self, manifest: &[u8], signature: &[u8]) -> Result<Option<String>> {
-        let failed =
+        let gpg_error =
             |error: std::io::Error| {
                 let error =
                     Diagnostic::new(Kind::System, format!("signatures cannot be checked: {error}"));
@@ -374,23 +374,23 @@ impl SignaturePolicy {
                     "install `gpg`, or skip signature verification with `--disable-gpg-verify`",
                 ))
             };
-        let place = tempfile::tempdir().map_err(failed)?;
-        let at = |name: &str| place.path().join(name);
-        std::fs::write(at("manifest"), manifest)
-            .and_then(|()| std::fs::write(at("signature"), signature))
-            .map_err(failed)?;
+        let temp_dir = tempfile::tempdir().map_err(gpg_error)?;
+        let temp_path = |name: &str| temp_dir.path().join(name);
+        std::fs::write(temp_path("manifest"), manifest)
+            .and_then(|()| std::fs::write(temp_path("signature"), signature))
+            .map_err(gpg_error)?;
         let mut command = std::process::Command::new("gpg");
         command
             .args(["--batch", "--status-fd=1", "--no-default-keyring", "--keyring"])
             .arg(&self.keyring);
         command
             .arg("--verify")
-            .arg(at("signature"))
-            .arg(at("manifest"))
+            .arg(temp_path("signature"))
+            .arg(temp_path("manifest"))
             .stdin(std::process::Stdio::null());
-        let output = language::files::output::of(&mut command, "gpg").map_err(failed)?;
-        let said = String::from_utf8_lossy(&output.stdout).into_owned();
-        let status: Vec<&str> = said
+        let output = language::files::output::of(&mut command, "gpg").map_err(gpg_error)?;
+        let status_output = String::from_utf8_lossy(&output.stdout).into_owned();
+        let status: Vec<&str> = status_output
             .lines()
             .filter_map(|line| line.strip_prefix("[GNUPG:] ")?.split(' ').next())
             .collect();
@@ -409,13 +409,14 @@ impl SignaturePolicy {
             "KEYEXPIRED",
             "KEYREVOKED",
         ];
-        let mut found = status.iter().filter(|status| failures.contains(status)).peekable();
-        if found.peek().is_none() {
+        let mut error_statuses =
+            status.iter().filter(|status| failures.contains(status)).peekable();
+        if error_statuses.peek().is_none() {
             // The absence of errors is not enough: require an explicit `GOODSIG`.
             return Ok((!status.contains(&"GOODSIG"))
                 .then(|| String::from_utf8_lossy(&output.stderr).trim().to_owned()));
         }
-        Ok(found
+        Ok(error_statuses
             .find(|status| !self.ignored.iter().any(|ignored| ignored == **status))
             .map(|status| format!("gpg reported {status}")))
     }

@@ -67,24 +67,24 @@ impl Package {
     /// Fails if the archive contains no role.
     pub fn role(locked: Locked, bytes: LargeContent) -> Result<Package> {
         let name = locked.name.clone();
-        let refused = |why: String| {
+        let install_error = |why: String| {
             Box::new(
                 Diagnostic::input(format!("the role `{name}` cannot be installed: {why}"))
                     .note(format!("it comes from {}", locked.source)),
             )
         };
-        let mut tree = Tree::read(&bytes).map_err(refused)?;
-        let starts = ["meta/main.yml", "meta/main.yaml", "tasks/main.yml", "tasks/main.yaml"];
-        let found = starts.iter().find_map(|start| {
+        let mut tree = Tree::read(&bytes).map_err(install_error)?;
+        let marker_files = ["meta/main.yml", "meta/main.yaml", "tasks/main.yml", "tasks/main.yaml"];
+        let found = marker_files.iter().find_map(|marker_file| {
             let roots = tree.entries.keys().filter_map(|path| {
-                path.strip_suffix(start).filter(|root| root.is_empty() || root.ends_with('/'))
+                path.strip_suffix(marker_file).filter(|root| root.is_empty() || root.ends_with('/'))
             });
             roots
                 .min_by_key(|root| root.matches('/').count())
                 .map(|root| root.trim_end_matches('/').to_owned())
         });
         let root = found.ok_or_else(|| {
-            refused("there is neither `meta/main.yml` nor `tasks/main.yml` in it".into())
+            install_error("there is neither `meta/main.yml` nor `tasks/main.yml` in it".into())
         })?;
         tree.enter(&root);
         let mut needs = Vec::new();
@@ -95,8 +95,11 @@ impl Package {
         }
         let dependencies = needs
             .iter()
-            .map(|need| {
-                (need.name.clone().unwrap_or_default(), need.version.clone().unwrap_or_default())
+            .map(|dependency| {
+                (
+                    dependency.name.clone().unwrap_or_default(),
+                    dependency.version.clone().unwrap_or_default(),
+                )
             })
             .collect();
         let content = (!matches!(locked.how.as_str(), "dir" | "subdirs")).then(|| tree.digest());
@@ -109,26 +112,26 @@ impl Package {
     /// # Errors
     /// Fails if the archive contains no collection, or its files do not match its manifest.
     pub fn collection(locked: Locked, bytes: LargeContent) -> Result<Package> {
-        let shown = if locked.name.is_empty() {
+        let description = if locked.name.is_empty() {
             locked.source.clone()
         } else {
             format!("`{}` from {}", locked.name, locked.source)
         };
-        let refused = |why: String| {
+        let install_error = |why: String| {
             Box::new(Diagnostic::input(format!(
-                "the collection {shown} cannot be installed: {why}"
+                "the collection {description} cannot be installed: {why}"
             )))
         };
-        let mut tree = Tree::read(&bytes).map_err(refused)?;
-        let info: Collection = manifest::check(&mut tree).map_err(refused)?;
+        let mut tree = Tree::read(&bytes).map_err(install_error)?;
+        let info: Collection = manifest::check(&mut tree).map_err(install_error)?;
         let (name, version) =
             (info.full_name(), info.version.clone().unwrap_or_else(|| "0.0.0".into()));
-        let is_other = |wanted: &str, is: &str| !wanted.is_empty() && wanted != is;
-        if is_other(&locked.name, &name)
+        let differs = |expected: &str, actual: &str| !expected.is_empty() && expected != actual;
+        if differs(&locked.name, &name)
             || (locked.how == "galaxy"
-                && is_other(locked.version.as_deref().unwrap_or_default(), &version))
+                && differs(locked.version.as_deref().unwrap_or_default(), &version))
         {
-            return Err(refused(format!("the archive holds {name} {version}")));
+            return Err(install_error(format!("the archive holds {name} {version}")));
         }
         let content = (!matches!(locked.how.as_str(), "dir" | "subdirs")).then(|| tree.digest());
         let locked = Locked {
@@ -152,26 +155,33 @@ impl Package {
     /// Does nothing if the package has no content or no content digest.
     pub fn keep(&self, cache: &Cache) {
         let (Some(content), Some(digest)) = (&self.content, &self.locked.content) else { return };
-        let own = cache::key_of(&content.bytes);
-        cache.keep(&[digest, self.locked.archive.as_deref().unwrap_or(&own)], &content.bytes);
+        let archive_key = cache::key_of(&content.bytes);
+        cache.keep(
+            &[digest, self.locked.archive.as_deref().unwrap_or(&archive_key)],
+            &content.bytes,
+        );
     }
 }
 
-/// Fetches a requirement that is not on Galaxy, at the commit `at` if one is given. Returns several
-/// packages if the source contains several collections.
+/// Fetches a requirement that is not on Galaxy, at the commit `pinned_commit` if one is given.
+/// Returns several packages if the source contains several collections.
 ///
 /// # Errors
 /// Fails if the source cannot be fetched or read.
-pub fn direct(wanted: &Requirement, at: Option<&str>, api: &Api) -> Result<Vec<Package>> {
-    let (how, source) = lock::origin(wanted);
-    let version = at.or(wanted.version.as_deref());
-    let is_role = wanted.kind == Kind::Role;
+pub fn direct(
+    requirement: &Requirement,
+    pinned_commit: Option<&str>,
+    api: &Api,
+) -> Result<Vec<Package>> {
+    let (source_type, source) = lock::origin(requirement);
+    let version = pinned_commit.or(requirement.version.as_deref());
+    let is_role = requirement.kind == Kind::Role;
     let mut commit = None;
     let mut checkout = |checkout: fetch::Checkout| {
         commit = Some(checkout.commit);
         if is_role { Ok(vec![checkout.archive]) } else { fetch::collections_in(&checkout.archive) }
     };
-    let archives = match &wanted.origin {
+    let archives = match &requirement.origin {
         Origin::Git(url, folder) => checkout(fetch::git(url, version, folder.as_deref())?)?,
         Origin::Mercurial(url) => checkout(fetch::mercurial(url, version)?)?,
         Origin::Url(url) => vec![fetch::download(url, &api.server)?],
@@ -182,10 +192,10 @@ pub fn direct(wanted: &Requirement, at: Option<&str>, api: &Api) -> Result<Vec<P
         Origin::Galaxy(..) => Vec::new(),
     };
     let locked = Locked {
-        name: wanted.name.clone().filter(|_| is_role).unwrap_or_default(),
-        version: wanted.version.clone().filter(|_| is_role),
-        reference: wanted.version.clone().filter(|_| !is_role),
-        how: how.into(),
+        name: requirement.name.clone().filter(|_| is_role).unwrap_or_default(),
+        version: requirement.version.clone().filter(|_| is_role),
+        reference: requirement.version.clone().filter(|_| !is_role),
+        how: source_type.into(),
         // Lock files are shared, so they must not contain passwords.
         source: without_password(&source),
         commit,
@@ -196,12 +206,12 @@ pub fn direct(wanted: &Requirement, at: Option<&str>, api: &Api) -> Result<Vec<P
         .into_iter()
         .map(|bytes| read(locked.clone(), bytes))
         .collect::<Result<Vec<_>>>()?;
-    if let Some(name) = &wanted.name {
+    if let Some(name) = &requirement.name {
         packages.retain(|package| package.locked.name == *name);
         if packages.is_empty() {
             return Err(Box::new(Diagnostic::input(format!(
                 "there is no {} `{name}` in {}",
-                wanted.kind.word(),
+                requirement.kind.word(),
                 locked.source
             ))));
         }
@@ -210,33 +220,36 @@ pub fn direct(wanted: &Requirement, at: Option<&str>, api: &Api) -> Result<Vec<P
 }
 
 /// Rebuilds the requirement for fetching a locked entry. Prefers the origin of a matching
-/// requirement in `wanted`, whose URL may contain a password.
-pub fn locked_requirement(kind: Kind, locked: &Locked, wanted: &[Requirement]) -> Requirement {
-    let same = |requirement: &&Requirement| {
-        let (how, source) = lock::origin(requirement);
-        requirement.kind == kind && how == locked.how && without_password(&source) == locked.source
+/// requirement in `required`, whose URL may contain a password.
+pub fn locked_requirement(kind: Kind, locked: &Locked, required: &[Requirement]) -> Requirement {
+    let has_same_source = |requirement: &&Requirement| {
+        let (source_type, source) = lock::origin(requirement);
+        requirement.kind == kind
+            && source_type == locked.how
+            && without_password(&source) == locked.source
     };
-    let origin =
-        wanted.iter().find(same).map(|requirement| requirement.origin.clone()).unwrap_or_else(
-            || {
-                let source = locked.source.clone();
-                match locked.how.as_str() {
-                    "git" => match source.split_once("#/") {
-                        Some((url, folder)) => Origin::Git(url.into(), Some(folder.into())),
-                        None => Origin::Git(source, None),
-                    },
-                    "hg" => Origin::Mercurial(source),
-                    "url" => Origin::Url(source),
-                    "file" => Origin::File(source.into()),
-                    "dir" => Origin::Folder(source.into()),
-                    "subdirs" => Origin::Subfolders(source.into()),
-                    _ => Origin::Galaxy(
-                        Some(source),
-                        locked.src.clone().unwrap_or_else(|| locked.name.clone()),
-                    ),
-                }
-            },
-        );
+    let origin = required
+        .iter()
+        .find(has_same_source)
+        .map(|requirement| requirement.origin.clone())
+        .unwrap_or_else(|| {
+            let source = locked.source.clone();
+            match locked.how.as_str() {
+                "git" => match source.split_once("#/") {
+                    Some((url, folder)) => Origin::Git(url.into(), Some(folder.into())),
+                    None => Origin::Git(source, None),
+                },
+                "hg" => Origin::Mercurial(source),
+                "url" => Origin::Url(source),
+                "file" => Origin::File(source.into()),
+                "dir" => Origin::Folder(source.into()),
+                "subdirs" => Origin::Subfolders(source.into()),
+                _ => Origin::Galaxy(
+                    Some(source),
+                    locked.src.clone().unwrap_or_else(|| locked.name.clone()),
+                ),
+            }
+        });
     Requirement {
         kind,
         name: if kind == Kind::Role { Some(locked.name.clone()) } else { None },

@@ -82,7 +82,7 @@ impl Places {
         let can_write = |folder: &&PathBuf| {
             let existing = folder
                 .ancestors()
-                .find(|above| above.exists() || above.as_os_str().is_empty())
+                .find(|ancestor| ancestor.exists() || ancestor.as_os_str().is_empty())
                 .unwrap_or(Path::new("."));
             let existing = if existing.as_os_str().is_empty() { Path::new(".") } else { existing };
             existing.is_dir()
@@ -132,7 +132,7 @@ pub fn installed(kind: Kind, target: &Path, name: &str) -> Option<Installed> {
     if !path.is_dir() {
         return None;
     }
-    let read = |version: &str| {
+    let read_info = |version: &str| {
         let text = std::fs::read_to_string(info_file(kind, target, name, version)).ok()?;
         serde_yaml::from_str::<Info>(&text).ok()
     };
@@ -141,15 +141,15 @@ pub fn installed(kind: Kind, target: &Path, name: &str) -> Option<Installed> {
         let manifest = std::fs::read(path.join("MANIFEST.json"))
             .ok()
             .and_then(|text| serde_json::from_slice::<serde_json::Value>(&text).ok());
-        let about =
+        let collection_info =
             manifest.map(|manifest| manifest["collection_info"].clone()).unwrap_or_default();
-        version = about["version"].as_str().map(str::to_owned);
-        let needs = about["dependencies"].as_object().into_iter().flatten();
-        dependencies = needs
+        version = collection_info["version"].as_str().map(str::to_owned);
+        let declared = collection_info["dependencies"].as_object().into_iter().flatten();
+        dependencies = declared
             .filter_map(|(name, range)| Some((name.clone(), range.as_str()?.to_owned())))
             .collect();
     }
-    let info = read(version.as_deref().unwrap_or_default()).unwrap_or_default();
+    let info = read_info(version.as_deref().unwrap_or_default()).unwrap_or_default();
     Some(Installed {
         name: name.to_owned(),
         version: version.or(info.version),
@@ -162,7 +162,7 @@ pub fn installed(kind: Kind, target: &Path, name: &str) -> Option<Installed> {
 
 /// Returns everything that is installed in a directory, sorted by name.
 pub fn all_installed(kind: Kind, target: &Path) -> Vec<Installed> {
-    let below = |folder: &Path| -> Vec<String> {
+    let subdir_names = |folder: &Path| -> Vec<String> {
         let entries = std::fs::read_dir(folder)
             .into_iter()
             .flatten()
@@ -176,14 +176,14 @@ pub fn all_installed(kind: Kind, target: &Path) -> Vec<Installed> {
         names
     };
     let names = match kind {
-        Kind::Role => below(target),
+        Kind::Role => subdir_names(target),
         Kind::Collection => {
-            let spaces = below(target).into_iter().filter(|name| !name.contains('.'));
-            spaces
-                .flat_map(|space| {
-                    below(&target.join(&space))
+            let namespaces = subdir_names(target).into_iter().filter(|name| !name.contains('.'));
+            namespaces
+                .flat_map(|namespace| {
+                    subdir_names(&target.join(&namespace))
                         .into_iter()
-                        .map(move |name| format!("{space}.{name}"))
+                        .map(move |name| format!("{namespace}.{name}"))
                 })
                 .collect()
         }
@@ -200,8 +200,8 @@ impl Installed {
     /// Fails if replacing this installation would lose the user's work: it is a symlink, was
     /// edited, or was created by hand.
     fn check_replaceable(&self, kind: Kind) -> Result<()> {
-        let refuse = |what: String| {
-            let error = Diagnostic::input(format!("the {} `{}` {what}", kind.word(), self.name))
+        let refuse = |reason: String| {
+            let error = Diagnostic::input(format!("the {} `{}` {reason}", kind.word(), self.name))
                 .note(format!("it is in {}", self.path.display()));
             Err(Box::new(error.hint(
                 "`--force` replaces it; you can also set another directory in `ansible.cfg`",
@@ -232,11 +232,11 @@ impl Installed {
 /// created or edited.
 pub fn put(package: &Package, target: &Path, force: bool) -> Result<Outcome> {
     let (kind, locked) = (package.kind, &package.locked);
-    let before = installed(kind, target, &locked.name);
-    if !force && before.as_ref().is_some_and(|before| before.is(locked)) {
+    let existing = installed(kind, target, &locked.name);
+    if !force && existing.as_ref().is_some_and(|existing| existing.is(locked)) {
         return Ok(Outcome::Kept);
     }
-    let failed = |why: String| {
+    let install_error = |why: String| {
         Box::new(Diagnostic::input(format!(
             "the {} `{}` cannot be installed: {why}",
             kind.word(),
@@ -244,26 +244,29 @@ pub fn put(package: &Package, target: &Path, force: bool) -> Result<Outcome> {
         )))
     };
     let Some(content) = &package.content else {
-        return Err(failed("its archive is missing".into()));
+        return Err(install_error("its archive is missing".into()));
     };
     let digest = content.tree.digest();
     // Directory sources have no locked digest, so compare their current content.
-    if !force && before.as_ref().is_some_and(|before| before.content.as_ref() == Some(&digest)) {
+    if !force
+        && existing.as_ref().is_some_and(|existing| existing.content.as_ref() == Some(&digest))
+    {
         return Ok(Outcome::Kept);
     }
-    if let Some(before) = before.as_ref().filter(|_| !force) {
-        before.check_replaceable(kind)?;
+    if let Some(existing) = existing.as_ref().filter(|_| !force) {
+        existing.check_replaceable(kind)?;
     }
     let folder = install_dir_of(kind, target, &locked.name);
     let parent_dir = folder.parent().unwrap_or(target);
-    let io = |error: std::io::Error| failed(format!("{}: {error}", parent_dir.display()));
-    std::fs::create_dir_all(parent_dir).map_err(io)?;
+    let io_error =
+        |error: std::io::Error| install_error(format!("{}: {error}", parent_dir.display()));
+    std::fs::create_dir_all(parent_dir).map_err(io_error)?;
     // The leading dot hides the leftovers of an interrupted run.
     let staging_dir =
-        tempfile::Builder::new().prefix(".install-").tempdir_in(parent_dir).map_err(io)?;
-    let fresh = staging_dir.path().join("new");
-    std::fs::create_dir(&fresh).map_err(io)?;
-    content.tree.unpack(&content.bytes, &fresh).map_err(failed)?;
+        tempfile::Builder::new().prefix(".install-").tempdir_in(parent_dir).map_err(io_error)?;
+    let staged = staging_dir.path().join("new");
+    std::fs::create_dir(&staged).map_err(io_error)?;
+    content.tree.unpack(&content.bytes, &staged).map_err(install_error)?;
     let version = locked.version.clone().or_else(|| locked.commit.clone()).unwrap_or_default();
     let is_collection = kind == Kind::Collection;
     let info = Info {
@@ -278,16 +281,17 @@ pub fn put(package: &Package, target: &Path, force: bool) -> Result<Outcome> {
             .and_then(|()| std::fs::write(path, &info))
     };
     if kind == Kind::Role {
-        write(&fresh.join(ROLE_INFO)).map_err(io)?;
+        write(&staged.join(ROLE_INFO)).map_err(io_error)?;
     }
-    replace_directory(&fresh, &folder, &staging_dir.path().join("old")).map_err(io)?;
+    replace_directory(&staged, &folder, &staging_dir.path().join("old")).map_err(io_error)?;
     if is_collection {
-        let shown =
+        let installed_version =
             installed(kind, target, &locked.name).and_then(|now| now.version).unwrap_or(version);
-        write(&info_file(kind, target, &locked.name, &shown)).map_err(io)?;
-        remove_stale_info(target, &locked.name, &shown);
+        write(&info_file(kind, target, &locked.name, &installed_version)).map_err(io_error)?;
+        remove_stale_info(target, &locked.name, &installed_version);
     }
-    Ok(before.map_or(Outcome::New, |before| Outcome::Replaced(before.version.unwrap_or_default())))
+    Ok(existing
+        .map_or(Outcome::New, |existing| Outcome::Replaced(existing.version.unwrap_or_default())))
 }
 
 /// Returns the current UTC time as readable text, to the second.
@@ -295,31 +299,31 @@ fn now() -> String {
     jiff::Timestamp::now().strftime("%Y-%m-%d %H:%M:%S UTC").to_string()
 }
 
-/// Moves the directory `fresh` to `folder`. An existing directory is replaced atomically if the
+/// Moves the directory `staged` to `folder`. An existing directory is replaced atomically if the
 /// file system supports it, and is otherwise moved to `old` first.
-fn replace_directory(fresh: &Path, folder: &Path, old: &Path) -> std::io::Result<()> {
-    match rustix::fs::renameat_with(CWD, fresh, CWD, folder, RenameFlags::NOREPLACE) {
+fn replace_directory(staged: &Path, folder: &Path, old: &Path) -> std::io::Result<()> {
+    match rustix::fs::renameat_with(CWD, staged, CWD, folder, RenameFlags::NOREPLACE) {
         Ok(()) => return Ok(()),
         Err(rustix::io::Errno::EXIST) => {}
         // Some file systems do not support rename flags.
         Err(_) if !folder.exists() && !folder.is_symlink() => {
-            return std::fs::rename(fresh, folder);
+            return std::fs::rename(staged, folder);
         }
         Err(_) => {}
     }
-    if rustix::fs::renameat_with(CWD, fresh, CWD, folder, RenameFlags::EXCHANGE).is_ok() {
+    if rustix::fs::renameat_with(CWD, staged, CWD, folder, RenameFlags::EXCHANGE).is_ok() {
         return Ok(());
     }
     std::fs::rename(folder, old)?;
-    std::fs::rename(fresh, folder).inspect_err(|_| drop(std::fs::rename(old, folder)))
+    std::fs::rename(staged, folder).inspect_err(|_| drop(std::fs::rename(old, folder)))
 }
 
 /// Removes the `.info` directories of all other versions of a collection.
 fn remove_stale_info(target: &Path, name: &str, version: &str) {
-    let (start, own) = (format!("{name}-"), format!("{name}-{version}.info"));
+    let (prefix, current_info) = (format!("{name}-"), format!("{name}-{version}.info"));
     for entry in std::fs::read_dir(target).into_iter().flatten().flatten() {
         let file = entry.file_name().to_string_lossy().into_owned();
-        if file.starts_with(&start) && file.ends_with(".info") && file != own {
+        if file.starts_with(&prefix) && file.ends_with(".info") && file != current_info {
             // Ignore errors: the collection's own manifest is the authority on its version.
             let _ = std::fs::remove_dir_all(entry.path());
         }
@@ -331,17 +335,17 @@ fn remove_stale_info(target: &Path, name: &str, version: &str) {
 /// # Errors
 /// Fails if the role does not exist or cannot be removed.
 pub fn remove_role(target: &Path, name: &str) -> Result<()> {
-    let failed = |why: String| {
+    let remove_error = |why: String| {
         Box::new(Diagnostic::input(format!("the role `{name}` cannot be removed: {why}")))
     };
     if !super::requirements::is_folder_name(name) {
-        return Err(failed("that is not a valid name for a role".into()));
+        return Err(remove_error("that is not a valid name for a role".into()));
     }
     let path = target.join(name);
-    let done = if path.is_symlink() {
+    let result = if path.is_symlink() {
         std::fs::remove_file(&path)
     } else {
         std::fs::remove_dir_all(&path)
     };
-    done.map_err(|error| failed(error.to_string()))
+    result.map_err(|error| remove_error(error.to_string()))
 }

@@ -123,14 +123,17 @@ pub fn install(
         cache.get(&wheel.archive).filter(|bytes| cache::key_of(bytes) == wheel.archive)
     };
     let mut archives = Vec::new();
-    for (at, wheel) in wheels.iter().enumerate() {
+    for (index_of_wheel, wheel) in wheels.iter().enumerate() {
         if let Some(bytes) = cached(wheel) {
             archives.push(bytes);
             continue;
         }
         progress(&wheel.name);
         let bytes = index::fetch(index, wheel).map_err(|why| {
-            unavailable(wheels[at..].iter().filter(|wheel| cached(wheel).is_none()), why)
+            unavailable_error(
+                wheels[index_of_wheel..].iter().filter(|wheel| cached(wheel).is_none()),
+                why,
+            )
         })?;
         if cache::key_of(&bytes) != wheel.archive {
             let error = Diagnostic::input(format!(
@@ -152,7 +155,7 @@ pub fn install(
 }
 
 /// Returns the error that lists the missing wheels.
-fn unavailable<'a>(missing: impl Iterator<Item = &'a Wheel>, why: String) -> Box<Diagnostic> {
+fn unavailable_error<'a>(missing: impl Iterator<Item = &'a Wheel>, why: String) -> Box<Diagnostic> {
     let summary = "cannot fetch ansible-core, which many Python modules and plugins need";
     let error = missing.fold(Diagnostic::new(Kind::System, summary).note(why), |error, wheel| {
         error.note(format!("missing: {}", wheel.file))
@@ -182,19 +185,19 @@ fn replace(target: &Path, archives: &[LargeContent], record: &str) -> io::Result
 }
 
 /// Unpacks a wheel, except for compiled extensions and `ansible-test`.
-fn unpack(wheel: &[u8], into: &Path) -> io::Result<()> {
+fn unpack(wheel: &[u8], destination: &Path) -> io::Result<()> {
     let mut archive = zip::ZipArchive::new(Cursor::new(wheel))?;
     for number in 0..archive.len() {
         let mut file = archive.by_index(number)?;
         let name = file
             .enclosed_name()
             .ok_or_else(|| io::Error::other("a wheel has a path that leads out of it"))?;
-        let is_compiled = name.extension().is_some_and(|ending| ending == "so");
+        let is_compiled = name.extension().is_some_and(|extension| extension == "so");
         if file.is_dir() || is_compiled || name.starts_with("ansible_test") {
             continue;
         }
-        let path = into.join(name);
-        fs::create_dir_all(path.parent().unwrap_or(into))?;
+        let path = destination.join(name);
+        fs::create_dir_all(path.parent().unwrap_or(destination))?;
         io::copy(&mut file, &mut fs::File::create(&path)?)?;
     }
     Ok(())

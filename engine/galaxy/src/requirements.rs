@@ -121,26 +121,28 @@ pub fn usual_files(folder: &Path) -> Vec<PathBuf> {
     DEFAULT_FILES.iter().map(|name| folder.join(name)).filter(|path| path.is_file()).collect()
 }
 
-/// Returns a one-line hint on how to install a role or collection that the file `near` needs:
+/// Returns a one-line hint on how to install a role or collection that the file `start_path` needs:
 /// through a requirements file in a parent directory that lists it, or else by name.
-pub fn how_to_install(kind: Kind, name: &str, near: &Path) -> Option<String> {
-    let near = std::path::absolute(near).unwrap_or_else(|_| near.to_path_buf());
-    let here = std::env::current_dir().unwrap_or_default();
-    let lists = |file: &PathBuf| {
-        read(file).is_ok_and(|(wanted, _)| {
-            wanted.iter().any(|one| one.kind == kind && one.name.as_deref() == Some(name))
+pub fn how_to_install(kind: Kind, name: &str, start_path: &Path) -> Option<String> {
+    let start_path = std::path::absolute(start_path).unwrap_or_else(|_| start_path.to_path_buf());
+    let current_dir = std::env::current_dir().unwrap_or_default();
+    let lists_name = |file: &PathBuf| {
+        read(file).is_ok_and(|(requirements, _)| {
+            requirements.iter().any(|requirement| {
+                requirement.kind == kind && requirement.name.as_deref() == Some(name)
+            })
         })
     };
-    for folder in near.ancestors().skip(1).take(MAX_PARENT_DIRS) {
-        let Some(file) = usual_files(folder).into_iter().find(lists) else { continue };
-        let shown = file.strip_prefix(&here).unwrap_or(&file).display();
-        let command = if folder == here {
+    for folder in start_path.ancestors().skip(1).take(MAX_PARENT_DIRS) {
+        let Some(file) = usual_files(folder).into_iter().find(lists_name) else { continue };
+        let display_path = file.strip_prefix(&current_dir).unwrap_or(&file).display();
+        let command = if folder == current_dir {
             "engine install".to_owned()
         } else {
-            format!("engine install -r {shown}")
+            format!("engine install -r {display_path}")
         };
         return Some(format!(
-            "`{command}` installs it: `{shown}` lists the {} `{name}`",
+            "`{command}` installs it: `{display_path}` lists the {} `{name}`",
             kind.word()
         ));
     }
@@ -155,8 +157,8 @@ pub fn how_to_install(kind: Kind, name: &str, near: &Path) -> Option<String> {
 pub fn read(path: &Path) -> Result<(Vec<Requirement>, Vec<Diagnostic>)> {
     let bytes = std::fs::read(path).map_err(|error| unreadable(path, &error))?;
     let warnings = RefCell::default();
-    let wanted = parse(path, bytes, 0, &warnings)?;
-    Ok((wanted, warnings.into_inner()))
+    let requirements = parse(path, bytes, 0, &warnings)?;
+    Ok((requirements, warnings.into_inner()))
 }
 
 fn parse(
@@ -180,7 +182,7 @@ fn parse(
             "requirements are a list of roles, or a dictionary with `roles` and `collections`",
         );
     };
-    let mut all = Vec::new();
+    let mut requirements = Vec::new();
     for (key, value) in pairs {
         let list = value.as_list().unwrap_or_default();
         if !value.is_null() && value.as_list().is_none() {
@@ -190,8 +192,8 @@ fn parse(
             );
         }
         match key.as_str() {
-            Some("roles") => all.extend(file.roles(list)?),
-            Some("collections") => all.extend(
+            Some("roles") => requirements.extend(file.roles(list)?),
+            Some("collections") => requirements.extend(
                 list.iter().map(|entry| file.collection(entry)).collect::<Result<Vec<_>>>()?,
             ),
             other => {
@@ -206,7 +208,7 @@ fn parse(
             }
         }
     }
-    Ok(all)
+    Ok(requirements)
 }
 
 /// Reads a role's dependencies from `meta/main.yml` or `meta/requirements.yml`.
@@ -222,32 +224,32 @@ pub fn of_role(role: &str, file: &str, bytes: &[u8]) -> Result<Vec<Requirement>>
     } else {
         node.get("dependencies").or_else(|| node.get("roles"))
     };
-    let (mut entries, ignored) = (Vec::new(), RefCell::default());
+    let (mut entries, ignored_warnings) = (Vec::new(), RefCell::default());
     for entry in list.and_then(Node::as_list).unwrap_or_default() {
         // Ignore warnings about unknown keys, which are role parameters and keywords here.
-        let reader = File { path: &path, depth: MAX_INCLUDE_DEPTH, warnings: &ignored };
-        let named = entry
+        let reader = File { path: &path, depth: MAX_INCLUDE_DEPTH, warnings: &ignored_warnings };
+        let dependency_name = entry
             .as_str()
             .map(str::to_owned)
             .or_else(|| text(entry, "role").or_else(|| text(entry, "name")));
-        let is_elsewhere = entry.get("src").is_some();
+        let has_src = entry.get("src").is_some();
         // A collection's role is installed with its collection, and a role without a namespace is
         // local to the project.
-        let is_own = |name: &str| {
+        let is_local_role = |name: &str| {
             name.contains("{{") || (name.matches('.').count() != 1 && !name.contains("://"))
         };
-        if !is_elsewhere && named.as_deref().is_none_or(is_own) {
+        if !has_src && dependency_name.as_deref().is_none_or(is_local_role) {
             continue;
         }
-        let needed = reader.role(entry)?;
-        if let Origin::File(path) | Origin::Folder(path) = &needed.origin {
+        let requirement = reader.role(entry)?;
+        if let Origin::File(path) | Origin::Folder(path) = &requirement.origin {
             // A role's author must not be able to make the installer read local files.
             return input_error(
                 entry,
                 format!("the role `{role}` depends on a local file: `{}`", path.display()),
             );
         }
-        entries.push(needed);
+        entries.push(requirement);
     }
     entries.iter_mut().for_each(|entry| entry.asked_by = format!("role `{role}`"));
     Ok(entries)
@@ -301,10 +303,10 @@ struct File<'a> {
 impl File<'_> {
     /// Parses a list of role entries, following `include` entries into other files.
     fn roles(&self, list: &[Node]) -> Result<Vec<Requirement>> {
-        let mut all = Vec::new();
+        let mut requirements = Vec::new();
         for entry in list {
             let Some(include) = entry.get("include") else {
-                all.push(self.role(entry)?);
+                requirements.push(self.role(entry)?);
                 continue;
             };
             let name = include.as_str().unwrap_or_default();
@@ -314,18 +316,18 @@ impl File<'_> {
             }
             let bytes = std::fs::read(&path)
                 .map_err(|error| Box::new(unreadable(&path, &error).at(include.place())))?;
-            all.extend(parse(&path, bytes, self.depth + 1, self.warnings)?);
+            requirements.extend(parse(&path, bytes, self.depth + 1, self.warnings)?);
         }
-        Ok(all)
+        Ok(requirements)
     }
 
     /// Warns about each key of an entry that is not in `keys`. Ansible ignores such keys silently.
-    fn warn_unknown_keys(&self, entry: &Node, keys: &[&str], what: &str) {
+    fn warn_unknown_keys(&self, entry: &Node, keys: &[&str], entry_kind: &str) {
         for (key, _) in entry.as_map().unwrap_or_default() {
             let name = key.as_str().unwrap_or_default();
             if !keys.contains(&name) {
                 let warning =
-                    Diagnostic::input(format!("{what} in requirements has no key `{name}`"))
+                    Diagnostic::input(format!("{entry_kind} in requirements has no key `{name}`"))
                         .at(key.place());
                 let warning = warning
                     .nearest(name, keys.iter().copied())
@@ -382,10 +384,10 @@ impl File<'_> {
             return input_error(entry, "a role is a name, or a dictionary with `src`");
         }
         version = version.filter(|version| !version.is_empty());
-        let Some(given) = src.take().filter(|src| !src.is_empty()) else {
+        let Some(source) = src.take().filter(|src| !src.is_empty()) else {
             return input_error(entry, "a role needs `src` or `name`");
         };
-        let origin = role_origin(&given, scm.as_deref()).ok_or_else(|| {
+        let origin = role_origin(&source, scm.as_deref()).ok_or_else(|| {
             let error = Diagnostic::input(format!(
                 "`{}` is not a supported `scm` for a role",
                 scm.unwrap_or_default()
@@ -394,16 +396,16 @@ impl File<'_> {
             Box::new(error.hint("`scm` is `git` or `hg`"))
         })?;
         let on_galaxy = matches!(origin, Origin::Galaxy(..));
-        if on_galaxy && given.split('.').count() != 2 {
+        if on_galaxy && source.split('.').count() != 2 {
             let error = Diagnostic::input(format!(
-                "`{given}` is not a Galaxy role name, which has the form `namespace.name`"
+                "`{source}` is not a Galaxy role name, which has the form `namespace.name`"
             ))
             .at(entry.place());
             return Err(Box::new(error.hint("for another source, specify its URL: `src: https://…`, with `scm: git` for a repository")));
         }
         let name = name
             .filter(|name| !name.is_empty())
-            .unwrap_or_else(|| if on_galaxy { given.clone() } else { name_from_source(&given) });
+            .unwrap_or_else(|| if on_galaxy { source.clone() } else { name_from_source(&source) });
         if !is_folder_name(&name) {
             let error = Diagnostic::input(format!(
                 "`{name}` is not a valid role name, because it cannot be used as a directory name"
@@ -424,10 +426,10 @@ impl File<'_> {
                 (word.to_owned(), None, None, None, Vec::new());
         } else if entry.as_map().is_some() {
             self.warn_unknown_keys(entry, &COLLECTION_KEYS, "a collection");
-            let Some(named) = text(entry, "name").or_else(|| text(entry, "source")) else {
+            let Some(name_or_source) = text(entry, "name").or_else(|| text(entry, "source")) else {
                 return input_error(entry, "a collection needs a `name`");
             };
-            name = named;
+            name = name_or_source;
             (version, source, kind) =
                 (text(entry, "version"), text(entry, "source"), text(entry, "type"));
             signatures = entry.get("signatures").map(string_list).unwrap_or_default();
@@ -435,23 +437,25 @@ impl File<'_> {
             return input_error(entry, "a collection is a name, or a dictionary with `name`");
         }
         // For a non-Galaxy type, `name` may be the collection's name and `source` its location.
-        let is_elsewhere =
+        let source_is_location =
             kind.as_deref().is_some_and(|kind| kind != "galaxy") && is_collection_name(&name);
-        let (mut found, name) = match source.clone().filter(|_| is_elsewhere) {
+        let (mut collection_name, name) = match source.clone().filter(|_| source_is_location) {
             Some(address) => (Some(name), address),
             None => (None, name),
         };
         let kind = kind.as_deref().unwrap_or_else(|| guess_type(&name));
         let mut git = |address: &str| {
             let address = address.strip_prefix("git+").unwrap_or(address);
-            let (address, asked) = address
-                .split_once(',')
-                .map_or((address, None), |(address, asked)| (address, Some(asked.to_owned())));
+            let (address, inline_version) =
+                address.split_once(',').map_or((address, None), |(address, inline_version)| {
+                    (address, Some(inline_version.to_owned()))
+                });
             let (url, folder) = address
                 .split_once('#')
                 .map_or((address, None), |(url, folder)| (url, Some(folder)));
-            version =
-                asked.or(version.take()).filter(|version| !matches!(version.as_str(), "" | "*"));
+            version = inline_version
+                .or(version.take())
+                .filter(|version| !matches!(version.as_str(), "" | "*"));
             Origin::Git(
                 url.to_owned(),
                 folder
@@ -461,20 +465,20 @@ impl File<'_> {
         };
         let origin = match kind {
             "galaxy" => {
-                let (bare, range) = name
+                let (fqcn, range) = name
                     .split_once(':')
-                    .map_or((name.as_str(), None), |(bare, range)| (bare, Some(range.to_owned())));
-                if !is_collection_name(bare) {
+                    .map_or((name.as_str(), None), |(fqcn, range)| (fqcn, Some(range.to_owned())));
+                if !is_collection_name(fqcn) {
                     let error =
-                        Diagnostic::input(format!("`{bare}` is not a valid name for a collection"))
+                        Diagnostic::input(format!("`{fqcn}` is not a valid name for a collection"))
                             .at(entry.place());
                     return Err(Box::new(
                         error.hint("names are `namespace.name`, of letters, digits and `_`"),
                     ));
                 }
-                found = Some(bare.to_owned());
+                collection_name = Some(fqcn.to_owned());
                 version = range.or(version);
-                Origin::Galaxy(source, bare.to_owned())
+                Origin::Galaxy(source, fqcn.to_owned())
             }
             "git" => git(&name),
             "url" => Origin::Url(name),
@@ -490,7 +494,7 @@ impl File<'_> {
             }
         };
         let requirement = Requirement {
-            name: found,
+            name: collection_name,
             version,
             signatures,
             ..self.requirement(Kind::Collection, entry, origin)
@@ -555,17 +559,17 @@ fn guess_type(name: &str) -> &'static str {
 /// Derives a role's name from the last component of its URL or path.
 fn name_from_source(src: &str) -> String {
     let last = src.trim_end_matches('/').rsplit(['/', ':']).next().unwrap_or_default();
-    let ends = [".git", ".tar.gz", ".tgz", ".tar.bz2", ".tar.xz", ".tar"];
-    ends.iter().find_map(|end| last.strip_suffix(end)).unwrap_or(last).to_owned()
+    let suffixes = [".git", ".tar.gz", ".tgz", ".tar.bz2", ".tar.xz", ".tar"];
+    suffixes.iter().find_map(|end| last.strip_suffix(end)).unwrap_or(last).to_owned()
 }
 
 /// Returns true for `namespace.name`.
 pub fn is_collection_name(name: &str) -> bool {
-    let is_word = |part: &str| {
+    let is_identifier = |part: &str| {
         part.starts_with(|first: char| first.is_ascii_alphabetic() || first == '_')
             && part.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_')
     };
-    name.split('.').count() == 2 && name.split('.').all(is_word)
+    name.split('.').count() == 2 && name.split('.').all(is_identifier)
 }
 
 /// Returns true if `name` is safe as a role's directory name: it cannot escape the parent directory
@@ -611,15 +615,16 @@ fn number_as_written(node: &Node) -> Option<String> {
 
 /// Returns the strings of a value that is one string or a list.
 fn string_list(node: &Node) -> Vec<String> {
-    let one = node.as_str().map(str::to_owned);
-    one.into_iter()
+    let single = node.as_str().map(str::to_owned);
+    single
+        .into_iter()
         .chain(
             node.as_list().unwrap_or_default().iter().filter_map(Node::as_str).map(str::to_owned),
         )
         .collect()
 }
 
-/// Returns an input error with the message `what` at the node's position.
-fn input_error<T>(node: &Node, what: impl Into<String>) -> Result<T> {
-    Err(Box::new(Diagnostic::input(what).at(node.place())))
+/// Returns an input error with the message `message` at the node's position.
+fn input_error<T>(node: &Node, message: impl Into<String>) -> Result<T> {
+    Err(Box::new(Diagnostic::input(message).at(node.place())))
 }

@@ -97,7 +97,7 @@ pub fn configured(setting: Setting<'_>, options: &Options) -> Result<Vec<Server>
     let is_true = |text: String| {
         matches!(text.to_lowercase().as_str(), "1" | "yes" | "true" | "on" | "y" | "t")
     };
-    let ignores = options.ignore_certs
+    let ignore_certs = options.ignore_certs
         || setting("ANSIBLE_GALAXY_IGNORE", "galaxy", "ignore_certs").is_some_and(is_true);
     let seconds = |text: String| text.trim().parse::<u64>().ok();
     let timeout = options.timeout.or_else(|| {
@@ -108,14 +108,14 @@ pub fn configured(setting: Setting<'_>, options: &Options) -> Result<Vec<Server>
     let mut servers = Vec::new();
     for name in list.split(',').map(str::trim).filter(|name| !name.is_empty()) {
         let section = format!("galaxy_server.{name}");
-        let of = |key: &str| {
+        let server_setting = |key: &str| {
             let variable =
                 format!("ANSIBLE_GALAXY_SERVER_{}_{}", name.to_uppercase(), key.to_uppercase());
             setting(&variable, &section, key)
                 .map(|text| text.trim_matches(['"', '\'']).to_owned())
                 .filter(|text| !text.is_empty())
         };
-        let Some(url) = of("url") else {
+        let Some(url) = server_setting("url") else {
             let error = Diagnostic::input(format!("the galaxy server `{name}` has no address"));
             return Err(Box::new(
                 error
@@ -123,49 +123,59 @@ pub fn configured(setting: Setting<'_>, options: &Options) -> Result<Vec<Server>
                     .hint(format!("write `url = https://…` below `[{section}]` in `ansible.cfg`")),
             ));
         };
-        let given_token = options.token.clone().filter(|_| options.server.as_deref() == Some(name));
+        let cli_token = options.token.clone().filter(|_| options.server.as_deref() == Some(name));
         // In the configuration, a user name takes precedence over a client secret, and that over a
         // token.
-        let configured = |key: &str| of(key).filter(|_| given_token.is_none());
-        let client = of("client_id").unwrap_or_else(|| "cloud-services".into());
-        let token = given_token.clone().or_else(|| of("token"));
+        let configured = |key: &str| server_setting(key).filter(|_| cli_token.is_none());
+        let client_id = server_setting("client_id").unwrap_or_else(|| "cloud-services".into());
+        let token = cli_token.clone().or_else(|| server_setting("token"));
         let mut grant = Grant::RefreshToken;
-        let login =
-            match (configured("username"), of("auth_url"), configured("client_secret"), token) {
-                (Some(user), ..) => Login::Password(user, of("password").unwrap_or_default()),
-                (_, Some(at), Some(secret), _) => {
-                    grant = Grant::ClientCredentials;
-                    Login::Exchanged(at, client, secret)
-                }
-                (_, Some(at), _, Some(token)) => Login::Exchanged(at, client, token),
-                (_, _, _, Some(token)) => Login::Token(token),
-                (_, None, Some(_), _) => {
-                    let error = Diagnostic::input(format!(
-                        "the galaxy server `{name}` has a `client_secret`, but no `auth_url`"
-                    ));
-                    return Err(Box::new(
-                        error.hint("set `auth_url` to the URL that issues its tokens"),
-                    ));
-                }
-                _ => Login::None,
-            };
-        let validate_certs = !ignores && of("validate_certs").is_none_or(is_true);
-        let timeout = Duration::from_secs(of("timeout").and_then(seconds).unwrap_or(timeout));
+        let login = match (
+            configured("username"),
+            server_setting("auth_url"),
+            configured("client_secret"),
+            token,
+        ) {
+            (Some(user), ..) => {
+                Login::Password(user, server_setting("password").unwrap_or_default())
+            }
+            (_, Some(at), Some(secret), _) => {
+                grant = Grant::ClientCredentials;
+                Login::Exchanged(at, client_id, secret)
+            }
+            (_, Some(at), _, Some(token)) => Login::Exchanged(at, client_id, token),
+            (_, _, _, Some(token)) => Login::Token(token),
+            (_, None, Some(_), _) => {
+                let error = Diagnostic::input(format!(
+                    "the galaxy server `{name}` has a `client_secret`, but no `auth_url`"
+                ));
+                return Err(Box::new(
+                    error.hint("set `auth_url` to the URL that issues its tokens"),
+                ));
+            }
+            _ => Login::None,
+        };
+        let validate_certs = !ignore_certs && server_setting("validate_certs").is_none_or(is_true);
+        let timeout =
+            Duration::from_secs(server_setting("timeout").and_then(seconds).unwrap_or(timeout));
         servers.push(Server { grant, ..Server::new(name, &url, login, validate_certs, timeout) });
     }
     let token = || {
         options.token.clone().or_else(|| stored_token(setting)).map_or(Login::None, Login::Token)
     };
-    let alone = |url: &str| Server::new(url, url, token(), !ignores, Duration::from_secs(timeout));
+    let standalone_server =
+        |url: &str| Server::new(url, url, token(), !ignore_certs, Duration::from_secs(timeout));
     match &options.server {
-        Some(wanted) => match servers.iter().position(|server| server.is(wanted)) {
+        Some(requested) => match servers.iter().position(|server| server.is(requested)) {
             Some(at) => Ok(vec![servers.swap_remove(at)]),
-            None if wanted.contains("://") => Ok(vec![alone(wanted)]),
+            None if requested.contains("://") => Ok(vec![standalone_server(requested)]),
             None => {
+                let error = Diagnostic::new(
+                    Kind::Usage,
+                    format!("there is no galaxy server `{requested}`"),
+                );
                 let error =
-                    Diagnostic::new(Kind::Usage, format!("there is no galaxy server `{wanted}`"));
-                let error =
-                    error.nearest(wanted, servers.iter().map(|server| server.name.as_str()));
+                    error.nearest(requested, servers.iter().map(|server| server.name.as_str()));
                 Err(Box::new(error.hint(
                     "use a server from `server_list` in `ansible.cfg`, or specify a URL: `https://…`",
                 )))
@@ -174,7 +184,7 @@ pub fn configured(setting: Setting<'_>, options: &Options) -> Result<Vec<Server>
         None if servers.is_empty() => {
             let url = setting("ANSIBLE_GALAXY_SERVER", "galaxy", "server")
                 .unwrap_or_else(|| PUBLIC.to_owned());
-            Ok(vec![alone(&url)])
+            Ok(vec![standalone_server(&url)])
         }
         None => Ok(servers),
     }
@@ -211,18 +221,20 @@ impl Server {
     }
 
     /// Returns a server without credentials, for a URL that appears only in a requirement. Copies
-    /// the timeout and certificate verification from `like`.
-    pub fn named(url: &str, like: Option<&Server>) -> Server {
-        let (validate_certs, timeout) = like
-            .map_or((true, Duration::from_secs(60)), |like| (like.validate_certs, like.timeout));
+    /// the timeout and certificate verification from `template`.
+    pub fn named(url: &str, template: Option<&Server>) -> Server {
+        let (validate_certs, timeout) = template
+            .map_or((true, Duration::from_secs(60)), |template| {
+                (template.validate_certs, template.timeout)
+            });
         Server::new(url, url, Login::None, validate_certs, timeout)
     }
 
     /// Returns true if this name or URL refers to the server.
-    pub fn is(&self, wanted: &str) -> bool {
-        let wanted = wanted.trim_end_matches('/');
-        let bare = |url: &str| url.trim_end_matches("/api").to_owned();
-        self.name == wanted || bare(&self.url) == bare(wanted)
+    pub fn is(&self, name_or_url: &str) -> bool {
+        let name_or_url = name_or_url.trim_end_matches('/');
+        let without_api_suffix = |url: &str| url.trim_end_matches("/api").to_owned();
+        self.name == name_or_url || without_api_suffix(&self.url) == without_api_suffix(name_or_url)
     }
 
     /// Sends a GET request and parses the response as JSON. Returns `None` for status 404.
@@ -239,16 +251,16 @@ impl Server {
 
     /// Like [`Server::json`], for callers that can recover from a response that is not JSON.
     pub(super) fn get_json(&self, url: &str) -> Result<JsonResponse> {
-        let answer = self.ask(Request { limit: MAX_RESPONSE_BYTES, ..self.request(url)? })?;
-        match answer.status {
-            Some(200..300) => match serde_json::from_slice(&answer.body) {
+        let response = self.ask(Request { limit: MAX_RESPONSE_BYTES, ..self.request(url)? })?;
+        match response.status {
+            Some(200..300) => match serde_json::from_slice(&response.body) {
                 Ok(json) => Ok(JsonResponse::Json(json)),
                 Err(error) => Ok(JsonResponse::NotJson(Box::new(
                     self.server_error(url, &format!("the response is not JSON: {error}")),
                 ))),
             },
             Some(404) => Ok(JsonResponse::NotFound),
-            _ => Err(Box::new(self.http_error(url, &answer))),
+            _ => Err(Box::new(self.http_error(url, &response))),
         }
     }
 
@@ -272,9 +284,10 @@ impl Server {
                     request.login = Some((user.clone(), password.clone()));
                     None
                 }
-                Login::Exchanged(at, client, credential) => {
-                    Some(format!("Bearer {}", self.current_access_token(at, client, credential)?))
-                }
+                Login::Exchanged(auth_url, client_id, credential) => Some(format!(
+                    "Bearer {}",
+                    self.current_access_token(auth_url, client_id, credential)?
+                )),
             };
             request.headers.extend(header.map(|value| ("Authorization".to_owned(), value)));
         }
@@ -282,10 +295,15 @@ impl Server {
     }
 
     /// Returns the cached access token, or a new one if it is about to expire.
-    fn current_access_token(&self, at: &str, client: &str, credential: &str) -> Result<String> {
+    fn current_access_token(
+        &self,
+        auth_url: &str,
+        client_id: &str,
+        credential: &str,
+    ) -> Result<String> {
         let mut cached = lock(&self.access_token);
         cached.take_if(|token| token.expires.is_some_and(|time| time <= Instant::now()));
-        let request = || match self.request_access_token(at, client, credential) {
+        let request = || match self.request_access_token(auth_url, client_id, credential) {
             Ok((token, expires)) => AccessToken { value: Ok(token), expires },
             Err(error) => AccessToken { value: Err(error), expires: None },
         };
@@ -293,18 +311,18 @@ impl Server {
     }
 
     /// Exchanges a refresh token or client secret for a short-lived access token at the OAuth
-    /// endpoint `at`. Returns it with the time at which to renew it.
+    /// endpoint `auth_url`. Returns it with the time at which to renew it.
     fn request_access_token(
         &self,
-        at: &str,
-        client: &str,
+        auth_url: &str,
+        client_id: &str,
         credential: &str,
     ) -> Result<(String, Option<Instant>)> {
         let (form, hint) = match self.grant {
             Grant::RefreshToken => (
                 vec![
                     ("grant_type", "refresh_token"),
-                    ("client_id", client),
+                    ("client_id", client_id),
                     ("refresh_token", credential),
                 ],
                 "the `token` may have expired: request a new one from its issuer",
@@ -312,7 +330,7 @@ impl Server {
             Grant::ClientCredentials => (
                 vec![
                     ("grant_type", "client_credentials"),
-                    ("client_id", client),
+                    ("client_id", client_id),
                     ("client_secret", credential),
                     ("scope", "api.console"),
                 ],
@@ -328,16 +346,16 @@ impl Server {
             timeout: self.timeout,
             validate_certs: self.validate_certs,
             limit: MAX_RESPONSE_BYTES,
-            ..Request::get(at)
+            ..Request::get(auth_url)
         };
-        let answer = self.ask(Request {
+        let response = self.ask(Request {
             method: "POST".into(),
             body: Some(body.into_bytes()),
             headers,
             ..request
         })?;
-        let json: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
-        match json["access_token"].as_str().filter(|_| answer.status == Some(200)) {
+        let json: Json = serde_json::from_slice(&response.body).unwrap_or_default();
+        match json["access_token"].as_str().filter(|_| response.status == Some(200)) {
             Some(token) => {
                 let lifetime = json["expires_in"]
                     .as_u64()
@@ -346,7 +364,8 @@ impl Server {
             }
             None => {
                 // The hint of `http_error` is about the Galaxy server's token.
-                let error = Diagnostic { hints: Vec::new(), ..self.http_error(at, &answer) };
+                let error =
+                    Diagnostic { hints: Vec::new(), ..self.http_error(auth_url, &response) };
                 let reason = json["error_description"].as_str().or(json["error"].as_str());
                 Err(Box::new(reason.into_iter().fold(error, Diagnostic::note).hint(hint)))
             }
@@ -366,17 +385,18 @@ impl Server {
     /// Like [`Server::ask`], but an error is only the reason, so that the caller can word the
     /// message.
     pub(super) fn send_with_retries(&self, request: &Request) -> Result<Response, String> {
-        for tries in 0.. {
-            let is_last = tries + 1 >= MAX_ATTEMPTS || request.method != "GET";
+        for attempt in 0.. {
+            let is_last = attempt + 1 >= MAX_ATTEMPTS || request.method != "GET";
             match http::ask(request) {
-                Ok(answer) => match http::pause_before_retry(&request.method, &answer, tries) {
+                Ok(response) => match http::pause_before_retry(&request.method, &response, attempt)
+                {
                     Some(pause) => std::thread::sleep(pause),
-                    None => return Ok(answer),
+                    None => return Ok(response),
                 },
                 Err(HttpError::Request(why) | HttpError::Broken { why, .. }) if is_last => {
                     return Err(why);
                 }
-                Err(_) => std::thread::sleep(Duration::from_millis(200) * 2_u32.pow(tries)),
+                Err(_) => std::thread::sleep(Duration::from_millis(200) * 2_u32.pow(attempt)),
             }
         }
         Err("it is overloaded".into())
@@ -384,13 +404,13 @@ impl Server {
 
     /// Returns the error for an HTTP error response, with the server's own explanation and, for 401
     /// and 403, a hint about tokens.
-    pub(super) fn http_error(&self, url: &str, answer: &Response) -> Diagnostic {
+    pub(super) fn http_error(&self, url: &str, response: &Response) -> Diagnostic {
         let error = self.server_error(
             url,
-            &format!("it answered {} {}", answer.status.unwrap_or_default(), answer.reason),
+            &format!("it answered {} {}", response.status.unwrap_or_default(), response.reason),
         );
         // Galaxy returns the details in an `errors` list.
-        let json: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
+        let json: Json = serde_json::from_slice(&response.body).unwrap_or_default();
         let server_message = json["errors"]
             .as_array()
             .and_then(|errors| errors.first())
@@ -402,7 +422,7 @@ impl Server {
             )),
             None => error,
         };
-        match (answer.status, &self.login) {
+        match (response.status, &self.login) {
             (Some(401 | 403), Login::None) => {
                 error.hint(format!("give it a `token` below `[galaxy_server.…]` in `ansible.cfg`, or `--token`: {}", self.name))
             }
@@ -435,21 +455,21 @@ pub fn escaped(value: &str) -> String {
 }
 
 /// Reads a signature from a local path, a `file://` URL or a web URL. Web requests use the settings
-/// of `like`.
+/// of `server`.
 ///
 /// # Errors
 /// Fails if the signature does not exist or the server cannot be reached.
-pub fn read_anywhere(address: &str, like: &Server) -> Result<Vec<u8>> {
+pub fn read_anywhere(address: &str, server: &Server) -> Result<Vec<u8>> {
     if let Some(path) =
         address.strip_prefix("file://").or((!address.contains("://")).then_some(address))
     {
         let path = Path::new(path);
         return std::fs::read(path).map_err(|error| language::files::unreadable(path, &error));
     }
-    let answer = like.ask(Request { limit: MAX_RESPONSE_BYTES, ..like.request(address)? })?;
-    if answer.status == Some(200) {
-        Ok(answer.body.into_vec())
+    let response = server.ask(Request { limit: MAX_RESPONSE_BYTES, ..server.request(address)? })?;
+    if response.status == Some(200) {
+        Ok(response.body.into_vec())
     } else {
-        Err(Box::new(like.http_error(address, &answer)))
+        Err(Box::new(server.http_error(address, &response)))
     }
 }

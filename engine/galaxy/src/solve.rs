@@ -68,13 +68,13 @@ impl<'a> Solver<'a> {
     pub fn new(
         servers: &'a (dyn Fn(&str) -> Result<Vec<Arc<Api>>> + Sync),
         preferred: &'a [Locked],
-        previews: bool,
+        allow_prereleases: bool,
     ) -> Solver<'a> {
         let (lists, releases, conflict, steps) = Default::default();
         Solver {
             servers,
             preferred,
-            previews,
+            previews: allow_prereleases,
             alone: false,
             any_ansible: false,
             lists,
@@ -91,23 +91,24 @@ impl<'a> Solver<'a> {
     /// Fails if constraints conflict, naming their origins, or if no server has a collection.
     pub fn solve(
         &self,
-        wants: Vec<Constraint>,
+        constraints: Vec<Constraint>,
         fixed: BTreeMap<String, Choice>,
     ) -> Result<BTreeMap<String, Choice>> {
-        self.prefetch(&wants, &fixed);
-        let (mut wants, mut chosen) = (wants, fixed);
-        for want in &wants {
-            if let Some(fixed) =
-                chosen.get(&want.name).filter(|fixed| !want.range.allows(&fixed.version, true))
+        self.prefetch(&constraints, &fixed);
+        let (mut constraints, mut chosen) = (constraints, fixed);
+        for constraint in &constraints {
+            if let Some(fixed) = chosen
+                .get(&constraint.name)
+                .filter(|fixed| !constraint.range.allows(&fixed.version, true))
             {
                 return Err(self.conflict_error(
-                    &want.name,
-                    &wants,
+                    &constraint.name,
+                    &constraints,
                     std::slice::from_ref(&fixed.version),
                 ));
             }
         }
-        if self.solve_remaining(&mut wants, &mut chosen)? {
+        if self.solve_remaining(&mut constraints, &mut chosen)? {
             return Ok(chosen);
         }
         let conflict = lock(&self.conflict).take();
@@ -120,21 +121,24 @@ impl<'a> Solver<'a> {
 
     /// Prefetches, in parallel, the metadata of the best versions and of their dependencies, so
     /// that the search itself rarely waits.
-    fn prefetch(&self, wants: &[Constraint], fixed: &BTreeMap<String, Choice>) {
+    fn prefetch(&self, constraints: &[Constraint], fixed: &BTreeMap<String, Choice>) {
         let mut seen: BTreeSet<String> = fixed.keys().cloned().collect();
-        let mut current_level: Vec<Constraint> = wants.to_vec();
+        let mut current_level: Vec<Constraint> = constraints.to_vec();
         while !current_level.is_empty() {
-            current_level.retain(|want| seen.insert(want.name.clone()));
-            let found = parallel_map(&current_level, |want| {
-                let ranges = [want.range.clone()];
-                let best = |listed: bool| {
-                    self.candidates(&want.name, &ranges, listed).ok()?.into_iter().next()
+            current_level.retain(|constraint| seen.insert(constraint.name.clone()));
+            let found = parallel_map(&current_level, |constraint| {
+                let ranges = [constraint.range.clone()];
+                let best = |use_version_list: bool| {
+                    self.candidates(&constraint.name, &ranges, use_version_list)
+                        .ok()?
+                        .into_iter()
+                        .next()
                 };
                 let version = best(false).or_else(|| best(true))?;
-                self.choice(&want.name, &version).ok()?.map(|choice| choice.dependencies)
+                self.choice(&constraint.name, &version).ok()?.map(|choice| choice.dependencies)
             });
-            let needs = found.into_iter().flatten().flatten().filter(|_| !self.alone);
-            current_level = needs
+            let dependencies = found.into_iter().flatten().flatten().filter(|_| !self.alone);
+            current_level = dependencies
                 .filter_map(|(name, range)| {
                     Some(Constraint { range: Range::parse(&range).ok()?, name, by: String::new() })
                 })
@@ -146,43 +150,50 @@ impl<'a> Solver<'a> {
     /// combination works.
     fn solve_remaining(
         &self,
-        wants: &mut Vec<Constraint>,
+        constraints: &mut Vec<Constraint>,
         chosen: &mut BTreeMap<String, Choice>,
     ) -> Result<bool> {
-        let Some(name) =
-            wants.iter().map(|want| &want.name).find(|name| !chosen.contains_key(*name)).cloned()
+        let Some(name) = constraints
+            .iter()
+            .map(|constraint| &constraint.name)
+            .find(|name| !chosen.contains_key(*name))
+            .cloned()
         else {
             return Ok(true);
         };
-        let ranges: Vec<Range> =
-            wants.iter().filter(|want| want.name == name).map(|want| want.range.clone()).collect();
+        let ranges: Vec<Range> = constraints
+            .iter()
+            .filter(|constraint| constraint.name == name)
+            .map(|constraint| constraint.range.clone())
+            .collect();
         let mut tried = BTreeSet::new();
         // First try candidates that need no version list from the server; they usually suffice.
-        for listed in [false, true] {
-            for version in self.candidates(&name, &ranges, listed)? {
+        for use_version_list in [false, true] {
+            for version in self.candidates(&name, &ranges, use_version_list)? {
                 if tried.insert(version.clone())
-                    && self.try_version(&name, &version, wants, chosen)?
+                    && self.try_version(&name, &version, constraints, chosen)?
                 {
                     return Ok(true);
                 }
             }
         }
         if tried.is_empty() {
-            let known =
+            let available =
                 self.list(&name)?.map(|(_, versions)| versions.to_vec()).unwrap_or_default();
-            let why = self.conflict_error(&name, wants, &known);
-            lock(&self.conflict).get_or_insert(why);
+            let error = self.conflict_error(&name, constraints, &available);
+            lock(&self.conflict).get_or_insert(error);
         }
         Ok(false)
     }
 
-    /// Tries one version of a collection and continues the search. Returns false, with `wants` and
-    /// `chosen` restored, if that leads to no solution or the step limit is reached.
+    /// Tries one version of a collection and continues the search. Returns false, with
+    /// `constraints` and `chosen` restored, if that leads to no solution or the step limit is
+    /// reached.
     fn try_version(
         &self,
         name: &str,
         version: &Version,
-        wants: &mut Vec<Constraint>,
+        constraints: &mut Vec<Constraint>,
         chosen: &mut BTreeMap<String, Choice>,
     ) -> Result<bool> {
         *lock(&self.steps) += 1;
@@ -190,56 +201,56 @@ impl<'a> Solver<'a> {
             return Ok(false);
         }
         let Some(choice) = self.choice(name, version)? else { return Ok(false) };
-        let by = format!("{name} {version}");
+        let dependent = format!("{name} {version}");
         let required =
             choice.release.as_ref().and_then(|(release, _)| release.requires_ansible.as_deref());
         if let Some(why) = version::incompatibility(required).filter(|_| !self.any_ansible) {
             lock(&self.conflict)
-                .get_or_insert_with(|| Box::new(incompatible_core_error(&by, &why)));
+                .get_or_insert_with(|| Box::new(incompatible_core_error(&dependent, &why)));
             return Ok(false);
         }
-        let length = wants.len();
-        for (needed, range) in choice.dependencies.iter().filter(|_| !self.alone) {
+        let previous_len = constraints.len();
+        for (dependency, range) in choice.dependencies.iter().filter(|_| !self.alone) {
             let range = Range::parse(range).map_err(|why| {
                 Box::new(Diagnostic::input(format!(
-                    "{by} has an invalid version range for `{needed}`: {why}"
+                    "{dependent} has an invalid version range for `{dependency}`: {why}"
                 )))
             })?;
-            wants.push(Constraint { name: needed.clone(), range, by: by.clone() });
+            constraints.push(Constraint { name: dependency.clone(), range, by: dependent.clone() });
         }
-        let broken = wants[length..].iter().find_map(|need| {
-            let other = chosen.get(&need.name)?;
-            (!need.range.allows(&other.version, true))
-                .then(|| (need.name.clone(), other.version.clone()))
+        let violated = constraints[previous_len..].iter().find_map(|constraint| {
+            let other = chosen.get(&constraint.name)?;
+            (!constraint.range.allows(&other.version, true))
+                .then(|| (constraint.name.clone(), other.version.clone()))
         });
-        if let Some((other, has)) = broken {
-            let why = self.conflict_error(&other, wants, &[has]);
+        if let Some((other, chosen_version)) = violated {
+            let why = self.conflict_error(&other, constraints, &[chosen_version]);
             lock(&self.conflict).get_or_insert(why);
         } else {
             chosen.insert(name.to_owned(), choice);
-            if self.solve_remaining(wants, chosen)? {
+            if self.solve_remaining(constraints, chosen)? {
                 return Ok(true);
             }
             chosen.remove(name);
         }
-        wants.truncate(length);
+        constraints.truncate(previous_len);
         Ok(false)
     }
 
     /// Returns the error for a collection with no suitable version, listing each constraint, its
-    /// origin and the `known` versions.
+    /// origin and the `available` versions.
     fn conflict_error(
         &self,
         name: &str,
-        wants: &[Constraint],
-        known: &[Version],
+        constraints: &[Constraint],
+        available: &[Version],
     ) -> Box<Diagnostic> {
-        let by: Vec<String> = wants
+        let requirement_notes: Vec<String> = constraints
             .iter()
-            .filter(|want| want.name == name)
-            .map(|want| format!("{} requires {}", want.by, want.range))
+            .filter(|constraint| constraint.name == name)
+            .map(|constraint| format!("{} requires {}", constraint.by, constraint.range))
             .collect();
-        let error = match (known, by.len()) {
+        let error = match (available, requirement_notes.len()) {
             ([], _) => Diagnostic::input(format!("no galaxy server has the collection `{name}`")),
             (_, 1) => {
                 Diagnostic::input(format!("there is no such version of the collection `{name}`"))
@@ -248,28 +259,34 @@ impl<'a> Solver<'a> {
                 "no version of the collection `{name}` satisfies all requirements"
             )),
         };
-        let error = by.into_iter().fold(error, Diagnostic::note);
-        let shown = abbreviated_list(known.iter().map(ToString::to_string));
-        Box::new(match known {
+        let error = requirement_notes.into_iter().fold(error, Diagnostic::note);
+        let version_list = abbreviated_list(available.iter().map(ToString::to_string));
+        Box::new(match available {
             [] => error.hint("check the name. To use another server, set `source`, or `server_list` in `ansible.cfg`"),
-            [_] => error.note(format!("selected: {shown}")),
-            _ => error.note(format!("there are {shown}")),
+            [_] => error.note(format!("selected: {version_list}")),
+            _ => error.note(format!("there are {version_list}")),
         })
     }
 
-    /// Returns the versions that all ranges allow, best first: from the server's list if `listed`
-    /// is true, and otherwise only a pinned or preferred version.
-    fn candidates(&self, name: &str, ranges: &[Range], listed: bool) -> Result<Vec<Version>> {
+    /// Returns the versions that all ranges allow, best first: from the server's list if
+    /// `use_version_list` is true, and otherwise only a pinned or preferred version.
+    fn candidates(
+        &self,
+        name: &str,
+        ranges: &[Range],
+        use_version_list: bool,
+    ) -> Result<Vec<Version>> {
         // Pinning a pre-release allows pre-releases for the other ranges too.
-        let names_preview =
+        let pins_prerelease =
             |range: &Range| range.exact().is_some_and(|exact| !exact.pre.is_empty());
-        let previews = self.previews || ranges.iter().any(names_preview);
-        let fits = |version: &Version| ranges.iter().all(|range| range.allows(version, previews));
+        let allow_prereleases = self.previews || ranges.iter().any(pins_prerelease);
+        let satisfies_all =
+            |version: &Version| ranges.iter().all(|range| range.allows(version, allow_prereleases));
         if let Some(exact) = ranges.iter().find_map(Range::exact) {
-            let is_available = fits(exact) && self.choice(name, exact)?.is_some();
+            let is_available = satisfies_all(exact) && self.choice(name, exact)?.is_some();
             return Ok(if is_available { vec![exact.clone()] } else { Vec::new() });
         }
-        if !listed {
+        if !use_version_list {
             let preferred_entry = self
                 .preferred(name)
                 .and_then(|preferred_entry| version::parse(preferred_entry.version.as_deref()?));
@@ -281,7 +298,7 @@ impl<'a> Solver<'a> {
                 .collect());
         }
         let list = self.list(name)?.map(|(_, versions)| versions.to_vec()).unwrap_or_default();
-        Ok(list.into_iter().filter(fits).collect())
+        Ok(list.into_iter().filter(satisfies_all).collect())
     }
 
     /// Returns the locked or installed Galaxy entry of a collection, whose version is tried first.
@@ -314,22 +331,22 @@ impl<'a> Solver<'a> {
     /// servers are ignored to prevent dependency confusion, in which someone publishes a private
     /// name elsewhere with a higher version.
     fn list(&self, name: &str) -> Result<Option<ServerVersions>> {
-        if let Some(known) = lock(&self.lists).get(name) {
-            return known.clone();
+        if let Some(cached) = lock(&self.lists).get(name) {
+            return cached.clone();
         }
-        let ask = || {
+        let fetch = || {
             for api in (self.servers)(name)? {
                 if let Some(mut versions) =
                     api.versions(name)?.filter(|versions| !versions.is_empty())
                 {
-                    versions.sort_by(|one, other| other.cmp(one));
+                    versions.sort_by(|a, b| b.cmp(a));
                     versions.dedup();
                     return Ok(Some((api, Arc::new(versions))));
                 }
             }
             Ok(None)
         };
-        let found = ask();
+        let found = fetch();
         lock(&self.lists).insert(name.to_owned(), found.clone());
         found
     }
@@ -338,12 +355,12 @@ impl<'a> Solver<'a> {
     /// collection. Returns `None` if that server lacks the version.
     fn release(&self, name: &str, version: &Version) -> Result<Option<(Arc<Release>, Arc<Api>)>> {
         let key = (name.to_owned(), version.clone());
-        if let Some(known) = lock(&self.releases).get(&key) {
-            return known.clone();
+        if let Some(cached) = lock(&self.releases).get(&key) {
+            return cached.clone();
         }
-        let ask = || {
-            let listed = lock(&self.lists).get(name).cloned().transpose()?.flatten();
-            let servers = match listed {
+        let fetch = || {
+            let cached_list = lock(&self.lists).get(name).cloned().transpose()?.flatten();
+            let servers = match cached_list {
                 Some((api, _)) => vec![api],
                 None => (self.servers)(name)?,
             };
@@ -359,7 +376,7 @@ impl<'a> Solver<'a> {
             }
             Ok(None)
         };
-        let found = ask();
+        let found = fetch();
         lock(&self.releases).insert(key, found.clone());
         found
     }

@@ -16,21 +16,21 @@ pub struct Range {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Comparison {
     Equal,
-    Not,
+    NotEqual,
     Less,
     AtMost,
-    More,
+    Greater,
     AtLeast,
 }
 
 /// The comparison operators, longest first.
 const OPERATORS: [(&str, Comparison); 7] = [
     ("==", Comparison::Equal),
-    ("!=", Comparison::Not),
+    ("!=", Comparison::NotEqual),
     ("<=", Comparison::AtMost),
     (">=", Comparison::AtLeast),
     ("<", Comparison::Less),
-    (">", Comparison::More),
+    (">", Comparison::Greater),
     ("=", Comparison::Equal),
 ];
 
@@ -47,10 +47,10 @@ impl Range {
             .map(str::trim)
             .filter(|part| !part.is_empty() && *part != "*" && *part != "latest")
         {
-            let sign = OPERATORS
-                .iter()
-                .find_map(|(sign, comparison)| Some((*comparison, part.strip_prefix(sign)?)));
-            let (comparison, version) = sign.unwrap_or((Comparison::Equal, part));
+            let operator = OPERATORS.iter().find_map(|(operator, comparison)| {
+                Some((*comparison, part.strip_prefix(operator)?))
+            });
+            let (comparison, version) = operator.unwrap_or((Comparison::Equal, part));
             parts.push((
                 comparison,
                 parse(version.trim())
@@ -60,20 +60,20 @@ impl Range {
         Ok(Range { text: text.trim().to_owned(), parts })
     }
 
-    /// Returns true if a version is in the range. A pre-release matches only with `previews`, or if
-    /// the range mentions one.
-    pub fn allows(&self, version: &Version, previews: bool) -> bool {
+    /// Returns true if a version is in the range. A pre-release matches only with
+    /// `allow_prereleases`, or if the range mentions one.
+    pub fn allows(&self, version: &Version, allow_prereleases: bool) -> bool {
         let precedence = |other: &Version| version.cmp_precedence(other);
-        let holds = self.parts.iter().all(|(comparison, other)| match comparison {
+        let is_satisfied = self.parts.iter().all(|(comparison, other)| match comparison {
             Comparison::Equal => precedence(other).is_eq(),
-            Comparison::Not => precedence(other).is_ne(),
+            Comparison::NotEqual => precedence(other).is_ne(),
             Comparison::Less => precedence(other).is_lt(),
             Comparison::AtMost => precedence(other).is_le(),
-            Comparison::More => precedence(other).is_gt(),
+            Comparison::Greater => precedence(other).is_gt(),
             Comparison::AtLeast => precedence(other).is_ge(),
         });
-        holds
-            && (previews
+        is_satisfied
+            && (allow_prereleases
                 || version.pre.is_empty()
                 || self.parts.iter().any(|(_, other)| !other.pre.is_empty()))
     }
@@ -113,10 +113,12 @@ pub fn parse(text: &str) -> Option<Version> {
 /// Returns the reason if a collection's `requires_ansible` excludes the ansible-core version that
 /// `engine` emulates. Returns `None` if it does not, or if it is not a valid range.
 pub fn incompatibility(requires_ansible: Option<&str>) -> Option<String> {
-    let wanted = requires_ansible?;
-    let (range, own) = (Range::parse(wanted).ok()?, parse(language::ANSIBLE_CORE_VERSION)?);
-    (!range.allows(&own, true)).then(|| {
-        format!("it requires ansible-core {wanted}, but this program is compatible with {own}")
+    let required = requires_ansible?;
+    let (range, supported) = (Range::parse(required).ok()?, parse(language::ANSIBLE_CORE_VERSION)?);
+    (!range.allows(&supported, true)).then(|| {
+        format!(
+            "it requires ansible-core {required}, but this program is compatible with {supported}"
+        )
     })
 }
 
@@ -125,16 +127,16 @@ pub fn incompatibility(requires_ansible: Option<&str>) -> Option<String> {
 pub fn loose(tag: &str) -> Vec<(bool, u64, String)> {
     let tag = tag.strip_prefix(['v', 'V']).unwrap_or(tag);
     let mut parts: Vec<(bool, u64, String)> = Vec::new();
-    for letter in tag.chars() {
-        let is_digit = letter.is_ascii_digit();
-        if !letter.is_alphanumeric() {
+    for c in tag.chars() {
+        let is_digit = c.is_ascii_digit();
+        if !c.is_alphanumeric() {
             parts.push((true, 0, String::new()));
         } else if let Some(last) =
             parts.last_mut().filter(|last| last.0 == is_digit && (is_digit || !last.2.is_empty()))
         {
-            last.2.push(letter);
+            last.2.push(c);
         } else {
-            parts.push((is_digit, 0, letter.to_string()));
+            parts.push((is_digit, 0, c.to_string()));
         }
     }
     parts.retain(|part| !part.2.is_empty());

@@ -20,11 +20,11 @@ fn set_variable(vars: &mut Vars, name: &str, var: Var, merge: bool) {
     }
 }
 
-/// Sets all variables of `more` in `vars`. With `merge`, dictionaries are merged.
-fn set_variables(vars: &mut Arc<Vars>, more: Vars, merge: bool) {
-    if !more.is_empty() {
+/// Sets all variables of `new_vars` in `vars`. With `merge`, dictionaries are merged.
+fn set_variables(vars: &mut Arc<Vars>, new_vars: Vars, merge: bool) {
+    if !new_vars.is_empty() {
         let vars = Arc::make_mut(vars);
-        more.into_iter().for_each(|(name, var)| set_variable(vars, &name, var, merge));
+        new_vars.into_iter().for_each(|(name, var)| set_variable(vars, &name, var, merge));
     }
 }
 
@@ -62,24 +62,23 @@ impl InventoryBuilder {
 
     /// Returns a group's name, with invalid characters replaced by `_` if `force_valid_group_names`
     /// requires it.
-    fn group_name(&mut self, written: &str) -> String {
+    fn group_name(&mut self, original: &str) -> String {
         if self.reading.group_names == GroupNames::Kept {
-            return written.to_owned();
+            return original.to_owned();
         }
-        let is_valid = |at: usize, letter: char| {
-            letter == '_' || letter.is_alphabetic() || at > 0 && letter.is_numeric()
-        };
-        let name: String = written
+        let is_valid =
+            |index: usize, c: char| c == '_' || c.is_alphabetic() || index > 0 && c.is_numeric();
+        let name: String = original
             .chars()
             .enumerate()
-            .map(|(at, letter)| if is_valid(at, letter) { letter } else { '_' })
+            .map(|(index, c)| if is_valid(index, c) { c } else { '_' })
             .collect();
-        if name != written
+        if name != original
             && self.reading.group_names == GroupNames::Changed
             && !self.inventory.groups.contains_key(&name)
         {
             self.warn(Diagnostic::input(format!(
-                "the group `{written}` is renamed to `{name}` because of `force_valid_group_names`"
+                "the group `{original}` is renamed to `{name}` because of `force_valid_group_names`"
             )));
         }
         name
@@ -137,12 +136,12 @@ impl InventoryBuilder {
     }
 
     /// Adds the hosts in a range such as `web[1:3]`, with their port, and returns their names.
-    pub(super) fn hosts(&mut self, written: &str, group: &str, place: &Place) -> Vec<String> {
-        let (names, port) = match host_names::expand(written) {
+    pub(super) fn hosts(&mut self, host_pattern: &str, group: &str, place: &Place) -> Vec<String> {
+        let (names, port) = match host_names::expand(host_pattern) {
             Ok(expanded) => expanded,
             Err(why) => {
                 let error =
-                    Diagnostic::input(format!("`{}` is not a host", written.escape_debug()))
+                    Diagnostic::input(format!("`{}` is not a host", host_pattern.escape_debug()))
                         .at(place)
                         .label(why);
                 self.errors.push(error);
@@ -196,10 +195,13 @@ impl InventoryBuilder {
 
     /// Records a definition, if the inventory keeps them.
     fn record_definition(&mut self, owner: impl FnOnce(&mut Self) -> Owner, name: &str, var: &Var) {
-        let Some(mut all) = self.inventory.inline_definitions.take() else { return };
+        let Some(mut definitions) = self.inventory.inline_definitions.take() else { return };
         let definition = Definition { var: var.clone(), source: self.source.clone() };
-        Arc::make_mut(&mut all).entry(owner(self)).or_default().push((name.to_owned(), definition));
-        self.inventory.inline_definitions = Some(all);
+        Arc::make_mut(&mut definitions)
+            .entry(owner(self))
+            .or_default()
+            .push((name.to_owned(), definition));
+        self.inventory.inline_definitions = Some(definitions);
     }
 
     /// Rejects an address or user name that `ssh` would parse as an option.
@@ -218,13 +220,13 @@ impl InventoryBuilder {
     /// Finalises the inventory after all sources are read: every group descends from `all`, and
     /// `ungrouped` contains the hosts without a group.
     pub(super) fn finalize(&mut self) {
-        let within: std::collections::HashSet<String> =
+        let child_groups: std::collections::HashSet<String> =
             self.inventory.groups.values().flat_map(|g| g.children.iter().cloned()).collect();
         let roots: Vec<String> = self
             .inventory
             .groups
             .keys()
-            .filter(|g| *g != "all" && !within.contains(*g))
+            .filter(|g| *g != "all" && !child_groups.contains(*g))
             .cloned()
             .collect();
         for root in roots {
@@ -244,14 +246,14 @@ impl InventoryBuilder {
                 .hosts
                 .retain(|name| hosts.get(name).is_some_and(|h| h.groups.contains("ungrouped")));
         }
-        let both: Vec<String> = self
+        let ambiguous_names: Vec<String> = self
             .inventory
             .groups
             .keys()
             .filter(|g| self.inventory.hosts.contains_key(*g))
             .cloned()
             .collect();
-        for name in both {
+        for name in ambiguous_names {
             self.warn(
                 Diagnostic::input(format!("`{name}` names both a host and a group"))
                     .hint("rename one of them; host patterns match the group"),
@@ -275,7 +277,7 @@ impl InventoryBuilder {
 
     /// Reads the `group_vars/` and `host_vars/` in a directory.
     pub(super) fn folder(&mut self, folder: &Path) {
-        let folders = match super::files::VarsDirs::beside(folder, &self.reading.vault) {
+        let folders = match super::files::VarsDirs::scan(folder, &self.reading.vault) {
             Ok(folders) => folders,
             Err(error) => return self.errors.push(*error),
         };

@@ -30,7 +30,7 @@ struct Target {
     key: Option<String>,
     groups: Vec<String>,
     /// The port of its Prometheus exporter.
-    metrics: i64,
+    metrics_port: i64,
 }
 
 /// Connection types that do not use a network address.
@@ -84,10 +84,9 @@ impl Target {
             Ok::<_, Box<Diagnostic>>(text(variables)?.and_then(|text| text.parse().ok()))
         };
         let connection = text(&["ansible_connection"])?.unwrap_or_default();
-        if NON_NETWORK_CONNECTIONS
-            .iter()
-            .any(|kind| connection.rsplit('.').next().is_some_and(|short| short.starts_with(kind)))
-        {
+        if NON_NETWORK_CONNECTIONS.iter().any(|kind| {
+            connection.rsplit('.').next().is_some_and(|short_name| short_name.starts_with(kind))
+        }) {
             return Ok(None);
         }
         Ok(Some(Target {
@@ -102,7 +101,7 @@ impl Target {
                 .into_iter()
                 .filter(|group| group != "ungrouped")
                 .collect(),
-            metrics: number(&["prometheus_port"])?.unwrap_or(9100),
+            metrics_port: number(&["prometheus_port"])?.unwrap_or(9100),
         }))
     }
 }
@@ -178,8 +177,8 @@ fn quote_ssh_value(word: &str) -> String {
 
 /// Returns a target's name and JSON object for the Terraform variable `hosts`.
 fn terraform_entry(target: &Target) -> (String, Json) {
-    let about = json!({"address": target.address, "user": target.user, "port": target.port, "groups": target.groups});
-    (target.name.clone(), about)
+    let attributes = json!({"address": target.address, "user": target.user, "port": target.port, "groups": target.groups});
+    (target.name.clone(), attributes)
 }
 
 /// Returns a target as an entry for Prometheus's `file_sd_configs`. Source:
@@ -193,7 +192,7 @@ fn prometheus_entry(target: &Target) -> Json {
     // Surround every group with commas, as Prometheus does for Consul tags, so that `.*,web,.*`
     // matches a whole name.
     let groups = format!(",{},", target.groups.join(","));
-    json!({"targets": [format!("{address}:{}", target.metrics)], "labels": {"instance": target.name, "groups": groups}})
+    json!({"targets": [format!("{address}:{}", target.metrics_port)], "labels": {"instance": target.name, "groups": groups}})
 }
 
 #[cfg(test)]

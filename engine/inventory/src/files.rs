@@ -25,7 +25,7 @@ pub(super) struct VarsDirs {
 
 impl VarsDirs {
     /// Lists the files in a directory's `group_vars/` and `host_vars/`, without reading them.
-    pub(super) fn beside(folder: &Path, vault: &Arc<Vault>) -> Result<VarsDirs> {
+    pub(super) fn scan(folder: &Path, vault: &Arc<Vault>) -> Result<VarsDirs> {
         let sops = SopsVars::configured()?;
         Ok(VarsDirs {
             groups: files_by_name(&folder.join("group_vars"), &sops)?,
@@ -51,28 +51,28 @@ impl VarsDirs {
             Owner::Host(host) => self.hosts.get(host),
             Owner::Group(group) => self.groups.get(group),
         };
-        let mut found = Vec::new();
+        let mut vars = Vec::new();
         // The warnings were reported when the files were first read.
         let mut warnings = Vec::new();
         for file in
             self.files_in_order(paths.map(Vec::as_slice).unwrap_or_default(), &mut warnings)?
         {
-            found.extend(read_file(&file, &self.vault, &mut warnings)?.get(name).cloned());
+            vars.extend(read_file(&file, &self.vault, &mut warnings)?.get(name).cloned());
         }
-        Ok(found)
+        Ok(vars)
     }
 
     /// Reads the variables of every group and host that has a file here, and returns the errors
     /// separately.
     pub(super) fn all(&self) -> (PlaybookVars, UnreadableVars) {
         let (mut vars, mut unreadable) = (PlaybookVars::default(), UnreadableVars::default());
-        for (files, read, errors) in [
+        for (files, loaded, errors) in [
             (&self.groups, &mut vars.groups, &mut unreadable.groups),
             (&self.hosts, &mut vars.hosts, &mut unreadable.hosts),
         ] {
             for (name, paths) in files {
                 match self.read_all(paths, &mut vars.warnings) {
-                    Ok(found) => _ = read.insert(name.clone(), Arc::new(found)),
+                    Ok(found) => _ = loaded.insert(name.clone(), Arc::new(found)),
                     Err(error) => _ = errors.insert(name.clone(), *error),
                 }
             }
@@ -120,7 +120,7 @@ impl VarsDirs {
 
 /// Returns the sorted entry names of a directory, or an empty list if it does not exist.
 pub(super) fn entries(folder: &Path) -> Result<Vec<String>> {
-    let failed = |e: std::io::Error| {
+    let read_error = |e: std::io::Error| {
         Box::new(
             Diagnostic::input(format!("cannot read the folder `{}`", folder.display()))
                 .note(e.to_string()),
@@ -135,11 +135,11 @@ pub(super) fn entries(folder: &Path) -> Result<Vec<String>> {
         {
             return Ok(Vec::new());
         }
-        entries => entries.map_err(failed)?,
+        entries => entries.map_err(read_error)?,
     };
     let mut names = Vec::new();
     for entry in entries {
-        if let Ok(name) = entry.map_err(failed)?.file_name().into_string() {
+        if let Ok(name) = entry.map_err(read_error)?.file_name().into_string() {
             names.push(name);
         }
     }
@@ -150,30 +150,31 @@ pub(super) fn entries(folder: &Path) -> Result<Vec<String>> {
 /// Maps each group or host name in a directory to its files: the first of `web`, `web.yml`,
 /// `web.yaml` and `web.json`, followed by any SOPS-encrypted files.
 fn files_by_name(folder: &Path, sops: &SopsVars) -> Result<IndexMap<String, Vec<PathBuf>>> {
-    let mut best: IndexMap<String, (usize, PathBuf)> = IndexMap::new();
+    let mut best_by_name: IndexMap<String, (usize, PathBuf)> = IndexMap::new();
     let names = entries(folder)?;
-    let mut offer = |name: &str, rank: usize, file: &str| {
-        let entry = best.entry(name.to_owned()).or_insert_with(|| (rank, folder.join(file)));
+    let mut consider = |name: &str, rank: usize, file: &str| {
+        let entry =
+            best_by_name.entry(name.to_owned()).or_insert_with(|| (rank, folder.join(file)));
         if rank < entry.0 {
             *entry = (rank, folder.join(file));
         }
     };
-    let mut sealed: IndexMap<String, Vec<PathBuf>> = IndexMap::new();
+    let mut sops_files: IndexMap<String, Vec<PathBuf>> = IndexMap::new();
     for file in names.iter().filter(|n| !n.starts_with('.') && !n.ends_with('~')) {
         if let Some(name) = sops.stem(file) {
-            sealed.entry(name.to_owned()).or_default().push(folder.join(file));
+            sops_files.entry(name.to_owned()).or_default().push(folder.join(file));
             continue;
         }
-        for (rank, ending) in EXTENSIONS.iter().enumerate() {
-            if let Some(name) = file.strip_suffix(ending).filter(|n| !n.is_empty()) {
-                offer(name, rank, file);
+        for (rank, extension) in EXTENSIONS.iter().enumerate() {
+            if let Some(name) = file.strip_suffix(extension).filter(|n| !n.is_empty()) {
+                consider(name, rank, file);
             }
         }
     }
-    let mut found: IndexMap<String, Vec<PathBuf>> =
-        best.into_iter().map(|(name, (_, path))| (name, vec![path])).collect();
-    sealed.into_iter().for_each(|(name, paths)| found.entry(name).or_default().extend(paths));
-    Ok(found)
+    let mut files: IndexMap<String, Vec<PathBuf>> =
+        best_by_name.into_iter().map(|(name, (_, path))| (name, vec![path])).collect();
+    sops_files.into_iter().for_each(|(name, paths)| files.entry(name).or_default().extend(paths));
+    Ok(files)
 }
 
 /// Calls `visit` for a file, or for each variable file below a directory, in order.
@@ -182,15 +183,15 @@ fn visit_files(path: &Path, visit: &mut dyn FnMut(&Path) -> Result<()>) -> Resul
         return visit(path);
     }
     for name in entries(path)?.iter().filter(|n| !n.starts_with('.') && !n.ends_with('~')) {
-        let inner = path.join(name);
-        let ending = Path::new(name)
+        let child = path.join(name);
+        let extension = Path::new(name)
             .extension()
             .map(|e| format!(".{}", e.to_string_lossy()))
             .unwrap_or_default();
-        if (inner.is_dir() && ending.is_empty())
-            || (inner.is_file() && EXTENSIONS.contains(&ending.as_str()))
+        if (child.is_dir() && extension.is_empty())
+            || (child.is_file() && EXTENSIONS.contains(&extension.as_str()))
         {
-            visit_files(&inner, visit)?;
+            visit_files(&child, visit)?;
         }
     }
     Ok(())

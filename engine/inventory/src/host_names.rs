@@ -10,11 +10,11 @@ const RANGE_LIMIT: usize = 100_000;
 ///
 /// # Errors
 /// Returns a description of the problem, to which the caller adds the location.
-pub(super) fn expand(written: &str) -> Result<(Vec<String>, Option<u16>), String> {
-    if written.matches('[').count() != written.matches(']').count() {
+pub(super) fn expand(host_pattern: &str) -> Result<(Vec<String>, Option<u16>), String> {
+    if host_pattern.matches('[').count() != host_pattern.matches(']').count() {
         return Err("a `[` or `]` is unmatched".into());
     }
-    let (name, port) = split_port(written)?;
+    let (name, port) = split_port(host_pattern)?;
     let names = expand_ranges(name)?;
     match names.iter().find_map(|n| invalid_name_reason(n)) {
         Some(why) => Err(why),
@@ -38,11 +38,11 @@ pub(super) fn invalid_name_reason(name: &str) -> Option<String> {
 }
 
 /// Splits a name from its port. An IPv6 address with a port must be in brackets.
-pub(super) fn split_port(written: &str) -> Result<(&str, Option<u16>), String> {
-    if written.parse::<Ipv6Addr>().is_ok() {
-        return Ok((written, None));
+pub(super) fn split_port(host_pattern: &str) -> Result<(&str, Option<u16>), String> {
+    if host_pattern.parse::<Ipv6Addr>().is_ok() {
+        return Ok((host_pattern, None));
     }
-    if let Some((address, rest)) = written.strip_prefix('[').and_then(|r| r.split_once(']'))
+    if let Some((address, rest)) = host_pattern.strip_prefix('[').and_then(|r| r.split_once(']'))
         && address.parse::<Ipv6Addr>().is_ok()
     {
         return match rest.strip_prefix(':') {
@@ -52,14 +52,14 @@ pub(super) fn split_port(written: &str) -> Result<(&str, Option<u16>), String> {
         };
     }
     // Colons in brackets belong to ranges.
-    let outside = written.rfind(']').map_or(0, |end| end + 1);
-    match written[outside..].split_once(':') {
+    let after_brackets = host_pattern.rfind(']').map_or(0, |end| end + 1);
+    match host_pattern[after_brackets..].split_once(':') {
         Some((_, "")) => Err("a host name cannot end with `:`; a port is expected there".into()),
         Some((head, port)) if !port.contains(':') => {
-            Ok((&written[..outside + head.len()], Some(parse_port(port)?)))
+            Ok((&host_pattern[..after_brackets + head.len()], Some(parse_port(port)?)))
         }
         Some(_) => Err("a name with several `:` must be an IPv6 address".into()),
-        None => Ok((written, None)),
+        None => Ok((host_pattern, None)),
     }
 }
 
@@ -91,8 +91,8 @@ fn expand_ranges(name: &str) -> Result<Vec<String>, String> {
 fn next_range(text: &str) -> Option<(&str, &str, &str)> {
     let open = text.find('[')?;
     let close = open + text[open..].find(']')?;
-    let inside = &text[open + 1..close];
-    inside.contains(':').then(|| (&text[..open], inside, &text[close + 1..]))
+    let range = &text[open + 1..close];
+    range.contains(':').then(|| (&text[..open], range, &text[close + 1..]))
 }
 
 /// Expands the inside of one range, such as `01:10:2` or `a:f`, into its values.
@@ -175,18 +175,18 @@ mod tests {
             ("x[01:02]-[a:b].ex", &["x01-a.ex", "x01-b.ex", "x02-a.ex", "x02-b.ex"], None),
             ("a[1]", &["a[1]"], None),
         ];
-        for (written, names, port) in table {
+        for (host_pattern, names, port) in table {
             assert_eq!(
-                expand(written),
+                expand(host_pattern),
                 Ok((names.iter().map(|n| (*n).to_owned()).collect(), port)),
-                "{written}"
+                "{host_pattern}"
             );
         }
     }
 
     #[test]
     fn invalid_names_are_refused() {
-        for written in [
+        for host_pattern in [
             "h:",
             "h:x",
             "y[3:1]",
@@ -202,7 +202,7 @@ mod tests {
             "[::1]x",
             "x[1:1",
         ] {
-            assert!(expand(written).is_err(), "{written}");
+            assert!(expand(host_pattern).is_err(), "{host_pattern}");
         }
     }
 }

@@ -105,7 +105,7 @@ pub struct Inventory {
     /// later.
     folders: Vec<VarsDirs>,
     /// The variables next to the playbook, used when the inventory is only displayed.
-    beside: Arc<PlaybookVars>,
+    playbook_vars: Arc<PlaybookVars>,
     /// The variable files that could not be read.
     unreadable: UnreadableVars,
     /// The virtual machines that the sources declare.
@@ -230,7 +230,7 @@ impl Default for Inventory {
             warnings: Vec::new(),
             reading: ReadOptions::default(),
             folders: Vec::new(),
-            beside: Arc::default(),
+            playbook_vars: Arc::default(),
             unreadable: UnreadableVars::default(),
             clusters: Vec::new(),
             inline_definitions: None,
@@ -250,25 +250,28 @@ struct Index {
 impl Index {
     fn of(groups: &IndexMap<String, Group>) -> Index {
         let mut index = Index::default();
-        let mut waiting: HashMap<&str, usize> = HashMap::new();
+        let mut pending_parents: HashMap<&str, usize> = HashMap::new();
         for (name, group) in groups {
             for child in &group.children {
                 index.parents.entry(child.clone()).or_default().push(name.clone());
-                *waiting.entry(child).or_default() += 1;
+                *pending_parents.entry(child).or_default() += 1;
             }
         }
         // Visit a group after all of its parents, so that its depth is final before it is
         // propagated.
-        let mut ready: Vec<&str> =
-            groups.keys().map(String::as_str).filter(|g| !waiting.contains_key(g)).collect();
+        let mut ready: Vec<&str> = groups
+            .keys()
+            .map(String::as_str)
+            .filter(|g| !pending_parents.contains_key(g))
+            .collect();
         while let Some(name) = ready.pop() {
             let depth = *index.depth.entry(name.to_owned()).or_default();
             for child in groups.get(name).into_iter().flat_map(|g| &g.children) {
-                let below = index.depth.entry(child.clone()).or_default();
-                *below = (*below).max(depth + 1);
-                if let Some(left) = waiting.get_mut(child.as_str()) {
-                    *left -= 1;
-                    if *left == 0 {
+                let child_depth = index.depth.entry(child.clone()).or_default();
+                *child_depth = (*child_depth).max(depth + 1);
+                if let Some(remaining) = pending_parents.get_mut(child.as_str()) {
+                    *remaining -= 1;
+                    if *remaining == 0 {
                         ready.push(child);
                     }
                 }
@@ -298,9 +301,9 @@ impl Inventory {
     /// As for [`Inventory::read`].
     pub fn read_with(
         sources: &[String],
-        reading: &ReadOptions,
+        read_options: &ReadOptions,
     ) -> Result<Inventory, Vec<Diagnostic>> {
-        let inventory = Inventory::read_deferring(sources, reading)?;
+        let inventory = Inventory::read_deferring(sources, read_options)?;
         if inventory.unreadable.is_empty() {
             Ok(inventory)
         } else {
@@ -316,14 +319,15 @@ impl Inventory {
     /// `group_names`.
     pub fn groups_of(&self, host: &str) -> Vec<String> {
         let Some(host) = self.hosts.get(host) else { return Vec::new() };
-        let mut found: IndexSet<&str> = host.groups.iter().map(String::as_str).collect();
+        let mut ancestors: IndexSet<&str> = host.groups.iter().map(String::as_str).collect();
         let mut next = 0;
-        while let Some(name) = found.get_index(next).copied() {
-            found.extend(self.index().parents.get(name).into_iter().flatten().map(String::as_str));
+        while let Some(name) = ancestors.get_index(next).copied() {
+            ancestors
+                .extend(self.index().parents.get(name).into_iter().flatten().map(String::as_str));
             next += 1;
         }
         let mut names: Vec<String> =
-            found.into_iter().filter(|g| *g != "all").map(str::to_owned).collect();
+            ancestors.into_iter().filter(|g| *g != "all").map(str::to_owned).collect();
         names.sort();
         names
     }
@@ -415,8 +419,8 @@ impl Inventory {
 
     /// Adds a host with its groups and variables, for `add_host`. Returns true if anything changed.
     pub fn add_host(&mut self, name: &str, groups: &[String], vars: Vars) -> bool {
-        let mut new = !self.hosts.contains_key(name);
-        if new {
+        let mut changed = !self.hosts.contains_key(name);
+        if changed {
             let files = self.read_vars_of_added(|folders, warnings| folders.host(name, warnings));
             let files = files
                 .map_err(|error| self.unreadable.hosts.insert(name.to_owned(), *error))
@@ -424,18 +428,18 @@ impl Inventory {
             self.hosts.insert(name.to_owned(), Host { files: Arc::new(files), ..Host::default() });
         }
         for group in groups {
-            new |= self.add_to_group(name, group, &[]);
+            changed |= self.add_to_group(name, group, &[]);
         }
         if self.hosts.get(name).is_some_and(|h| h.groups.is_empty()) {
-            new |= self.add_to_group(name, "ungrouped", &[]);
+            changed |= self.add_to_group(name, "ungrouped", &[]);
         }
         if let Some(host) = self.hosts.get_mut(name) {
             for (key, var) in vars {
-                new |= host.vars.get(&key).is_none_or(|old| old.raw() != var.raw());
+                changed |= host.vars.get(&key).is_none_or(|old| old.raw() != var.raw());
                 Arc::make_mut(&mut host.vars).insert(key, var);
             }
         }
-        new
+        changed
     }
 
     /// Adds a host to a group, for `group_by`. Returns true if it was not already a member.
@@ -488,13 +492,13 @@ impl Inventory {
 
     /// Returns true if `inner` is `outer` or one of its descendants.
     fn contains_group(&self, outer: &str, inner: &str) -> bool {
-        let mut found: IndexSet<&str> = IndexSet::from([outer]);
+        let mut descendants: IndexSet<&str> = IndexSet::from([outer]);
         let mut next = 0;
-        while let Some(name) = found.get_index(next).copied() {
+        while let Some(name) = descendants.get_index(next).copied() {
             if name == inner {
                 return true;
             }
-            found.extend(
+            descendants.extend(
                 self.groups.get(name).into_iter().flat_map(|g| &g.children).map(String::as_str),
             );
             next += 1;

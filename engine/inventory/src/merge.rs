@@ -6,27 +6,30 @@ use language::template::Binding;
 use language::yaml::{Data, Node};
 use protocol::value::Value;
 
-/// Merges `strong` into `weak`. Dictionaries are merged recursively, and other values are replaced.
-pub fn nodes(weak: &Node, strong: &Node) -> Node {
-    let (Some(below), Some(above)) = (weak.as_map(), strong.as_map()) else {
-        return strong.clone();
+/// Merges `overlay` into `base`. Dictionaries are merged recursively, and other values are
+/// replaced.
+pub fn nodes(base: &Node, overlay: &Node) -> Node {
+    let (Some(base_value), Some(overlay_value)) = (base.as_map(), overlay.as_map()) else {
+        return overlay.clone();
     };
-    let mut pairs = below.to_vec();
-    for (key, value) in above {
+    let mut pairs = base_value.to_vec();
+    for (key, value) in overlay_value {
         let name = key.raw();
         match pairs.iter_mut().find(|(k, _)| k.raw() == name) {
             Some((_, old)) => *old = nodes(old, value),
             None => pairs.push((key.clone(), value.clone())),
         }
     }
-    Node::new(strong.place().clone(), Data::Map(pairs))
+    Node::new(overlay.place().clone(), Data::Map(pairs))
 }
 
 /// Like [`nodes`], for values.
-pub(crate) fn values(weak: &Value, strong: &Value) -> Value {
-    let (Value::Map(below), Value::Map(above)) = (weak, strong) else { return strong.clone() };
-    let mut map = (**below).clone();
-    for (key, value) in above.iter() {
+pub(crate) fn values(base: &Value, overlay: &Value) -> Value {
+    let (Value::Map(base_value), Value::Map(overlay_value)) = (base, overlay) else {
+        return overlay.clone();
+    };
+    let mut map = (**base_value).clone();
+    for (key, value) in overlay_value.iter() {
         let merged = map.get(key).map_or_else(|| value.clone(), |old| values(old, value));
         map.insert(key.clone(), merged);
     }
@@ -34,32 +37,46 @@ pub(crate) fn values(weak: &Value, strong: &Value) -> Value {
 }
 
 /// Like [`nodes`], for bindings.
-pub fn bindings(weak: &Binding, strong: Binding) -> Binding {
-    match (weak, &strong) {
-        (Binding::Source(below), Binding::Source(above)) => Binding::Source(nodes(below, above)),
-        (Binding::Value(below), Binding::Value(above)) => Binding::Value(values(below, above)),
-        (Binding::Source(below), Binding::Value(above)) => match node(above, below.place()) {
-            Some(above) => Binding::Source(nodes(below, &above)),
-            None => strong,
-        },
-        (Binding::Value(below), Binding::Source(above)) => match node(below, above.place()) {
-            Some(below) => Binding::Source(nodes(&below, above)),
-            None => strong,
-        },
-        _ => strong,
+pub fn bindings(base: &Binding, overlay: Binding) -> Binding {
+    match (base, &overlay) {
+        (Binding::Source(base_value), Binding::Source(overlay_value)) => {
+            Binding::Source(nodes(base_value, overlay_value))
+        }
+        (Binding::Value(base_value), Binding::Value(overlay_value)) => {
+            Binding::Value(values(base_value, overlay_value))
+        }
+        (Binding::Source(base_value), Binding::Value(overlay_value)) => {
+            match node(overlay_value, base_value.place()) {
+                Some(overlay_value) => Binding::Source(nodes(base_value, &overlay_value)),
+                None => overlay,
+            }
+        }
+        (Binding::Value(base_value), Binding::Source(overlay_value)) => {
+            match node(base_value, overlay_value.place()) {
+                Some(base_value) => Binding::Source(nodes(&base_value, overlay_value)),
+                None => overlay,
+            }
+        }
+        _ => overlay,
     }
 }
 
 /// Sets an inventory variable, merging dictionaries recursively into its current value.
 pub(crate) fn insert(vars: &mut Vars, name: String, var: Var) {
     let merged = match (vars.get(&name), &var) {
-        (Some(Var::Source(below)), Var::Source(above)) => Some(Var::Source(nodes(below, above))),
-        (Some(Var::Data(below)), Var::Data(above)) => Some(Var::Data(values(below, above))),
-        (Some(Var::Source(below)), Var::Data(above)) => {
-            node(above, below.place()).map(|above| Var::Source(nodes(below, &above)))
+        (Some(Var::Source(base_value)), Var::Source(overlay_value)) => {
+            Some(Var::Source(nodes(base_value, overlay_value)))
         }
-        (Some(Var::Data(below)), Var::Source(above)) => {
-            node(below, above.place()).map(|below| Var::Source(nodes(&below, above)))
+        (Some(Var::Data(base_value)), Var::Data(overlay_value)) => {
+            Some(Var::Data(values(base_value, overlay_value)))
+        }
+        (Some(Var::Source(base_value)), Var::Data(overlay_value)) => {
+            node(overlay_value, base_value.place())
+                .map(|overlay_value| Var::Source(nodes(base_value, &overlay_value)))
+        }
+        (Some(Var::Data(base_value)), Var::Source(overlay_value)) => {
+            node(base_value, overlay_value.place())
+                .map(|base_value| Var::Source(nodes(&base_value, overlay_value)))
         }
         (None, _) => None,
     };

@@ -39,13 +39,13 @@ impl Scope for FixedScope {
 }
 
 impl<'a> Options<'a> {
-    pub(super) fn new(file: &'a Node, reading: &'a ReadOptions) -> Options<'a> {
-        let scope = Arc::new(FixedScope(reading.extra.clone()));
+    pub(super) fn new(file: &'a Node, read_options: &'a ReadOptions) -> Options<'a> {
+        let scope = Arc::new(FixedScope(read_options.extra.clone()));
         Options {
             file,
-            reading,
+            reading: read_options,
             environment: Environment::of_process(),
-            templates: Templates::decrypting(reading.vault.clone()),
+            templates: Templates::decrypting(read_options.vault.clone()),
             scope,
             warnings: Mutex::default(),
         }
@@ -95,14 +95,14 @@ impl<'a> Options<'a> {
 
     /// Returns an option that must be one of `choices`. The first choice is the default.
     pub(super) fn choice(&self, name: &str, choices: &[&'static str]) -> Result<&'static str> {
-        let given = self.text(&[name])?;
-        let found = choices
+        let configured = self.text(&[name])?;
+        let matching = choices
             .iter()
             .copied()
-            .find(|choice| given.as_deref().is_none_or(|text| text == *choice));
-        found.ok_or_else(|| {
+            .find(|choice| configured.as_deref().is_none_or(|text| text == *choice));
+        matching.ok_or_else(|| {
             let expected = format!("must be one of `{}`", choices.join("`, `"));
-            self.invalid_option_error(name, &expected, &Value::from(given))
+            self.invalid_option_error(name, &expected, &Value::from(configured))
         })
     }
 
@@ -122,11 +122,11 @@ impl<'a> Options<'a> {
     ) -> Result<String> {
         self.text_or_env(names, variables)?.ok_or_else(|| {
             let name = names.first().copied().unwrap_or_default();
-            let places = std::iter::once(format!("`{name}`"))
+            let settings = std::iter::once(format!("`{name}`"))
                 .chain(variables.first().map(|name| (*name).to_owned()));
             let failure = Failure::new(format!("{service} cannot be queried without `{name}`"));
             self.service_error(
-                failure.hint(format!("set {}", places.collect::<Vec<_>>().join(" or "))),
+                failure.hint(format!("set {}", settings.collect::<Vec<_>>().join(" or "))),
             )
         })
     }
@@ -222,17 +222,17 @@ impl<'a> Options<'a> {
         node.as_list().ok_or_else(|| self.invalid_option_error(name, "must be a list", &node.raw()))
     }
 
-    /// Returns the error for an invalid `value` of the option `name`; `what` completes the message,
-    /// as in "must be a number".
+    /// Returns the error for an invalid `value` of the option `name`; `requirement` completes the
+    /// message, as in "must be a number".
     pub(super) fn invalid_option_error(
         &self,
         name: &str,
-        what: &str,
+        requirement: &str,
         value: &Value,
     ) -> Box<Diagnostic> {
         let place = self.file.get(name).map_or_else(|| self.file.place(), Node::place);
         Box::new(
-            Diagnostic::input(format!("`{name}` {what}"))
+            Diagnostic::input(format!("`{name}` {requirement}"))
                 .at(place)
                 .label(format!("this is {}", value.redacted())),
         )
@@ -304,13 +304,18 @@ impl<'a> Options<'a> {
     }
 
     /// Picks the fields listed in the `attributes` option, or else in `default`, from the API object
-    /// `known`, and prefixes their names.
-    pub(super) fn attributes(&self, known: &Value, default: &[&str], prefix: &str) -> Result<Map> {
+    /// `resource`, and prefixes their names.
+    pub(super) fn attributes(
+        &self,
+        resource: &Value,
+        default: &[&str],
+        prefix: &str,
+    ) -> Result<Map> {
         let names = self.texts_or("attributes", default)?;
-        let named = |name: String| {
-            Some((Value::from(format!("{prefix}{name}")), known.get(&name)?.clone()))
+        let prefixed_attribute = |name: String| {
+            Some((Value::from(format!("{prefix}{name}")), resource.get(&name)?.clone()))
         };
-        Ok(names.into_iter().filter_map(named).collect())
+        Ok(names.into_iter().filter_map(prefixed_attribute).collect())
     }
 
     /// Converts a service failure to a diagnostic that points at the file's `plugin:` line.

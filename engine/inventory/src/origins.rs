@@ -54,10 +54,10 @@ impl Inventory {
     /// The same as [`Inventory::read_deferring`].
     pub fn read_with_origins(
         sources: &[String],
-        reading: &ReadOptions,
+        read_options: &ReadOptions,
     ) -> Result<Inventory, Vec<Diagnostic>> {
         let empty = Inventory { inline_definitions: Some(Default::default()), ..Self::default() };
-        sources::read(sources, reading, empty)
+        sources::read(sources, read_options, empty)
     }
 
     /// Returns the origin of each layer that [`Inventory::variables`] returns, in the same order.
@@ -86,13 +86,17 @@ impl Inventory {
         let beside_playbook;
         let directories: &[VarsDirs] = match layer.kind {
             LayerKind::Inline => {
-                let all = self.inline_definitions.as_ref().and_then(|all| all.get(&owner));
-                let named = all.into_iter().flatten().filter(|(other, _)| other == name);
-                return Ok(named.map(|(_, definition)| definition.clone()).collect());
+                let owner_definitions = self
+                    .inline_definitions
+                    .as_ref()
+                    .and_then(|owner_definitions| owner_definitions.get(&owner));
+                let matching =
+                    owner_definitions.into_iter().flatten().filter(|(other, _)| other == name);
+                return Ok(matching.map(|(_, definition)| definition.clone()).collect());
             }
             LayerKind::BesideInventory => &self.folders,
             LayerKind::BesidePlaybook => {
-                beside_playbook = [VarsDirs::beside(playbook_dir, &self.reading.vault)?];
+                beside_playbook = [VarsDirs::scan(playbook_dir, &self.reading.vault)?];
                 &beside_playbook
             }
         };

@@ -71,11 +71,11 @@ impl Inventory {
     /// nothing.
     pub fn warnings_for(&self, pattern: &str) -> Vec<Diagnostic> {
         let names = || self.groups.keys().chain(self.hosts.keys()).map(String::as_str);
-        let unmatched = |part: &Part| {
-            let known = self.groups.contains_key(&part.expression);
-            let whole =
+        let is_unmatched = |part: &Part| {
+            let is_group = self.groups.contains_key(&part.expression);
+            let unsliced =
                 Part { operator: part.operator, expression: part.expression.clone(), slice: None };
-            !known && self.matches(&whole).is_ok_and(|hosts| hosts.is_empty())
+            !is_group && self.matches(&unsliced).is_ok_and(|hosts| hosts.is_empty())
         };
         let parts = parse_parts(pattern).unwrap_or_default();
         let warn = |part: &Part| {
@@ -83,7 +83,7 @@ impl Inventory {
                 Diagnostic::input(format!("no host or group matches `{}`", part.expression));
             warning.nearest(&part.expression, names())
         };
-        parts.iter().filter(|p| unmatched(p)).map(warn).collect()
+        parts.iter().filter(|p| is_unmatched(p)).map(warn).collect()
     }
 
     /// Returns the hosts that one part of a pattern names by group, host name, glob or regular
@@ -91,23 +91,25 @@ impl Inventory {
     fn matches(&self, part: &Part) -> Result<Vec<String>> {
         let expression = part.expression.as_str();
         let mut hosts: IndexSet<String> = IndexSet::new();
-        let many = expression.starts_with('~') || expression.contains(['.', '?', '*', '[']);
+        let may_match_many =
+            expression.starts_with('~') || expression.contains(['.', '?', '*', '[']);
         if let Some(matcher) = matcher(expression)? {
-            let fits = |name: &&String| matcher.found(name);
-            for group in self.groups.keys().filter(fits) {
+            let is_match = |name: &&String| matcher.found(name);
+            for group in self.groups.keys().filter(is_match) {
                 hosts.extend(self.hosts_of(group));
             }
-            hosts.extend(self.hosts.keys().filter(fits).cloned());
+            hosts.extend(self.hosts.keys().filter(is_match).cloned());
         } else {
-            let group = self.groups.contains_key(expression);
+            let is_group = self.groups.contains_key(expression);
             hosts.extend(self.hosts_of(expression));
-            if (many || !group) && self.hosts.contains_key(expression) {
+            if (may_match_many || !is_group) && self.hosts.contains_key(expression) {
                 hosts.insert(expression.to_owned());
             }
         }
         if hosts.is_empty() && LOCAL_NAMES.contains(&expression) {
-            let written = self.hosts.keys().find(|name| LOCAL_NAMES.contains(&name.as_str()));
-            hosts.insert(written.map_or(expression, String::as_str).to_owned());
+            let declared_localhost =
+                self.hosts.keys().find(|name| LOCAL_NAMES.contains(&name.as_str()));
+            hosts.insert(declared_localhost.map_or(expression, String::as_str).to_owned());
         }
         let hosts: Vec<String> = hosts.into_iter().collect();
         Ok(part.slice.map_or_else(|| hosts.clone(), |slice| slice.of(&hosts)))
@@ -218,10 +220,11 @@ fn parse_parts(pattern: &str) -> Result<Vec<Part>> {
 fn split(pattern: &str) -> Vec<&str> {
     let mut pieces = Vec::new();
     for piece in pattern.split(',') {
-        let bare = piece.trim().trim_start_matches(['!', '&']);
-        let address = bare.parse::<std::net::Ipv6Addr>().is_ok()
-            || (bare.starts_with('[') && host_names::split_port(bare).is_ok());
-        if address || piece.trim_start().starts_with('@') {
+        let without_operator = piece.trim().trim_start_matches(['!', '&']);
+        let is_address = without_operator.parse::<std::net::Ipv6Addr>().is_ok()
+            || (without_operator.starts_with('[')
+                && host_names::split_port(without_operator).is_ok());
+        if is_address || piece.trim_start().starts_with('@') {
             pieces.push(piece);
         } else {
             pieces.extend(split_outside_brackets(piece, |c| {
@@ -275,15 +278,15 @@ fn parse_part(piece: &str) -> Result<Part> {
 /// Splits the obsolete range syntax `name[1-2]`, which Ansible also rejects, into name, start and
 /// end.
 fn split_obsolete_range(text: &str) -> Option<(&str, &str, &str)> {
-    let (name, inside) = text.strip_suffix(']')?.rsplit_once('[')?;
-    let (from, to) = inside.split_once('-')?;
+    let (name, subscript) = text.strip_suffix(']')?.rsplit_once('[')?;
+    let (from, to) = subscript.split_once('-')?;
     let digits = |t: &str| !t.is_empty() && t.bytes().all(|b| b.is_ascii_digit());
     (digits(from) && digits(to)).then_some((name, from, to))
 }
 
 /// Splits `name[1]`, `name[-1]`, `name[0:2]` or `name[1:]` into the name and the slice.
 fn split_slice(text: &str) -> Option<(&str, Slice)> {
-    let (expression, inside) = text.strip_suffix(']')?.rsplit_once('[')?;
+    let (expression, subscript) = text.strip_suffix(']')?.rsplit_once('[')?;
     let digits = |t: &str| {
         if t.is_empty() || !t.bytes().all(|b| b.is_ascii_digit()) {
             None
@@ -294,12 +297,12 @@ fn split_slice(text: &str) -> Option<(&str, Slice)> {
     if expression.is_empty() {
         return None;
     }
-    if let Some((from, to)) = inside.split_once(':') {
+    if let Some((from, to)) = subscript.split_once(':') {
         let to = if to.is_empty() { None } else { Some(digits(to)?) };
         return Some((expression, Slice::Range(digits(from)?, to)));
     }
-    let index = inside
+    let index = subscript
         .strip_prefix('-')
-        .map_or_else(|| digits(inside).map(|i| i as i64), |d| digits(d).map(|i| -(i as i64)));
+        .map_or_else(|| digits(subscript).map(|i| i as i64), |d| digits(d).map(|i| -(i as i64)));
     Some((expression, Slice::At(index?)))
 }

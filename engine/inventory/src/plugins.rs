@@ -56,7 +56,7 @@ const ALL: [&Plugin; 21] = [
     &terraform::PROVIDER,
     &vmware::MACHINES,
     &vmware::HOSTS,
-    &vmware::EARLIER,
+    &vmware::LEGACY,
     &vultr::PLUGIN,
 ];
 
@@ -163,17 +163,23 @@ fn at(value: &Value, field_path: &str) -> Option<Value> {
         .filter(|value| !matches!(value, Value::Null))
 }
 
-/// Runs the built-in inventory plugin `named` and adds its hosts. Returns `None` if there is no
-/// such plugin, or if the file uses an option that an installed ansible-core must handle.
-pub(super) fn read(config: &Node, named: &str, draft: &mut InventoryBuilder) -> Option<Result<()>> {
+/// Runs the built-in inventory plugin `plugin_name` and adds its hosts. Returns `None` if there is
+/// no such plugin, or if the file uses an option that an installed ansible-core must handle.
+pub(super) fn read(
+    config: &Node,
+    plugin_name: &str,
+    builder: &mut InventoryBuilder,
+) -> Option<Result<()>> {
     let plugin = ALL.into_iter().find(|p| {
-        p.name == named || p.former_names.contains(&named) || playbook::short_name(p.name) == named
+        p.name == plugin_name
+            || p.former_names.contains(&plugin_name)
+            || playbook::short_name(p.name) == plugin_name
     })?;
-    let reading = draft.reading.clone();
-    let options = Options::new(config, &reading);
+    let read_options = builder.reading.clone();
+    let options = Options::new(config, &read_options);
     let mut settings = plugin.unsupported_options.iter();
     match settings.find_map(|setting| setting.used_name(&options).transpose()) {
-        None => Some(run_plugin(plugin, &options, draft)),
+        None => Some(run_plugin(plugin, &options, builder)),
         Some(Err(error)) => Some(Err(error)),
         Some(_) if playbook::library::installed().is_some() => None,
         Some(Ok(name)) => {
@@ -188,14 +194,18 @@ pub(super) fn read(config: &Node, named: &str, draft: &mut InventoryBuilder) -> 
     }
 }
 
-/// Queries a plugin's service or cache, adds the hosts and groups to `draft`, and applies
+/// Queries a plugin's service or cache, adds the hosts and groups to `builder`, and applies
 /// `compose`, `groups` and `keyed_groups`.
-fn run_plugin(plugin: &Plugin, options: &Options<'_>, draft: &mut InventoryBuilder) -> Result<()> {
+fn run_plugin(
+    plugin: &Plugin,
+    options: &Options<'_>,
+    builder: &mut InventoryBuilder,
+) -> Result<()> {
     let config = options.file;
     let file = config.place().source.path();
     let stem = file.file_stem().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
     if !plugin.file_suffixes.is_empty()
-        && !plugin.file_suffixes.iter().any(|ending| stem.ends_with(ending))
+        && !plugin.file_suffixes.iter().any(|suffix| stem.ends_with(suffix))
     {
         let names: Vec<String> = plugin
             .file_suffixes
@@ -209,41 +219,46 @@ fn run_plugin(plugin: &Plugin, options: &Options<'_>, draft: &mut InventoryBuild
         .at(config.place());
         return Err(Box::new(error.hint(format!("the name must end with {}", names.join(" or ")))));
     }
-    let answer = cache::cached_or_fetch(plugin, options)?;
-    let DiscoveredInventory { hosts: found, groups, warnings, rules } =
-        (plugin.hosts)(&answer, options)?;
+    let response = cache::cached_or_fetch(plugin, options)?;
+    let DiscoveredInventory { hosts: found_hosts, groups, warnings, rules } =
+        (plugin.hosts)(&response, options)?;
     for summary in options.warnings() {
-        draft.warn(Diagnostic::input(summary).at(config.place()));
+        builder.warn(Diagnostic::input(summary).at(config.place()));
     }
-    warnings.into_iter().for_each(|warning| draft.warn(warning));
+    warnings.into_iter().for_each(|warning| builder.warn(warning));
     for FoundGroup { name, children, vars } in groups {
-        draft.group(&name);
-        children.iter().for_each(|child| draft.child(&name, child, config.place()));
+        builder.group(&name);
+        children.iter().for_each(|child| builder.child(&name, child, config.place()));
         vars.iter().for_each(|(variable, value)| {
-            draft.group_var(&name, &variable.to_string(), Var::Data(value.clone()))
+            builder.group_var(&name, &variable.to_string(), Var::Data(value.clone()))
         });
     }
     let mut hosts = IndexMap::new();
     if let Some(group) = plugin.group {
-        draft.group(group);
+        builder.group(group);
     }
-    for FoundHost { names, vars, facts, groups } in found {
+    for FoundHost { names, vars, facts, groups } in found_hosts {
         let facts = Arc::new(facts);
         for name in names {
             if let Some(why) = host_names::invalid_name_reason(&name) {
-                draft.warn(
+                builder.warn(
                     Diagnostic::input(format!("`{}` is left out: {why}", name.escape_debug()))
                         .at(config.place()),
                 );
                 continue;
             }
-            draft.host(&name, plugin.group.unwrap_or("ungrouped"));
-            groups.iter().for_each(|group| draft.host(&name, group));
+            builder.host(&name, plugin.group.unwrap_or("ungrouped"));
+            groups.iter().for_each(|group| builder.host(&name, group));
             for (variable, value) in &vars {
-                draft.host_var(&name, &variable.to_string(), Var::Data(value.clone()));
+                builder.host_var(&name, &variable.to_string(), Var::Data(value.clone()));
             }
             hosts.insert(name, facts.clone());
         }
     }
-    constructed::construct_for_hosts(options, &hosts.into_iter().collect::<Vec<_>>(), &rules, draft)
+    constructed::construct_for_hosts(
+        options,
+        &hosts.into_iter().collect::<Vec<_>>(),
+        &rules,
+        builder,
+    )
 }

@@ -58,7 +58,7 @@ impl Inventory {
     /// its output includes them.
     #[must_use]
     pub fn with_playbook_vars(self, playbook_vars: PlaybookVars) -> Inventory {
-        Inventory { beside: Arc::new(playbook_vars), ..self }
+        Inventory { playbook_vars: Arc::new(playbook_vars), ..self }
     }
 
     /// Returns a group's own variables for display, merged from the inventory and all
@@ -67,7 +67,7 @@ impl Inventory {
         merge_layers(
             [&*group.vars, &*group.files]
                 .into_iter()
-                .chain(self.beside.groups.get(name).map(AsRef::as_ref)),
+                .chain(self.playbook_vars.groups.get(name).map(AsRef::as_ref)),
         )
     }
 
@@ -161,10 +161,10 @@ impl Inventory {
     /// merged with those of its groups.
     fn host_display_vars(&self, host: &str, view: &View) -> Value {
         match self.hosts.get(host) {
-            Some(own) if view.export => merge_layers(
-                [&*own.vars, &*own.files]
+            Some(entry) if view.export => merge_layers(
+                [&*entry.vars, &*entry.files]
                     .into_iter()
-                    .chain(self.beside.hosts.get(host).map(AsRef::as_ref)),
+                    .chain(self.playbook_vars.hosts.get(host).map(AsRef::as_ref)),
             ),
             _ => self.raw_variables(host, None),
         }
@@ -172,7 +172,7 @@ impl Inventory {
 
     /// Returns all variables of a host, merged, unrendered and sorted by name.
     pub fn raw_variables(&self, host: &str, playbook_dir: Option<&PlaybookVars>) -> Value {
-        let layers = self.variables(host, Some(playbook_dir.unwrap_or(&self.beside)));
+        let layers = self.variables(host, Some(playbook_dir.unwrap_or(&self.playbook_vars)));
         match self.reading.merge {
             true => {
                 let mut all = Vars::default();

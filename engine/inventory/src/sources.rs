@@ -25,62 +25,69 @@ const DEPTH_LIMIT: usize = 20;
 /// Reads all sources into an empty inventory, and reports all errors at once.
 pub(super) fn read(
     sources: &[String],
-    reading: &ReadOptions,
+    read_options: &ReadOptions,
     inventory: Inventory,
 ) -> Result<Inventory, Vec<Diagnostic>> {
-    let mut draft =
-        InventoryBuilder { inventory, reading: reading.clone(), ..InventoryBuilder::default() };
-    draft.inventory.reading = reading.clone();
+    let mut builder = InventoryBuilder {
+        inventory,
+        reading: read_options.clone(),
+        ..InventoryBuilder::default()
+    };
+    builder.inventory.reading = read_options.clone();
     let mut read = 0;
-    for written in sources {
-        let before = draft.reading.lenient.then(|| draft.inventory.clone());
-        source(written, &mut draft);
+    for source_name in sources {
+        let before = builder.reading.lenient.then(|| builder.inventory.clone());
+        source(source_name, &mut builder);
         match before {
-            Some(before) if !draft.errors.is_empty() => skip_source(written, before, &mut draft),
+            Some(before) if !builder.errors.is_empty() => {
+                skip_source(source_name, before, &mut builder)
+            }
             _ => read += 1,
         }
     }
-    if reading.needs_all && read < sources.len() {
+    if read_options.needs_all && read < sources.len() {
         let summary = "Completely failed to parse inventory source";
-        return Err(unparsed_error(summary, &draft));
+        return Err(unparsed_error(summary, &builder));
     }
-    if read == 0 && reading.lenient {
-        if reading.needs_one && !sources.is_empty() {
+    if read == 0 && read_options.lenient {
+        if read_options.needs_one && !sources.is_empty() {
             let summary = "No inventory was parsed, please check your configuration and options.";
-            return Err(unparsed_error(summary, &draft));
+            return Err(unparsed_error(summary, &builder));
         }
-        draft.warn(Diagnostic::input(
+        builder.warn(Diagnostic::input(
             "No inventory was parsed, only implicit localhost is available",
         ));
     }
-    draft.finalize();
-    for written in sources.iter().filter(|s| !is_list(s)) {
-        draft.folder(&vars_dir_of(Path::new(written)));
+    builder.finalize();
+    for source_name in sources.iter().filter(|s| !is_list(s)) {
+        builder.folder(&vars_dir_of(Path::new(source_name)));
     }
-    if draft.errors.is_empty() { Ok(draft.inventory) } else { Err(draft.errors) }
+    if builder.errors.is_empty() { Ok(builder.inventory) } else { Err(builder.errors) }
 }
 
 /// Restores the inventory to its state `before` an unreadable source, and turns that source's
 /// errors into warnings.
-fn skip_source(written: &str, before: Inventory, draft: &mut InventoryBuilder) {
-    draft.inventory = before;
-    for error in std::mem::take(&mut draft.errors) {
-        let words = error.label.as_ref().map_or_else(String::new, |label| format!(": {label}"));
+fn skip_source(source_name: &str, before: Inventory, builder: &mut InventoryBuilder) {
+    builder.inventory = before;
+    for error in std::mem::take(&mut builder.errors) {
+        let label_text =
+            error.label.as_ref().map_or_else(String::new, |label| format!(": {label}"));
         let place = error.place.as_ref().map_or_else(String::new, |place| format!(" ({place})"));
         let details: Vec<String> =
             error.notes.iter().chain(&error.hints).map(|line| format!("; {line}")).collect();
-        draft.warn(Diagnostic::input(format!(
-            "Failed to parse inventory {written}: {}{words}{place}{}",
+        builder.warn(Diagnostic::input(format!(
+            "Failed to parse inventory {source_name}: {}{label_text}{place}{}",
             error.summary,
             details.concat()
         )));
     }
-    draft.warn(Diagnostic::input(format!("Unable to parse {written} as an inventory source")));
+    builder
+        .warn(Diagnostic::input(format!("Unable to parse {source_name} as an inventory source")));
 }
 
 /// Builds the error for skipped sources. It includes the warnings, because they say why.
-fn unparsed_error(summary: &str, draft: &InventoryBuilder) -> Vec<Diagnostic> {
-    let reasons = draft.inventory.warnings.iter().map(|warning| warning.summary.clone());
+fn unparsed_error(summary: &str, builder: &InventoryBuilder) -> Vec<Diagnostic> {
+    let reasons = builder.inventory.warnings.iter().map(|warning| warning.summary.clone());
     vec![reasons.fold(Diagnostic::input(summary), Diagnostic::note)]
 }
 
@@ -93,80 +100,81 @@ pub(super) fn vars_dir_of(path: &Path) -> PathBuf {
 }
 
 /// Returns true if a source is a list of hosts.
-pub fn is_list(written: &str) -> bool {
-    written.contains(',') && !Path::new(written).exists()
+pub fn is_list(source_name: &str) -> bool {
+    source_name.contains(',') && !Path::new(source_name).exists()
 }
 
-/// Reads one `-i` argument into `draft`: a comma-separated list of hosts, a directory or a file.
-fn source(written: &str, draft: &mut InventoryBuilder) {
-    if is_list(written) {
+/// Reads one `-i` argument into `builder`: a comma-separated list of hosts, a directory or a file.
+fn source(source_name: &str, builder: &mut InventoryBuilder) {
+    if is_list(source_name) {
         let place = Place { length: 0, ..Place::nowhere("--inventory") };
-        draft.source = Some(PathBuf::from(written));
-        for host in written.split(',').map(str::trim).filter(|h| !h.is_empty()) {
-            draft.hosts(host, "ungrouped", &place);
+        builder.source = Some(PathBuf::from(source_name));
+        for host in source_name.split(',').map(str::trim).filter(|h| !h.is_empty()) {
+            builder.hosts(host, "ungrouped", &place);
         }
-        draft.source = None;
+        builder.source = None;
         return;
     }
-    let path = PathBuf::from(written);
-    draft.source = Some(path.clone());
-    draft.inventory.sources.push(path.clone());
+    let path = PathBuf::from(source_name);
+    builder.source = Some(path.clone());
+    builder.inventory.sources.push(path.clone());
     if path.is_dir() {
-        folder(&path, draft, 0);
-    } else if let Err(error) = file(&path, draft) {
-        let listed = !path.exists()
-            && !written.contains('/')
+        folder(&path, builder, 0);
+    } else if let Err(error) = file(&path, builder) {
+        let looks_like_host_name = !path.exists()
+            && !source_name.contains('/')
             && !matches!(lowercase_extension(&path).as_str(), "yml" | "yaml" | "json" | "ini");
-        draft.errors.push(if listed {
-            error.hint(format!("for a list of hosts, end it with a comma: `-i {written},`"))
+        builder.errors.push(if looks_like_host_name {
+            error.hint(format!("for a list of hosts, end it with a comma: `-i {source_name},`"))
         } else {
             *error
         });
     }
-    draft.source = None;
+    builder.source = None;
 }
 
-/// Reads all inventory files below a directory into `draft`, or only its Vagrantfile if it has one.
-fn folder(path: &Path, draft: &mut InventoryBuilder, depth: usize) {
+/// Reads all inventory files below a directory into `builder`, or only its Vagrantfile if it has
+/// one.
+fn folder(path: &Path, builder: &mut InventoryBuilder, depth: usize) {
     // The other files in a Vagrant project are not inventories.
     let vagrantfile = path.join(VAGRANTFILE);
     if vagrantfile.is_file() {
-        if let Err(error) = vagrant::read(&vagrantfile, draft) {
-            draft.errors.push(*error);
+        if let Err(error) = vagrant::read(&vagrantfile, builder) {
+            builder.errors.push(*error);
         }
         return;
     }
     let names = match files::entries(path) {
         Ok(names) if depth < DEPTH_LIMIT => names,
         Ok(_) => {
-            return draft.errors.push(Diagnostic::input(format!(
+            return builder.errors.push(Diagnostic::input(format!(
                 "directories are nested too deeply at `{}`",
                 path.display()
             )));
         }
-        Err(error) => return draft.errors.push(*error),
+        Err(error) => return builder.errors.push(*error),
     };
     for name in names {
-        let ignored = name.starts_with('.') || is_ignored(&name, &draft.reading);
+        let ignored = name.starts_with('.') || is_ignored(&name, &builder.reading);
         if ignored || matches!(name.as_str(), "group_vars" | "host_vars") {
             continue;
         }
         let inner = path.join(&name);
         if inner.is_dir() {
-            folder(&inner, draft, depth + 1);
+            folder(&inner, builder, depth + 1);
             continue;
         }
-        let errors = draft.errors.len();
-        let outer_source = draft.source.replace(inner.clone());
-        if let Err(error) = file(&inner, draft) {
-            draft.errors.push(*error);
+        let errors = builder.errors.len();
+        let outer_source = builder.source.replace(inner.clone());
+        if let Err(error) = file(&inner, builder) {
+            builder.errors.push(*error);
         }
-        draft.source = outer_source;
+        builder.source = outer_source;
         // Keys, certificates and notes may be stored next to inventories, so errors are fatal only
         // for files that look like inventories.
         if !matches!(lowercase_extension(&inner).as_str(), "" | "yml" | "yaml" | "json" | "ini") {
-            let skipped_errors = draft.errors.split_off(errors);
-            draft.inventory.warnings.extend(
+            let skipped_errors = builder.errors.split_off(errors);
+            builder.inventory.warnings.extend(
                 skipped_errors
                     .into_iter()
                     .map(|e| e.note(format!("`{}` is skipped", inner.display()))),
@@ -176,15 +184,15 @@ fn folder(path: &Path, draft: &mut InventoryBuilder, depth: usize) {
 }
 
 /// Returns true if the configuration excludes files with this name.
-fn is_ignored(name: &str, reading: &ReadOptions) -> bool {
-    let by_ending = match &reading.ignored_endings {
-        Some(endings) => endings.iter().any(|ending| name.ends_with(ending)),
-        None => DEFAULT_IGNORED_SUFFIXES.iter().any(|ending| name.ends_with(ending)),
+fn is_ignored(name: &str, read_options: &ReadOptions) -> bool {
+    let has_ignored_suffix = match &read_options.ignored_endings {
+        Some(suffixes) => suffixes.iter().any(|suffix| name.ends_with(suffix)),
+        None => DEFAULT_IGNORED_SUFFIXES.iter().any(|suffix| name.ends_with(suffix)),
     };
-    let fits = |pattern: &String| {
+    let is_match = |pattern: &String| {
         Pattern::new(pattern, Flags::default()).is_ok_and(|pattern| pattern.found(name))
     };
-    by_ending || reading.ignored_names.iter().any(fits)
+    has_ignored_suffix || read_options.ignored_names.iter().any(is_match)
 }
 
 /// Returns a file's lowercased extension, or an empty string if it has none.
@@ -192,17 +200,17 @@ fn lowercase_extension(path: &Path) -> String {
     path.extension().map(|e| e.to_string_lossy().to_lowercase()).unwrap_or_default()
 }
 
-/// Reads one inventory file into `draft`, as a Vagrantfile, a script, TOML, YAML or INI.
-fn file(path: &Path, draft: &mut InventoryBuilder) -> Result<()> {
+/// Reads one inventory file into `builder`, as a Vagrantfile, a script, TOML, YAML or INI.
+fn file(path: &Path, builder: &mut InventoryBuilder) -> Result<()> {
     if path.file_name().is_some_and(|name| name == VAGRANTFILE) {
-        return vagrant::read(path, draft);
+        return vagrant::read(path, builder);
     }
     match file_kind(path) {
         FileKind::Script => {
-            draft.check_plugin_enabled(&["script", "ansible.builtin.script"], path)?;
-            return script::read(path, draft);
+            builder.check_plugin_enabled(&["script", "ansible.builtin.script"], path)?;
+            return script::read(path, builder);
         }
-        FileKind::Unstarted
+        FileKind::NonExecutableScript
             if !matches!(lowercase_extension(path).as_str(), "yml" | "yaml" | "json" | "ini") =>
         {
             return Err(Box::new(
@@ -215,29 +223,29 @@ fn file(path: &Path, draft: &mut InventoryBuilder) -> Result<()> {
         }
         _ => {}
     }
-    let source = draft.reading.vault.source(path)?;
+    let source = builder.reading.vault.source(path)?;
     if lowercase_extension(path) == "toml" {
-        yaml::read(&toml::parse(&source)?, draft);
+        yaml::read(&toml::parse(&source)?, builder);
         return Ok(());
     }
     if !matches!(lowercase_extension(path).as_str(), "" | "yml" | "yaml" | "json") {
-        ini::read(&source, draft);
+        ini::read(&source, builder);
         return Ok(());
     }
-    text(&source, draft)
+    text(&source, builder)
 }
 
 /// Reads a source as YAML if it is a dictionary, or else as INI. If both fail, returns the error
 /// for the more likely format.
-fn text(source: &Source, draft: &mut InventoryBuilder) -> Result<()> {
-    let not_yaml = match language::yaml::parse(source) {
+fn text(source: &Source, builder: &mut InventoryBuilder) -> Result<()> {
+    let yaml_error = match language::yaml::parse(source) {
         Ok(documents) => match documents.nodes.first() {
             None => return Ok(()),
             Some(root)
                 if root.as_map().is_some() || (root.is_null() && documents.nodes.len() == 1) =>
             {
-                draft.inventory.warnings.extend(documents.warnings);
-                yaml::read(root, draft);
+                builder.inventory.warnings.extend(documents.warnings);
+                yaml::read(root, builder);
                 return Ok(());
             }
             Some(root) => {
@@ -252,20 +260,21 @@ fn text(source: &Source, draft: &mut InventoryBuilder) -> Result<()> {
         },
         Err(error) => error,
     };
-    let claims = matches!(lowercase_extension(source.path()).as_str(), "yml" | "yaml" | "json");
-    let groups = ["all:", "---", "ungrouped:", "{"];
+    let has_yaml_extension =
+        matches!(lowercase_extension(source.path()).as_str(), "yml" | "yaml" | "json");
+    let yaml_markers = ["all:", "---", "ungrouped:", "{"];
     let looks_like_yaml =
-        source.text().lines().any(|line| groups.iter().any(|g| line.starts_with(g)));
-    if !claims && !looks_like_yaml {
-        ini::read(source, draft);
+        source.text().lines().any(|line| yaml_markers.iter().any(|g| line.starts_with(g)));
+    if !has_yaml_extension && !looks_like_yaml {
+        ini::read(source, builder);
         return Ok(());
     }
-    let (errors, before) = (draft.errors.len(), draft.inventory.clone());
-    ini::read(source, draft);
-    if draft.errors.len() > errors {
-        draft.errors.truncate(errors);
-        draft.inventory = before;
-        return Err(not_yaml);
+    let (errors, before) = (builder.errors.len(), builder.inventory.clone());
+    ini::read(source, builder);
+    if builder.errors.len() > errors {
+        builder.errors.truncate(errors);
+        builder.inventory = before;
+        return Err(yaml_error);
     }
     Ok(())
 }
@@ -274,7 +283,7 @@ enum FileKind {
     /// An executable program.
     Script,
     /// Starts with `#!`, but is not executable.
-    Unstarted,
+    NonExecutableScript,
     Text,
 }
 
@@ -286,12 +295,12 @@ fn file_kind(path: &Path) -> FileKind {
         return FileKind::Text;
     };
     let mut start = [0; 4];
-    let read = fs::File::open(path).and_then(|mut f| f.read(&mut start)).unwrap_or(0);
-    let program = start[..read].starts_with(b"#!") || start[..read] == *b"\x7fELF";
+    let length = fs::File::open(path).and_then(|mut f| f.read(&mut start)).unwrap_or(0);
+    let is_program = start[..length].starts_with(b"#!") || start[..length] == *b"\x7fELF";
     let executable = meta.permissions().mode() & 0o111 != 0;
-    match (program, executable) {
+    match (is_program, executable) {
         (true, true) => FileKind::Script,
-        (true, false) => FileKind::Unstarted,
+        (true, false) => FileKind::NonExecutableScript,
         _ => FileKind::Text,
     }
 }

@@ -30,11 +30,12 @@ impl UnreadableVars {
 
     /// Returns an error in the files of `host` or of one of its groups.
     pub fn error_for(&self, host: &str, inventory: &Inventory) -> Option<&Diagnostic> {
-        let of_group = || inventory.groups_of(host).iter().find_map(|group| self.groups.get(group));
+        let group_error =
+            || inventory.groups_of(host).iter().find_map(|group| self.groups.get(group));
         if self.is_empty() {
             None
         } else {
-            self.groups.get("all").or_else(of_group).or_else(|| self.hosts.get(host))
+            self.groups.get("all").or_else(group_error).or_else(|| self.hosts.get(host))
         }
     }
 }
@@ -46,7 +47,7 @@ impl PlaybookVars {
         playbook_dir: &Path,
         vault: &Arc<Vault>,
     ) -> Result<(PlaybookVars, UnreadableVars)> {
-        let (vars, mut unreadable) = VarsDirs::beside(playbook_dir, vault)?.all();
+        let (vars, mut unreadable) = VarsDirs::scan(playbook_dir, vault)?.all();
         unreadable
             .groups
             .shift_remove("all")
@@ -59,9 +60,9 @@ impl Inventory {
     /// `require_variables` before using a host.
     pub fn read_deferring(
         sources: &[String],
-        reading: &ReadOptions,
+        read_options: &ReadOptions,
     ) -> Result<Inventory, Vec<Diagnostic>> {
-        sources::read(sources, reading, Inventory::default())
+        sources::read(sources, read_options, Inventory::default())
     }
 
     /// Attaches the variables next to a playbook for display, deferring errors in individual files.

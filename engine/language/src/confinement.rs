@@ -54,8 +54,8 @@ fn resolve_missing(path: &Path) -> PathBuf {
 /// precedence rules then decide which hosts and tasks the source applies to.
 pub fn marker_variable(source: &Path) -> String {
     // Every marker is looked up for every task, so the sources of single hosts share one.
-    let is_of_host = source.components().any(|part| part.as_os_str() == "host_vars");
-    let key = if is_of_host { "host_vars".into() } else { source.to_string_lossy() };
+    let is_host_vars = source.components().any(|part| part.as_os_str() == "host_vars");
+    let key = if is_host_vars { "host_vars".into() } else { source.to_string_lossy() };
     let name = format!("_unreadable_{}", Identity::of_input(&key, key.as_bytes()).digest());
     let mut markers = write(&MARKERS);
     if !markers.contains(&name) {

@@ -100,8 +100,8 @@ impl Diagnostic {
     }
     /// Sets Ansible's wording of the error, which a task result shows as `msg`.
     #[must_use]
-    pub fn with_ansible_message(mut self, words: impl Into<String>) -> Diagnostic {
-        self.said = Some(words.into());
+    pub fn with_ansible_message(mut self, message: impl Into<String>) -> Diagnostic {
+        self.said = Some(message.into());
         self
     }
     /// Prefixes Ansible's wording of the error with `activity`, the step that failed.
@@ -132,10 +132,14 @@ impl Diagnostic {
         self.hints.push(hint.into());
         self
     }
-    /// Adds a "did you mean" hint if one of the `known` names is similar to `wrong`.
+    /// Adds a "did you mean" hint if one of the `candidates` names is similar to `misspelled`.
     #[must_use]
-    pub fn nearest<'a>(self, wrong: &str, known: impl IntoIterator<Item = &'a str>) -> Diagnostic {
-        match protocol::arguments::nearest(wrong, known) {
+    pub fn nearest<'a>(
+        self,
+        misspelled: &str,
+        candidates: impl IntoIterator<Item = &'a str>,
+    ) -> Diagnostic {
+        match protocol::arguments::nearest(misspelled, candidates) {
             Some(name) => self.hint(format!("did you mean `{name}`?")),
             None => self,
         }

@@ -89,7 +89,7 @@ pub struct Plugin {
 }
 
 impl Plugin {
-    /// Runs the plugin in Python with these arguments and returns its result. `answers` handles the
+    /// Runs the plugin in Python with these arguments and returns its result. `handler` handles the
     /// plugin's requests. The caller must handle secrets and unknown values.
     ///
     /// # Errors
@@ -97,17 +97,17 @@ impl Plugin {
     pub fn call(
         &self,
         args: &[Value],
-        named: &[(String, Value)],
-        answers: &mut Answers<'_>,
+        kwargs: &[(String, Value)],
+        handler: &mut Answers<'_>,
     ) -> Result<Value> {
-        let request = messages::call_request(self, args, named);
+        let request = messages::call_request(self, args, kwargs);
         // An action can be slow, so it gets its own process and does not block other plugins.
         let ask = if self.kind == Kind::Action {
             process::send_action_request
         } else {
             process::send_request
         };
-        ask(&request, &self.path, answers).map_err(|plugin_error| {
+        ask(&request, &self.path, handler).map_err(|plugin_error| {
             Box::new(plugin_error.into_call_diagnostic(self.kind, &self.name, &self.path))
         })
     }
@@ -121,12 +121,12 @@ static NAME_CACHE: Mutex<NameCache> = Mutex::new(BTreeMap::new());
 /// Returns the names that a filter or test file defines. This requires running Python.
 fn defined_plugin_names(kind: Kind, path: &Path) -> Arc<Result<Vec<String>, Diagnostic>> {
     let key = (kind, path.to_path_buf());
-    if let Some(known) = NAME_CACHE.lock().unwrap_or_else(PoisonError::into_inner).get(&key) {
-        return known.clone();
+    if let Some(cached) = NAME_CACHE.lock().unwrap_or_else(PoisonError::into_inner).get(&key) {
+        return cached.clone();
     }
-    let nothing = &mut |_| Ok(None);
+    let empty_handler = &mut |_| Ok(None);
     let plugin_names =
-        match process::send_request(&messages::names_request(kind, path), path, nothing) {
+        match process::send_request(&messages::names_request(kind, path), path, empty_handler) {
             Ok(names) => {
                 Ok(names.as_list().unwrap_or_default().iter().map(ToString::to_string).collect())
             }
@@ -137,33 +137,41 @@ fn defined_plugin_names(kind: Kind, path: &Path) -> Arc<Result<Vec<String>, Diag
     plugin_names
 }
 
-/// Finds a user's plugin by name. If the engine has a built-in with this name (`native`), only
+/// Finds a user's plugin by name. If the engine has a built-in with this name (`has_builtin`), only
 /// files that mention the name are loaded, so that Python does not start unless it is needed.
 ///
 /// # Errors
 /// A file that may define the plugin cannot be loaded.
-pub fn find(kind: Kind, name: &str, native: bool) -> Result<Option<Plugin>> {
-    let Some((files, short)) = files::candidate_files(kind, name, native) else { return Ok(None) };
-    let found = |path: &PathBuf| Some(Plugin { kind, name: short.to_owned(), path: path.clone() });
+pub fn find(kind: Kind, name: &str, has_builtin: bool) -> Result<Option<Plugin>> {
+    let Some((files, short_name)) = files::candidate_files(kind, name, has_builtin) else {
+        return Ok(None);
+    };
+    let plugin_at =
+        |path: &PathBuf| Some(Plugin { kind, name: short_name.to_owned(), path: path.clone() });
     if matches!(kind, Kind::Lookup | Kind::Action) {
         return Ok(files
             .iter()
-            .find(|path| path.file_stem().is_some_and(|stem| stem == short))
-            .and_then(found));
+            .find(|path| path.file_stem().is_some_and(|stem| stem == short_name))
+            .and_then(plugin_at));
     }
     if crate::confinement::is_active() {
-        return Ok(files.iter().find(|path| files::mentions_name(path, short)).and_then(found));
+        return Ok(files
+            .iter()
+            .find(|path| files::mentions_name(path, short_name))
+            .and_then(plugin_at));
     }
-    let mut broken = None;
-    for path in files.iter().filter(|path| !native || files::mentions_name(path, short)) {
+    let mut load_error = None;
+    for path in files.iter().filter(|path| !has_builtin || files::mentions_name(path, short_name)) {
         match defined_plugin_names(kind, path).as_ref() {
-            Ok(names) if names.iter().any(|known| known == short) => return Ok(found(path)),
+            Ok(names) if names.iter().any(|defined| defined == short_name) => {
+                return Ok(plugin_at(path));
+            }
             Ok(_) => {}
-            Err(error) => broken = broken.or_else(|| Some(error.clone())),
+            Err(error) => load_error = load_error.or_else(|| Some(error.clone())),
         }
     }
-    match broken {
-        Some(error) if !native => Err(Box::new(error)),
+    match load_error {
+        Some(error) if !has_builtin => Err(Box::new(error)),
         _ => Ok(None),
     }
 }
@@ -180,37 +188,43 @@ enum PluginError {
 impl PluginError {
     /// Converts the failure of a plugin call to a diagnostic that names the plugin and its file.
     fn into_call_diagnostic(self, kind: Kind, name: &str, path: &Path) -> Diagnostic {
-        let what = format!("the {} `{name}`", kind.word());
+        let description = format!("the {} `{name}`", kind.word());
         match self {
-            PluginError::Raised(words, line) => {
+            PluginError::Raised(message, line) => {
                 let line = line.map_or_else(String::new, |line| format!(":{line}"));
-                let error = Diagnostic::new(ErrorKind::Template, format!("{what} failed: {words}"));
-                error.with_ansible_message(words).note(format!("it is in {}{line}", path.display()))
+                let error = Diagnostic::new(
+                    ErrorKind::Template,
+                    format!("{description} failed: {message}"),
+                );
+                error
+                    .with_ansible_message(message)
+                    .note(format!("it is in {}{line}", path.display()))
             }
-            PluginError::NoPython(words) => python_missing_error(&what, &words, path),
+            PluginError::NoPython(message) => python_missing_error(&description, &message, path),
         }
     }
 
     /// Converts the failure to load a plugin file to a diagnostic.
     fn into_load_diagnostic(self, kind: Kind, path: &Path) -> Diagnostic {
-        let what = format!("the {}s of `{}`", kind.word(), path.display());
+        let description = format!("the {}s of `{}`", kind.word(), path.display());
         match self {
-            PluginError::Raised(words, _) => {
-                Diagnostic::new(ErrorKind::Template, format!("cannot load {what}: {words}"))
-            }
-            PluginError::NoPython(words) => python_missing_error(&what, &words, path),
+            PluginError::Raised(message, _) => Diagnostic::new(
+                ErrorKind::Template,
+                format!("cannot load {description}: {message}"),
+            ),
+            PluginError::NoPython(message) => python_missing_error(&description, &message, path),
         }
     }
 }
 
-/// Returns the error for a plugin (`what`) that cannot run because Python is missing or exited;
-/// `words` is the cause.
-fn python_missing_error(what: &str, words: &str, path: &Path) -> Diagnostic {
+/// Returns the error for a plugin (`description`) that cannot run because Python is missing or
+/// exited; `message` is the cause.
+fn python_missing_error(description: &str, message: &str, path: &Path) -> Diagnostic {
     let error = Diagnostic::new(
         ErrorKind::System,
-        format!("{what} is written in Python, which cannot be run on this machine"),
+        format!("{description} is written in Python, which cannot be run on this machine"),
     );
-    let error = error.note(words.to_owned()).note(format!("it is in {}", path.display()));
+    let error = error.note(message.to_owned()).note(format!("it is in {}", path.display()));
     error.hint("install python3 on this machine, or rewrite it as a template; managed hosts do not need Python")
 }
 

@@ -51,10 +51,10 @@ pub fn line(text: &str) -> Cow<'_, str> {
         return Cow::Borrowed(text);
     }
     match lines(text) {
-        shown if shown.contains('\n') => {
-            Cow::Owned(shown.replace('\n', &NEWLINE_MARKER.to_string()))
+        escaped if escaped.contains('\n') => {
+            Cow::Owned(escaped.replace('\n', &NEWLINE_MARKER.to_string()))
         }
-        shown => shown,
+        escaped => escaped,
     }
 }
 
@@ -75,54 +75,54 @@ pub fn json(text: &str) -> Cow<'_, str> {
     }
     let mut out = String::with_capacity(text.len() + 16);
     let mut before = None;
-    for (at, c) in text.char_indices() {
-        let sign = is_hidden(before, c) || starts_with_ci_command(&text[at..]);
-        match sign {
+    for (offset, c) in text.char_indices() {
+        let must_escape = is_hidden(before, c) || starts_with_ci_command(&text[offset..]);
+        match must_escape {
             true => c
                 .encode_utf16(&mut [0; 2])
                 .iter()
                 .for_each(|unit| push_utf16_escape(&mut out, *unit)),
             false => out.push(c),
         }
-        before = Some(c).filter(|_| !sign);
+        before = Some(c).filter(|_| !must_escape);
     }
     Cow::Owned(out)
 }
 
 /// Undoes the escaping of `line` or `lines`.
-pub fn original(shown: &str) -> String {
-    let mut out = String::with_capacity(shown.len());
-    let mut rest = shown;
-    while let Some(at) = rest.find([NEWLINE_MARKER, '\\']) {
-        let (before, from) = rest.split_at(at);
+pub fn original(escaped: &str) -> String {
+    let mut out = String::with_capacity(escaped.len());
+    let mut rest = escaped;
+    while let Some(offset) = rest.find([NEWLINE_MARKER, '\\']) {
+        let (before, escape) = rest.split_at(offset);
         out.push_str(before);
-        let number = |from: &str| {
+        let parse_escape = |escape: &str| {
             Some((
-                from.strip_prefix(ESCAPE_PREFIX)?.split_once('}')?.0.to_owned(),
-                from.find('}')? + 1,
+                escape.strip_prefix(ESCAPE_PREFIX)?.split_once('}')?.0.to_owned(),
+                escape.find('}')? + 1,
             ))
         };
-        let sign = number(from).and_then(|(hex, length)| {
+        let decoded = parse_escape(escape).and_then(|(hex, length)| {
             Some((char::from_u32(u32::from_str_radix(&hex, 16).ok()?)?, length))
         });
-        let (c, length) = sign.unwrap_or(if from.starts_with(NEWLINE_MARKER) {
+        let (c, length) = decoded.unwrap_or(if escape.starts_with(NEWLINE_MARKER) {
             ('\n', NEWLINE_MARKER.len_utf8())
         } else {
             ('\\', 1)
         });
         out.push(c);
-        rest = &from[length..];
+        rest = &escape[length..];
     }
     out + rest
 }
 
-/// Returns true if a quick check shows that the text needs no escaping; `breaks` allows line
-/// breaks.
-fn needs_no_escaping(text: &str, breaks: bool) -> bool {
-    let plain = |b: u8| matches!(b, b' '..=b'~' | b'\t') || breaks && b == b'\n';
+/// Returns true if a quick check shows that the text needs no escaping; `allow_newlines` allows
+/// line breaks.
+fn needs_no_escaping(text: &str, allow_newlines: bool) -> bool {
+    let is_plain = |b: u8| matches!(b, b' '..=b'~' | b'\t') || allow_newlines && b == b'\n';
     // Every escape and CI runner command contains one of these pairs.
     let is_suspect = |pair: &[u8]| matches!(pair, b"u{" | b"::" | b"##");
-    text.bytes().all(plain) && !text.as_bytes().windows(2).any(is_suspect)
+    text.bytes().all(is_plain) && !text.as_bytes().windows(2).any(is_suspect)
 }
 
 /// Appends a character, escaped as `\u{…}` if it is a control or invisible character. `before` is
@@ -147,19 +147,19 @@ pub fn write_unicode_escape(out: &mut String, c: char) {
 fn write_line(out: &mut String, line: &str) {
     let start = line.len() - line.trim_start().len();
     let mut before = None;
-    for (at, c) in line.char_indices() {
-        let rest = &line[at..];
+    for (offset, c) in line.char_indices() {
+        let rest = &line[offset..];
         let looks_like_escape = c == NEWLINE_MARKER || c == '\\' && rest.starts_with(ESCAPE_PREFIX);
-        let sign = looks_like_escape
+        let must_escape = looks_like_escape
             || is_hidden(before, c)
-            || at == start && is_github_command(rest)
+            || offset == start && is_github_command(rest)
             || starts_with_ci_command(rest);
-        if sign {
+        if must_escape {
             write_unicode_escape(out, c)
         } else {
             out.push(c)
         }
-        before = Some(c).filter(|_| !sign);
+        before = Some(c).filter(|_| !must_escape);
     }
 }
 
@@ -173,7 +173,7 @@ fn is_github_command(line: &str) -> bool {
 
 /// Returns true if the text starts with a `##…[` command of a GitHub, Azure or TeamCity runner.
 fn starts_with_ci_command(text: &str) -> bool {
-    text.starts_with("##") && CI_COMMAND_PREFIXES.iter().any(|order| text.starts_with(order))
+    text.starts_with("##") && CI_COMMAND_PREFIXES.iter().any(|prefix| text.starts_with(prefix))
 }
 
 /// Returns true if a character controls the terminal, is invisible or reorders text. This covers
@@ -211,7 +211,7 @@ mod tests {
 
     #[test]
     fn control_and_invisible_characters_are_escaped() {
-        for (text, shown) in [
+        for (text, escaped) in [
             ("plain: ü, 漢字, ⚙️ 👩‍🚀\n\tand more", "plain: ü, 漢字, ⚙️ 👩‍🚀\n\tand more"),
             ("a\rb\u{1b}[2J\0\u{7f}\u{9b}1A", "a\\u{d}b\\u{1b}[2J\\u{0}\\u{7f}\\u{9b}1A"),
             (
@@ -225,7 +225,7 @@ mod tests {
             ),
             ("x ##[group]y\n## head", "x \\u{23}#[group]y\n## head"),
         ] {
-            assert_eq!(lines(text), shown);
+            assert_eq!(lines(text), escaped);
             assert_eq!(original(&lines(text)), text);
             assert_eq!(original(&line(text)), text);
             assert!(!line(text).contains('\n'));
@@ -237,10 +237,13 @@ mod tests {
         let text =
             serde_json::json!({"a": "\u{202e}\u{e0041}\u{7f}\u{9b}::x::y ##[error]z", "b": "ü\n"})
                 .to_string();
-        let shown = json(&text);
-        assert!(shown.chars().all(|c| !is_hidden(None, c)) && !shown.contains("##["), "{shown}");
+        let escaped = json(&text);
+        assert!(
+            escaped.chars().all(|c| !is_hidden(None, c)) && !escaped.contains("##["),
+            "{escaped}"
+        );
         assert_eq!(
-            serde_json::from_str::<serde_json::Value>(&shown).unwrap(),
+            serde_json::from_str::<serde_json::Value>(&escaped).unwrap(),
             serde_json::from_str::<serde_json::Value>(&text).unwrap()
         );
     }

@@ -287,10 +287,10 @@ pub fn glob(pattern: &std::path::Path) -> Vec<PathBuf> {
 /// # Errors
 /// The encoding is unknown or cannot represent a character.
 pub fn encoded(text: &str, encoding: &str) -> Result<Vec<u8>> {
-    let wrong = |e: minijinja::Error| {
+    let encoding_error = |e: minijinja::Error| {
         Box::new(crate::diagnostic::Diagnostic::input(e.detail().unwrap_or("unknown encoding")))
     };
-    filters::text::charset::encode_string(text, encoding).map_err(wrong)
+    filters::text::charset::encode_string(text, encoding).map_err(encoding_error)
 }
 
 /// Formats the controller's current local time with a `strftime` pattern.

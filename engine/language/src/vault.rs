@@ -51,7 +51,7 @@ pub struct Vault {
     secrets: Vec<Secret>,
     /// Whether ciphertext with a vault ID is decrypted only with that ID's passwords.
     only_own: bool,
-    opened: Mutex<HashMap<String, Arc<[u8]>>>,
+    plaintexts: Mutex<HashMap<String, Arc<[u8]>>>,
     read: FileCache<Source>,
     texts: Mutex<BTreeSet<Arc<str>>>,
     masking: Mutex<masking::Masking>,
@@ -123,11 +123,11 @@ impl Vault {
     /// # Errors
     /// The ciphertext is corrupt, or no password decrypts it.
     pub fn open(&self, text: &str, place: &Place) -> Result<Arc<[u8]>> {
-        if let Some(known) = lock(&self.opened).get(text) {
-            return Ok(known.clone());
+        if let Some(cached) = lock(&self.plaintexts).get(text) {
+            return Ok(cached.clone());
         }
         let (plain, _) = self.decrypt_and_identify(text, place)?;
-        lock(&self.opened).insert(text.to_owned(), plain.clone());
+        lock(&self.plaintexts).insert(text.to_owned(), plain.clone());
         Ok(plain)
     }
 
@@ -140,11 +140,13 @@ impl Vault {
             return Err(Box::new(self.password_error(Vault::id_of(text).as_deref()).at(place)));
         }
         let envelope: Envelope =
-            text.parse().map_err(|why| Box::new(envelope::corrupt_error(why).at(place)))?;
-        let own = |s: &&Secret| envelope.id.as_deref() == Some(s.id.as_str());
-        let others =
-            self.secrets.iter().filter(|s| !(own(s) || self.only_own && envelope.id.is_some()));
-        for secret in self.secrets.iter().filter(own).chain(others) {
+            text.parse().map_err(|reason| Box::new(envelope::corrupt_error(reason).at(place)))?;
+        let has_matching_id = |s: &&Secret| envelope.id.as_deref() == Some(s.id.as_str());
+        let others = self
+            .secrets
+            .iter()
+            .filter(|s| !(has_matching_id(s) || self.only_own && envelope.id.is_some()));
+        for secret in self.secrets.iter().filter(has_matching_id).chain(others) {
             match cipher::decrypt(
                 &envelope.text,
                 &envelope.digest,
@@ -257,12 +259,12 @@ impl Vault {
             return Ok(placeholder);
         }
         if !is_encrypted(source.text().as_bytes()) {
-            let opened = if sops::may_be_encrypted(source.text()) {
+            let decrypted = if sops::may_be_encrypted(source.text()) {
                 sops::decrypt_variables(&source)?
             } else {
                 None
             };
-            return Ok(opened.unwrap_or(source));
+            return Ok(decrypted.unwrap_or(source));
         }
         let plain = self
             .open(source.text(), &header_place(&source))

@@ -62,7 +62,7 @@ impl Node {
     /// an expression. Keys, `!unsafe` values and `!vault` values are ignored.
     pub fn holds(&self, text: &str) -> bool {
         match self.data() {
-            Data::Str(written) | Data::Exact(written) => **written == *text,
+            Data::Str(string) | Data::Exact(string) => **string == *text,
             Data::List(items) => items.iter().any(|item| item.holds(text)),
             Data::Map(pairs) => pairs.iter().any(|(_, value)| value.holds(text)),
             _ => false,

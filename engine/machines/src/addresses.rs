@@ -48,19 +48,19 @@ pub(crate) fn assign(
     network: Network,
 ) -> Result<(), String> {
     for instance in existing {
-        let (name, held) = (instance.name(), instance.record.spec.private_ip);
+        let (name, existing_ip) = (instance.name(), instance.record.spec.private_ip);
         if machines.iter().any(|(other, address)| *other == name && !address.is_unspecified()) {
             continue;
         }
-        if let Some((other, _)) = machines.iter().find(|(_, address)| **address == held) {
+        if let Some((other, _)) = machines.iter().find(|(_, address)| **address == existing_ip) {
             return Err(format!(
-                "the `private_ip` of `{other}`, {held}, belongs to the existing machine `{name}`"
+                "the `private_ip` of `{other}`, {existing_ip}, belongs to the existing machine `{name}`"
             ));
         }
-        if network.contains(held)
+        if network.contains(existing_ip)
             && let Some((_, address)) = machines.iter_mut().find(|(other, _)| *other == name)
         {
-            **address = held;
+            **address = existing_ip;
         }
     }
     let mut taken: Vec<Ipv4Addr> = machines.iter().map(|(_, address)| **address).collect();

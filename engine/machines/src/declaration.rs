@@ -82,7 +82,7 @@ impl Cluster {
         }
         let network = match root.get("network") {
             Some(node) => {
-                Network::parse(string(node, "network")?).map_err(|why| invalid(node, why))?
+                Network::parse(string(node, "network")?).map_err(|why| invalid_error(node, why))?
             }
             None => Network::DEFAULT,
         };
@@ -97,7 +97,7 @@ impl Cluster {
             for machine in (Entry { node, defaults }).machines(directory, network)? {
                 if let Some(conflict) = machines.iter().find_map(|other| conflict(other, &machine))
                 {
-                    return Err(invalid(node, conflict));
+                    return Err(invalid_error(node, conflict));
                 }
                 machines.push(machine);
             }
@@ -107,22 +107,22 @@ impl Cluster {
             .map(|machine| (machine.name.as_str(), &mut machine.spec.private_ip))
             .collect();
         addresses::assign(&mut requests, &store.instances()?, network)
-            .map_err(|why| invalid(entries, why))?;
+            .map_err(|why| invalid_error(entries, why))?;
         Ok(Cluster { machines, store, inventory })
     }
 }
 
 /// Describes why two machines cannot both exist.
 fn conflict(first: &Machine, second: &Machine) -> Option<String> {
-    let both = |setting: &str| {
+    let same_setting_message = |setting: &str| {
         format!("machines `{}` and `{}` have the same `{setting}`", first.name, second.name)
     };
     if first.name == second.name {
         Some(format!("machine `{}` is declared twice", first.name))
     } else if first.spec.ssh_port.is_some() && first.spec.ssh_port == second.spec.ssh_port {
-        Some(both("ssh_port"))
+        Some(same_setting_message("ssh_port"))
     } else if !first.private_ip().is_unspecified() && first.private_ip() == second.private_ip() {
-        Some(both("private_ip"))
+        Some(same_setting_message("private_ip"))
     } else {
         None
     }
@@ -153,13 +153,13 @@ impl<'a> Entry<'a> {
             return Ok(Some(number));
         }
         let (min, max) = (range.start(), range.end());
-        Err(invalid(node, format!("`{key}` must be a whole number from {min} to {max}")))
+        Err(invalid_error(node, format!("`{key}` must be a whole number from {min} to {max}")))
     }
 
     /// Expands the entry. A machine without a declared `private_ip` gets the unspecified address.
     fn machines(&self, directory: &Path, network: Network) -> Result<Vec<Machine>> {
         let name_node =
-            self.get("name").ok_or_else(|| invalid(self.node, "a machine needs a `name`"))?;
+            self.get("name").ok_or_else(|| invalid_error(self.node, "a machine needs a `name`"))?;
         let name = string(name_node, "name")?;
         let count = self.number("count", 0..=MAX_COUNT)?;
         let first = self.first_machine(name, directory)?;
@@ -180,14 +180,14 @@ impl<'a> Entry<'a> {
             if let Some(port) = first.spec.ssh_port {
                 let port = port.checked_add(index);
                 machine.spec.ssh_port = Some(port.ok_or_else(|| {
-                    invalid(self.node, "`ssh_port` is too high for this `count`")
+                    invalid_error(self.node, "`ssh_port` is too high for this `count`")
                 })?);
             }
             if let Some(first_ip) = first_ip {
                 let ip = Ipv4Addr::from(u32::from(first_ip).saturating_add(index.into()));
                 if !network.contains(ip) {
                     let why = format!("{ip} is not a host address in the network {network}");
-                    return Err(invalid(self.get("private_ip").unwrap_or(self.node), why));
+                    return Err(invalid_error(self.get("private_ip").unwrap_or(self.node), why));
                 }
                 machine.spec.private_ip = ip;
             }
@@ -200,7 +200,7 @@ impl<'a> Entry<'a> {
     fn first_machine(&self, name: &str, directory: &Path) -> Result<Machine> {
         let arch = match self.get("arch") {
             Some(node) => Arch::parse(string(node, "arch")?)
-                .ok_or_else(|| invalid(node, "`arch` must be `x86_64` or `aarch64`"))?,
+                .ok_or_else(|| invalid_error(node, "`arch` must be `x86_64` or `aarch64`"))?,
             None => Arch::native().unwrap_or(Arch::Amd64),
         };
         let (image_name, image) = match self.get("image") {
@@ -210,7 +210,7 @@ impl<'a> Entry<'a> {
         };
         let memory_bytes = match self.get("memory") {
             Some(node) if size(node)? < MIN_MEMORY_BYTES => {
-                return Err(invalid(node, "`memory` must be at least 128M"));
+                return Err(invalid_error(node, "`memory` must be at least 128M"));
             }
             Some(node) => size(node)?,
             None => DEFAULT_MEMORY_BYTES,
@@ -219,7 +219,7 @@ impl<'a> Entry<'a> {
         if let Some(node) = self.get("extra_disks") {
             let disks = list(node, "extra_disks")?;
             if disks.len() > MAX_EXTRA_DISKS {
-                return Err(invalid(
+                return Err(invalid_error(
                     node,
                     format!("a machine can have at most {MAX_EXTRA_DISKS} extra disks"),
                 ));
@@ -236,7 +236,7 @@ impl<'a> Entry<'a> {
         }
         for node in self.all("vars") {
             let pairs =
-                node.as_map().ok_or_else(|| invalid(node, "`vars` must be a dictionary"))?;
+                node.as_map().ok_or_else(|| invalid_error(node, "`vars` must be a dictionary"))?;
             vars.extend(pairs.iter().map(|(key, value)| (key.raw().to_string(), value.clone())));
         }
         let spec = Spec {
@@ -285,23 +285,23 @@ fn custom_image(node: &Node, directory: &Path) -> Result<(String, Image)> {
             Location::Url(string(url, "url")?.to_owned())
         }
         (Some(url), None) => {
-            return Err(invalid(url, "`url` must start with `https://` or `http://`"));
+            return Err(invalid_error(url, "`url` must start with `https://` or `http://`"));
         }
         (None, Some(path)) => Location::Path(directory.join(string(path, "path")?)),
-        _ => return Err(invalid(node, "`image` needs either a `url` or a `path`")),
+        _ => return Err(invalid_error(node, "`image` needs either a `url` or a `path`")),
     };
-    let malformed =
+    let checksum_error =
         |node: &Node| {
             let error = Diagnostic::input("`image` needs a valid `checksum`").at(node.place());
             Box::new(error.hint(
                 "write `sha256:DIGEST`, `sha512:DIGEST`, or `sha256:URL` for a checksum file",
             ))
         };
-    let checksum_node = node.get("checksum").ok_or_else(|| malformed(node))?;
+    let checksum_node = node.get("checksum").ok_or_else(|| checksum_error(node))?;
     let (algorithm, value) = match string(checksum_node, "checksum")?.split_once(':') {
         Some(("sha256", value)) => ("sha256", value),
         Some(("sha512", value)) => ("sha512", value),
-        _ => return Err(malformed(checksum_node)),
+        _ => return Err(checksum_error(checksum_node)),
     };
     let (name, checksum) = if is_url(value) {
         (location.to_string(), Checksum::File(value.to_owned()))
@@ -309,7 +309,7 @@ fn custom_image(node: &Node, directory: &Path) -> Result<(String, Image)> {
         let digest = value.to_ascii_lowercase();
         (format!("{algorithm}:{digest}"), Checksum::Digest(digest))
     } else {
-        return Err(malformed(checksum_node));
+        return Err(checksum_error(checksum_node));
     };
     Ok((name, Image { location, algorithm, checksum }))
 }
@@ -318,13 +318,14 @@ fn is_url(text: &str) -> bool {
     text.starts_with("https://") || text.starts_with("http://")
 }
 
-fn invalid(node: &Node, summary: impl Into<String>) -> Box<Diagnostic> {
+fn invalid_error(node: &Node, summary: impl Into<String>) -> Box<Diagnostic> {
     Box::new(Diagnostic::input(summary).at(node.place()))
 }
 
 fn check_keys(node: &Node, owner: &str, known: &[&str]) -> Result<()> {
-    let pairs =
-        node.as_map().ok_or_else(|| invalid(node, format!("{owner} must be a dictionary")))?;
+    let pairs = node
+        .as_map()
+        .ok_or_else(|| invalid_error(node, format!("{owner} must be a dictionary")))?;
     for (key, _) in pairs {
         let name = key.raw().to_string();
         if !known.contains(&name.as_str()) {
@@ -340,25 +341,25 @@ fn check_keys(node: &Node, owner: &str, known: &[&str]) -> Result<()> {
 fn string<'a>(node: &'a Node, key: &str) -> Result<&'a str> {
     match node.as_str() {
         Some(text) if text.contains("{{") => {
-            Err(invalid(node, format!("`{key}` cannot be a template; only `vars` can")))
+            Err(invalid_error(node, format!("`{key}` cannot be a template; only `vars` can")))
         }
         Some(text) if !text.is_empty() => Ok(text),
-        _ => Err(invalid(node, format!("`{key}` needs a non-empty string"))),
+        _ => Err(invalid_error(node, format!("`{key}` needs a non-empty string"))),
     }
 }
 
 fn list<'a>(node: &'a Node, key: &str) -> Result<&'a [Node]> {
-    node.as_list().ok_or_else(|| invalid(node, format!("`{key}` must be a list")))
+    node.as_list().ok_or_else(|| invalid_error(node, format!("`{key}` must be a list")))
 }
 
 fn size(node: &Node) -> Result<u64> {
     node.as_str().and_then(parse_size).ok_or_else(|| {
-        invalid(node, "a size needs a whole number and a unit, such as `512M` or `20G`")
+        invalid_error(node, "a size needs a whole number and a unit, such as `512M` or `20G`")
     })
 }
 
 fn address(node: &Node) -> Result<Ipv4Addr> {
     string(node, "private_ip")?
         .parse()
-        .map_err(|_| invalid(node, "`private_ip` must be an IPv4 address"))
+        .map_err(|_| invalid_error(node, "`private_ip` must be an IPv4 address"))
 }

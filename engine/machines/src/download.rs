@@ -28,7 +28,7 @@ fn failure(url: &str, why: impl Into<String>) -> Box<Diagnostic> {
     Box::new(system(format!("cannot download {}", without_password(url))).note(why))
 }
 
-fn unexpected(url: &str, response: &Response) -> Box<Diagnostic> {
+fn unexpected_status_error(url: &str, response: &Response) -> Box<Diagnostic> {
     let status = response.status.unwrap_or_default();
     failure(url, format!("the server responded with {status} {}", response.reason))
 }
@@ -37,7 +37,7 @@ pub(crate) fn text(url: &str) -> Result<String> {
     let response = http::ask(&Request { limit: MAX_TEXT_BYTES, ..request(url) })
         .map_err(|error| failure(url, error.to_string()))?;
     if response.status != Some(200) {
-        return Err(unexpected(url, &response));
+        return Err(unexpected_status_error(url, &response));
     }
     Ok(String::from_utf8_lossy(&response.body).into_owned())
 }
@@ -70,7 +70,7 @@ pub(crate) fn image(
                 .and_then(|range| total_bytes(&range, received))
                 .filter(|_| length > 0)
                 .ok_or_else(|| failure(url, "the server sent a range that was not requested"))?,
-            _ => return Err(unexpected(url, &response)),
+            _ => return Err(unexpected_status_error(url, &response)),
         };
         if received == 0 {
             resources::check_disk(directory, total)?;

@@ -32,8 +32,8 @@ impl Interrupts {
                 let mut action: libc::sigaction = std::mem::zeroed();
                 action.sa_sigaction = record as *const () as libc::sighandler_t;
                 // A closing terminal can send SIGHUP twice.
-                let once = if signal == libc::SIGHUP { 0 } else { libc::SA_RESETHAND };
-                action.sa_flags = libc::SA_RESTART | once;
+                let reset_flag = if signal == libc::SIGHUP { 0 } else { libc::SA_RESETHAND };
+                action.sa_flags = libc::SA_RESTART | reset_flag;
                 libc::sigaction(signal, &raw const action, std::ptr::null_mut());
                 replaced.push((signal, previous));
             }

@@ -122,16 +122,20 @@ impl<'a> Run<'a> {
                 resources::ssh_port(&machine.name, Some(port), None)?;
             }
         }
-        let new = to_boot.iter().filter(|(action, _)| *action == Action::Create).count() as u64;
-        resources::check_disk(&self.plan.store.directory, new * MIN_FREE_BYTES_PER_NEW_MACHINE)
+        let new_count =
+            to_boot.iter().filter(|(action, _)| *action == Action::Create).count() as u64;
+        resources::check_disk(
+            &self.plan.store.directory,
+            new_count * MIN_FREE_BYTES_PER_NEW_MACHINE,
+        )
     }
 
     /// Finds QEMU, and then fetches the images.
     fn prepare(&mut self, to_boot: &[(Action, &'a Machine)]) -> Result<()> {
         for (_, machine) in to_boot {
             if let Entry::Vacant(entry) = self.emulators.entry(machine.spec.arch) {
-                let found = entry.insert(Qemu::find(machine.spec.arch)?);
-                if found.accelerator == Accelerator::Tcg && !found.is_forced {
+                let emulator = entry.insert(Qemu::find(machine.spec.arch)?);
+                if emulator.accelerator == Accelerator::Tcg && !emulator.is_forced {
                     self.progress.warn(&qemu::emulation_warning(machine.spec.arch));
                 }
             }
@@ -147,7 +151,7 @@ impl<'a> Run<'a> {
 
     /// Returns the path of a verified image, and fetches each image only once.
     fn image(&mut self, image: &'a Image) -> Result<PathBuf> {
-        if let Some((_, path)) = self.images.iter().find(|(known, _)| *known == image) {
+        if let Some((_, path)) = self.images.iter().find(|(cached, _)| *cached == image) {
             return Ok(path.clone());
         }
         let path = Cache::of_user()?.get(image, &self.progress)?;
@@ -211,7 +215,7 @@ impl<'a> Run<'a> {
 
     /// Waits for all booting machines in parallel, and returns an error for each one that fails.
     fn wait(&mut self) -> Result<(), Vec<Diagnostic>> {
-        let began = Instant::now();
+        let started_at = Instant::now();
         let mut pending: Vec<&'a Machine> =
             self.booting.iter().map(|(_, machine)| *machine).collect();
         let (mut ready, mut errors) = (Vec::new(), Vec::new());
@@ -236,7 +240,7 @@ impl<'a> Run<'a> {
                 pending.retain(|other| other.name != machine.name);
                 match result {
                     Ok(()) => {
-                        let seconds = began.elapsed().as_secs_f64();
+                        let seconds = started_at.elapsed().as_secs_f64();
                         run.progress.line(&format!("{}: ready after {seconds:.1}s", machine.name));
                         ready.push(machine.name.clone());
                     }
@@ -316,17 +320,17 @@ pub fn stop(store: &Store, selection: &Selection) -> Result<Outcome> {
 
 /// Asks running guests to shut down, and cuts the power of those that do not do so in time.
 fn shut_down(mut running: Vec<Instance>, progress: &Progress) -> Result<()> {
-    let began = Instant::now();
-    let mut next_press = began;
+    let started_at = Instant::now();
+    let mut next_press = started_at;
     while !running.is_empty() {
         interrupt::check()?;
-        let presses = Instant::now() >= next_press;
-        if presses {
+        let should_press = Instant::now() >= next_press;
+        if should_press {
             next_press += POWER_BUTTON_INTERVAL;
         }
         for instance in std::mem::take(&mut running) {
             let name = instance.name();
-            if began.elapsed() > SHUTDOWN_TIMEOUT && instance.is_running()? {
+            if started_at.elapsed() > SHUTDOWN_TIMEOUT && instance.is_running()? {
                 progress.warn(&system(format!(
                     "machine `{name}` did not shut down, so its power is cut"
                 )));
@@ -337,7 +341,7 @@ fn shut_down(mut running: Vec<Instance>, progress: &Progress) -> Result<()> {
                 continue;
             }
             progress.status(&format!("waiting for {name} to shut down"));
-            if presses
+            if should_press
                 && let Err(error) =
                     process::execute(&instance.directory, "system_powerdown", &json!({}))
             {

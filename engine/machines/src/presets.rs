@@ -11,27 +11,37 @@ pub(crate) const NAMES: [&str; 5] =
 /// Returns a preset's latest image. Publishers delete old builds, so a preset names their checksum
 /// file instead of a fixed digest.
 pub(crate) fn image(name: &str, arch: Arch) -> Option<Image> {
-    let uname = arch.name();
-    let dpkg = match arch {
+    let uname_arch = arch.name();
+    let dpkg_arch = match arch {
         Arch::Amd64 => "amd64",
         Arch::Arm64 => "arm64",
     };
     let debian = |codename: &str| {
         let directory = format!("https://cloud.debian.org/images/cloud/{codename}/latest");
-        published(&directory, &format!("{name}-genericcloud-{dpkg}.qcow2"), "SHA512SUMS", "sha512")
+        published_image(
+            &directory,
+            &format!("{name}-genericcloud-{dpkg_arch}.qcow2"),
+            "SHA512SUMS",
+            "sha512",
+        )
     };
     let ubuntu = |codename: &str| {
         let directory = format!("https://cloud-images.ubuntu.com/releases/{codename}/release");
-        published(&directory, &format!("{name}-server-cloudimg-{dpkg}.img"), "SHA256SUMS", "sha256")
+        published_image(
+            &directory,
+            &format!("{name}-server-cloudimg-{dpkg_arch}.img"),
+            "SHA256SUMS",
+            "sha256",
+        )
     };
     Some(match name {
         "debian-12" => debian("bookworm"),
         "debian-13" => debian("trixie"),
         "ubuntu-22.04" => ubuntu("jammy"),
         "ubuntu-24.04" => ubuntu("noble"),
-        "almalinux-9" => published(
-            &format!("https://repo.almalinux.org/almalinux/9/cloud/{uname}/images"),
-            &format!("AlmaLinux-9-GenericCloud-latest.{uname}.qcow2"),
+        "almalinux-9" => published_image(
+            &format!("https://repo.almalinux.org/almalinux/9/cloud/{uname_arch}/images"),
+            &format!("AlmaLinux-9-GenericCloud-latest.{uname_arch}.qcow2"),
             "CHECKSUM",
             "sha256",
         ),
@@ -39,7 +49,12 @@ pub(crate) fn image(name: &str, arch: Arch) -> Option<Image> {
     })
 }
 
-fn published(directory: &str, file: &str, checksum_file: &str, algorithm: &'static str) -> Image {
+fn published_image(
+    directory: &str,
+    file: &str,
+    checksum_file: &str,
+    algorithm: &'static str,
+) -> Image {
     Image {
         location: Location::Url(format!("{directory}/{file}")),
         algorithm,

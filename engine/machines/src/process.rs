@@ -140,8 +140,8 @@ fn connect(directory: &Path) -> io::Result<UnixStream> {
         return UnixStream::connect(socket);
     }
     // `TMPDIR` can be too long as well.
-    let short = tempfile::tempdir_in("/tmp")?;
-    let link = short.path().join("machine");
+    let short_dir = tempfile::tempdir_in("/tmp")?;
+    let link = short_dir.path().join("machine");
     std::os::unix::fs::symlink(directory, &link)?;
     UnixStream::connect(link.join(MONITOR_SOCKET))
 }

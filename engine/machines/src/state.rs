@@ -81,16 +81,19 @@ impl Instance {
     fn load(directory: PathBuf) -> Result<Instance> {
         let path = directory.join(RECORD_FILE);
         let json = fs::read(&path).map_err(cannot("read", &path))?;
-        let unreadable = |why: String| {
+        let unreadable_error = |why: String| {
             let error = system(format!("cannot read `{}`", path.display())).note(why);
             Box::new(
                 error.hint("upgrade `engine`, or power the machine off and delete its directory"),
             )
         };
         let record: Record =
-            serde_json::from_slice(&json).map_err(|error| unreadable(error.to_string()))?;
+            serde_json::from_slice(&json).map_err(|error| unreadable_error(error.to_string()))?;
         if record.version > RECORD_VERSION {
-            return Err(unreadable(format!("it has the newer format version {}", record.version)));
+            return Err(unreadable_error(format!(
+                "it has the newer format version {}",
+                record.version
+            )));
         }
         Ok(Instance { directory, record })
     }
@@ -133,19 +136,19 @@ impl Store {
     pub(crate) fn lock(&self) -> Result<Lock> {
         create_private_directory(&self.directory)?;
         let file = File::open(&self.directory).map_err(cannot("open", &self.directory))?;
-        let busy = || {
+        let busy_error = || {
             let error = system("another `engine` process is changing these machines");
             Box::new(error.hint("try again when it has finished"))
         };
         match file.try_lock() {
             Ok(()) => {}
-            Err(TryLockError::WouldBlock) => return Err(busy()),
+            Err(TryLockError::WouldBlock) => return Err(busy_error()),
             Err(TryLockError::Error(error)) => return Err(cannot("lock", &self.directory)(error)),
         }
         // The previous holder may have deleted the directory after it was opened here.
         let locked = file.metadata().map_err(cannot("lock", &self.directory))?;
         if !fs::metadata(&self.directory).is_ok_and(|current| current.ino() == locked.ino()) {
-            return Err(busy());
+            return Err(busy_error());
         }
         let lock = Lock { directory: self.directory.clone(), _file: file };
         remove_directory(&self.directory.join(PARTIAL_DIRECTORY))?;

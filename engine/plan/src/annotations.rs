@@ -118,9 +118,10 @@ impl Annotations {
     /// If the file cannot be read, or with kind `Stale` if it is damaged.
     pub fn read(path: &Path) -> Result<Annotations> {
         let bytes = std::fs::read(path).map_err(|e| language::files::unreadable(path, &e))?;
-        let damaged =
+        let corrupt_plan_error =
             || Diagnostic::new(Kind::Stale, format!("the plan `{}` is damaged", path.display()));
-        serde_json::from_slice(&bytes).map_err(|e| Box::new(damaged().note(e.to_string())))
+        serde_json::from_slice(&bytes)
+            .map_err(|e| Box::new(corrupt_plan_error().note(e.to_string())))
     }
 
     /// Returns true if a rule has rejected the plan.
@@ -154,16 +155,18 @@ impl Annotations {
         row: &'r Row,
         wants_drift: bool,
     ) -> Option<Cow<'r, Row>> {
-        let is_wanted = |change| self.is_drift(play, task, host, change) == wants_drift;
+        let is_selected = |change| self.is_drift(play, task, host, change) == wants_drift;
         // A failure is reported once, whatever its task changed before it failed.
         if row.changes.is_empty() || row.failed {
-            return is_wanted(None).then_some(Cow::Borrowed(row));
+            return is_selected(None).then_some(Cow::Borrowed(row));
         }
-        let wanted: Vec<usize> = (0..row.changes.len()).filter(|at| is_wanted(Some(*at))).collect();
-        if wanted.len() == row.changes.len() {
+        let selected_indices: Vec<usize> =
+            (0..row.changes.len()).filter(|index| is_selected(Some(*index))).collect();
+        if selected_indices.len() == row.changes.len() {
             return Some(Cow::Borrowed(row));
         }
-        let changes: Vec<_> = wanted.into_iter().map(|at| row.changes[at].clone()).collect();
+        let changes: Vec<_> =
+            selected_indices.into_iter().map(|index| row.changes[index].clone()).collect();
         (!changes.is_empty()).then(|| Cow::Owned(Row { changes, ..row.clone() }))
     }
 }

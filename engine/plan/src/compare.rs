@@ -4,7 +4,7 @@ mod guard;
 mod task_review;
 
 use super::fingerprint::{Fingerprint, is_minimum_version};
-use super::staleness::Common;
+use super::staleness::CommonSide;
 use super::{Plan, PlannedChange, PlannedField, PlannedPlay, PlannedTask, Row, part, staleness};
 pub use guard::Confirm;
 pub use guard::{Guard, GuardedRun};
@@ -85,15 +85,18 @@ fn find_matching_row<'p>(
             .map(|change| (change.kind.clone(), change.name.clone()))
             .collect::<Vec<_>>()
     };
-    let all = names(found);
-    if let Some(matching_index) = planned.clone().position(|row| names(row) == all) {
+    let found_names = names(found);
+    if let Some(matching_index) = planned.clone().position(|row| names(row) == found_names) {
         return Some((matching_index, false));
     }
-    let open = planned.clone().position(Row::is_unknown);
-    let certain = || planned.clone().position(|row| !row.is_unknown() && !row.changes.is_empty());
-    let part = open.filter(|_| !found.is_unknown()).and_then(|_| certain());
-    part.map(|at| (at, true))
-        .or_else(|| open.or_else(|| planned.next().map(|_| 0)).map(|at| (at, false)))
+    let unknown_index = planned.clone().position(Row::is_unknown);
+    let find_known_index =
+        || planned.clone().position(|row| !row.is_unknown() && !row.changes.is_empty());
+    let partial_index =
+        unknown_index.filter(|_| !found.is_unknown()).and_then(|_| find_known_index());
+    partial_index
+        .map(|index| (index, true))
+        .or_else(|| unknown_index.or_else(|| planned.next().map(|_| 0)).map(|index| (index, false)))
 }
 
 /// Returns the names of a host's plays, keyed by their position in the input.
@@ -109,11 +112,11 @@ fn plays<'p>(plan: &'p Plan, host: &str) -> IndexMap<&'p str, &'p str> {
 #[derive(Clone, Copy)]
 struct Rules {
     /// True if every planned change must be found.
-    all_needed: bool,
+    requires_all_changes: bool,
     /// True if the displayed text is compared too, because an edited plan could display anything.
-    shown: bool,
+    checks_displayed_text: bool,
     /// True if the plan knew only some of the task's changes, so additional changes are allowed.
-    is_part: bool,
+    is_partly_known: bool,
     /// True if the saved plan is from a release that treated some values as known which are now
     /// known only after apply. These are checked when their task runs.
     is_legacy: bool,
@@ -145,7 +148,12 @@ impl Comparison {
             saved,
             new,
             host,
-            Rules { all_needed: !resumes, shown: compares_text, is_part: false, is_legacy },
+            Rules {
+                requires_all_changes: !resumes,
+                checks_displayed_text: compares_text,
+                is_partly_known: false,
+                is_legacy,
+            },
         )
     }
 }
@@ -153,63 +161,71 @@ impl Comparison {
 /// Compares a host's results in a new plan with the saved plan under `rules`, and returns the
 /// deviations.
 fn compare_host(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Deviation> {
-    let mut all = Vec::new();
-    if rules.shown {
-        let now = plays(new, host);
+    let mut deviations = Vec::new();
+    if rules.checks_displayed_text {
+        let current = plays(new, host);
         let renamed = plays(saved, host)
             .into_iter()
-            .filter_map(|(number, old)| Some((old, *now.get(number)?)))
-            .filter(|(old, now)| old != now);
-        all.extend(renamed.map(|(old, now)| Deviation {
+            .filter_map(|(number, old)| Some((old, *current.get(number)?)))
+            .filter(|(old, current)| old != current);
+        deviations.extend(renamed.map(|(old, current)| Deviation {
             host: host.into(),
-            task: now.into(),
+            task: current.into(),
             what: "the play's name".into(),
             expected: old.into(),
-            found: now.into(),
+            found: current.into(),
         }));
     }
-    let (mut open, mut undone) = (false, Vec::new());
-    for Pair { expected, found, is_part } in pair_results(saved, new, host) {
-        let rules = Rules { is_part, ..rules };
-        open |= expected.is_some_and(|(task, row)| is_unknown_include(task, row));
+    let (mut allows_unplanned_tasks, mut unapplied_changes) = (false, Vec::new());
+    for Pair { expected, found, is_partly_known } in pair_results(saved, new, host) {
+        let rules = Rules { is_partly_known, ..rules };
+        allows_unplanned_tasks |= expected.is_some_and(|(task, row)| is_unknown_include(task, row));
         let Some((task, _)) = found.or(expected) else { continue };
-        if let Some(((planned, _), (now, _))) = expected.zip(found).filter(|_| rules.shown) {
-            all.extend(header_difference(planned, now).map(|(what, expected, found)| {
-                deviation(host, task, what.into(), expected, found)
-            }));
+        if let Some(((planned, _), (current, _))) =
+            expected.zip(found).filter(|_| rules.checks_displayed_text)
+        {
+            deviations.extend(header_difference(planned, current).map(
+                |(what, expected, found)| deviation(host, task, what.into(), expected, found),
+            ));
         }
-        let silent = Row::unchanged_result();
-        let found = found.map_or(&silent, |(_, row)| row);
+        let unchanged_row = Row::unchanged_result();
+        let found = found.map_or(&unchanged_row, |(_, row)| row);
         let expected = expected.map(|(_, row)| row);
         if is_unexpected_handled_failure(expected, found) {
-            open = true;
-            undone.extend(expected.iter().flat_map(|row| &row.changes));
+            allows_unplanned_tasks = true;
+            unapplied_changes.extend(expected.iter().flat_map(|row| &row.changes));
         }
         if found.failed && !expected.is_some_and(|row| row.failed) {
             let reason = found.reason.clone().unwrap_or_default();
-            all.push(deviation(host, task, task.module.clone(), "no failure".into(), reason));
-        } else if rules.shown
+            deviations.push(deviation(
+                host,
+                task,
+                task.module.clone(),
+                "no failure".into(),
+                reason,
+            ));
+        } else if rules.checks_displayed_text
             && expected.is_some_and(|row| row.failed)
             && !found.failed
             && found.is_worth_showing()
         {
             // For a failure, the plan shows only the reason.
-            all.push(deviation(
+            deviations.push(deviation(
                 host,
                 task,
                 task.module.clone(),
                 "a failure".into(),
                 "something to do".into(),
             ));
-        } else if !(open && expected.is_none()) {
-            all.extend(
-                differences(expected, found, rules, &undone)
+        } else if !(allows_unplanned_tasks && expected.is_none()) {
+            deviations.extend(
+                differences(expected, found, rules, &unapplied_changes)
                     .into_iter()
                     .map(|(what, expected, found)| deviation(host, task, what, expected, found)),
             );
         }
     }
-    all
+    deviations
 }
 
 /// A task's saved result and its current result.
@@ -217,7 +233,7 @@ struct Pair<'p> {
     expected: Option<SavedRow<'p>>,
     found: Option<SavedRow<'p>>,
     /// True if the saved plan knew only part of the result.
-    is_part: bool,
+    is_partly_known: bool,
 }
 
 /// Pairs up the results of two plans: first all saved results, then those that only the new plan
@@ -228,21 +244,23 @@ fn pair_results<'p>(saved: &'p Plan, new: &'p Plan, host: &str) -> Vec<Pair<'p>>
     let mut pairs = Vec::new();
     for (key, mut planned) in saved {
         for found in new.get_mut(&key).map(std::mem::take).unwrap_or_default() {
-            let same = find_matching_row(planned.iter().map(|(_, row)| *row), found.1);
-            let (expected, is_part) =
-                same.map_or((None, false), |(at, is_part)| (Some(planned.remove(at)), is_part));
-            pairs.push(Pair { expected, found: Some(found), is_part });
+            let matching_row = find_matching_row(planned.iter().map(|(_, row)| *row), found.1);
+            let (expected, is_partly_known) = matching_row
+                .map_or((None, false), |(index, is_partly_known)| {
+                    (Some(planned.remove(index)), is_partly_known)
+                });
+            pairs.push(Pair { expected, found: Some(found), is_partly_known });
         }
         pairs.extend(planned.into_iter().map(|planned| Pair {
             expected: Some(planned),
             found: None,
-            is_part: false,
+            is_partly_known: false,
         }));
     }
     pairs.extend(new.into_values().flatten().map(|found| Pair {
         expected: None,
         found: Some(found),
-        is_part: false,
+        is_partly_known: false,
     }));
     pairs
 }
@@ -279,34 +297,35 @@ fn is_unexpected_handled_failure(expected: Option<&Row>, found: &Row) -> bool {
 /// compared only for tasks with a single host.
 fn header_difference(
     planned: &PlannedTask,
-    now: &PlannedTask,
+    current: &PlannedTask,
 ) -> Option<(&'static str, String, String)> {
-    if planned.module != now.module {
-        return Some(("the module", planned.module.clone(), now.module.clone()));
+    if planned.module != current.module {
+        return Some(("the module", planned.module.clone(), current.module.clone()));
     }
     // The name may contain a variable that differs between hosts.
-    let is_one = planned.hosts.len() == 1 && now.hosts.len() == 1;
-    (is_one && planned.name != now.name)
-        .then(|| ("the task's name", planned.name.clone(), now.name.clone()))
+    let has_single_host = planned.hosts.len() == 1 && current.hosts.len() == 1;
+    (has_single_host && planned.name != current.name)
+        .then(|| ("the task's name", planned.name.clone(), current.name.clone()))
 }
 
 /// Returns the differences between a task's planned and found results as (resource, expected,
-/// found). The changes in `undone`, planned for tasks that failed, may be made by this one.
+/// found). The changes in `unapplied_changes`, planned for tasks that failed, may be made by this
+/// one.
 fn differences(
     expected: Option<&Row>,
     found: &Row,
     rules: Rules,
-    undone: &[&PlannedChange],
+    unapplied_changes: &[&PlannedChange],
 ) -> Vec<(String, String, String)> {
-    let none = Vec::new();
+    let no_differences = Vec::new();
     let planned = match expected {
-        Some(row) if row.is_unknown() => return none,
+        Some(row) if row.is_unknown() => return no_differences,
         Some(row) => &row.changes,
-        None => &none_planned(),
+        None => &no_planned_changes(),
     };
     if found.is_unknown() {
         if rules.is_legacy {
-            return none;
+            return no_differences;
         }
         let reason = found.reason.clone().unwrap_or_default();
         return vec![(
@@ -317,25 +336,25 @@ fn differences(
     }
     let mut all = Vec::new();
     // Use a queue, because the changes are usually in the same order.
-    let mut left: VecDeque<&PlannedChange> = found.changes.iter().collect();
+    let mut unmatched: VecDeque<&PlannedChange> = found.changes.iter().collect();
     // A newer version may depend on other packages.
     let may_add_dependencies = planned.iter().any(has_unknown_version)
         && found.changes.iter().any(is_package_install_or_update);
     let is_expected =
         |change: &PlannedChange| may_add_dependencies && is_package_install_or_update(change);
     for change in planned {
-        match matching(change, &left).and_then(|at| left.remove(at)) {
+        match find_matching_change(change, &unmatched).and_then(|index| unmatched.remove(index)) {
             Some(other) if other.action != change.action && !has_unknown_before_state(change) => {
-                all.push((resource(change), describe_change(change), describe_change(other)))
+                all.push((resource_label(change), describe_change(change), describe_change(other)))
             }
-            Some(other) => all.extend(fields(change, other, rules)),
+            Some(other) => all.extend(field_differences(change, other, rules)),
             // Something earlier may already have made this change.
-            None if rules.all_needed
+            None if rules.requires_all_changes
                 && !has_unknown_before_state(change)
                 && !is_expected(change) =>
             {
                 all.push((
-                    resource(change),
+                    resource_label(change),
                     describe_change(change),
                     "no such change is needed".into(),
                 ))
@@ -343,7 +362,7 @@ fn differences(
             None => {}
         }
     }
-    left.retain(|found| {
+    unmatched.retain(|found| {
         !is_expected(found)
             && !planned.iter().any(|change| {
                 creates_planned_parent(change, found) || only_sets_attributes_below(change, found)
@@ -353,37 +372,45 @@ fn differences(
     let is_same = |planned: &PlannedChange, found: &PlannedChange| {
         (&planned.kind, &planned.name) == (&found.kind, &found.name)
     };
-    left.retain(|found| {
-        !undone
-            .iter()
-            .any(|planned| is_same(planned, found) && fields(planned, found, rules).is_empty())
+    unmatched.retain(|found| {
+        !unapplied_changes.iter().any(|planned| {
+            is_same(planned, found) && field_differences(planned, found, rules).is_empty()
+        })
     });
-    if !rules.is_part {
+    if !rules.is_partly_known {
         all.extend(
-            left.into_iter()
-                .map(|change| (resource(change), "no change".into(), describe_change(change))),
+            unmatched.into_iter().map(|change| {
+                (resource_label(change), "no change".into(), describe_change(change))
+            }),
         );
     }
     all
 }
 
 /// Returns the index of the found change that corresponds to a planned one.
-fn matching(planned: &PlannedChange, found: &VecDeque<&PlannedChange>) -> Option<usize> {
-    let is_same =
+fn find_matching_change(
+    planned: &PlannedChange,
+    found: &VecDeque<&PlannedChange>,
+) -> Option<usize> {
+    let is_same_resource =
         |other: &PlannedChange| (&planned.kind, &planned.name) == (&other.kind, &other.name);
     if !has_unknown_before_state(planned) || planned.fields.is_empty() {
-        return found.iter().position(|other| is_same(other));
+        return found.iter().position(|other| is_same_resource(other));
     }
     // Some of a unit's changes may not be needed. For a file to be removed, the old content was
     // unknown.
-    let shares = |other: &PlannedChange| {
-        other.fields.iter().any(|field| planned.fields.iter().any(|own| own.name == field.name))
+    let shares_field = |other: &PlannedChange| {
+        other.fields.iter().any(|field| {
+            planned.fields.iter().any(|planned_field| planned_field.name == field.name)
+        })
     };
     let is_matching_removal = |other: &PlannedChange| {
         let both_delete = planned.action == Action::Delete && other.action == Action::Delete;
         both_delete && is_path(&planned.kind) && is_path(&other.kind) && planned.name == other.name
     };
-    found.iter().position(|other| is_same(other) && shares(other) || is_matching_removal(other))
+    found.iter().position(|other| {
+        is_same_resource(other) && shares_field(other) || is_matching_removal(other)
+    })
 }
 
 /// Returns true for the number of files in a directory that is removed. Only plans count them, and
@@ -414,12 +441,12 @@ fn only_sets_attributes_below(planned: &PlannedChange, found: &PlannedChange) ->
     is_below && is_path(&found.kind) && found.action == Action::Update && only_attributes()
 }
 
-fn none_planned() -> Vec<PlannedChange> {
+fn no_planned_changes() -> Vec<PlannedChange> {
     Vec::new()
 }
 
 /// Returns a change's resource as `kind name`, shortened for messages.
-fn resource(change: &PlannedChange) -> String {
+fn resource_label(change: &PlannedChange) -> String {
     format!("{} {}", change.kind, brief(&Value::str(&change.name), 100))
 }
 
@@ -456,17 +483,17 @@ fn is_unknown(value: &Value) -> bool {
 /// Returns true if a package's version is now "the planned version or newer", because the host's
 /// package lists have gone stale. The exact version is checked against the plan once they are
 /// refreshed.
-fn is_planned_version_or_newer(planned: &PlannedField, now: &PlannedField) -> bool {
-    let oldest = now.after.as_str().and_then(|version| version.strip_suffix(OR_NEWER));
-    oldest.is_some() && oldest == planned.after.as_str()
+fn is_planned_version_or_newer(planned: &PlannedField, current: &PlannedField) -> bool {
+    let minimum_version = current.after.as_str().and_then(|version| version.strip_suffix(OR_NEWER));
+    minimum_version.is_some() && minimum_version == planned.after.as_str()
 }
 
 /// Returns true if a service that the plan restarts or reloads, without knowing whether it would be
 /// running, is started instead.
-fn starts_instead_of_restarting(planned: &PlannedField, now: &PlannedField) -> bool {
+fn starts_instead_of_restarting(planned: &PlannedField, current: &PlannedField) -> bool {
     let restarts =
         planned.name == "state" && matches!(planned.after.as_str(), Some("restarted" | "reloaded"));
-    restarts && has_unknown_old_value(planned) && now.after.as_str() == Some("started")
+    restarts && has_unknown_old_value(planned) && current.after.as_str() == Some("started")
 }
 
 /// Returns true for any package change other than a removal.
@@ -492,45 +519,52 @@ fn has_unknown_before_state(change: &PlannedChange) -> bool {
 
 /// Returns true if the plan did not know an attribute's value before the change.
 fn has_unknown_old_value(field: &PlannedField) -> bool {
-    field.seal.as_ref().is_some_and(|seal| seal.before.is_none())
+    field.seal.as_ref().is_some_and(|fingerprint| fingerprint.before.is_none())
 }
 
 /// Compares the attributes of a planned and a found change. Returns each difference as (attribute,
 /// expected, found).
-fn fields(
+fn field_differences(
     planned: &PlannedChange,
     found: &PlannedChange,
     rules: Rules,
 ) -> Vec<(String, String, String)> {
-    let name = |field: &str| format!("{}: {field}", resource(planned));
-    let mut all = Vec::new();
+    let name = |field: &str| format!("{}: {field}", resource_label(planned));
+    let mut differences = Vec::new();
     for field in planned.fields.iter().filter(|field| !is_file_count(planned, field)) {
         let Some(other) = found.fields.iter().find(|f| f.name == field.name) else {
-            if rules.all_needed && !has_unknown_old_value(field) {
-                all.push((name(&field.name), value(field, &field.before), "as declared".into()));
+            if rules.requires_all_changes && !has_unknown_old_value(field) {
+                differences.push((
+                    name(&field.name),
+                    format_value(field, &field.before),
+                    "as declared".into(),
+                ));
             }
             continue;
         };
         let is_now_unknown = other.partial.is_some()
-            || other
-                .seal
-                .as_ref()
-                .is_some_and(|seal| seal.before.is_none() || seal.after.is_none());
-        if rules.is_legacy && rules.shown && is_now_unknown && field.seal != other.seal {
+            || other.seal.as_ref().is_some_and(|fingerprint| {
+                fingerprint.before.is_none() || fingerprint.after.is_none()
+            });
+        if rules.is_legacy
+            && rules.checks_displayed_text
+            && is_now_unknown
+            && field.seal != other.seal
+        {
             continue;
         }
-        let was_other = |(then, now): (&Fingerprint, &Fingerprint)| {
-            then.before.is_some() && then.before != now.before
+        let old_value_differs = |(saved, current): (&Fingerprint, &Fingerprint)| {
+            saved.before.is_some() && saved.before != current.before
         };
-        if field.seal.as_ref().zip(other.seal.as_ref()).is_some_and(was_other) {
-            let found = staleness::text(field, other, Common::After)
-                .unwrap_or_else(|| value(other, &other.before));
-            all.push((name(&field.name), value(field, &field.before), found));
+        if field.seal.as_ref().zip(other.seal.as_ref()).is_some_and(old_value_differs) {
+            let found = staleness::describe_changed_lines(field, other, CommonSide::After)
+                .unwrap_or_else(|| format_value(other, &other.before));
+            differences.push((name(&field.name), format_value(field, &field.before), found));
             continue;
         }
         if field.partial.is_some() && other.partial != field.partial {
             if !matches_known_part(field, other) {
-                all.push((
+                differences.push((
                     format!("{} to be", name(&field.name)),
                     "the text that is shown".into(),
                     "another text".into(),
@@ -543,30 +577,42 @@ fn fields(
         {
             continue;
         }
-        let shows = || {
+        let edited_plan_messages = || {
             (
                 "as shown".to_owned(),
                 "not what would be applied: the plan file was edited".to_owned(),
             )
         };
-        let (Some(seal), Some(now)) = (&field.seal, &other.seal) else {
-            if rules.shown
+        let (Some(fingerprint), Some(current)) = (&field.seal, &other.seal) else {
+            if rules.checks_displayed_text
                 && (field.seal.is_some() != other.seal.is_some()
                     || !is_displayed_correctly(field, other))
             {
-                all.push((name(&field.name), shows().0, shows().1));
+                differences.push((
+                    name(&field.name),
+                    edited_plan_messages().0,
+                    edited_plan_messages().1,
+                ));
             }
             continue;
         };
-        if seal.after.is_some() && !seal.has_same_new_value(now) {
-            let found = staleness::text(field, other, Common::Before)
-                .unwrap_or_else(|| value(other, &other.after));
-            all.push((format!("{} to be", name(&field.name)), value(field, &field.after), found));
-        } else if rules.shown
+        if fingerprint.after.is_some() && !fingerprint.has_same_new_value(current) {
+            let found = staleness::describe_changed_lines(field, other, CommonSide::Before)
+                .unwrap_or_else(|| format_value(other, &other.after));
+            differences.push((
+                format!("{} to be", name(&field.name)),
+                format_value(field, &field.after),
+                found,
+            ));
+        } else if rules.checks_displayed_text
             && !is_minimum_version(&planned.kind, &field.name, &field.after)
             && !is_displayed_correctly(field, other)
         {
-            all.push((name(&field.name), shows().0, shows().1));
+            differences.push((
+                name(&field.name),
+                edited_plan_messages().0,
+                edited_plan_messages().1,
+            ));
         }
     }
     // A new resource has attributes that no task declares.
@@ -581,51 +627,52 @@ fn fields(
             && !was_not_recorded(f)
             && !is_file_count(found, f)
     });
-    all.extend(
-        new.map(|field| (name(&field.name), "as declared".into(), value(field, &field.before))),
-    );
-    all
+    differences.extend(new.map(|field| {
+        (name(&field.name), "as declared".into(), format_value(field, &field.before))
+    }));
+    differences
 }
 
 /// Returns true if the plan displays an attribute as it is now. Unknown parts must be marked as
 /// such.
-fn is_displayed_correctly(planned: &PlannedField, now: &PlannedField) -> bool {
-    let (before, after) = planned
-        .seal
-        .as_ref()
-        .map_or((true, true), |seal| (seal.before.is_some(), seal.after.is_some()));
-    let values_match = |known: bool, planned: &Value, now: &Value| {
-        let (planned, now) = (planned.to_json(), now.to_json());
-        planned == now || !known && planned == Value::unknown("").to_json()
+fn is_displayed_correctly(planned: &PlannedField, current: &PlannedField) -> bool {
+    let (is_before_known, is_after_known) =
+        planned.seal.as_ref().map_or((true, true), |fingerprint| {
+            (fingerprint.before.is_some(), fingerprint.after.is_some())
+        });
+    let values_match = |is_known: bool, planned: &Value, current: &Value| {
+        let (planned, current) = (planned.to_json(), current.to_json());
+        planned == current || !is_known && planned == Value::unknown("").to_json()
     };
-    match (&planned.diff, &now.diff) {
+    match (&planned.diff, &current.diff) {
         (None, None) => {
-            values_match(before, &planned.before, &now.before)
-                && values_match(after, &planned.after, &now.after)
+            values_match(is_before_known, &planned.before, &current.before)
+                && values_match(is_after_known, &planned.after, &current.after)
         }
-        (Some(planned), Some(now)) if before => planned == now,
+        (Some(planned), Some(current)) if is_before_known => planned == current,
         // If the old content was unknown, the plan showed the whole text, which must contain every
         // line found now.
-        (Some(planned), Some(now)) => {
+        (Some(planned), Some(current)) => {
             let planned = lines_after(planned);
-            lines_after(now).iter().all(|(number, line)| planned.get(number) == Some(line))
+            lines_after(current).iter().all(|(number, line)| planned.get(number) == Some(line))
         }
-        (None, Some(_)) => !after || !before,
-        (Some(_), None) => !before,
+        (None, Some(_)) => !is_after_known || !is_before_known,
+        (Some(_), None) => !is_before_known,
     }
 }
 
 /// Returns true if the current text matches the part that the plan showed. Content that neither
 /// side shows is ignored.
-fn matches_known_part(planned: &PlannedField, now: &PlannedField) -> bool {
-    match (&planned.diff, &now.diff, planned.partial) {
-        (Some(planned), Some(now), Some(Partial::Gaps)) => {
-            part::produces_planned_text(planned, now)
+fn matches_known_part(planned: &PlannedField, current: &PlannedField) -> bool {
+    match (&planned.diff, &current.diff, planned.partial) {
+        (Some(planned), Some(current), Some(Partial::Gaps)) => {
+            part::produces_planned_text(planned, current)
         }
-        (Some(planned), Some(now), _) => part::adds_only_planned_lines(planned, now),
-        (None, None, Some(Partial::Gaps)) => match (planned.after.as_str(), now.after.as_str()) {
-            (Some(planned), Some(now)) => {
-                now.contains(REDACTED) || part::matches_pattern(planned, now)
+        (Some(planned), Some(current), _) => part::adds_only_planned_lines(planned, current),
+        (None, None, Some(Partial::Gaps)) => match (planned.after.as_str(), current.after.as_str())
+        {
+            (Some(planned), Some(current)) => {
+                current.contains(REDACTED) || part::matches_pattern(planned, current)
             }
             _ => true,
         },
@@ -651,7 +698,7 @@ fn lines_after(diff: &str) -> HashMap<usize, &str> {
 
 /// Returns an attribute's value shortened for a message, or "another text" if the attribute is
 /// shown as a diff.
-fn value(field: &PlannedField, value: &Value) -> String {
+fn format_value(field: &PlannedField, value: &Value) -> String {
     match &field.diff {
         Some(_) => "another text".into(),
         None => brief(value, 60),

@@ -22,7 +22,7 @@ struct FileEdit {
 
 impl FileEdits {
     /// Records a task's changes on a host.
-    pub(super) fn note(&mut self, task: &Arc<TaskName>, host: &str, result: &TaskResult) {
+    pub(super) fn record(&mut self, task: &Arc<TaskName>, host: &str, result: &TaskResult) {
         for change in result.changes.iter().filter(|change| change.action == Action::Update) {
             if let Some((before, after)) = content_hashes(change) {
                 self.0.entry((host.to_owned(), change.name.clone())).or_default().push(FileEdit {
@@ -38,13 +38,13 @@ impl FileEdits {
     /// changes on every apply.
     pub(super) fn warnings(&self) -> Vec<Diagnostic> {
         let mut conflicts = IndexSet::new();
-        for ((_, path), turns) in &self.0 {
-            if let [first, .., last] = turns.as_slice()
+        for ((_, path), edits) in &self.0 {
+            if let [first, .., last] = edits.as_slice()
                 && first.before == last.after
                 && first.task.id != last.task.id
             {
-                let named = |task: &TaskName| format!("`{}` ({})", task.name, task.place);
-                conflicts.insert((path, named(&first.task), named(&last.task)));
+                let task_label = |task: &TaskName| format!("`{}` ({})", task.name, task.place);
+                conflicts.insert((path, task_label(&first.task), task_label(&last.task)));
             }
         }
         let warning = |(path, first, last)| {
@@ -63,11 +63,11 @@ impl FileEdits {
 /// no content, or the content is redacted or not text.
 fn content_hashes(change: &Change) -> Option<(u64, u64)> {
     let field = change.fields.iter().find(|field| field.name == "content")?;
-    let number = |value: &Value| {
+    let hash_text = |value: &Value| {
         let text = value.as_str().filter(|text| *text != "(sensitive)")?;
         let mut hasher = DefaultHasher::new();
         text.hash(&mut hasher);
         Some(hasher.finish())
     };
-    Some((number(&field.before)?, number(&field.after)?))
+    Some((hash_text(&field.before)?, hash_text(&field.after)?))
 }

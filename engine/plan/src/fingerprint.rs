@@ -46,13 +46,18 @@ pub struct Fingerprinter {
     is_stored: bool,
     /// Cached fingerprints of secrets. They are deliberately slow to compute, and many hosts share
     /// the same secrets.
-    stretched: Mutex<HashMap<Vec<u8>, Arc<OnceLock<String>>>>,
+    secret_cache: Mutex<HashMap<Vec<u8>, Arc<OnceLock<String>>>>,
 }
 
 impl Fingerprinter {
     /// Creates a fingerprinter with the key of a saved plan.
     pub fn new(key: impl Into<String>) -> Fingerprinter {
-        Fingerprinter { key: key.into(), root: None, is_stored: true, stretched: Mutex::default() }
+        Fingerprinter {
+            key: key.into(),
+            root: None,
+            is_stored: true,
+            secret_cache: Mutex::default(),
+        }
     }
 
     /// Creates a fingerprinter for a plan that is not saved. It hashes secrets as fast as other
@@ -76,44 +81,46 @@ impl Fingerprinter {
     /// Returns the fingerprints of the attributes of each change. With `hidden`, all values are
     /// hashed as secrets.
     pub fn seals(&self, changes: &[Change], hidden: bool) -> Vec<Vec<Fingerprint>> {
-        let known =
-            |value: &Value| value.first_unknown().is_none().then(|| self.seal(value, hidden));
+        let fingerprint_if_known = |value: &Value| {
+            value.first_unknown().is_none().then(|| self.fingerprint_value(value, hidden))
+        };
         // A string that contains this clone's directory would differ in another clone.
         let anywhere = |value: &Value| {
             let (root, text) = (self.root.as_deref()?, value.revealed());
-            let moved = checkout::moved(text.as_str()?, root, checkout::CHECKOUT_PLACEHOLDER);
-            (Some(&*moved) != text.as_str()).then(|| {
-                self.seal(
+            let portable_text =
+                checkout::moved(text.as_str()?, root, checkout::CHECKOUT_PLACEHOLDER);
+            (Some(&*portable_text) != text.as_str()).then(|| {
+                self.fingerprint_value(
                     &if value.has_secret() {
-                        Value::str(moved).into_secret()
+                        Value::str(portable_text).into_secret()
                     } else {
-                        Value::str(moved)
+                        Value::str(portable_text)
                     },
                     hidden,
                 )
             })
         };
-        let of = |change: &Change| {
+        let fingerprint_fields = |change: &Change| {
             let after = |field: &Field| {
-                known(&field.after)
+                fingerprint_if_known(&field.after)
                     .filter(|_| !is_minimum_version(&change.kind, &field.name, &field.after))
             };
             change
                 .fields
                 .iter()
                 .map(|field| Fingerprint {
-                    before: known(&field.before),
+                    before: fingerprint_if_known(&field.before),
                     after: after(field),
                     anywhere: anywhere(&field.after),
                 })
                 .collect()
         };
-        changes.iter().map(of).collect()
+        changes.iter().map(fingerprint_fields).collect()
     }
 
     /// Returns the fingerprint of a value: the slow PBKDF2 one if `hidden` or if it holds a secret,
     /// else the HMAC.
-    fn seal(&self, value: &Value, hidden: bool) -> String {
+    fn fingerprint_value(&self, value: &Value, hidden: bool) -> String {
         if self.is_stored && (hidden || value.has_secret()) {
             self.secret(value.revealed().to_json().to_string().into_bytes())
         } else {
@@ -125,8 +132,9 @@ impl Fingerprinter {
     /// result is cached.
     pub fn secret(&self, bytes: Vec<u8>) -> String {
         // Hosts with different secrets do not wait for each other.
-        let seal = language::locks::lock(&self.stretched).entry(bytes.clone()).or_default().clone();
-        let stretch = || {
+        let cache_entry =
+            language::locks::lock(&self.secret_cache).entry(bytes.clone()).or_default().clone();
+        let derive_hash = || {
             let mut out = [0; FINGERPRINT_BYTES];
             pbkdf2::derive(
                 PBKDF2_HMAC_SHA256,
@@ -137,7 +145,7 @@ impl Fingerprinter {
             );
             hex(&out)
         };
-        seal.get_or_init(stretch).clone()
+        cache_entry.get_or_init(derive_hash).clone()
     }
 }
 

@@ -199,7 +199,7 @@ impl PlannedChange {
     /// Returns the note "may come from …" for a change that an earlier one, such as installing a
     /// package, may already have made.
     pub fn mark(&self) -> Option<String> {
-        self.brought_by.as_ref().map(|by| format!("may come from {by}"))
+        self.brought_by.as_ref().map(|package| format!("may come from {package}"))
     }
 
     /// Returns the note "may already be so" if the plan cannot tell whether a file already has the
@@ -210,10 +210,10 @@ impl PlannedChange {
                 && field.diff.is_none()
                 && matches!(field.after, Value::Str(_))
         };
-        let is_open = self.brought_by.is_none()
+        let is_uncertain = self.brought_by.is_none()
             && !self.fields.is_empty()
             && self.fields.iter().all(is_word_diff);
-        is_open.then_some("may already be so")
+        is_uncertain.then_some("may already be so")
     }
 
     /// Returns the attributes worth showing. Omits an obvious `state`, such as that a new file is a

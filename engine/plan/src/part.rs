@@ -17,23 +17,25 @@ impl<'t> TextPattern<'t> {
     /// Splits a text that a plan shows at its placeholders for unknown and redacted values.
     fn read(shown: &'t str) -> TextPattern<'t> {
         let mut parts = Vec::new();
-        let mut left = shown;
-        while let Some((at, mark)) =
-            [GAP, REDACTED].into_iter().filter_map(|mark| Some((left.find(mark)?, mark))).min()
+        let mut remaining = shown;
+        while let Some((at, placeholder)) = [GAP, REDACTED]
+            .into_iter()
+            .filter_map(|placeholder| Some((remaining.find(placeholder)?, placeholder)))
+            .min()
         {
-            parts.push(&left[..at]);
-            left = &left[at + mark.len()..];
+            parts.push(&remaining[..at]);
+            remaining = &remaining[at + placeholder.len()..];
         }
-        parts.push(left);
+        parts.push(remaining);
         let first = parts.remove(0);
         let mut before = Some(first);
         let rest = parts.into_iter().map(|part| {
             // True if the placeholder is preceded only by whitespace on its line.
             let is_alone_on_line = before
                 .is_some_and(|text| text.rsplit('\n').next().unwrap_or_default().trim().is_empty());
-            let own_lines = part.strip_prefix('\n').filter(|_| is_alone_on_line);
+            let after_newline = part.strip_prefix('\n').filter(|_| is_alone_on_line);
             before = Some(part).filter(|part| part.contains('\n'));
-            own_lines.map_or((part, false), |part| (part, true))
+            after_newline.map_or((part, false), |part| (part, true))
         });
         TextPattern { first, rest: rest.collect() }
     }
@@ -43,41 +45,47 @@ impl<'t> TextPattern<'t> {
 /// value matches any text.
 pub(super) fn matches_pattern(shown: &str, text: &str) -> bool {
     let TextPattern { first, rest } = TextPattern::read(shown);
-    let Some((last, between)) = rest.split_last() else { return shown == text };
-    let Some(mut left) = text.strip_prefix(first) else { return false };
+    let Some((last, middle_parts)) = rest.split_last() else { return shown == text };
+    let Some(mut remaining) = text.strip_prefix(first) else { return false };
     // A part that starts a line may be preceded only by whitespace.
-    let is_valid_position = |left: &str, at: usize, begins: bool| {
-        !begins || left[..at].rsplit('\n').next().unwrap_or_default().trim().is_empty()
+    let is_valid_position = |remaining: &str, at: usize, starts_line: bool| {
+        !starts_line || remaining[..at].rsplit('\n').next().unwrap_or_default().trim().is_empty()
     };
-    for (part, begins) in between {
-        let Some((at, _)) =
-            left.match_indices(part).find(|(at, _)| is_valid_position(left, *at, *begins))
+    for (part, starts_line) in middle_parts {
+        let Some((at, _)) = remaining
+            .match_indices(part)
+            .find(|(at, _)| is_valid_position(remaining, *at, *starts_line))
         else {
             return false;
         };
-        left = &left[at + part.len()..];
+        remaining = &remaining[at + part.len()..];
     }
-    left.ends_with(last.0) && is_valid_position(left, left.len() - last.0.len(), last.1)
+    remaining.ends_with(last.0)
+        && is_valid_position(remaining, remaining.len() - last.0.len(), last.1)
 }
 
-/// Returns true if the diff `now` produces the same text as the diff `planned`, with any values for
-/// the placeholders, and changes no lines outside the planned hunks.
-pub(super) fn produces_planned_text(planned: &str, now: &str) -> bool {
-    if planned.starts_with("@@ -0,0 ") && !now.starts_with("@@ -0,0 ") {
+/// Returns true if the diff `current` produces the same text as the diff `planned`, with any values
+/// for the placeholders, and changes no lines outside the planned hunks.
+pub(super) fn produces_planned_text(planned: &str, current: &str) -> bool {
+    if planned.starts_with("@@ -0,0 ") && !current.starts_with("@@ -0,0 ") {
         // The old content was unknown, so everything shown now must be part of what the plan shows.
-        let all: Vec<&str> = hunks(planned).into_iter().flat_map(|hunk| hunk.new).collect();
-        return hunks(now).iter().all(|hunk| is_part(&all, &hunk.new));
+        let planned_lines: Vec<&str> =
+            hunks(planned).into_iter().flat_map(|hunk| hunk.new).collect();
+        return hunks(current)
+            .iter()
+            .all(|hunk| matches_consecutive_lines(&planned_lines, &hunk.new));
     }
-    let (planned, mut changes) = (hunks(planned), changes(now));
+    let (planned, mut changes) = (hunks(planned), changes(current));
     let matches_old_text = planned.iter().all(|hunk| {
         let end = hunk.from + hunk.old.len();
-        let within =
-            |change: &LineChange<'_>| change.from >= hunk.from && change.from + change.gone <= end;
+        let is_in_hunk = |change: &LineChange<'_>| {
+            change.from >= hunk.from && change.from + change.removed_count <= end
+        };
         let (mut text, mut at) = (String::new(), hunk.from);
-        for change in changes.extract_if(.., |change| within(change)) {
+        for change in changes.extract_if(.., |change| is_in_hunk(change)) {
             text.extend(hunk.old[at - hunk.from..change.from - hunk.from].iter().copied());
             text.extend(change.new);
-            at = change.from + change.gone;
+            at = change.from + change.removed_count;
         }
         text.extend(hunk.old[at - hunk.from..].iter().copied());
         matches_pattern(&hunk.new.concat(), &text)
@@ -87,9 +95,9 @@ pub(super) fn produces_planned_text(planned: &str, now: &str) -> bool {
 
 /// Returns true if `lines` match a consecutive run of the lines `shown`, whose placeholders match
 /// any text.
-fn is_part(shown: &[&str], lines: &[&str]) -> bool {
+fn matches_consecutive_lines(shown: &[&str], lines: &[&str]) -> bool {
     let (Some(first), Some(last)) = (lines.first(), lines.last()) else { return true };
-    let places = |line: &str| {
+    let matching_indices = |line: &str| {
         shown
             .iter()
             .enumerate()
@@ -97,7 +105,7 @@ fn is_part(shown: &[&str], lines: &[&str]) -> bool {
             .map(|(at, _)| at)
             .collect::<Vec<_>>()
     };
-    let (starts, ends, text) = (places(first), places(last), lines.concat());
+    let (starts, ends, text) = (matching_indices(first), matching_indices(last), lines.concat());
     starts.iter().any(|from| {
         ends.iter().any(|to| from <= to && matches_pattern(&shown[*from..=*to].concat(), &text))
     })
@@ -111,10 +119,11 @@ struct Hunk<'d> {
     new: Vec<&'d str>,
 }
 
-/// New lines that replace `gone` old lines, starting after the first `from` lines of the old text.
+/// New lines that replace `removed_count` old lines, starting after the first `from` lines of the
+/// old text.
 struct LineChange<'d> {
     from: usize,
-    gone: usize,
+    removed_count: usize,
     new: Vec<&'d str>,
 }
 
@@ -158,12 +167,12 @@ fn changes(diff: &str) -> Vec<LineChange<'_>> {
         }
         let is_change = line.starts_with(['-', '+']);
         if is_change && !continues_change {
-            changes.push(LineChange { from: at, gone: 0, new: Vec::new() });
+            changes.push(LineChange { from: at, removed_count: 0, new: Vec::new() });
         }
         if let Some(change) = changes.last_mut().filter(|_| is_change) {
             match line.strip_prefix('+') {
                 Some(text) => change.new.push(text),
-                None => change.gone += 1,
+                None => change.removed_count += 1,
             }
         }
         at += usize::from(line.starts_with([' ', '-']));
@@ -172,40 +181,48 @@ fn changes(diff: &str) -> Vec<LineChange<'_>> {
     changes
 }
 
-/// Returns true if every line that the diff `now` adds is shown in the diff `planned`. Extra blank
-/// lines are allowed, and a replaced line may keep some of its words.
-pub(super) fn adds_only_planned_lines(planned: &str, now: &str) -> bool {
+/// Returns true if every line that the diff `current` adds is shown in the diff `planned`. Extra
+/// blank lines are allowed, and a replaced line may keep some of its words.
+pub(super) fn adds_only_planned_lines(planned: &str, current: &str) -> bool {
     let shown: Vec<&str> =
         planned.lines().filter_map(|line| line.strip_prefix(['+', ' '])).collect();
-    let known: HashSet<&str> = shown.iter().copied().collect();
-    let open: Vec<&str> = shown.iter().copied().filter(|line| line.contains(GAP)).collect();
-    let replaced: Vec<HashSet<&str>> = now
+    let planned_lines: HashSet<&str> = shown.iter().copied().collect();
+    let lines_with_placeholders: Vec<&str> =
+        shown.iter().copied().filter(|line| line.contains(GAP)).collect();
+    let removed_line_words: Vec<HashSet<&str>> = current
         .lines()
         .filter_map(|line| line.strip_prefix('-'))
         .map(|line| words(line).collect())
         .collect();
-    let keeps = |line: &str| {
-        let from = |old: &HashSet<&str>, new: &str| {
-            words(line).all(|word| old.contains(word) || words(new).any(|own| own == word))
+    let reuses_old_words = |line: &str| {
+        let has_only_words_from = |old: &HashSet<&str>, new: &str| {
+            words(line)
+                .all(|word| old.contains(word) || words(new).any(|new_word| new_word == word))
         };
-        replaced.iter().any(|old| from(old, "") || shown.iter().any(|new| from(old, new)))
+        removed_line_words.iter().any(|old| {
+            has_only_words_from(old, "") || shown.iter().any(|new| has_only_words_from(old, new))
+        })
     };
-    let is_known = |line: &str| line.trim().is_empty() || known.contains(line) || keeps(line);
-    let lines: Vec<Option<&str>> = now.lines().map(|line| line.strip_prefix('+')).collect();
+    let is_known = |line: &str| {
+        line.trim().is_empty() || planned_lines.contains(line) || reuses_old_words(line)
+    };
+    let lines: Vec<Option<&str>> = current.lines().map(|line| line.strip_prefix('+')).collect();
     lines.split(Option::is_none).all(|new| {
         let new: Vec<&str> = new.iter().copied().flatten().collect();
         // `fits[n]` is true if all lines from `n` onwards match the plan. A value may span several
         // lines.
-        let mut fits = vec![true; new.len() + 1];
+        let mut suffix_matches = vec![true; new.len() + 1];
         for at in (0..new.len()).rev() {
-            let mut ends = (at + 1..=new.len()).filter(|end| fits[*end]);
-            fits[at] = fits[at + 1] && is_known(new[at])
-                || !open.is_empty()
+            let mut ends = (at + 1..=new.len()).filter(|end| suffix_matches[*end]);
+            suffix_matches[at] = suffix_matches[at + 1] && is_known(new[at])
+                || !lines_with_placeholders.is_empty()
                     && ends.any(|end| {
-                        open.iter().any(|shown| matches_pattern(shown, &new[at..end].join("\n")))
+                        lines_with_placeholders
+                            .iter()
+                            .any(|shown| matches_pattern(shown, &new[at..end].join("\n")))
                     });
         }
-        fits[0]
+        suffix_matches[0]
     })
 }
 

@@ -25,10 +25,10 @@ struct Recording {
     /// The positions of the current play's tasks, by step ID.
     tasks: HashMap<u32, usize>,
     /// The positions of the entries that hold the unknown remainder of a partly known loop.
-    open_parts: HashMap<u32, usize>,
+    unknown_loop_entries: HashMap<u32, usize>,
     /// The finished items of running loops, by step and host.
     items: HashMap<(u32, String), Vec<Item>>,
-    contests: FileEdits,
+    file_edits: FileEdits,
     unreported: UnreportedLog,
 }
 
@@ -37,14 +37,14 @@ struct Item {
     /// The number of changes.
     changes: usize,
     /// True if the changes are known only after apply.
-    is_open: bool,
+    is_known_after_apply: bool,
 }
 
 impl Recording {
     /// Starts a new play.
     fn start(&mut self, play: PlannedPlay) {
         self.tasks.clear();
-        self.open_parts.clear();
+        self.unknown_loop_entries.clear();
         self.items.clear();
         self.plan.plays.push(play);
     }
@@ -53,13 +53,13 @@ impl Recording {
     /// gets its own entry.
     fn start_task(&mut self, task: &TaskName, host: &str) {
         let Some(play) = self.plan.plays.last_mut() else { return };
-        let is_earlier_run = |at: usize| {
-            play.tasks[at].hosts.contains_key(host)
-                || play.tasks[at..].iter().any(|later| !later.handler)
+        let is_earlier_run = |index: usize| {
+            play.tasks[index].hosts.contains_key(host)
+                || play.tasks[index..].iter().any(|later| !later.handler)
         };
-        if self.tasks.get(&task.id).is_none_or(|at| task.handler && is_earlier_run(*at)) {
+        if self.tasks.get(&task.id).is_none_or(|index| task.handler && is_earlier_run(*index)) {
             self.tasks.insert(task.id, play.tasks.len());
-            self.open_parts.remove(&task.id);
+            self.unknown_loop_entries.remove(&task.id);
             play.tasks.push(PlannedTask::of(task));
         }
     }
@@ -69,52 +69,56 @@ impl Recording {
     fn add(&mut self, task: &TaskName, host: &str, result: &TaskResult) {
         let items =
             if result.looped { self.items.remove(&(task.id, host.to_owned())) } else { None };
-        let Some((play, at)) = self.plan.plays.last_mut().zip(self.tasks.get(&task.id).copied())
+        let Some((play, task_index)) =
+            self.plan.plays.last_mut().zip(self.tasks.get(&task.id).copied())
         else {
             return;
         };
         let mut row = Row::of(result);
-        if let Some(certain) = items.and_then(|items| take_known_changes(&mut row, &items)) {
-            let open = self.open_parts.get(&task.id).copied().unwrap_or_else(|| {
-                play.tasks.insert(at + 1, PlannedTask::of(task));
-                self.tasks
-                    .values_mut()
-                    .chain(self.open_parts.values_mut())
-                    .filter(|other| **other > at)
-                    .for_each(|other| *other += 1);
-                self.open_parts.insert(task.id, at + 1);
-                at + 1
-            });
-            play.tasks[open].hosts.insert(host.to_owned(), std::mem::replace(&mut row, certain));
+        if let Some(known_row) = items.and_then(|items| take_known_changes(&mut row, &items)) {
+            let unknown_index =
+                self.unknown_loop_entries.get(&task.id).copied().unwrap_or_else(|| {
+                    play.tasks.insert(task_index + 1, PlannedTask::of(task));
+                    self.tasks
+                        .values_mut()
+                        .chain(self.unknown_loop_entries.values_mut())
+                        .filter(|other| **other > task_index)
+                        .for_each(|other| *other += 1);
+                    self.unknown_loop_entries.insert(task.id, task_index + 1);
+                    task_index + 1
+                });
+            play.tasks[unknown_index]
+                .hosts
+                .insert(host.to_owned(), std::mem::replace(&mut row, known_row));
         }
-        play.tasks[at].hosts.insert(host.to_owned(), row);
+        play.tasks[task_index].hosts.insert(host.to_owned(), row);
     }
 }
 
 /// Removes and returns the changes of the known items from the result of a partly unknown loop.
 /// Returns `None` if there are none.
 fn take_known_changes(row: &mut Row, items: &[Item]) -> Option<Row> {
-    let all: usize = items.iter().map(|item| item.changes).sum();
+    let change_count: usize = items.iter().map(|item| item.changes).sum();
     if !row.is_unknown()
-        || all != row.changes.len()
-        || !items.iter().any(|item| !item.is_open && item.changes > 0)
+        || change_count != row.changes.len()
+        || !items.iter().any(|item| !item.is_known_after_apply && item.changes > 0)
     {
         return None;
     }
     let mut changes = std::mem::take(&mut row.changes).into_iter();
-    let (mut certain, mut open) = (Vec::new(), Vec::new());
+    let (mut known, mut unknown) = (Vec::new(), Vec::new());
     for item in items {
-        let part = if item.is_open { &mut open } else { &mut certain };
+        let part = if item.is_known_after_apply { &mut unknown } else { &mut known };
         part.extend(changes.by_ref().take(item.changes));
     }
-    row.changes = open;
+    row.changes = unknown;
     Some(Row {
         status: Status::Ok,
         changed: Changed::Yes,
         failed: false,
         reason: None,
         delegate: row.delegate.clone(),
-        changes: certain,
+        changes: known,
     })
 }
 
@@ -137,7 +141,7 @@ impl Recorder {
 
     /// Warnings about tasks that undo each other.
     pub fn conflict_warnings(&self) -> Vec<Diagnostic> {
-        lock(&self.0).contests.warnings()
+        lock(&self.0).file_edits.warnings()
     }
 }
 
@@ -174,12 +178,13 @@ impl Observer for Recorder {
             }
             Event::TaskStarted { task, host } => recording.start_task(task, host),
             Event::ItemDone { task, host, result } => {
-                let is_open = result.status == Status::Unknown && result.changed != Changed::No;
-                let item = Item { changes: result.changes.len(), is_open };
+                let is_known_after_apply =
+                    result.status == Status::Unknown && result.changed != Changed::No;
+                let item = Item { changes: result.changes.len(), is_known_after_apply };
                 recording.items.entry((task.id, host.clone())).or_default().push(item);
             }
             Event::TaskDone { task, host, result } => {
-                recording.contests.note(task, host, result);
+                recording.file_edits.record(task, host, result);
                 recording.add(task, host, result);
             }
             Event::Warning { text, .. } if !recording.plan.warnings.contains(text) => {
@@ -219,9 +224,9 @@ impl Row {
             delegate: result.delegate.clone(),
             changes: result.changes.iter().map(PlannedChange::of).collect(),
         };
-        for (change, seals) in row.changes.iter_mut().zip(&result.seals) {
-            for (field, seal) in change.fields.iter_mut().zip(seals) {
-                field.seal = Some(seal.clone());
+        for (change, fingerprints) in row.changes.iter_mut().zip(&result.seals) {
+            for (field, fingerprint) in change.fields.iter_mut().zip(fingerprints) {
+                field.seal = Some(fingerprint.clone());
             }
         }
         row.reason = Some(reason.to_owned())
@@ -253,18 +258,20 @@ impl PlannedField {
     /// only as a diff.
     fn of(field: &Field) -> PlannedField {
         let diff = differs(field);
-        let keep = |value: &Value| match value {
+        let stored_value = |value: &Value| match value {
             _ if diff.is_some() => Value::Null,
             Value::Float(seconds) if matches!(field.name.as_str(), "accessed" | "modified") => {
-                std::time::Duration::try_from_secs_f64(*seconds)
-                    .map_or_else(|_| value.clone(), |since| super::saved::at(since).into())
+                std::time::Duration::try_from_secs_f64(*seconds).map_or_else(
+                    |_| value.clone(),
+                    |since_epoch| super::saved::format_timestamp(since_epoch).into(),
+                )
             }
             value => value.redacted(),
         };
         PlannedField {
             name: field.name.clone(),
-            before: keep(&field.before),
-            after: keep(&field.after),
+            before: stored_value(&field.before),
+            after: stored_value(&field.after),
             diff,
             partial: field.partial,
             seal: None,

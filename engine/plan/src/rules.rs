@@ -59,15 +59,18 @@ impl ChangeClass {
     /// Returns true if a change may belong to this class. `change` is `None` for a result that is
     /// known only after apply and names no resource.
     fn includes(self, row: &Row, change: Option<&PlannedChange>) -> bool {
-        let destroys = |how| change.and_then(PlannedChange::destruction) == Some(how);
-        let may_do = |action| row.is_unknown() || change.is_some_and(|own| own.action == action);
+        let destroys =
+            |destruction| change.and_then(PlannedChange::destruction) == Some(destruction);
+        let may_have_action = |action| {
+            row.is_unknown() || change.is_some_and(|planned_change| planned_change.action == action)
+        };
         match self {
             // Hosts refuse these two during the apply, so an unknown result cannot hide them.
             ChangeClass::Remove => destroys(Destruction::Removal),
             ChangeClass::Replace => destroys(Destruction::Replacement),
-            ChangeClass::Create => may_do(Action::Create),
-            ChangeClass::Change => may_do(Action::Update),
-            ChangeClass::Run => may_do(Action::Run),
+            ChangeClass::Create => may_have_action(Action::Create),
+            ChangeClass::Change => may_have_action(Action::Update),
+            ChangeClass::Run => may_have_action(Action::Run),
             ChangeClass::Unknown => row.is_unknown(),
         }
     }
@@ -93,12 +96,14 @@ impl Verdict {
     }
 
     /// Creates a verdict that passes only if there are no violations.
-    fn of_violations(rule: String, violations: Violations<'_>) -> Verdict {
-        let describe = |(what, hosts): (String, IndexSet<&str>)| {
-            let named: Vec<&str> = hosts.iter().copied().take(MAX_NAMED_HOSTS).collect();
-            match hosts.len() - named.len() {
-                0 => format!("{what} on {}", named.join(", ")),
-                more => format!("{what} on {} and {more} more", named.join(", ")),
+    fn from_violations(rule: String, violations: Violations<'_>) -> Verdict {
+        let describe = |(violation, hosts): (String, IndexSet<&str>)| {
+            let listed_hosts: Vec<&str> = hosts.iter().copied().take(MAX_NAMED_HOSTS).collect();
+            match hosts.len() - listed_hosts.len() {
+                0 => format!("{violation} on {}", listed_hosts.join(", ")),
+                omitted_count => {
+                    format!("{violation} on {} and {omitted_count} more", listed_hosts.join(", "))
+                }
             }
         };
         Verdict::new(rule, violations.is_empty(), violations.into_iter().map(describe).collect())
@@ -143,10 +148,10 @@ pub fn check_class(plan: &Plan, unreported: &[Unreported], class: ChangeClass) -
     }
     // These are not pending changes, but they do run.
     for Unreported { action, hosts } in unreported.iter().filter(|_| class == ChangeClass::Run) {
-        let what = format!("run {} {}", action.kind, shortened(&action.name));
+        let what = format!("run {} {}", action.kind, shorten_name(&action.name));
         violations.entry(what).or_default().extend(hosts.iter().map(String::as_str));
     }
-    Verdict::of_violations(format!("--fail-on {}", class.name()), violations)
+    Verdict::from_violations(format!("--fail-on {}", class.name()), violations)
 }
 
 /// Checks that a plan destroys nothing that its host or delegate protects. The verdict is named
@@ -181,7 +186,7 @@ pub fn check_protection<E>(
             }
         }
     }
-    Ok(Verdict::of_violations(rule.to_owned(), violations))
+    Ok(Verdict::from_violations(rule.to_owned(), violations))
 }
 
 /// Describes a change as `remove file /etc/motd`.
@@ -192,10 +197,10 @@ fn describe(row: &Row, change: &PlannedChange) -> String {
         (None, Action::Run) => "run",
         (None, Action::Update | Action::Delete) => "change",
     };
-    let doubt = if row.is_unknown() { "may " } else { "" };
-    format!("{doubt}{verb} {} {}", change.kind, shortened(&change.name))
+    let qualifier = if row.is_unknown() { "may " } else { "" };
+    format!("{qualifier}{verb} {} {}", change.kind, shorten_name(&change.name))
 }
 
-fn shortened(name: &str) -> String {
+fn shorten_name(name: &str) -> String {
     brief(&Value::str(name), MAX_NAME_CHARS)
 }

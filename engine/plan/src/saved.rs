@@ -113,9 +113,10 @@ impl Extras {
     /// Reads these fields from a plan file.
     pub fn read(path: &Path) -> Result<Extras> {
         let bytes = std::fs::read(path).map_err(|e| language::files::unreadable(path, &e))?;
-        let damaged =
+        let corrupt_plan_error =
             || Diagnostic::new(Kind::Stale, format!("the plan `{}` is damaged", path.display()));
-        serde_json::from_slice(&bytes).map_err(|e| Box::new(damaged().note(e.to_string())))
+        serde_json::from_slice(&bytes)
+            .map_err(|e| Box::new(corrupt_plan_error().note(e.to_string())))
     }
 }
 
@@ -208,12 +209,14 @@ pub enum Extra {
 
 /// Returns the current time in RFC 3339, UTC.
 pub fn now() -> String {
-    at(std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default())
+    format_timestamp(
+        std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default(),
+    )
 }
 
 /// Formats a time since the Unix epoch in RFC 3339, UTC, to the second.
-pub(super) fn at(since: std::time::Duration) -> String {
-    let seconds = i64::try_from(since.as_secs()).unwrap_or(i64::MAX);
+pub(super) fn format_timestamp(since_epoch: std::time::Duration) -> String {
+    let seconds = i64::try_from(since_epoch.as_secs()).unwrap_or(i64::MAX);
     let time = jiff::Timestamp::from_second(seconds).unwrap_or(jiff::Timestamp::MAX);
     time.strftime("%Y-%m-%dT%H:%M:%SZ").to_string()
 }
@@ -226,7 +229,7 @@ pub fn is_saved(path: &Path) -> bool {
     }
     let Ok(bytes) = std::fs::read(path) else { return false };
     // Treat a truncated plan as a plan, because the playbook parser would give a confusing error.
-    serde_json::from_slice::<Head>(&bytes).is_ok_and(|head| head.format == FORMAT)
+    serde_json::from_slice::<Head>(&bytes).is_ok_and(|header| header.format == FORMAT)
         || has_saved_plan_header(&bytes)
 }
 
@@ -256,7 +259,7 @@ fn changes(plan: &Plan) -> impl Iterator<Item = &PlannedChange> {
 }
 
 /// Returns the name and the new content that a change shows.
-fn texts(change: &PlannedChange) -> impl Iterator<Item = &str> {
+fn displayed_texts(change: &PlannedChange) -> impl Iterator<Item = &str> {
     fn of(field: &PlannedField) -> impl Iterator<Item = &str> {
         field
             .after
@@ -273,15 +276,17 @@ impl Saved {
     /// # Errors
     /// If the file is not a plan, or with kind `Stale` if it is damaged or from another version.
     pub fn read(path: &Path) -> Result<Saved> {
-        let shown = path.display();
+        let display_path = path.display();
         let bytes = std::fs::read(path).map_err(|e| language::files::unreadable(path, &e))?;
-        let wrong = |e: serde_json::Error| {
+        let parse_error = |e: serde_json::Error| {
             let hint = "`engine plan --out FILE` saves one";
             Box::new(match has_saved_plan_header(&bytes) {
-                true => Diagnostic::new(Kind::Stale, format!("the plan `{shown}` is damaged"))
-                    .note(e.to_string())
-                    .hint(hint),
-                false => Diagnostic::input(format!("`{shown}` is not a saved plan"))
+                true => {
+                    Diagnostic::new(Kind::Stale, format!("the plan `{display_path}` is damaged"))
+                        .note(e.to_string())
+                        .hint(hint)
+                }
+                false => Diagnostic::input(format!("`{display_path}` is not a saved plan"))
                     .note(e.to_string())
                     .hint(hint),
             })
@@ -292,18 +297,19 @@ impl Saved {
             version: u32,
             program: String,
         }
-        let head: Head = serde_json::from_slice(&bytes).map_err(wrong)?;
-        let own = env!("CARGO_PKG_VERSION");
-        if head.format != FORMAT || head.version != VERSION || head.program != own {
-            let (version, program) = (head.version, head.program);
+        let header: Head = serde_json::from_slice(&bytes).map_err(parse_error)?;
+        let current_version = env!("CARGO_PKG_VERSION");
+        if header.format != FORMAT || header.version != VERSION || header.program != current_version
+        {
+            let (version, program) = (header.version, header.program);
             let error = Diagnostic::new(
                 Kind::Stale,
-                format!("the plan `{shown}` was made by another version"),
+                format!("the plan `{display_path}` was made by another version"),
             );
-            let error = error.note(format!("it was saved by engine {program}, format {version}; this is engine {own}, format {VERSION}"));
+            let error = error.note(format!("it was saved by engine {program}, format {version}; this is engine {current_version}, format {VERSION}"));
             return Err(Box::new(error.hint("plan again, and have it reviewed")));
         }
-        serde_json::from_slice(&bytes).map_err(wrong)
+        serde_json::from_slice(&bytes).map_err(parse_error)
     }
 
     /// Serialises the plan as the JSON of its file, with its digest.
@@ -383,9 +389,9 @@ impl Saved {
         Extras::read(path).is_ok_and(|extras| extras.whole)
     }
 
-    /// Returns the saved plan with paths in the original clone rewritten for this clone. `now` is a
-    /// new plan from this clone. Strings that also appear in it are left unchanged.
-    pub fn here(&self, now: &Plan) -> Plan {
+    /// Returns the saved plan with paths in the original clone rewritten for this clone. `current`
+    /// is a new plan from this clone. Strings that also appear in it are left unchanged.
+    pub fn here(&self, current: &Plan) -> Plan {
         let mut plan = self.plan.clone();
         let (Some(from), to) = (&self.command.root, checkout::root().display().to_string()) else {
             return plan;
@@ -393,10 +399,10 @@ impl Saved {
         if *from == to {
             return plan;
         }
-        let known: HashSet<&str> = changes(now).flat_map(texts).collect();
+        let current_texts: HashSet<&str> = changes(current).flat_map(displayed_texts).collect();
         // A path that only happens to share the clone's prefix is left unchanged.
-        let moved = |text: &str| {
-            if known.contains(text) {
+        let relocate = |text: &str| {
+            if current_texts.contains(text) {
                 text.to_owned()
             } else {
                 checkout::moved(text, from, &to).into_owned()
@@ -408,14 +414,15 @@ impl Saved {
         for change in
             tasks.flat_map(|task| task.hosts.values_mut()).flat_map(|row| &mut row.changes)
         {
-            change.name = moved(&change.name);
+            change.name = relocate(&change.name);
             for field in &mut change.fields {
                 if let Value::Str(text) = &field.after {
-                    field.after = Value::str(moved(text));
+                    field.after = Value::str(relocate(text));
                 }
                 // Only added lines contain this clone's directory.
-                let line =
-                    |line: &str| if line.starts_with('+') { moved(line) } else { line.to_owned() };
+                let line = |line: &str| {
+                    if line.starts_with('+') { relocate(line) } else { line.to_owned() }
+                };
                 field.diff =
                     field.diff.as_ref().map(|diff| diff.split_inclusive('\n').map(line).collect());
             }
@@ -434,9 +441,9 @@ impl Saved {
             // both forms.
             let name = checkout::moved(&entry.action.name, from, &to);
             if name != entry.action.name {
-                let mut moved = entry.clone();
-                moved.action.name = name.into_owned();
-                all.push(moved);
+                let mut relocated = entry.clone();
+                relocated.action.name = name.into_owned();
+                all.push(relocated);
             }
         }
         all
@@ -445,23 +452,24 @@ impl Saved {
     /// Returns a message for each input file that has changed or become unreadable since the plan
     /// was saved.
     pub fn stale_inputs(&self) -> Vec<String> {
-        let mut wrong = Vec::new();
+        let mut messages = Vec::new();
         for (path, digest) in &self.inputs {
-            let shown = path.display();
+            let display_path = path.display();
             match std::fs::read(path) {
                 Ok(bytes) if host::formats::digest::content(&bytes) == *digest => {}
-                Ok(_) => wrong.push(format!("`{shown}` has changed since")),
-                Err(e) => wrong.push(format!("`{shown}` cannot be read any more: {e}")),
+                Ok(_) => messages.push(format!("`{display_path}` has changed since")),
+                Err(e) => messages.push(format!("`{display_path}` cannot be read any more: {e}")),
             }
         }
-        wrong
+        messages
     }
 
-    /// Returns a message for each input file in `now` that the saved plan did not read.
-    pub fn new_inputs(&self, now: &Inputs) -> Vec<String> {
+    /// Returns a message for each input file in `current` that the saved plan did not read.
+    pub fn new_inputs(&self, current: &Inputs) -> Vec<String> {
         let known: std::collections::BTreeSet<PathBuf> =
             self.inputs.keys().map(|path| checkout::short(path)).collect();
-        now.keys()
+        current
+            .keys()
             .filter(|path| !known.contains(*path))
             .map(|path| format!("`{}` was not there", path.display()))
             .collect()

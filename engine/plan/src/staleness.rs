@@ -11,7 +11,7 @@ const MAX_SHOWN_LINES: usize = 20;
 
 /// Which side two diffs have in common.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Common {
+pub(super) enum CommonSide {
     /// The old text.
     Before,
     /// The new text.
@@ -24,43 +24,53 @@ struct IndexedDiff<'d> {
     /// The lines of this text that the diff shows, and whether each is only in this text.
     lines: BTreeMap<usize, (&'d str, bool)>,
     /// The lines that only the other text has, keyed by the line that they precede.
-    others: BTreeMap<usize, Vec<&'d str>>,
+    other_side_lines: BTreeMap<usize, Vec<&'d str>>,
 }
 
 impl<'d> IndexedDiff<'d> {
-    /// Parses a unified diff, numbering the lines by its old or new text according to `common`.
-    fn of(diff: &'d str, common: Common) -> IndexedDiff<'d> {
-        let mut seen = IndexedDiff::default();
-        let (own, other) = if common == Common::After { ('+', '-') } else { ('-', '+') };
+    /// Parses a unified diff, numbering the lines by its old or new text according to
+    /// `common_side`.
+    fn of(diff: &'d str, common_side: CommonSide) -> IndexedDiff<'d> {
+        let mut indexed = IndexedDiff::default();
+        let (own_sign, other_sign) =
+            if common_side == CommonSide::After { ('+', '-') } else { ('-', '+') };
         let mut number = 1;
         for line in diff.split_terminator('\n') {
             if let Some(ranges) = line.strip_prefix("@@ ") {
-                let range =
-                    ranges.split(' ').find_map(|range| range.strip_prefix(own)).unwrap_or_default();
+                let range = ranges
+                    .split(' ')
+                    .find_map(|range| range.strip_prefix(own_sign))
+                    .unwrap_or_default();
                 let (start, count) = range.split_once(',').unwrap_or((range, "1"));
                 number = start.parse().unwrap_or(0) + usize::from(count == "0");
-            } else if let Some(text) = line.strip_prefix(other) {
-                seen.others.entry(number).or_default().push(text);
-            } else if let Some(text) = line.strip_prefix([own, ' ']) {
-                seen.lines.insert(number, (text, line.starts_with(own)));
+            } else if let Some(text) = line.strip_prefix(other_sign) {
+                indexed.other_side_lines.entry(number).or_default().push(text);
+            } else if let Some(text) = line.strip_prefix([own_sign, ' ']) {
+                indexed.lines.insert(number, (text, line.starts_with(own_sign)));
                 number += 1;
             }
         }
-        seen
+        indexed
     }
 
     /// Rebuilds the text on the other side of this diff, up to line `last` of the shared text,
-    /// using context from `with`. A line that neither diff shows is represented by its number.
-    fn other(&self, with: &IndexedDiff<'d>, last: usize) -> Vec<String> {
+    /// using context from `context_diff`. A line that neither diff shows is represented by its
+    /// number.
+    fn rebuild_other_side(&self, context_diff: &IndexedDiff<'d>, last: usize) -> Vec<String> {
         let mut text = Vec::new();
         for number in 1..=last {
             text.extend(
-                self.others.get(&number).into_iter().flatten().map(|line| format!("{line}\n")),
+                self.other_side_lines
+                    .get(&number)
+                    .into_iter()
+                    .flatten()
+                    .map(|line| format!("{line}\n")),
             );
             match self.lines.get(&number) {
                 Some((_, true)) => {}
-                own => text.push(
-                    own.or_else(|| with.lines.get(&number))
+                entry => text.push(
+                    entry
+                        .or_else(|| context_diff.lines.get(&number))
                         .map_or_else(|| number.to_string(), |(line, _)| format!("{line}\n")),
                 ),
             }
@@ -70,13 +80,16 @@ impl<'d> IndexedDiff<'d> {
 }
 
 /// Returns the `+` and `-` lines between two texts, given the diff of each against the same
-/// `common` text.
-fn lines_since(planned: &str, now: &str, common: Common) -> Vec<String> {
-    let (planned, now) = (IndexedDiff::of(planned, common), IndexedDiff::of(now, common));
-    let numbers =
-        [&planned, &now].into_iter().flat_map(|seen| seen.lines.keys().chain(seen.others.keys()));
+/// `common_side` text.
+fn lines_since(planned: &str, current: &str, common_side: CommonSide) -> Vec<String> {
+    let (planned, current) =
+        (IndexedDiff::of(planned, common_side), IndexedDiff::of(current, common_side));
+    let numbers = [&planned, &current]
+        .into_iter()
+        .flat_map(|indexed| indexed.lines.keys().chain(indexed.other_side_lines.keys()));
     let last = numbers.max().copied().unwrap_or(0);
-    let (old, new) = (planned.other(&now, last), now.other(&planned, last));
+    let (old, new) =
+        (planned.rebuild_other_side(&current, last), current.rebuild_other_side(&planned, last));
     let (old, new): (Vec<&str>, Vec<&str>) =
         (old.iter().map(String::as_str).collect(), new.iter().map(String::as_str).collect());
     let sign = |tag: ChangeTag| match tag {
@@ -94,12 +107,16 @@ fn lines_since(planned: &str, now: &str, common: Common) -> Vec<String> {
 
 /// Returns a message with up to `MAX_SHOWN_LINES` lines that have changed since the plan was
 /// created. Returns `None` if either attribute has no diff, or no line differs.
-pub(super) fn text(planned: &PlannedField, now: &PlannedField, common: Common) -> Option<String> {
-    let mut lines = lines_since(planned.diff.as_deref()?, now.diff.as_deref()?, common);
-    let more = lines.len().saturating_sub(MAX_SHOWN_LINES);
+pub(super) fn describe_changed_lines(
+    planned: &PlannedField,
+    current: &PlannedField,
+    common_side: CommonSide,
+) -> Option<String> {
+    let mut lines = lines_since(planned.diff.as_deref()?, current.diff.as_deref()?, common_side);
+    let omitted_count = lines.len().saturating_sub(MAX_SHOWN_LINES);
     lines.truncate(MAX_SHOWN_LINES);
-    if more > 0 {
-        lines.push(format!("… and {more} more lines"));
+    if omitted_count > 0 {
+        lines.push(format!("… and {omitted_count} more lines"));
     }
     (!lines.is_empty()).then(|| format!("changed since the plan was made:\n{}", lines.join("\n")))
 }
@@ -112,22 +129,23 @@ pub fn is_unreachable(plan: &Plan, host: &str) -> bool {
 /// Returns why a host as a whole differs from the saved plan, if it joined or left the plays or its
 /// reachability changed. `is_listed` is true if the inventory has it.
 pub fn reason(saved: &Plan, new: &Plan, host: &str, is_listed: bool) -> Option<String> {
-    let includes_host =
-        |plan: &Plan| plan.plays.iter().any(|play| play.hosts.iter().any(|own| own == host));
+    let includes_host = |plan: &Plan| {
+        plan.plays.iter().any(|play| play.hosts.iter().any(|play_host| play_host == host))
+    };
     let has_reportable_rows =
         |plan: &Plan| plan.of_host(host).any(|(_, row)| row.is_worth_showing());
-    let lost = |plan: &Plan| {
+    let unreachable_row = |plan: &Plan| {
         plan.of_host(host)
             .map(|(_, row)| row)
             .find(|row| row.failed && row.status == Status::Unreachable)
             .cloned()
     };
-    let why = |row: Row| {
+    let reason_suffix = |row: Row| {
         row.reason
             .map(|reason| format!(": {}", reason.lines().next().unwrap_or_default()))
             .unwrap_or_default()
     };
-    match (includes_host(saved), includes_host(new), lost(saved), lost(new)) {
+    match (includes_host(saved), includes_host(new), unreachable_row(saved), unreachable_row(new)) {
         (true, false, ..) if has_reportable_rows(saved) => Some(
             if is_listed { "is no longer in any play" } else { "is no longer in the inventory" }
                 .to_owned(),
@@ -136,7 +154,7 @@ pub fn reason(saved: &Plan, new: &Plan, host: &str, is_listed: bool) -> Option<S
             "was not in the inventory when the plan was made, or was not in any of its plays"
                 .to_owned(),
         ),
-        (_, _, None, Some(row)) => Some(format!("cannot be reached now{}", why(row))),
+        (_, _, None, Some(row)) => Some(format!("cannot be reached now{}", reason_suffix(row))),
         (_, _, Some(_), None) => Some("could not be reached when the plan was made".to_owned()),
         _ => None,
     }
@@ -168,11 +186,11 @@ mod tests {
         ] {
             let (then, now, goal) = (text(&then), text(&now), text(&goal));
             assert_eq!(
-                lines_since(&unified(&then, &goal), &unified(&now, &goal), Common::After),
+                lines_since(&unified(&then, &goal), &unified(&now, &goal), CommonSide::After),
                 expected
             );
             assert_eq!(
-                lines_since(&unified(&goal, &then), &unified(&goal, &now), Common::Before),
+                lines_since(&unified(&goal, &then), &unified(&goal, &now), CommonSide::Before),
                 expected
             );
         }

@@ -86,8 +86,8 @@ impl Files {
     fn parse_document(&self, path: &Path, bytes: Vec<u8>) -> Result<Option<Node>> {
         // A role or include may be given by absolute path. Show paths relative to the working
         // directory in messages.
-        let here = std::env::current_dir().unwrap_or_default();
-        let source = Source::decoded(path.strip_prefix(here).unwrap_or(path), bytes)?;
+        let current_dir = std::env::current_dir().unwrap_or_default();
+        let source = Source::decoded(path.strip_prefix(current_dir).unwrap_or(path), bytes)?;
         let documents = yaml::parse(&self.vault.plain(source)?)?;
         for warning in documents.warnings {
             match self.duplicates {
@@ -158,9 +158,9 @@ impl Files {
     /// Returns true if an external module or action with this name may exist. Searches the
     /// collections of everything read so far, because the task's own are known only when its play
     /// is expanded.
-    pub(super) fn may_have_external_module(&self, name: &str, near: &Path) -> bool {
+    pub(super) fn may_have_external_module(&self, name: &str, task_file: &Path) -> bool {
         let collections = self.state().collections.clone();
-        library::has_among(name, near, &collections)
+        library::has_among(name, task_file, &collections)
     }
 
     /// Records a warning, unless it is a duplicate.

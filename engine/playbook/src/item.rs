@@ -123,7 +123,7 @@ impl Reader<'_> {
         }
         // An unnamed task is displayed with the module name as written, even if that name is
         // redirected.
-        let called = || {
+        let written_module_name = || {
             key.as_str()
                 .is_some_and(|name| name != action.module && !name.ends_with("action"))
                 .then(|| key.clone())
@@ -132,7 +132,7 @@ impl Reader<'_> {
         Some(Task {
             place: node.place().clone(),
             path: self.path.to_path_buf(),
-            name: non_null_value(node, "name").or_else(called),
+            name: non_null_value(node, "name").or_else(written_module_name),
             keywords: Arc::new(self.keywords(node)),
             action,
             looped: self.parse_loop(node),
@@ -156,7 +156,7 @@ impl Reader<'_> {
     /// Returns the key and value of a task's module call, and validates its other entries. Records
     /// an error and returns `None` unless there is exactly one call.
     fn find_module_call(&mut self, node: &Node, owner: Owner) -> Option<(Node, Node)> {
-        let mut others = Vec::new();
+        let mut unknown_entries = Vec::new();
         let mut calls: Vec<&(Node, Node)> = Vec::new();
         for entry in node.as_map().unwrap_or_default() {
             match entry.0.as_str() {
@@ -177,24 +177,24 @@ impl Reader<'_> {
                 Some(name) if self.files.may_have_external_module(name, self.path) => {
                     calls.push(entry)
                 }
-                Some(_) => others.push(entry),
+                Some(_) => unknown_entries.push(entry),
             }
         }
         if let [call] = calls[..] {
             let module = call.0.as_str().unwrap_or_default();
-            for (key, _) in others {
+            for (key, _) in unknown_entries {
                 self.report_unknown_key(key, module, owner);
             }
             return Some(call.clone());
         }
         if let [first, second, ..] = calls[..] {
             let (first, second) = (&first.0, &second.0);
-            let what = format!(
+            let summary = format!(
                 "a task calls one module, not both `{}` and `{}`",
                 first.as_str()?,
                 second.as_str()?
             );
-            let error = Diagnostic::input(what)
+            let error = Diagnostic::input(summary)
                 .at(second.place())
                 .hint("split it into two tasks, each starting with `- `");
             self.error(error.with_ansible_message(format!(
@@ -204,9 +204,9 @@ impl Reader<'_> {
             )));
             return None;
         }
-        self.report_missing_module(node, &others);
+        self.report_missing_module(node, &unknown_entries);
         // The arguments and keywords of an unknown module are still worth checking.
-        match others[..] {
+        match unknown_entries[..] {
             [call] if can_be_module_arguments(&call.1) => Some(call.clone()),
             _ => None,
         }
@@ -237,17 +237,17 @@ impl Reader<'_> {
         );
     }
 
-    /// Records the errors for a task without a known module, reporting its unknown keys `others` as
-    /// misspelt modules or keywords.
-    fn report_missing_module(&mut self, node: &Node, others: &[&(Node, Node)]) {
-        if others.iter().any(|(key, _)| key.as_str() == Some("hosts")) {
+    /// Records the errors for a task without a known module, reporting its unknown keys
+    /// `unknown_entries` as misspelt modules or keywords.
+    fn report_missing_module(&mut self, node: &Node, unknown_entries: &[&(Node, Node)]) {
+        if unknown_entries.iter().any(|(key, _)| key.as_str() == Some("hosts")) {
             let error =
                 Diagnostic::input("this is a play, but tasks are expected here").at(node.place());
             return self.error(
                 error.hint("to run the plays in another file, use `import_playbook` in a playbook"),
             );
         }
-        if others.is_empty() {
+        if unknown_entries.is_empty() {
             let error = Diagnostic::input("the task calls no module")
                 .at(node.place())
                 .with_ansible_message("no module/action detected in task.");
@@ -257,7 +257,7 @@ impl Reader<'_> {
                 ),
             );
         }
-        for (key, value) in others {
+        for (key, value) in unknown_entries {
             let name = key.as_str().unwrap_or_default();
             // Prefer a keyword over an equally close module name, because there are fewer keywords.
             let suggestion = protocol::arguments::nearest(
@@ -265,11 +265,11 @@ impl Reader<'_> {
                 keywords::names(Owner::Task).chain(known_names()),
             );
             // A key with arguments must be a module.
-            let called =
+            let has_arguments =
                 value.as_map().is_some() || value.as_str().is_some_and(|text| text.contains('='));
-            match suggestion
-                .filter(|suggestion| !called && keywords::find(suggestion, Owner::Task).is_some())
-            {
+            match suggestion.filter(|suggestion| {
+                !has_arguments && keywords::find(suggestion, Owner::Task).is_some()
+            }) {
                 Some(keyword) => {
                     let error =
                         Diagnostic::input(format!("`{name}` is neither a keyword nor a module"))
@@ -279,7 +279,7 @@ impl Reader<'_> {
                 None => self.unknown_module(
                     name,
                     key.place(),
-                    others.len() == 1 && can_be_module_arguments(value),
+                    unknown_entries.len() == 1 && can_be_module_arguments(value),
                 ),
             }
         }
@@ -361,12 +361,12 @@ impl Reader<'_> {
                 None => continue,
             };
             if let Some((first, _)) = &found {
-                let what = format!(
+                let summary = format!(
                     "a task has one loop, not both `{}` and `{}`",
                     first.as_str()?,
                     key.as_str()?
                 );
-                self.error(Diagnostic::input(what).at(key.place()));
+                self.error(Diagnostic::input(summary).at(key.place()));
                 continue;
             }
             if lookup.is_none() {
@@ -374,16 +374,16 @@ impl Reader<'_> {
             }
             found = Some((key, Loop { lookup, items: value.clone() }));
         }
-        found.map(|(_, looped)| looped)
+        found.map(|(_, parsed_loop)| parsed_loop)
     }
 
     fn check_loop(&mut self, value: &Node) {
-        let fits = match value.data() {
+        let is_valid = match value.data() {
             Data::Str(text) => is_template(text),
             Data::Unsafe(inner) => inner.as_list().is_some(),
             data => matches!(data, Data::List(_)),
         };
-        if fits {
+        if is_valid {
             return;
         }
         let error = Diagnostic::input(format!(
@@ -454,12 +454,12 @@ impl Reader<'_> {
         if name.as_str().is_some_and(is_variable_name) {
             return;
         }
-        let shown = name.raw();
+        let raw_name = name.raw();
         let error = Diagnostic::input(format!(
-            "`{keyword}` must name a variable, and `{shown}` is not a valid name"
+            "`{keyword}` must name a variable, and `{raw_name}` is not a valid name"
         ))
         .at(name.place());
-        let error = error.with_ansible_message(format!("Invalid variable name '{shown}'."));
+        let error = error.with_ansible_message(format!("Invalid variable name '{raw_name}'."));
         self.error(
             error.hint(
                 "a name has letters, digits and underscores, and does not start with a digit",
@@ -471,18 +471,19 @@ impl Reader<'_> {
 /// Wraps an expression in a template. Backslashes are literal in the strings of playbook templates,
 /// but start Jinja escapes in bare expressions, so the escapes are resolved here.
 fn as_template(expression: &str) -> String {
-    let (mut text, mut letters) = (String::with_capacity(expression.len() + 6), expression.chars());
-    while let Some(letter) = letters.next() {
-        match (letter, letters.as_str().chars().next()) {
+    let (mut text, mut characters) =
+        (String::with_capacity(expression.len() + 6), expression.chars());
+    while let Some(character) = characters.next() {
+        match (character, characters.as_str().chars().next()) {
             ('\\', Some(next @ ('\\' | 'n' | 't'))) => {
                 text.push(match next {
                     'n' => '\n',
                     't' => '\t',
                     other => other,
                 });
-                letters.next();
+                characters.next();
             }
-            _ => text.push(letter),
+            _ => text.push(character),
         }
     }
     format!("{{{{ {text} }}}}")

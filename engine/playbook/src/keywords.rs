@@ -164,7 +164,7 @@ pub(super) fn find(name: &str, owner: Owner) -> Option<ValueType> {
     KEYWORDS
         .iter()
         .find(|(n, _, owners)| *n == name && owners & owner as u8 != 0)
-        .map(|(_, shape, _)| *shape)
+        .map(|(_, value_type, _)| *value_type)
 }
 
 /// Returns the keywords that `owner` accepts, with their types.
@@ -172,7 +172,7 @@ pub(super) fn keyword_types(owner: Owner) -> impl Iterator<Item = (&'static str,
     KEYWORDS
         .iter()
         .filter(move |(_, _, owners)| owners & owner as u8 != 0)
-        .map(|(name, shape, _)| (*name, *shape))
+        .map(|(name, value_type, _)| (*name, *value_type))
 }
 
 /// Returns the keywords that `owner` accepts.
@@ -213,18 +213,18 @@ pub(super) fn is_variable_name(name: &str) -> bool {
         && chars.all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
 
-/// Returns a description of the expected type if `node` does not match `shape`, and `None`
+/// Returns a description of the expected type if `node` does not match `value_type`, and `None`
 /// otherwise. Templates match everything except task containers.
-fn describe_type_mismatch(shape: ValueType, node: &Node) -> Option<&'static str> {
+fn describe_type_mismatch(value_type: ValueType, node: &Node) -> Option<&'static str> {
     let data = match node.data() {
         Data::Unsafe(inner) => inner.data(),
         data => data,
     };
-    let fits = match (shape, data) {
+    let is_valid = match (value_type, data) {
         (_, Data::Null)
         | (ValueType::Any, _)
         | (ValueType::Flag | ValueType::Number, Data::Vault(_)) => true,
-        (ValueType::Text | ValueType::Texts, Data::List(_)) => shape == ValueType::Texts,
+        (ValueType::Text | ValueType::Texts, Data::List(_)) => value_type == ValueType::Texts,
         (ValueType::Text | ValueType::Texts, data) => !matches!(data, Data::Map(_)),
         (ValueType::Named, data) => !matches!(data, Data::List(_)),
         (ValueType::Flag, Data::Str(s)) => is_template(s) || is_boolean_literal(s),
@@ -238,7 +238,7 @@ fn describe_type_mismatch(shape: ValueType, node: &Node) -> Option<&'static str>
         (ValueType::Table, data) => matches!(data, Data::Map(_)),
         (ValueType::List, data) => matches!(data, Data::List(_)),
     };
-    let wanted = match shape {
+    let expected = match value_type {
         ValueType::Any => "set",
         ValueType::Text => "text",
         ValueType::Flag => "a boolean",
@@ -248,7 +248,7 @@ fn describe_type_mismatch(shape: ValueType, node: &Node) -> Option<&'static str>
         ValueType::Texts => "text or a list",
         ValueType::Named => "a name, or a dictionary of names and expressions",
     };
-    (!fits).then_some(wanted)
+    (!is_valid).then_some(expected)
 }
 
 /// Returns true if a string is a boolean literal, such as `yes`, `off` or `1`.
@@ -303,16 +303,17 @@ impl Reader<'_> {
         if name == "debugger" {
             return self.check_debugger(value);
         }
-        let Some(wanted) = find(name, owner).and_then(|shape| describe_type_mismatch(shape, value))
+        let Some(expected) =
+            find(name, owner).and_then(|value_type| describe_type_mismatch(value_type, value))
         else {
             return;
         };
         let found = match value.as_str() {
-            Some(text) if text.len() <= 40 && wanted != "text" => format!("`{text}`"),
+            Some(text) if text.len() <= 40 && expected != "text" => format!("`{text}`"),
             _ => kind(value),
         };
-        let error =
-            Diagnostic::input(format!("`{name}` must be {wanted}, not {found}")).at(value.place());
+        let error = Diagnostic::input(format!("`{name}` must be {expected}, not {found}"))
+            .at(value.place());
         self.error(match (owner, name) {
             (Owner::Play, "roles") => error.with_ansible_message("A malformed role declaration was encountered."),
             (Owner::Play, "tasks" | "pre_tasks" | "post_tasks" | "handlers") => {
@@ -340,10 +341,10 @@ impl Reader<'_> {
     fn report_unknown_keyword(&mut self, name: &str, key: &Node, owner: Owner) {
         let mut error =
             Diagnostic::input(format!("{} has no keyword `{name}`", owner.noun())).at(key.place());
-        let elsewhere = [Owner::Play, Owner::Block, Owner::Task, Owner::Handler]
+        let valid_owner = [Owner::Play, Owner::Block, Owner::Task, Owner::Handler]
             .into_iter()
             .find(|o| find(name, *o).is_some());
-        error = match elsewhere {
+        error = match valid_owner {
             _ if owner == Owner::Play && name == "include" => {
                 error.hint("write `import_playbook` instead")
             }

@@ -28,75 +28,75 @@ const MAX_ANCESTOR_DIRS: usize = 6;
 const NON_MODULE_EXTENSIONS: [&str; 10] =
     ["md", "txt", "rst", "pyc", "yml", "yaml", "json", "ini", "bak", "swp"];
 
-/// Finds the file of an external module. The directories in `first` are searched before those
-/// derived from the task file `near`.
-pub fn find(name: &str, first: &[PathBuf], near: &Path) -> Option<PathBuf> {
-    find_among(name, first, near, &global_collections())
+/// Finds the file of an external module. The directories in `priority_dirs` are searched before
+/// those derived from the task file `task_file`.
+pub fn find(name: &str, priority_dirs: &[PathBuf], task_file: &Path) -> Option<PathBuf> {
+    find_among(name, priority_dirs, task_file, &global_collections())
 }
 
 /// Finds the file of an external module as `find` does, also searching `collections` for a short
 /// name.
 pub fn find_among(
     name: &str,
-    first: &[PathBuf],
-    near: &Path,
+    priority_dirs: &[PathBuf],
+    task_file: &Path,
     collections: &[String],
 ) -> Option<PathBuf> {
-    let plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-');
-    if name.is_empty() || name.starts_with('.') || !name.chars().all(plain) {
+    let is_name_char = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-');
+    if name.is_empty() || name.starts_with('.') || !name.chars().all(is_name_char) {
         return None;
     }
-    if let Some(short) = name.strip_prefix(LIBRARY_OVERRIDE_PREFIX) {
-        return loaded_module_dirs().iter().find_map(|folder| find_module_file(folder, short));
+    if let Some(short_name) = name.strip_prefix(LIBRARY_OVERRIDE_PREFIX) {
+        return loaded_module_dirs().iter().find_map(|folder| find_module_file(folder, short_name));
     }
     if let Some(original) = originals::marked_name(name) {
-        return originals::find(original, near);
+        return originals::find(original, task_file);
     }
     let builtin =
         name.strip_prefix("ansible.builtin.").or_else(|| name.strip_prefix("ansible.legacy."));
     if builtin.is_none() && name.split('.').count() > 2 {
-        return find_via_collection_redirects(name, near).or_else(|| {
-            let inside = installed()?.package.parent()?.join("ansible_collections/site.yml");
+        return find_via_collection_redirects(name, task_file).or_else(|| {
+            let bundled_file = installed()?.package.parent()?.join("ansible_collections/site.yml");
             find_in_collection(
-                &redirects::follow(&redirects::MODULES, name, std::slice::from_ref(&inside))
+                &redirects::follow(&redirects::MODULES, name, std::slice::from_ref(&bundled_file))
                     .ok()?
                     .name,
-                &inside,
+                &bundled_file,
             )
         });
     }
     let name = builtin.unwrap_or(name);
-    let in_used = || {
+    let find_in_searched_collections = || {
         collections.iter().find_map(|collection| {
-            find_via_collection_redirects(&format!("{collection}.{name}"), near)
+            find_via_collection_redirects(&format!("{collection}.{name}"), task_file)
         })
     };
-    module_dirs(first, near)
+    module_dirs(priority_dirs, task_file)
         .iter()
         .find_map(|folder| find_module_file(folder, name))
-        .or_else(in_used)
+        .or_else(find_in_searched_collections)
         .or_else(|| {
-            let installed = core_package(near)?.join("modules").join(format!("{name}.py"));
+            let installed = core_package(task_file)?.join("modules").join(format!("{name}.py"));
             if installed.is_file() {
                 Some(installed)
             } else {
-                find_among(redirects::moved(name)?, first, near, collections)
+                find_among(redirects::moved(name)?, priority_dirs, task_file, collections)
             }
         })
 }
 
 /// Returns installation instructions for the collection of a module or role
 /// (`namespace.collection.name`), if that collection is missing.
-pub(super) fn how_to_install_collection(name: &str, near: &Path) -> Option<String> {
+pub(super) fn how_to_install_collection(name: &str, search_from: &Path) -> Option<String> {
     let (end, _) = name.match_indices('.').nth(1)?;
     let collection = &name[..end];
     let is_installed = collection.starts_with("ansible.builtin")
         || collection.starts_with("ansible.legacy")
-        || { collection_folders(collection, near).iter().any(|folder| folder.is_dir()) };
+        || { collection_folders(collection, search_from).iter().any(|folder| folder.is_dir()) };
     if is_installed {
         None
     } else {
-        requirements::how_to_install(Kind::Collection, collection, near)
+        requirements::how_to_install(Kind::Collection, collection, search_from)
     }
 }
 
@@ -119,18 +119,19 @@ pub fn resolve_task(task: &Arc<Task>) -> Arc<Task> {
     resolve_task_among(task, &global_collections())
 }
 
-/// Resolves a task's module name as `resolved_task` does, searching these collections for short names.
+/// Resolves a task's module name as `resolve_task` does, searching these collections for short
+/// names.
 pub fn resolve_task_among(task: &Arc<Task>, collections: &[String]) -> Arc<Task> {
     let module = &task.action.module;
-    let elsewhere = || {
-        let full = find_redirected_name(module, &task.path, collections)
+    let find_redirect = || {
+        let qualified_name = find_redirected_name(module, &task.path, collections)
             .filter(|_| !known_module(module) && find(module, &[], &task.path).is_none())?;
-        Some(routes::resolve_name(&full, &task.path).ok()?.module.name)
+        Some(routes::resolve_name(&qualified_name, &task.path).ok()?.module.name)
     };
     let resolved = override_name(module, collections)
         .or_else(|| namesakes::module_name(module, &task.path, collections))
         .or_else(|| originals::fallback_name(task))
-        .or_else(elsewhere);
+        .or_else(find_redirect);
     let Some(module) = resolved else {
         return task.clone();
     };
@@ -145,24 +146,25 @@ pub fn resolve_task_among(task: &Arc<Task>, collections: &[String]) -> Arc<Task>
 /// Returns `action.NAME` or `library.NAME` if a user's action plugin or module overrides the
 /// built-in module `name`.
 fn override_name(name: &str, collections: &[String]) -> Option<String> {
-    let short = name.strip_prefix("ansible.legacy.").unwrap_or(name);
-    if !short.contains('.')
-        && !NON_OVERRIDABLE_ACTIONS.contains(&short)
+    let short_name = name.strip_prefix("ansible.legacy.").unwrap_or(name);
+    if !short_name.contains('.')
+        && !NON_OVERRIDABLE_ACTIONS.contains(&short_name)
         && known_module(name)
-        && action_among(short, collections).is_some()
+        && action_among(short_name, collections).is_some()
     {
-        return Some(format!("{ACTION_OVERRIDE_PREFIX}{short}"));
+        return Some(format!("{ACTION_OVERRIDE_PREFIX}{short_name}"));
     }
-    if short.contains('.')
-        || modules::registry::traits(short).runs_partly_on_controller
+    if short_name.contains('.')
+        || modules::registry::traits(short_name).runs_partly_on_controller
         || controller_action(name).is_some()
         || !known_module(name)
     {
         return None;
     }
     let key = plugins::bases().len();
-    let known = MODULE_FILE_NAMES.lock().unwrap_or_else(PoisonError::into_inner).get(&key).cloned();
-    let names = known.unwrap_or_else(|| {
+    let cached =
+        MODULE_FILE_NAMES.lock().unwrap_or_else(PoisonError::into_inner).get(&key).cloned();
+    let names = cached.unwrap_or_else(|| {
         let files = loaded_module_dirs()
             .into_iter()
             .flat_map(|folder| std::fs::read_dir(folder).into_iter().flatten().flatten());
@@ -172,9 +174,9 @@ fn override_name(name: &str, collections: &[String]) -> Option<String> {
         MODULE_FILE_NAMES.lock().unwrap_or_else(PoisonError::into_inner).insert(key, names.clone());
         names
     });
-    (names.contains(short)
-        && loaded_module_dirs().iter().any(|folder| find_module_file(folder, short).is_some()))
-    .then(|| format!("{LIBRARY_OVERRIDE_PREFIX}{short}"))
+    (names.contains(short_name)
+        && loaded_module_dirs().iter().any(|folder| find_module_file(folder, short_name).is_some()))
+    .then(|| format!("{LIBRARY_OVERRIDE_PREFIX}{short_name}"))
 }
 
 /// Returns a module's name without the prefix that marks an override or a fallback.
@@ -200,9 +202,9 @@ pub fn use_collections(names: Option<&Node>) {
 
 /// Adds a collection to those that every play in the process searches.
 fn use_collection(name: String) {
-    let mut all = GLOBAL_COLLECTIONS.lock().unwrap_or_else(PoisonError::into_inner);
-    if !all.contains(&name) {
-        all.push(name);
+    let mut global_names = GLOBAL_COLLECTIONS.lock().unwrap_or_else(PoisonError::into_inner);
+    if !global_names.contains(&name) {
+        global_names.push(name);
     }
 }
 
@@ -219,33 +221,33 @@ pub fn use_collection_around(playbook: &Path) {
 /// Returns the namespace and name of the collection that contains a file.
 pub fn collection_of(file: &Path) -> Option<(String, String)> {
     let parts: Vec<_> = file.components().map(|part| part.as_os_str()).collect();
-    let at = parts.iter().rposition(|part| *part == "ansible_collections")?;
+    let index = parts.iter().rposition(|part| *part == "ansible_collections")?;
     let part = |number: usize| parts.get(number).map(|part| part.to_string_lossy().into_owned());
     // The file name itself cannot be the namespace or the collection name.
-    (parts.len() > at + 3).then(|| part(at + 1).zip(part(at + 2))).flatten()
+    (parts.len() > index + 3).then(|| part(index + 1).zip(part(index + 2))).flatten()
 }
 
 /// Returns the collections that short names of modules, actions and groups are looked up in, in
 /// order: those of the nearest `collections` keyword, then those of the whole process.
 /// `ansible.builtin` is listed only if it takes precedence over another collection.
 pub fn searched_collections(keyword: Option<&Node>) -> Vec<String> {
-    let mut all = valid_collection_names(keyword);
-    all.extend(global_collections());
-    while all.last().is_some_and(|last| last == "ansible.builtin") {
-        all.pop();
+    let mut names = valid_collection_names(keyword);
+    names.extend(global_collections());
+    while names.last().is_some_and(|last| last == "ansible.builtin") {
+        names.pop();
     }
-    all
+    names
 }
 
 /// Returns the valid names in a `collections` keyword. Of the `ansible` namespace, only
 /// `ansible.builtin` is kept.
 fn valid_collection_names(keyword: Option<&Node>) -> Vec<String> {
-    let one = keyword.filter(|node| node.as_str().is_some());
+    let single_name = keyword.filter(|node| node.as_str().is_some());
     let names = keyword
         .and_then(Node::as_list)
         .unwrap_or_default()
         .iter()
-        .chain(one)
+        .chain(single_name)
         .filter_map(Node::as_str);
     names
         .filter(|name| name.split('.').count() == 2)
@@ -263,17 +265,17 @@ pub fn also(folders: impl IntoIterator<Item = PathBuf>) {
 }
 
 /// Returns the module directories visible from a task file, nearest first.
-fn module_dirs(first: &[PathBuf], near: &Path) -> Vec<PathBuf> {
-    let near = std::path::absolute(near).unwrap_or_else(|_| near.to_path_buf());
-    let mut folders = first.to_vec();
-    for above in near.ancestors().skip(1).take(MAX_ANCESTOR_DIRS) {
-        folders.push(above.join("library"));
+fn module_dirs(priority_dirs: &[PathBuf], task_file: &Path) -> Vec<PathBuf> {
+    let task_file = std::path::absolute(task_file).unwrap_or_else(|_| task_file.to_path_buf());
+    let mut folders = priority_dirs.to_vec();
+    for ancestor in task_file.ancestors().skip(1).take(MAX_ANCESTOR_DIRS) {
+        folders.push(ancestor.join("library"));
         // A collection's roles call its modules by short name.
-        if above.join("roles").is_dir() {
-            folders.push(above.join("plugins/modules"));
+        if ancestor.join("roles").is_dir() {
+            folders.push(ancestor.join("plugins/modules"));
         }
         // The modules of a role that the play uses are available to the play.
-        let roles = std::fs::read_dir(above.join("roles")).into_iter().flatten().flatten();
+        let roles = std::fs::read_dir(ancestor.join("roles")).into_iter().flatten().flatten();
         folders.extend(roles.map(|role| role.path().join("library")));
     }
     folders.extend(loaded_module_dirs());
@@ -294,41 +296,43 @@ fn loaded_module_dirs() -> Vec<PathBuf> {
 
 /// Finds the module `name` in a directory: a file with that name and any extension, or none.
 fn find_module_file(folder: &Path, name: &str) -> Option<PathBuf> {
-    let mut found: Vec<PathBuf> =
+    let mut candidates: Vec<PathBuf> =
         std::fs::read_dir(folder).ok()?.flatten().map(|entry| entry.path()).collect();
-    found.retain(|path| {
-        let ending = path
+    candidates.retain(|path| {
+        let extension = path
             .extension()
-            .map(|ending| ending.to_string_lossy().into_owned())
+            .map(|extension| extension.to_string_lossy().into_owned())
             .unwrap_or_default();
-        let whole = path.file_name().is_some_and(|file| file == name);
+        let matches_name = path.file_name().is_some_and(|file| file == name);
         let stem = path.file_stem().is_some_and(|stem| stem == name)
-            && !NON_MODULE_EXTENSIONS.contains(&ending.as_str());
-        (whole || stem) && path.is_file()
+            && !NON_MODULE_EXTENSIONS.contains(&extension.as_str());
+        (matches_name || stem) && path.is_file()
     });
-    found.sort();
-    found.into_iter().next()
+    candidates.sort();
+    candidates.into_iter().next()
 }
 
 /// Finds the file of a module by its fully qualified name, following the redirects of collections.
-fn find_via_collection_redirects(name: &str, near: &Path) -> Option<PathBuf> {
-    let near_files = [near.to_path_buf()];
+fn find_via_collection_redirects(name: &str, task_file: &Path) -> Option<PathBuf> {
+    let search_from = [task_file.to_path_buf()];
     [&["modules"][..], &redirects::MODULES].iter().find_map(|keys| {
-        find_in_collection(&redirects::follow(keys, name, &near_files).ok()?.name, near)
+        find_in_collection(&redirects::follow(keys, name, &search_from).ok()?.name, task_file)
     })
 }
 
 /// Finds the file of a module by its fully qualified name in its collection's `plugins/modules`,
 /// without following redirects.
-fn find_in_collection(name: &str, near: &Path) -> Option<PathBuf> {
+fn find_in_collection(name: &str, task_file: &Path) -> Option<PathBuf> {
     let mut parts: Vec<&str> = name.split('.').collect();
     let module = parts.pop()?;
     let relative_path: PathBuf = ["plugins", "modules"].iter().chain(&parts[2..]).collect();
     let collection = parts[..2].join(".");
-    let known = collection_folders(&collection, near);
-    let folder = |root: PathBuf| root.join("ansible_collections").join(parts[0]).join(parts[1]);
-    let mut all = known.into_iter().chain(collections(near).into_iter().map(folder));
-    all.find_map(|root| find_module_file(&root.join(&relative_path), module))
+    let collection_dirs = collection_folders(&collection, task_file);
+    let collection_dir =
+        |root: PathBuf| root.join("ansible_collections").join(parts[0]).join(parts[1]);
+    let mut roots =
+        collection_dirs.into_iter().chain(collections(task_file).into_iter().map(collection_dir));
+    roots.find_map(|root| find_module_file(&root.join(&relative_path), module))
 }
 
 /// Finds the Python action plugin for a task's module name, in an `action_plugins` directory or a
@@ -345,50 +349,51 @@ pub fn action_among(name: &str, collections: &[String]) -> Option<Plugin> {
     }
     let name = name.strip_prefix(ACTION_OVERRIDE_PREFIX).unwrap_or(name);
     // An installed Ansible never overrides a built-in action.
-    let native = known_module(name);
-    let find = |name: &str| match !native && name.split('.').count() > 2 {
+    let is_built_in = known_module(name);
+    let find = |name: &str| match !is_built_in && name.split('.').count() > 2 {
         true => routes::action(name),
-        false => plugins::find(plugins::Kind::Action, name, native).ok().flatten(),
+        false => plugins::find(plugins::Kind::Action, name, is_built_in).ok().flatten(),
     };
-    let in_used =
+    let find_in_searched_collections =
         || collections.iter().find_map(|collection| find(&format!("{collection}.{name}")));
-    let moved = || if native { None } else { find(redirects::moved(name)?) };
-    find(name).or_else(in_used).or_else(moved)
+    let find_moved = || if is_built_in { None } else { find(redirects::moved(name)?) };
+    find(name).or_else(find_in_searched_collections).or_else(find_moved)
 }
 
 /// Returns true if `name` resolves to a Python action plugin that declares `supports_raw_params`.
 pub fn takes_free_text(name: &str, collections: &[String]) -> bool {
-    let says_so = |text: String| {
+    let declares_raw_params = |text: String| {
         text.lines().any(|line| line.trim().replace(' ', "") == "supports_raw_params=True")
     };
     action_among(name, collections)
-        .is_some_and(|plugin| std::fs::read_to_string(plugin.path).is_ok_and(says_so))
+        .is_some_and(|plugin| std::fs::read_to_string(plugin.path).is_ok_and(declares_raw_params))
 }
 
 /// Returns true if a task may call this name: a module or action file exists for it, or a
 /// collection redirects it.
-pub fn has(name: &str, near: &Path) -> bool {
-    has_among(name, near, &global_collections())
+pub fn has(name: &str, task_file: &Path) -> bool {
+    has_among(name, task_file, &global_collections())
 }
 
 /// Returns true if an external module, an action plugin or a redirect exists for this name, also
 /// searching `collections` for a short name.
-pub fn has_among(name: &str, near: &Path, collections: &[String]) -> bool {
-    find_among(name, &[], near, collections).is_some()
+pub fn has_among(name: &str, task_file: &Path, collections: &[String]) -> bool {
+    find_among(name, &[], task_file, collections).is_some()
         || action_among(name, collections).is_some()
-        || redirects::is_routed(&redirects::MODULES, name, &[near.to_path_buf()])
-        || find_redirected_name(name, near, collections).is_some()
+        || redirects::is_routed(&redirects::MODULES, name, &[task_file.to_path_buf()])
+        || find_redirected_name(name, task_file, collections).is_some()
 }
 
 /// Returns `collection.name` for the first of these collections that has a redirect for the short
 /// module name.
-fn find_redirected_name(name: &str, near: &Path, collections: &[String]) -> Option<String> {
-    let full = collections
+fn find_redirected_name(name: &str, task_file: &Path, collections: &[String]) -> Option<String> {
+    let qualified_names = collections
         .iter()
         .filter(|_| !name.contains('.'))
         .map(|collection| format!("{collection}.{name}"));
-    full.into_iter()
-        .find(|full| redirects::is_routed(&redirects::MODULES, full, &[near.to_path_buf()]))
+    qualified_names.into_iter().find(|qualified_name| {
+        redirects::is_routed(&redirects::MODULES, qualified_name, &[task_file.to_path_buf()])
+    })
 }
 
 #[cfg(test)]

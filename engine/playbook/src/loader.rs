@@ -45,17 +45,18 @@ impl Loader {
     fn register_plugins(&self, playbook: &Path) {
         let folder = playbook.parent().unwrap_or(Path::new(""));
         language::plugins::near(folder);
-        for (kind, what) in UNSUPPORTED_PLUGINS {
+        for (kind, description) in UNSUPPORTED_PLUGINS {
             let files = std::fs::read_dir(folder.join(kind))
                 .into_iter()
                 .flatten()
                 .flatten()
                 .map(|entry| entry.path());
-            if let Some(file) =
-                files.filter(|path| path.extension().is_some_and(|ending| ending == "py")).min()
+            if let Some(file) = files
+                .filter(|path| path.extension().is_some_and(|extension| extension == "py"))
+                .min()
             {
                 self.files.warn(Diagnostic::input(format!(
-                    "`{}` is not used: {what} plugins are not supported",
+                    "`{}` is not used: {description} plugins are not supported",
                     file.display()
                 )));
             }
@@ -127,13 +128,18 @@ impl Loader {
     }
 
     /// Finds and reads a role. Searches collections if the name is fully qualified, then
-    /// `playbook_dir/roles`, the roles path, `near` (the parent directory of the calling role), and
-    /// `playbook_dir`.
+    /// `playbook_dir/roles`, the roles path, `calling_role_parent` (the parent directory of the
+    /// calling role), and `playbook_dir`.
     ///
     /// # Errors
     /// If the role is not found, listing the directories searched, or if its files have errors.
-    pub fn role(&self, name: &str, playbook_dir: &Path, near: Option<&Path>) -> Result<Arc<Role>> {
-        role::find(&self.files, &self.roles_path, name, playbook_dir, near)
+    pub fn role(
+        &self,
+        name: &str,
+        playbook_dir: &Path,
+        calling_role_parent: Option<&Path>,
+    ) -> Result<Arc<Role>> {
+        role::find(&self.files, &self.roles_path, name, playbook_dir, calling_role_parent)
     }
 
     /// Finds and reads a role as [`Loader::role`] does, first searching `collections` for a short
@@ -145,11 +151,11 @@ impl Loader {
         &self,
         name: &str,
         playbook_dir: &Path,
-        near: Option<&Path>,
+        calling_role_parent: Option<&Path>,
         collections: &[String],
     ) -> Result<Arc<Role>> {
-        let qualified = role::qualified_name(name, playbook_dir, near, collections);
-        self.role(qualified.as_deref().unwrap_or(name), playbook_dir, near)
+        let qualified = role::qualified_name(name, playbook_dir, calling_role_parent, collections);
+        self.role(qualified.as_deref().unwrap_or(name), playbook_dir, calling_role_parent)
     }
 
     /// Returns true if `text` occurs verbatim in any file read so far.

@@ -18,8 +18,8 @@ impl Reader<'_> {
     /// Parses the plays of a playbook.
     pub(super) fn plays(&mut self, document: &Node) -> Vec<PlayItem> {
         let Some(list) = document.as_list() else {
-            let what = format!("a playbook must be a list of plays, not {}", kind(document));
-            let mut error = Diagnostic::input(what).at(document.place());
+            let summary = format!("a playbook must be a list of plays, not {}", kind(document));
+            let mut error = Diagnostic::input(summary).at(document.place());
             if document.get("hosts").is_some() {
                 error = error.hint("start the play with `- `");
             } else if document.as_str().is_some() || document.get("all").is_some() {
@@ -50,9 +50,9 @@ impl Reader<'_> {
         ];
         // `include` is the old name of `import_playbook`, unless the entry has `hosts` and so is a
         // play.
-        let older = node.get("include").filter(|_| node.get("hosts").is_none());
-        if let Some(file) = names.iter().find_map(|name| node.get(name)).or(older) {
-            if older.is_some() {
+        let legacy_include = node.get("include").filter(|_| node.get("hosts").is_none());
+        if let Some(file) = names.iter().find_map(|name| node.get(name)).or(legacy_include) {
+            if legacy_include.is_some() {
                 self.warn_removed_include(file, "import_playbook");
             }
             self.check_keywords(node, Owner::Import);
@@ -135,12 +135,13 @@ impl Reader<'_> {
             self.error(error);
             return None;
         };
-        let plain = |node: &Node| matches!(node.data(), Data::Str(text) if !text.trim().is_empty());
-        let fits = match hosts.as_list() {
-            Some(items) => !items.is_empty() && items.iter().all(plain),
-            None => plain(hosts),
+        let is_pattern =
+            |node: &Node| matches!(node.data(), Data::Str(text) if !text.trim().is_empty());
+        let is_valid = match hosts.as_list() {
+            Some(items) => !items.is_empty() && items.iter().all(is_pattern),
+            None => is_pattern(hosts),
         };
-        if !fits {
+        if !is_valid {
             let found = if hosts.is_null() {
                 "nothing".to_string()
             } else {

@@ -25,10 +25,10 @@ impl<'a> Reader<'a> {
     }
 
     /// Warns about `include`, which was removed in Ansible 2.16.
-    pub(super) fn warn_removed_include(&self, node: &Node, instead: &str) {
+    pub(super) fn warn_removed_include(&self, node: &Node, replacement: &str) {
         let warning =
             Diagnostic::input("`include` is outdated: Ansible removed it in 2.16").at(node.place());
-        self.files.warn(warning.hint(format!("write `{instead}` instead")));
+        self.files.warn(warning.hint(format!("write `{replacement}` instead")));
     }
 
     /// Returns the value, or all errors in source order.

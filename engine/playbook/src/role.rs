@@ -78,11 +78,11 @@ impl Role {
     /// # Errors
     /// If a file is invalid.
     pub fn main_definitions(&self, kind: &str) -> Result<Vars> {
-        let mut all = Vars::new();
+        let mut definitions = Vars::new();
         for path in self.variable_files(kind, "main")? {
-            all.extend(self.files.variables(&path)?);
+            definitions.extend(self.files.variables(&path)?);
         }
-        Ok(all)
+        Ok(definitions)
     }
 
     /// Parses the task file `from` in the role's `kind` directory. Returns an empty list if `main`
@@ -113,10 +113,10 @@ impl Role {
                     self.name
                 ));
                 let folder = self.path.join(kind);
-                let why =
+                let reason =
                     format!("as it is not inside the expected role path: '{}'", folder.display());
                 Err(Box::new(error.with_ansible_message(format!(
-                    "Failed to find '{from}' for role '{}' {why}",
+                    "Failed to find '{from}' for role '{}' {reason}",
                     self.name
                 ))))
             }
@@ -226,7 +226,7 @@ impl Reader<'_> {
             return false;
         };
         match flag.data() {
-            Data::Bool(yes) => *yes,
+            Data::Bool(value) => *value,
             Data::Str(text) => matches!(
                 text.trim().to_ascii_lowercase().as_str(),
                 "yes" | "true" | "on" | "1" | "y" | "t"
@@ -246,8 +246,8 @@ impl Reader<'_> {
 pub(super) fn task_file(files: &Files, path: &Path, owner: Owner) -> Result<Vec<Item>> {
     let Some(document) = files.document(path)? else { return Ok(Vec::new()) };
     if document.as_list().is_none() {
-        let what = format!("a task file must be a list, not {}", kind(&document));
-        let error = Diagnostic::input(what).at(document.place());
+        let summary = format!("a task file must be a list, not {}", kind(&document));
+        let error = Diagnostic::input(summary).at(document.place());
         return Err(Box::new(if document.as_map().is_some() {
             error.hint("start each task with `- `")
         } else {
@@ -273,9 +273,9 @@ fn canonical_or_original(path: &Path) -> PathBuf {
 /// Returns the existing paths for `name` with each extension, in order. If `name` already has an
 /// extension, it comes first.
 fn existing_paths(folder: &Path, name: &str) -> Vec<PathBuf> {
-    let has_ending = EXTENSIONS[..3].iter().any(|ending| name.ends_with(ending));
-    let first = has_ending.then(|| folder.join(name));
-    let rest = EXTENSIONS.iter().map(|ending| folder.join(format!("{name}{ending}")));
+    let has_extension = EXTENSIONS[..3].iter().any(|extension| name.ends_with(extension));
+    let first = has_extension.then(|| folder.join(name));
+    let rest = EXTENSIONS.iter().map(|extension| folder.join(format!("{name}{extension}")));
     first.into_iter().chain(rest).filter(|path| path.exists()).collect()
 }
 
@@ -290,7 +290,8 @@ fn variable_files_under(folder: &Path) -> Vec<PathBuf> {
         let path = folder.join(&name);
         if path.is_dir() {
             files.extend(variable_files_under(&path));
-        } else if !name.contains('.') || EXTENSIONS[..3].iter().any(|ending| name.ends_with(ending))
+        } else if !name.contains('.')
+            || EXTENSIONS[..3].iter().any(|extension| name.ends_with(extension))
         {
             files.push(path);
         }
@@ -300,20 +301,20 @@ fn variable_files_under(folder: &Path) -> Vec<PathBuf> {
 
 /// Returns the fully qualified name of a role in the first of `collections` that has it.
 pub(super) fn qualified_name(
-    short: &str,
+    short_name: &str,
     playbook_dir: &Path,
-    near: Option<&Path>,
+    search_from: Option<&Path>,
     collections: &[String],
 ) -> Option<String> {
-    if short.is_empty() || short.contains(['/', '.']) {
+    if short_name.is_empty() || short_name.contains(['/', '.']) {
         return None;
     }
     let has_role = |collection: &&String| {
-        let bases = near.into_iter().chain([playbook_dir]);
+        let bases = search_from.into_iter().chain([playbook_dir]);
         let mut folders = bases.flat_map(|base| listed_collection_dirs(collection, base));
-        folders.any(|folder| folder.join("roles").join(short).is_dir())
+        folders.any(|folder| folder.join("roles").join(short_name).is_dir())
     };
-    collections.iter().find(has_role).map(|collection| format!("{collection}.{short}"))
+    collections.iter().find(has_role).map(|collection| format!("{collection}.{short_name}"))
 }
 
 /// Finds and reads a role.
@@ -322,15 +323,15 @@ pub(super) fn find(
     roles_path: &[PathBuf],
     name: &str,
     playbook_dir: &Path,
-    near: Option<&Path>,
+    search_from: Option<&Path>,
 ) -> Result<Arc<Role>> {
-    let folders = role_search_dirs(roles_path, playbook_dir, near);
-    let in_collection = collection_role_paths(name, playbook_dir, near);
-    let plain = folders.iter().map(|folder| folder.join(expand_home(name)));
-    let candidates = in_collection.iter().cloned().chain(plain).chain([expand_home(name)]);
-    let nearby = candidates.into_iter().find(|path| path.is_dir());
-    let is_bundled = nearby.is_none();
-    let Some(path) = nearby.or_else(|| bundled_role_path(name)) else {
+    let folders = role_search_dirs(roles_path, playbook_dir, search_from);
+    let in_collection = collection_role_paths(name, playbook_dir, search_from);
+    let on_search_path = folders.iter().map(|folder| folder.join(expand_home(name)));
+    let candidates = in_collection.iter().cloned().chain(on_search_path).chain([expand_home(name)]);
+    let local_path = candidates.into_iter().find(|path| path.is_dir());
+    let is_bundled = local_path.is_none();
+    let Some(path) = local_path.or_else(|| bundled_role_path(name)) else {
         let error = role_not_found_error(name, &folders);
         let playbook = playbook_dir.join("playbook");
         let install_hint = library::how_to_install_collection(name, &playbook)
@@ -341,12 +342,12 @@ pub(super) fn find(
         return Ok(role);
     }
     let folder_name = path.file_name().map(|name| name.to_string_lossy().into_owned());
-    let shown = if is_bundled || in_collection.contains(&path) {
+    let role_name = if is_bundled || in_collection.contains(&path) {
         name.to_string()
     } else {
         folder_name.unwrap_or_else(|| name.to_string())
     };
-    let role = Arc::new(Role::read(shown, path, files)?);
+    let role = Arc::new(Role::read(role_name, path, files)?);
     files.cache_role(Arc::clone(&role));
     Ok(role)
 }
@@ -355,7 +356,7 @@ pub(super) fn find(
 fn role_search_dirs(
     roles_path: &[PathBuf],
     playbook_dir: &Path,
-    near: Option<&Path>,
+    search_from: Option<&Path>,
 ) -> Vec<PathBuf> {
     let mut folders = vec![playbook_dir.join("roles")];
     if roles_path.is_empty() {
@@ -363,26 +364,28 @@ fn role_search_dirs(
     } else {
         folders.extend(roles_path.iter().cloned());
     }
-    folders.extend(near.map(Path::to_path_buf));
+    folders.extend(search_from.map(Path::to_path_buf));
     folders.push(playbook_dir.to_path_buf());
     // A collection's playbooks use its roles by short name.
-    let whole = std::env::current_dir().unwrap_or_default().join(playbook_dir);
-    let around =
-        whole.ancestors().find(|folder| folder.ends_with("playbooks")).and_then(Path::parent);
+    let absolute_dir = std::env::current_dir().unwrap_or_default().join(playbook_dir);
+    let collection_dir = absolute_dir
+        .ancestors()
+        .find(|folder| folder.ends_with("playbooks"))
+        .and_then(Path::parent);
     folders.extend(
-        around
-            .filter(|around| {
-                ["galaxy.yml", "MANIFEST.json"].iter().any(|f| around.join(f).is_file())
+        collection_dir
+            .filter(|collection_dir| {
+                ["galaxy.yml", "MANIFEST.json"].iter().any(|f| collection_dir.join(f).is_file())
             })
             .map(|a| a.join("roles")),
     );
-    let mut once = Vec::new();
+    let mut unique = Vec::new();
     for folder in folders {
-        if !once.contains(&folder) {
-            once.push(folder);
+        if !unique.contains(&folder) {
+            unique.push(folder);
         }
     }
-    once
+    unique
 }
 
 /// Splits `namespace.collection.role` into the collection's name and the role's path within it.
@@ -396,10 +399,19 @@ fn split_role_name(name: &str) -> Option<(String, PathBuf)> {
 }
 
 /// Returns the candidate paths for a collection's role (`namespace.collection.role`).
-fn collection_role_paths(name: &str, playbook_dir: &Path, near: Option<&Path>) -> Vec<PathBuf> {
+fn collection_role_paths(
+    name: &str,
+    playbook_dir: &Path,
+    search_from: Option<&Path>,
+) -> Vec<PathBuf> {
     let Some((collection, role)) = split_role_name(name) else { return Vec::new() };
-    let from = |near: &Path| library::collection_folders(&collection, near);
-    let folders = near.map(from).unwrap_or_default().into_iter().chain(from(playbook_dir));
+    let collection_dirs =
+        |search_from: &Path| library::collection_folders(&collection, search_from);
+    let folders = search_from
+        .map(collection_dirs)
+        .unwrap_or_default()
+        .into_iter()
+        .chain(collection_dirs(playbook_dir));
     folders.map(|folder| folder.join(&role)).collect()
 }
 
@@ -418,13 +430,14 @@ fn expand_home(path: &str) -> PathBuf {
 }
 
 fn role_not_found_error(name: &str, folders: &[PathBuf]) -> Diagnostic {
-    let known: Vec<String> =
+    let candidates: Vec<String> =
         folders.iter().rev().skip(1).rev().flat_map(|folder| sorted_entry_names(folder)).collect();
     // The directory is empty if the playbook was given as a bare file name.
-    let here = std::env::current_dir().unwrap_or_default();
-    let whole =
-        |folder: &PathBuf| here.join(folder).display().to_string().trim_end_matches('/').to_owned();
-    let searched: Vec<String> = folders.iter().map(whole).collect();
+    let current_dir = std::env::current_dir().unwrap_or_default();
+    let display_absolute = |folder: &PathBuf| {
+        current_dir.join(folder).display().to_string().trim_end_matches('/').to_owned()
+    };
+    let searched: Vec<String> = folders.iter().map(display_absolute).collect();
     let error = Diagnostic::input(format!("role `{name}` was not found"));
     let error = error.with_ansible_message(format!(
         "The role '{name}' was not found in: {}",
@@ -432,5 +445,5 @@ fn role_not_found_error(name: &str, folders: &[PathBuf]) -> Diagnostic {
     ));
     error
         .note(format!("searched in: {}", language::files::listed(folders)))
-        .nearest(name, known.iter().map(String::as_str))
+        .nearest(name, candidates.iter().map(String::as_str))
 }

@@ -60,51 +60,57 @@ fn root_schema(title: &str, top: Value) -> Value {
 /// Returns the value schemas shared by keywords and arguments. A template is allowed wherever a
 /// string is.
 fn shared_definitions() -> Map<String, Value> {
-    let named = |name: &str| json!({"$ref": format!("#/$defs/{name}")});
-    let shapes = [
+    let reference = |name: &str| json!({"$ref": format!("#/$defs/{name}")});
+    let schemas = [
         ("template", json!({"type": "string", "pattern": r"\{[{%]"})),
         ("text", json!({"type": ["string", "number", "boolean", "null"]})),
         (
             "flag",
-            json!({"anyOf": [{"type": ["boolean", "null"]}, {"enum": [0, 1]}, {"type": "string", "pattern": "^(?i:yes|no|true|false|on|off|y|n|t|f|0|1)$"}, named("template")]}),
+            json!({"anyOf": [{"type": ["boolean", "null"]}, {"enum": [0, 1]}, {"type": "string", "pattern": "^(?i:yes|no|true|false|on|off|y|n|t|f|0|1)$"}, reference("template")]}),
         ),
         (
             "number",
-            json!({"anyOf": [{"type": ["number", "null"]}, {"type": "string", "pattern": r"^\s*-?[0-9.]+%?\s*$"}, named("template")]}),
+            json!({"anyOf": [{"type": ["number", "null"]}, {"type": "string", "pattern": r"^\s*-?[0-9.]+%?\s*$"}, reference("template")]}),
         ),
-        ("texts", json!({"anyOf": [named("text"), {"type": "array", "items": named("text")}]})),
-        ("table", json!({"anyOf": [{"type": ["object", "null"]}, named("template")]})),
-        ("tables", json!({"anyOf": [named("table"), {"type": "array", "items": named("table")}]})),
-        ("items", json!({"type": ["array", "null"], "items": named("item")})),
+        (
+            "texts",
+            json!({"anyOf": [reference("text"), {"type": "array", "items": reference("text")}]}),
+        ),
+        ("table", json!({"anyOf": [{"type": ["object", "null"]}, reference("template")]})),
+        (
+            "tables",
+            json!({"anyOf": [reference("table"), {"type": "array", "items": reference("table")}]}),
+        ),
+        ("items", json!({"type": ["array", "null"], "items": reference("item")})),
         (
             "vars",
             json!({"type": ["object", "null"], "propertyNames": {"pattern": "^[A-Za-z_][A-Za-z0-9_]*$"}}),
         ),
     ];
-    shapes.into_iter().map(|(name, shape)| (name.to_owned(), shape)).collect()
+    schemas.into_iter().map(|(name, schema)| (name.to_owned(), schema)).collect()
 }
 
 /// Returns the JSON Schema of a keyword's value.
-fn keyword_value_schema(name: &str, shape: ValueType) -> Value {
-    let named = |name: &str| json!({"$ref": format!("#/$defs/{name}")});
-    match (name, shape) {
+fn keyword_value_schema(name: &str, schema: ValueType) -> Value {
+    let reference = |name: &str| json!({"$ref": format!("#/$defs/{name}")});
+    match (name, schema) {
         ("tasks" | "pre_tasks" | "post_tasks" | "handlers" | "block" | "rescue" | "always", _) => {
-            named("items")
+            reference("items")
         }
-        ("vars", _) => named("vars"),
+        ("vars", _) => reference("vars"),
         ("roles", _) => {
-            json!({"type": ["array", "null"], "items": {"anyOf": [{"type": "string"}, named("role")]}})
+            json!({"type": ["array", "null"], "items": {"anyOf": [{"type": "string"}, reference("role")]}})
         }
         (_, ValueType::Any) => json!(true),
-        (_, ValueType::Text) => named("text"),
-        (_, ValueType::Flag) => named("flag"),
-        (_, ValueType::Number) => named("number"),
-        (_, ValueType::Table) => named("table"),
-        (_, ValueType::Tables) => named("tables"),
+        (_, ValueType::Text) => reference("text"),
+        (_, ValueType::Flag) => reference("flag"),
+        (_, ValueType::Number) => reference("number"),
+        (_, ValueType::Table) => reference("table"),
+        (_, ValueType::Tables) => reference("tables"),
         (_, ValueType::List) => json!({"type": ["array", "null"]}),
-        (_, ValueType::Texts) => named("texts"),
+        (_, ValueType::Texts) => reference("texts"),
         (_, ValueType::Named) => {
-            json!({"anyOf": [named("text"), {"type": "object", "additionalProperties": named("text")}]})
+            json!({"anyOf": [reference("text"), {"type": "object", "additionalProperties": reference("text")}]})
         }
     }
 }
@@ -112,7 +118,7 @@ fn keyword_value_schema(name: &str, shape: ValueType) -> Value {
 /// Returns the JSON Schema of each keyword that `owner` accepts, by name.
 fn keyword_schemas(owner: Owner) -> Map<String, Value> {
     keyword_types(owner)
-        .map(|(name, shape)| (name.to_owned(), keyword_value_schema(name, shape)))
+        .map(|(name, schema)| (name.to_owned(), keyword_value_schema(name, schema)))
         .collect()
 }
 
@@ -123,15 +129,15 @@ fn keywords_object_schema(owner: Owner, required: &[&str]) -> Value {
 
 /// Returns the JSON Schema of an `import_playbook` entry.
 fn import_playbook_schema() -> Value {
-    let either = ["import_playbook", "ansible.builtin.import_playbook"]
+    let required_alternatives = ["import_playbook", "ansible.builtin.import_playbook"]
         .map(|name| json!({"required": [name]}));
-    json!({"type": "object", "properties": keyword_schemas(Owner::Import), "anyOf": either, "additionalProperties": false})
+    json!({"type": "object", "properties": keyword_schemas(Owner::Import), "anyOf": required_alternatives, "additionalProperties": false})
 }
 
 /// Returns the JSON Schema of a role entry. Any key that is not a keyword is a parameter.
 fn role_entry_schema() -> Value {
-    let either = ["role", "name"].map(|name| json!({"required": [name]}));
-    json!({"type": "object", "properties": keyword_schemas(Owner::Role), "anyOf": either})
+    let required_alternatives = ["role", "name"].map(|name| json!({"required": [name]}));
+    json!({"type": "object", "properties": keyword_schemas(Owner::Role), "anyOf": required_alternatives})
 }
 
 /// Returns the JSON Schema of a task: keywords and one module. Modules that are not built in are
@@ -141,10 +147,10 @@ fn task_entry_schema() -> Value {
     all.extend(keyword_schemas(Owner::Task));
     for module in MODULES {
         let arguments = module_argument_schemas((module.arguments)());
-        let full = format!("{}.{}", module.collection, module.name);
+        let qualified_name = format!("{}.{}", module.collection, module.name);
         for name in std::iter::once(module.name)
             .chain(module.aliases.iter().copied())
-            .chain([full.as_str()])
+            .chain([qualified_name.as_str()])
         {
             all.insert(
                 name.to_owned(),
@@ -153,20 +159,21 @@ fn task_entry_schema() -> Value {
         }
     }
     for action in documented() {
-        let known: Map<String, Value> = action
+        let properties: Map<String, Value> = action
             .arguments
             .iter()
             .filter(|name| **name != FREE)
             .map(|name| (name.to_string(), json!(true)))
             .collect();
-        let object = json!({"type": "object", "properties": known, "additionalProperties": known.is_empty()});
-        let shape =
+        let object = json!({"type": "object", "properties": properties, "additionalProperties": properties.is_empty()});
+        let schema =
             json!({"description": action.doc, "anyOf": [object, {"type": ["string", "null"]}]});
-        all.insert(action.name.to_owned(), shape.clone());
-        all.insert(format!("ansible.builtin.{}", action.name), shape);
+        all.insert(action.name.to_owned(), schema.clone());
+        all.insert(format!("ansible.builtin.{}", action.name), schema);
     }
-    let others = json!({"^with_": true, "^[a-z_0-9]+\\.[a-z_0-9]+\\.[a-z_0-9.]+$": true});
-    json!({"type": "object", "properties": all, "patternProperties": others, "additionalProperties": false})
+    let pattern_properties =
+        json!({"^with_": true, "^[a-z_0-9]+\\.[a-z_0-9]+\\.[a-z_0-9.]+$": true});
+    json!({"type": "object", "properties": all, "patternProperties": pattern_properties, "additionalProperties": false})
 }
 
 /// Returns the `anyOf` alternatives for a module's arguments: a dictionary, or one string.
@@ -176,23 +183,23 @@ fn module_argument_schemas(declared: &[Argument]) -> Value {
 
 /// Returns the JSON Schema of a dictionary with only these arguments and their aliases.
 fn arguments_object_schema(declared: &[Argument]) -> Value {
-    let mut known = Map::new();
+    let mut properties = Map::new();
     for argument in declared.iter().filter(|argument| !argument.name.starts_with('_')) {
-        let mut shape = match argument.kind.options() {
+        let mut schema = match argument.kind.options() {
             [] => argument_type_schema(&argument.kind.to_string(), argument.choices),
             // Besides a dictionary or a list of dictionaries, a template or a name is allowed.
             options => {
                 json!({"anyOf": [arguments_object_schema(options), {"type": "array", "items": {"anyOf": [arguments_object_schema(options), {"type": "string"}]}}, {"type": ["string", "null"]}]})
             }
         };
-        if let Some(shape) = shape.as_object_mut() {
-            shape.insert("description".into(), json!(argument.doc.trim()));
+        if let Some(schema) = schema.as_object_mut() {
+            schema.insert("description".into(), json!(argument.doc.trim()));
         }
         for name in std::iter::once(&argument.name).chain(argument.aliases) {
-            known.insert(name.to_string(), shape.clone());
+            properties.insert(name.to_string(), schema.clone());
         }
     }
-    json!({"type": "object", "properties": known, "additionalProperties": false})
+    json!({"type": "object", "properties": properties, "additionalProperties": false})
 }
 
 /// Returns the JSON Schema of an argument of this type name, or with these choices.

@@ -70,14 +70,14 @@ pub(crate) struct Agent {
     /// The user that the agent runs as.
     pub(crate) user: String,
     /// The handlers that were pending on the host when the agent started.
-    pub(crate) owed: Vec<PendingHandler>,
+    pub(crate) pending_handlers: Vec<PendingHandler>,
     /// The result of the lock request that the agent was started with.
-    pub(crate) claimed: Option<LockAnswer>,
+    pub(crate) lock_answer: Option<LockAnswer>,
     /// Messages for the user about the state stored on the host.
     pub(crate) notices: Vec<String>,
     link: Arc<Link>,
     frames: mpsc::Sender<Vec<u8>>,
-    waiting: Arc<Mutex<PendingRequests>>,
+    pending: Arc<Mutex<PendingRequests>>,
     ended: watch::Receiver<bool>,
     /// The prefetched names in the agent's ledger, until they are taken.
     names: Mutex<Option<Reply>>,
@@ -87,7 +87,7 @@ pub(crate) struct Agent {
 struct Reply(oneshot::Receiver<Result<FromAgent>>);
 
 impl Reply {
-    async fn awaited(self) -> Result<FromAgent> {
+    async fn receive(self) -> Result<FromAgent> {
         self.0.await.unwrap_or_else(|_| Err(agent_exited_error()))
     }
 }
@@ -98,7 +98,7 @@ struct PendingRequest {
     id: u64,
     reply: oneshot::Sender<Result<Response>>,
     /// Changes reported ahead of the response.
-    early: Vec<Change>,
+    partial_changes: Vec<Change>,
 }
 
 /// The requests that are awaiting a response.
@@ -106,9 +106,9 @@ struct PendingRequest {
 struct PendingRequests {
     runs: HashMap<u64, PendingRequest>,
     /// Queries that the agent answers in order.
-    asked: VecDeque<oneshot::Sender<Result<FromAgent>>>,
+    queries: VecDeque<oneshot::Sender<Result<FromAgent>>>,
     /// Queries that the agent answers immediately, even while it is busy.
-    asked_at_once: VecDeque<oneshot::Sender<Result<FromAgent>>>,
+    immediate_queries: VecDeque<oneshot::Sender<Result<FromAgent>>>,
     last: u64,
     /// Why no more responses will arrive.
     end: Option<Box<Diagnostic>>,
@@ -171,16 +171,16 @@ impl Agent {
         };
         tracing::debug!(host, user, "the agent is ready");
         let (frames, outgoing) = mpsc::channel(8);
-        let waiting = Arc::new(Mutex::new(PendingRequests::default()));
-        let (end, ended) = watch::channel(false);
+        let pending = Arc::new(Mutex::new(PendingRequests::default()));
+        let (exited_sender, ended) = watch::channel(false);
         let link = Arc::new(Link::new(is_local(&tree)));
         tokio::spawn(write(stdin, outgoing, link.clone()));
-        let (weak, host) = (frames.downgrade(), host.to_owned());
+        let (weak_frames, host) = (frames.downgrade(), host.to_owned());
         let reader = Reader {
             host: host.clone(),
             link: link.clone(),
-            frames: weak,
-            waiting: waiting.clone(),
+            frames: weak_frames,
+            pending: pending.clone(),
             contents,
             packages,
             callbacks,
@@ -188,18 +188,18 @@ impl Agent {
         };
         tokio::spawn(async move {
             reader.read(stdout, stderr_tail, ending).await;
-            let _ = end.send(true);
+            let _ = exited_sender.send(true);
         });
         Ok(Agent {
             host,
             user,
             tree,
-            owed: pending_handlers,
-            claimed,
+            pending_handlers,
+            lock_answer: claimed,
             notices,
             link,
             frames,
-            waiting,
+            pending,
             ended,
             names: Mutex::default(),
         })
@@ -208,12 +208,12 @@ impl Agent {
     /// Returns true if the agent sees the same file system as this process, that is, runs on the
     /// controller.
     pub(crate) fn is_local(&self) -> bool {
-        self.link.here
+        self.link.is_local
     }
 
     /// Returns true if the agent is still running.
     pub(crate) fn alive(&self) -> bool {
-        !*self.ended.borrow() && lock(&self.waiting).end.is_none()
+        !*self.ended.borrow() && lock(&self.pending).end.is_none()
     }
 
     /// Sends a request. The response arrives on the returned channel.
@@ -221,20 +221,20 @@ impl Agent {
         &self,
         mut request: Box<Request>,
     ) -> Result<oneshot::Receiver<Result<Response>>> {
-        let (reply, answer) = oneshot::channel();
+        let (reply, receiver) = oneshot::channel();
         {
-            let mut waiting = lock(&self.waiting);
-            if let Some(end) = &waiting.end {
+            let mut pending = lock(&self.pending);
+            if let Some(end) = &pending.end {
                 return Err(end.clone());
             }
-            waiting.last += 1;
-            let number = waiting.last;
-            waiting.runs.insert(
+            pending.last += 1;
+            let number = pending.last;
+            pending.runs.insert(
                 number,
                 PendingRequest {
                     id: std::mem::replace(&mut request.id, number),
                     reply,
-                    early: Vec::new(),
+                    partial_changes: Vec::new(),
                 },
             );
         }
@@ -255,7 +255,7 @@ impl Agent {
                 drop(self.frames.send(Compression::new(self.link.clone()).frame(frame)).await)
             }
             Err(e) => {
-                lock(&self.waiting).runs.remove(&number);
+                lock(&self.pending).runs.remove(&number);
                 let error = Diagnostic::new(
                     Kind::Failed,
                     format!("the arguments of `{module}` cannot be sent"),
@@ -264,7 +264,7 @@ impl Agent {
                 return Err(Box::new(error.hint("give large content as a file, with `src`")));
             }
         }
-        Ok(answer)
+        Ok(receiver)
     }
 
     /// Fetches the agent's overlay, serialised: the changes that a plan has simulated in its
@@ -303,7 +303,7 @@ impl Agent {
         by: String,
     ) -> Result<Option<String>> {
         match self.query_agent(&ToAgent::UsePlan { plan, run, when, by }).await? {
-            FromAgent::PlanUsed(Ok(earlier)) => Ok(earlier),
+            FromAgent::PlanUsed(Ok(previous_use)) => Ok(previous_use),
             FromAgent::PlanUsed(Err(why)) => Err(Box::new(Diagnostic::new(
                 Kind::Failed,
                 format!("cannot determine whether the plan was already applied: {why}"),
@@ -326,7 +326,7 @@ impl Agent {
     /// changes stay.
     pub(crate) async fn rollback_state(&self, id: &str, disarm: bool) -> Result<RollbackState> {
         match self.query_agent(&ToAgent::LookAtGuard { id: id.to_owned(), disarm }).await? {
-            FromAgent::Guard(guarded) => Ok(guarded),
+            FromAgent::Guard(state) => Ok(state),
             _ => Err(agent_exited_error()),
         }
     }
@@ -343,7 +343,7 @@ impl Agent {
     /// Returns why the firewall would refuse new logins after the plan, if it would.
     pub(crate) async fn firewall_lockout_reason(&self) -> Result<Option<String>> {
         match self.query_agent(&ToAgent::WouldShut).await? {
-            FromAgent::WouldShut(what) => Ok(what),
+            FromAgent::WouldShut(reason) => Ok(reason),
             _ => Err(agent_exited_error()),
         }
     }
@@ -351,7 +351,7 @@ impl Agent {
     /// Rolls back a run's changes to login access.
     pub(crate) async fn roll_back_access(&self, run: &str) -> Result<RollbackState> {
         match self.query_agent(&ToAgent::PutBack(run.to_owned())).await? {
-            FromAgent::Guard(guarded) => Ok(guarded),
+            FromAgent::Guard(state) => Ok(state),
             _ => Err(agent_exited_error()),
         }
     }
@@ -368,14 +368,14 @@ impl Agent {
         let _ = self.send(&ToAgent::Stand(step)).await;
     }
 
-    /// Renames a project in the ledger, or removes it if `to` is `None`. Returns how many tasks it
-    /// had.
+    /// Renames a project in the ledger, or removes it if `new_name` is `None`. Returns how many
+    /// tasks it had.
     pub(crate) async fn rename_project(
         &self,
         project: String,
-        to: Option<String>,
+        new_name: Option<String>,
     ) -> Result<usize> {
-        match self.query_agent(&ToAgent::RenameProject { project, to }).await? {
+        match self.query_agent(&ToAgent::RenameProject { project, to: new_name }).await? {
             FromAgent::ProjectRenamed(Ok(count)) => Ok(count),
             FromAgent::ProjectRenamed(Err(why)) => Err(Box::new(Diagnostic::new(
                 Kind::Failed,
@@ -411,11 +411,12 @@ impl Agent {
         tokio::spawn(async move {
             loop {
                 tokio::time::sleep(messages::LOCK_HEARTBEAT_INTERVAL).await;
-                let (Some(frames), Ok(beat)) = (frames.upgrade(), messages::encode(&ToAgent::Beat))
+                let (Some(frames), Ok(heartbeat)) =
+                    (frames.upgrade(), messages::encode(&ToAgent::Beat))
                 else {
                     return;
                 };
-                if frames.send(beat).await.is_err() {
+                if frames.send(heartbeat).await.is_err() {
                     return;
                 }
             }
@@ -425,33 +426,34 @@ impl Agent {
     /// Returns the file lists of those of these packages that are installed on the host.
     pub(crate) async fn package_files(&self, names: Vec<String>) -> Result<Vec<PackageFiles>> {
         match self.query_agent(&ToAgent::FindPackageFiles(names)).await? {
-            FromAgent::PackageFiles(found) => Ok(found),
+            FromAgent::PackageFiles(files) => Ok(files),
             _ => Err(agent_exited_error()),
         }
     }
 
     /// Sends a message other than a module request, and waits for the agent's reply.
     async fn query_agent(&self, message: &ToAgent) -> Result<FromAgent> {
-        self.send_query(message).await?.awaited().await
+        self.send_query(message).await?.receive().await
     }
 
     /// Sends a message other than a module request. Replies are matched to queries by order.
     async fn send_query(&self, message: &ToAgent) -> Result<Reply> {
-        let (reply, answer) = oneshot::channel();
+        let (reply, receiver) = oneshot::channel();
         let frame = encode_frame(message)?;
         // Queries must be queued in the same order as their frames.
         let permit = self.frames.reserve().await.map_err(|_| agent_exited_error())?;
         {
-            let mut waiting = lock(&self.waiting);
-            if let Some(end) = &waiting.end {
+            let mut pending = lock(&self.pending);
+            if let Some(end) = &pending.end {
                 return Err(end.clone());
             }
-            let at_once = matches!(message, ToAgent::FindPackageFiles(_));
-            let queue = if at_once { &mut waiting.asked_at_once } else { &mut waiting.asked };
+            let is_immediate = matches!(message, ToAgent::FindPackageFiles(_));
+            let queue =
+                if is_immediate { &mut pending.immediate_queries } else { &mut pending.queries };
             queue.push_back(reply);
             permit.send(frame);
         }
-        Ok(Reply(answer))
+        Ok(Reply(receiver))
     }
 
     /// Prevents the agent from starting requests that were pipelined ahead of their turn.
@@ -466,10 +468,10 @@ impl Agent {
     }
 
     /// Removes these pending handlers from the agent's record, because they have run.
-    pub(crate) async fn settle(&self, done: Vec<PendingHandler>) {
+    pub(crate) async fn settle(&self, finished_handlers: Vec<PendingHandler>) {
         if self.alive() {
             // If this message is lost, the handlers run again, which is safer than not at all.
-            let _ = self.send(&ToAgent::Settle(done)).await;
+            let _ = self.send(&ToAgent::Settle(finished_handlers)).await;
         }
     }
 
@@ -489,16 +491,17 @@ impl Agent {
     /// Stops the agent at the end of the run. Waits only briefly for an idle remote agent, which
     /// saves a round trip.
     pub(crate) async fn leave(&self) {
-        let done = lock(&self.waiting).runs.is_empty();
-        self.end(if done && !self.is_local() { SSH_FLUSH_TIMEOUT } else { EXIT_TIMEOUT }).await;
+        let is_idle = lock(&self.pending).runs.is_empty();
+        self.end(if is_idle && !self.is_local() { SSH_FLUSH_TIMEOUT } else { EXIT_TIMEOUT }).await;
     }
 
     /// Sends `Stop`, or closes the agent's stdin if requests are still running, and waits up to
     /// `timeout` for its exit.
     async fn end(&self, timeout: Duration) {
-        let idle = lock(&self.waiting).runs.is_empty();
-        let last = if idle { messages::encode(&ToAgent::Stop).unwrap_or_default() } else { CLOSE };
-        let _ = self.frames.send(last).await;
+        let is_idle = lock(&self.pending).runs.is_empty();
+        let final_frame =
+            if is_idle { messages::encode(&ToAgent::Stop).unwrap_or_default() } else { CLOSE };
+        let _ = self.frames.send(final_frame).await;
         let mut ended = self.ended.clone();
         let _ = tokio::time::timeout(timeout, ended.wait_for(|ended| *ended)).await;
     }
@@ -512,8 +515,10 @@ pub fn unreadable_ledger(host: &str, why: &str) -> Box<Diagnostic> {
 }
 
 /// Waits for the response to a request.
-pub(crate) async fn answered(answer: oneshot::Receiver<Result<Response>>) -> Result<Response> {
-    answer.await.unwrap_or_else(|_| Err(agent_exited_error()))
+pub(crate) async fn await_response(
+    receiver: oneshot::Receiver<Result<Response>>,
+) -> Result<Response> {
+    receiver.await.unwrap_or_else(|_| Err(agent_exited_error()))
 }
 
 /// Returns true if an agent sees the same file system as this process. In debug builds, tests can

@@ -23,24 +23,24 @@ pub(super) async fn write(
     link: Arc<Link>,
 ) {
     while let Some(mut frame) = frames.recv().await {
-        let mut is_over = frame.is_empty();
-        if !is_over && frame.len() < MAX_COALESCED_BYTES {
+        let mut is_closing = frame.is_empty();
+        if !is_closing && frame.len() < MAX_COALESCED_BYTES {
             // Let other tasks queue their frames first, or each frame would need a separate write.
             tokio::task::yield_now().await;
         }
-        while !is_over
+        while !is_closing
             && frame.len() < MAX_COALESCED_BYTES
-            && let Ok(next) = frames.try_recv()
+            && let Ok(next_frame) = frames.try_recv()
         {
-            is_over = next.is_empty();
-            frame.extend(next);
+            is_closing = next_frame.is_empty();
+            frame.extend(next_frame);
         }
-        let begun = Instant::now();
+        let started_at = Instant::now();
         if stdin.write_all(&frame).await.is_err() || stdin.flush().await.is_err() {
             return;
         }
-        link.sent(frame.len(), begun.elapsed());
-        if is_over {
+        link.sent(frame.len(), started_at.elapsed());
+        if is_closing {
             break;
         }
     }
@@ -48,9 +48,9 @@ pub(super) async fn write(
 }
 
 /// Reads one frame; `None` at the end of the stream.
-pub(super) async fn frame(from: &mut (impl AsyncRead + Unpin)) -> io::Result<Option<FromAgent>> {
+pub(super) async fn frame(reader: &mut (impl AsyncRead + Unpin)) -> io::Result<Option<FromAgent>> {
     let mut length = [0; 4];
-    match from.read_exact(&mut length).await {
+    match reader.read_exact(&mut length).await {
         Err(e) if e.kind() == io::ErrorKind::UnexpectedEof => return Ok(None),
         other => other?,
     };
@@ -62,7 +62,7 @@ pub(super) async fn frame(from: &mut (impl AsyncRead + Unpin)) -> io::Result<Opt
         ));
     }
     let mut bytes = vec![0; length];
-    from.read_exact(&mut bytes).await?;
+    reader.read_exact(&mut bytes).await?;
     messages::decode(&bytes).map(Some)
 }
 
@@ -76,18 +76,21 @@ pub(super) fn send_content(
 ) {
     let send =
         |frame: io::Result<Vec<u8>>| frame.is_ok_and(|frame| frames.blocking_send(frame).is_ok());
-    let failed = contents.reader(&hash).and_then(|(size, reader)| {
+    let result = contents.reader(&hash).and_then(|(size, reader)| {
         if size > max_bytes {
             send(messages::encode(&ToAgent::LargeBlob { hash: hash.clone(), size }));
             return Ok(());
         }
         let mut reader = BufReader::new(reader);
         loop {
-            let piece = compression.chunk_size() as u64;
-            let mut data = Vec::with_capacity(size.min(piece) as usize);
-            let read =
-                reader.by_ref().take(piece).read_to_end(&mut data).and_then(|_| reader.fill_buf());
-            let (last, length) = (read.map_err(|e| e.to_string())?.is_empty(), data.len());
+            let chunk_size = compression.chunk_size() as u64;
+            let mut data = Vec::with_capacity(size.min(chunk_size) as usize);
+            let remaining = reader
+                .by_ref()
+                .take(chunk_size)
+                .read_to_end(&mut data)
+                .and_then(|_| reader.fill_buf());
+            let (last, length) = (remaining.map_err(|e| e.to_string())?.is_empty(), data.len());
             let frame = messages::encode_with_room(
                 &ToAgent::Blob { hash: hash.clone(), data, last },
                 length,
@@ -102,7 +105,7 @@ pub(super) fn send_content(
             );
         }
     });
-    if let Err(why) = failed {
+    if let Err(why) = result {
         send(messages::encode(&ToAgent::NoBlob { hash, why }));
     }
 }
@@ -116,16 +119,17 @@ pub(super) async fn send_full_agent(agent: &Executable, frames: &mpsc::Sender<Ve
             let _ = frames.send(frame).await;
         }
     };
-    let (identity, packed) = match tokio::try_join!(agent.identity(), agent.packed(Form::Zstd)) {
-        Ok(both) => both,
+    let (identity, packed) = match tokio::try_join!(agent.identity(), agent.compressed(Form::Zstd))
+    {
+        Ok(pair) => pair,
         Err(error) => {
             return send(ToAgent::NoBlob { hash: FULL_AGENT.to_owned(), why: error.summary }).await;
         }
     };
-    let (name, mut pieces) =
+    let (name, mut chunks) =
         (format!("{FULL_AGENT}{}", identity.hash), packed.chunks(MAX_CONTENT_CHUNK_BYTES));
-    while let Some(piece) = pieces.next() {
-        send(ToAgent::Blob { hash: name.clone(), data: piece.to_vec(), last: pieces.len() == 0 })
+    while let Some(chunk) = chunks.next() {
+        send(ToAgent::Blob { hash: name.clone(), data: chunk.to_vec(), last: chunks.len() == 0 })
             .await;
     }
 }

@@ -3,7 +3,7 @@
 mod users_to_come;
 
 use super::agent::planners::Planners;
-use super::agent::{Agent, HostLedger, answered};
+use super::agent::{Agent, HostLedger, await_response};
 use super::shared_once::SharedOnce;
 use super::timings::Step;
 use super::{Shared, bootstrap, raw};
@@ -79,7 +79,7 @@ impl Host {
             (Err(error), user)
                 if error.kind == Kind::Unreachable
                     && !request.live
-                    && self.transport.present().is_none() =>
+                    && self.transport.get().is_none() =>
             {
                 return Box::pin(self.plan_for_future_login(shared, user, request, &error))
                     .await
@@ -87,7 +87,7 @@ impl Host {
             }
             (agent, _) => agent?,
         };
-        shared.pending_handlers.note(&agent, &request.owes, false);
+        shared.pending_handlers.record(&agent, &request.owes, false);
         let answer = if request.live {
             agent.ask(request).await?
         } else {
@@ -101,12 +101,12 @@ impl Host {
         let mut pending = Vec::new();
         for agent in self.live_agents() {
             let request = Box::new(request.clone());
-            let asked = if request.live {
+            let sent = if request.live {
                 agent.ask(request).await
             } else {
                 self.plan(&agent, request).await
             };
-            pending.push(asked.map_or_else(
+            pending.push(sent.map_or_else(
                 |error| PendingResponse::ready_response(Err(error)),
                 |answer| PendingResponse { answer, here: agent.is_local() },
             ));
@@ -124,8 +124,7 @@ impl Host {
                 agents.keys().filter(|user| is_this_user(user)).cloned().collect();
             users.iter().filter_map(|user| agents.remove(user)).collect()
         };
-        let agents: Vec<Arc<Agent>> =
-            removed_agents.iter().filter_map(|slot| slot.present()).collect();
+        let agents: Vec<Arc<Agent>> = removed_agents.iter().filter_map(|slot| slot.get()).collect();
         futures::future::join_all(agents.iter().map(|agent| agent.stop())).await;
     }
 
@@ -133,26 +132,26 @@ impl Host {
     /// Returns an error message for each agent that could not record it.
     pub(crate) async fn close(&self, run: ledger::Run, succeeded: bool) -> Vec<String> {
         let agents = self.live_agents();
-        let closed = futures::future::join_all(
+        let results = futures::future::join_all(
             agents.iter().map(|agent| agent.close(run.clone(), succeeded)),
         )
         .await;
-        let close_error = closed
+        let close_error = results
             .into_iter()
-            .filter_map(|closed| closed.unwrap_or_else(|error| Some(error.summary.clone())));
+            .filter_map(|result| result.unwrap_or_else(|error| Some(error.summary.clone())));
         close_error.map(|why| format!("{}: {why}", self.connection.host)).collect()
     }
 
     /// Makes the agents delete their resume data, because no host has anything to resume.
     pub(crate) async fn forget(&self) {
         let agents: Vec<Arc<Agent>> =
-            self.agents().values().filter_map(|slot| slot.present()).collect();
+            self.agents().values().filter_map(|slot| slot.get()).collect();
         futures::future::join_all(agents.iter().map(|agent| agent.forget())).await;
     }
 
     /// Returns true if every agent that was started is still running.
     pub(crate) fn all_agents_alive(&self) -> bool {
-        self.agents().values().filter_map(|slot| slot.present()).all(|agent| agent.alive())
+        self.agents().values().filter_map(|slot| slot.get()).all(|agent| agent.alive())
     }
 
     /// Returns the host's inventory name.
@@ -195,7 +194,7 @@ impl Host {
         // Package file lists are world-readable, so any agent will do.
         let slots: Vec<_> = self.agents().values().cloned().collect();
         for slot in slots {
-            if let Some(agent) = slot.awaited().await.filter(|agent| agent.alive()) {
+            if let Some(agent) = slot.wait().await.filter(|agent| agent.alive()) {
                 return agent.package_files(names.to_vec()).await.unwrap_or_default();
             }
         }
@@ -283,8 +282,7 @@ impl Host {
         user: Option<&Become>,
         step: Box<messages::Step>,
     ) {
-        let agent =
-            self.agents().get(&self.become_user(user).cloned()).and_then(|slot| slot.present());
+        let agent = self.agents().get(&self.become_user(user).cloned()).and_then(|slot| slot.get());
         if let Some(agent) = agent.filter(|agent| agent.alive()) {
             agent.mark_failure_final(step).await;
         }
@@ -294,23 +292,23 @@ impl Host {
     pub(crate) fn users(&self) -> Vec<Option<Become>> {
         self.agents()
             .iter()
-            .filter(|(_, slot)| slot.present().is_some_and(|agent| agent.alive()))
+            .filter(|(_, slot)| slot.get().is_some_and(|agent| agent.alive()))
             .map(|(user, _)| user.clone())
             .collect()
     }
 
-    /// Renames a project in a user's ledger, or removes it if `to` is `None`. Returns how many
-    /// tasks it had.
+    /// Renames a project in a user's ledger, or removes it if `new_name` is `None`. Returns how
+    /// many tasks it had.
     pub(crate) async fn rename_project(
         self: &Arc<Self>,
         shared: &Arc<Shared>,
         user: Option<&Become>,
         project: &str,
-        to: Option<&str>,
+        new_name: Option<&str>,
     ) -> Result<usize> {
         self.agent(shared, self.become_user(user))
             .await?
-            .rename_project(project.into(), to.map(str::to_owned))
+            .rename_project(project.into(), new_name.map(str::to_owned))
             .await
     }
 
@@ -340,7 +338,7 @@ impl Host {
     /// Prevents all agents from starting requests that were pipelined ahead of their turn.
     pub(crate) async fn hold(&self) {
         let agents: Vec<Arc<Agent>> =
-            self.agents().values().filter_map(|slot| slot.present()).collect();
+            self.agents().values().filter_map(|slot| slot.get()).collect();
         futures::future::join_all(agents.iter().map(|agent| agent.hold())).await;
     }
 
@@ -356,31 +354,29 @@ impl Host {
 
     async fn take_agents(&self) -> Vec<Arc<Agent>> {
         let removed_agents: Vec<Arc<Agent>> =
-            self.agents().drain().filter_map(|(_, slot)| slot.present()).collect();
+            self.agents().drain().filter_map(|(_, slot)| slot.get()).collect();
         self.planners.forget(&removed_agents).await;
         removed_agents
     }
 
     /// Returns the agents that were started.
-    fn present(&self) -> Vec<Arc<Agent>> {
-        self.agents().values().filter_map(|slot| slot.present()).collect()
+    fn started_agents(&self) -> Vec<Arc<Agent>> {
+        self.agents().values().filter_map(|slot| slot.get()).collect()
     }
 
     /// Returns the running agents, without duplicates.
     pub(super) fn live_agents(&self) -> Vec<Arc<Agent>> {
         let mut agents: Vec<Arc<Agent>> =
-            self.present().into_iter().filter(|agent| agent.alive()).collect();
+            self.started_agents().into_iter().filter(|agent| agent.alive()).collect();
         // Different `become` settings for the same user share an agent.
-        agents.sort_by(|one, other| {
-            (&one.user, Arc::as_ptr(one)).cmp(&(&other.user, Arc::as_ptr(other)))
-        });
-        agents.dedup_by(|one, other| Arc::ptr_eq(one, other));
+        agents.sort_by(|a, b| (&a.user, Arc::as_ptr(a)).cmp(&(&b.user, Arc::as_ptr(b))));
+        agents.dedup_by(|a, b| Arc::ptr_eq(a, b));
         agents
     }
 
     /// Closes the connection.
     pub(crate) async fn shut(&self) {
-        if let Some(transport) = self.transport.present() {
+        if let Some(transport) = self.transport.get() {
             self.transport.clear();
             transport.shut().await;
         }
@@ -417,14 +413,14 @@ impl Host {
 
     /// Returns the `become` user, or `None` if it is the login user.
     fn become_user<'a>(&self, user: Option<&'a Become>) -> Option<&'a Become> {
-        let login = match &self.connection.kind {
+        let login_user = match &self.connection.kind {
             ConnectionKind::Ssh(ssh) | ConnectionKind::SshClient(_, ssh) => ssh.user.clone(),
-            ConnectionKind::Inside(inside) => inside.user.clone(),
-            ConnectionKind::Socket(listening) => Some(listening.user.clone()),
-            ConnectionKind::Bus(outward) => Some(outward.user.clone()),
+            ConnectionKind::Inside(container) => container.user.clone(),
+            ConnectionKind::Socket(socket) => Some(socket.user.clone()),
+            ConnectionKind::Bus(bus_host) => Some(bus_host.user.clone()),
             ConnectionKind::Local => current_user_name(),
         };
-        user.filter(|user| login.as_ref() != Some(&user.user))
+        user.filter(|user| login_user.as_ref() != Some(&user.user))
     }
 
     /// Returns the host's transport, opening it if needed and reopening it if it is dead. The
@@ -444,8 +440,8 @@ impl Host {
     /// is boxed.
     fn boxed_open(self: Arc<Self>, shared: Arc<Shared>) -> BoxFuture<'static, Result<Transport>> {
         Box::pin(async move {
-            let opening = shared.open(&self.connection);
-            shared.timings.note(&self.connection.host, Step::Connection, opening).await
+            let connect = shared.open(&self.connection);
+            shared.timings.measure(&self.connection.host, Step::Connection, connect).await
         })
     }
 
@@ -513,23 +509,24 @@ impl Host {
             }
             other => other?,
         };
-        let same = self
+        let existing = self
             .agents()
             .values()
-            .filter_map(|slot| slot.present())
+            .filter_map(|slot| slot.get())
             .find(|agent| agent.user == started.user && agent.alive());
-        if let Some(same) = same {
+        if let Some(existing) = existing {
             // Anything the new agent reported has already been handled.
-            return Ok(same);
+            return Ok(existing);
         }
         let agent = Arc::new(started);
-        let pending_handlers = match shared.claimant() {
-            Some(claimant) => {
-                let pending_handlers = claimant.take(&self.connection.host, &agent).await?;
+        let pending_handlers = match shared.locking_run() {
+            Some(locking_run) => {
+                let pending_handlers =
+                    locking_run.acquire_lock(&self.connection.host, &agent).await?;
                 agent.request_ledger_names().await;
                 pending_handlers
             }
-            None => agent.owed.clone(),
+            None => agent.pending_handlers.clone(),
         };
         if let Some((resumed, login)) = shared.resumed().zip(self.login_agent()) {
             resumed.recheck_interrupted(&self.connection.host, &login).await?;
@@ -538,13 +535,13 @@ impl Host {
             .notices
             .iter()
             .for_each(|notice| shared.emit_warning(format!("{}: {notice}", self.connection.host)));
-        shared.pending_handlers.note(&agent, &pending_handlers, true);
+        shared.pending_handlers.record(&agent, &pending_handlers, true);
         Ok(agent)
     }
 
     /// Returns the login user's agent, if it is running.
     fn login_agent(&self) -> Option<Arc<Agent>> {
-        self.agents().get(&None).and_then(|slot| slot.present()).filter(|agent| agent.alive())
+        self.agents().get(&None).and_then(|slot| slot.get()).filter(|agent| agent.alive())
     }
 
     /// Starts an agent over a dedicated connection, because the host allows no more sessions on the
@@ -553,23 +550,23 @@ impl Host {
         &self,
         shared: &Shared,
         user: Option<&Become>,
-        refused: Diagnostic,
+        last_error: Diagnostic,
     ) -> Result<Agent> {
         // The extra connections of other users may be full as well.
-        let taken = self.agents().values().filter(|slot| slot.present().is_some()).count();
-        let mut refused = Box::new(refused);
-        for number in (taken + 1)..(taken + 4) {
+        let agent_count = self.agents().values().filter(|slot| slot.get().is_some()).count();
+        let mut last_error = Box::new(last_error);
+        for number in (agent_count + 1)..(agent_count + 4) {
             tracing::debug!(
                 host = self.name(),
                 "no session is left on the connection; opening another"
             );
             let transport = shared.open(&self.connection.with_numbered_master(number + 1)).await?;
             match self.start_via(&transport, shared, user).await {
-                Err(StartError::NoChannel(error)) => refused = error,
+                Err(StartError::NoChannel(error)) => last_error = error,
                 other => return Ok(other?),
             }
         }
-        Err(refused)
+        Err(last_error)
     }
 
     /// Starts an agent over this transport and waits for its greeting.
@@ -580,21 +577,21 @@ impl Host {
         user: Option<&Become>,
     ) -> Result<Agent, StartError> {
         let host = &self.connection.host;
-        let starting = async {
-            let claimant = shared.claimant();
-            let claim = claimant.as_deref().map(|claimant| &claimant.claim);
+        let start_agent = async {
+            let locking_run = shared.locking_run();
+            let claim = locking_run.as_deref().map(|locking_run| &locking_run.claim);
             let started = bootstrap::start(host, transport, &shared.program, user, claim).await?;
             tokio::select! {
                 greeted = Agent::wait_until_ready(host, started, shared.contents.clone(), shared.packages.clone(), shared.callbacks.clone()) => Ok(greeted?),
                 () = transport.silence() => Err(StartError::Other(Box::new(lost(host).note("the host stopped responding")))),
             }
         };
-        shared.timings.note(host, Step::Agent, starting).await
+        shared.timings.measure(host, Step::Agent, start_agent).await
     }
 
     /// Returns true if no agent runs.
     fn has_no_agents(&self) -> bool {
-        !self.agents().values().filter_map(|slot| slot.present()).any(|agent| agent.alive())
+        !self.agents().values().filter_map(|slot| slot.get()).any(|agent| agent.alive())
     }
 
     fn agents(&self) -> MutexGuard<'_, Agents> {
@@ -623,7 +620,7 @@ impl PendingResponse {
     /// # Errors
     /// Kind `Unreachable` when the connection died.
     pub async fn answer(self) -> Result<Response> {
-        answered(self.answer).await
+        await_response(self.answer).await
     }
 }
 
@@ -635,10 +632,10 @@ pub fn ends_agents(request: &Request) -> bool {
 
 /// Returns the name of the account that a request removes.
 fn removed_user(request: &Request) -> Option<String> {
-    let removes = request.live
+    let is_removal = request.live
         && request.module == "user"
         && request.args.get("state").is_some_and(|state| state.as_str() == Some("absent"));
-    removes
+    is_removal
         .then(|| {
             request
                 .args
@@ -659,9 +656,9 @@ fn semaphore_closed_error(_: tokio::sync::AcquireError) -> Box<Diagnostic> {
 pub(crate) fn current_user_name() -> Option<String> {
     static NAME: OnceLock<Option<String>> = OnceLock::new();
     let find = || {
-        let own = rustix::process::geteuid().as_raw().to_string();
+        let uid = rustix::process::geteuid().as_raw().to_string();
         let users = std::fs::read_to_string("/etc/passwd").ok()?;
-        let line = users.lines().find(|line| line.split(':').nth(2) == Some(&own))?;
+        let line = users.lines().find(|line| line.split(':').nth(2) == Some(&uid))?;
         line.split(':').next().map(str::to_owned)
     };
     NAME.get_or_init(find).clone()

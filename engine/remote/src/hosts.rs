@@ -12,11 +12,11 @@ pub(super) struct Hosts(HashMap<String, Vec<Arc<Host>>>);
 impl Hosts {
     /// Returns the host for a connection, creating it on first use.
     pub(super) fn get_or_create(&mut self, connection: &Connection) -> Arc<Host> {
-        let named = self.named(&connection.host);
-        if let Some(host) = named.iter().find(|host| host.connection() == connection) {
+        let same_name = self.named(&connection.host);
+        if let Some(host) = same_name.iter().find(|host| host.connection() == connection) {
             return host.clone();
         }
-        let host = Arc::new(Host::new(connection.clone(), named.first().map(|host| &**host)));
+        let host = Arc::new(Host::new(connection.clone(), same_name.first().map(|host| &**host)));
         self.0.entry(connection.host.clone()).or_default().push(host.clone());
         host
     }
@@ -33,8 +33,8 @@ impl Hosts {
 
     /// Removes the host for a connection.
     pub(super) fn remove(&mut self, connection: &Connection) -> Option<Arc<Host>> {
-        let named = self.0.get_mut(&connection.host)?;
-        let place = named.iter().position(|host| host.connection() == connection)?;
-        Some(named.remove(place))
+        let same_name = self.0.get_mut(&connection.host)?;
+        let index = same_name.iter().position(|host| host.connection() == connection)?;
+        Some(same_name.remove(index))
     }
 }

@@ -77,7 +77,7 @@ pub(crate) struct Shared {
     pending_handlers: PendingHandlers,
     timings: Timings,
     /// The run that locks and changes hosts; `None` if hosts are only read.
-    claimant: Mutex<Option<Arc<LockingRun>>>,
+    locking_run: Mutex<Option<Arc<LockingRun>>>,
     /// The run that this one resumes, if any.
     resumed: Mutex<Option<Arc<ResumedRun>>>,
     /// Receives warnings about hosts.
@@ -116,8 +116,8 @@ impl Shared {
         }
     }
     /// Returns the run that locks the hosts it changes; `None` if hosts are only read.
-    fn claimant(&self) -> Option<Arc<LockingRun>> {
-        self.claimant.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    fn locking_run(&self) -> Option<Arc<LockingRun>> {
+        self.locking_run.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
     fn resumed(&self) -> Option<Arc<ResumedRun>> {
         self.resumed.lock().unwrap_or_else(PoisonError::into_inner).clone()
@@ -131,7 +131,7 @@ impl Remotes {
     /// Creates an empty pool of connections that serves files from `contents` and uses this program
     /// as the agent.
     pub fn new(contents: Arc<Contents>) -> Remotes {
-        Remotes::build(contents, Program::own())
+        Remotes::build(contents, Program::current())
     }
     /// Creates a pool of connections as `new` does, with the `engine` executable `program` as the
     /// agent.
@@ -146,7 +146,7 @@ impl Remotes {
                 connecting: Semaphore::new(MAX_CONCURRENT_CONNECTS),
                 pending_handlers: PendingHandlers::default(),
                 timings: Timings::default(),
-                claimant: Mutex::default(),
+                locking_run: Mutex::default(),
                 resumed: Mutex::default(),
                 listener: Mutex::default(),
                 hosts: Mutex::default(),
@@ -158,16 +158,16 @@ impl Remotes {
     }
     /// Sets the directory in which a host stores its agent if the user's home cannot hold it.
     pub fn keep_agent_in(&self, host: &str, folder: &str) {
-        self.shared.program.place(host, folder);
+        self.shared.program.set_fallback_dir(host, folder);
     }
     /// Sets the run for which agents started from now on lock their hosts against other runs; with
     /// `None` they take no lock. Also forgets pending handlers and the resumed run.
-    pub fn claim(&self, claimant: Option<LockingRun>) {
+    pub fn claim(&self, locking_run: Option<LockingRun>) {
         // Handlers that were pending during the plan may have run since.
         self.shared.pending_handlers.forget();
         *self.shared.resumed.lock().unwrap_or_else(PoisonError::into_inner) = None;
-        *self.shared.claimant.lock().unwrap_or_else(PoisonError::into_inner) =
-            claimant.map(Arc::new);
+        *self.shared.locking_run.lock().unwrap_or_else(PoisonError::into_inner) =
+            locking_run.map(Arc::new);
     }
     /// Sets the run that is being resumed, so that agents started from now on check that it is
     /// still unfinished.
@@ -255,32 +255,41 @@ impl Remotes {
         self.shared.timings.all()
     }
     /// Takes the handlers that earlier runs notified but did not run for a play on a host, as the
-    /// agents started so far report; each is returned once. Those of the run `but` stay pending.
+    /// agents started so far report; each is returned once. Those of the run `except_run` stay
+    /// pending.
     pub fn take_pending_handlers(
         &self,
         host: &str,
         play: &str,
-        but: Option<&str>,
+        except_run: Option<&str>,
     ) -> Vec<PendingHandler> {
-        self.shared.pending_handlers.take(host, play, but)
+        self.shared.pending_handlers.take(host, play, except_run)
     }
     /// Clears on a host the pending handlers of a play that this run notified or took over, and
-    /// those of the run `resumed`, except those named in `left`.
-    pub async fn settle(&self, host: &str, play: &str, left: &[String], resumed: Option<&str>) {
-        for (agent, done) in self.shared.pending_handlers.settle(host, play, left, resumed) {
-            agent.settle(done).await;
+    /// those of the run `resumed`, except those named in `remaining`.
+    pub async fn settle(
+        &self,
+        host: &str,
+        play: &str,
+        remaining: &[String],
+        resumed: Option<&str>,
+    ) {
+        for (agent, finished_handlers) in
+            self.shared.pending_handlers.settle(host, play, remaining, resumed)
+        {
+            agent.settle(finished_handlers).await;
         }
     }
     /// Clears on a host the pending handlers with these names that this run has recorded.
     pub async fn withdraw(&self, host: &str, play: &str, names: &[String]) {
-        for (agent, done) in self.shared.pending_handlers.withdraw(host, play, names) {
-            agent.settle(done).await;
+        for (agent, finished_handlers) in self.shared.pending_handlers.withdraw(host, play, names) {
+            agent.settle(finished_handlers).await;
         }
     }
     /// Records on a host that the handlers of these names have run, whichever run notified them.
     pub async fn handled(&self, host: &str, play: &str, names: &[String]) {
-        for (agent, done) in self.shared.pending_handlers.handled(host, play, names) {
-            agent.settle(done).await;
+        for (agent, finished_handlers) in self.shared.pending_handlers.handled(host, play, names) {
+            agent.settle(finished_handlers).await;
         }
     }
     /// Records the end of a run on every agent; `succeeded` means that it succeeded on all hosts.
@@ -288,15 +297,19 @@ impl Remotes {
     /// the resume data is deleted.
     pub async fn record_run_end(&self, run: &ledger::Run, succeeded: bool) -> Vec<String> {
         let hosts = self.hosts().all();
-        let mut own: HashMap<&str, Vec<HostRun>> = HashMap::default();
-        run.hosts.iter().for_each(|host| own.entry(&host.host).or_default().push(host.clone()));
+        let mut runs_by_host: HashMap<&str, Vec<HostRun>> = HashMap::default();
+        run.hosts
+            .iter()
+            .for_each(|host| runs_by_host.entry(&host.host).or_default().push(host.clone()));
         let close = |host: &Arc<Host>| {
-            let (host, run) =
-                (host.clone(), with_hosts(run, own.get(host.name()).cloned().unwrap_or_default()));
+            let (host, run) = (
+                host.clone(),
+                with_hosts(run, runs_by_host.get(host.name()).cloned().unwrap_or_default()),
+            );
             async move { host.close(run, succeeded).await }
         };
-        let closed = futures::future::join_all(hosts.iter().map(close)).await;
-        let close_errors: Vec<String> = closed.into_iter().flatten().collect();
+        let results = futures::future::join_all(hosts.iter().map(close)).await;
+        let close_errors: Vec<String> = results.into_iter().flatten().collect();
         if succeeded && close_errors.is_empty() && hosts.iter().all(|host| host.all_agents_alive())
         {
             futures::future::join_all(hosts.iter().map(|host| host.forget())).await;
@@ -364,7 +377,7 @@ impl Remotes {
             .await
     }
     /// Records in a host's plan that a task may or may not run, so anything it would create may
-    /// exist from now on. `what` names the task.
+    /// exist from now on. `description` names the task.
     ///
     /// # Errors
     /// As for [`Remotes::run`].
@@ -373,10 +386,10 @@ impl Remotes {
         connection: &Connection,
         user: Option<&Become>,
         request: Box<Request>,
-        what: String,
+        description: String,
     ) -> Result<()> {
         self.host(connection)
-            .send_to_planner(&self.shared, user, ToAgent::MayRun { request, what })
+            .send_to_planner(&self.shared, user, ToAgent::MayRun { request, what: description })
             .await
     }
     /// Returns the state of the timed rollback `id` on a host. `disarm` cancels it, so that the
@@ -460,8 +473,9 @@ impl Remotes {
         user: Option<&Become>,
         run: &ledger::Run,
     ) -> Result<Undeclared> {
-        let own = run.hosts.iter().filter(|host| host.host == connection.host).cloned().collect();
-        self.host(connection).undeclared(&self.shared, user, with_hosts(run, own)).await
+        let host_runs =
+            run.hosts.iter().filter(|host| host.host == connection.host).cloned().collect();
+        self.host(connection).undeclared(&self.shared, user, with_hosts(run, host_runs)).await
     }
     /// Sends a request to every live agent of a host, and returns without waiting for the
     /// responses.
@@ -481,8 +495,8 @@ impl Remotes {
         }
         Some(names)
     }
-    /// Renames a project in a user's ledger on a host, or removes it if `to` is `None`. Returns how
-    /// many tasks it had.
+    /// Renames a project in a user's ledger on a host, or removes it if `new_name` is `None`.
+    /// Returns how many tasks it had.
     ///
     /// # Errors
     /// As for [`Remotes::run`], and kind `Failed` if the ledger cannot be written.
@@ -491,9 +505,9 @@ impl Remotes {
         connection: &Connection,
         user: Option<&Become>,
         project: &str,
-        to: Option<&str>,
+        new_name: Option<&str>,
     ) -> Result<usize> {
-        self.host(connection).rename_project(&self.shared, user, project, to).await
+        self.host(connection).rename_project(&self.shared, user, project, new_name).await
     }
     /// Reads a user's ledger of managed resources from a host.
     ///

@@ -15,25 +15,25 @@ const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
 /// The number of hosts queried concurrently.
 const MAX_CONCURRENT_QUERIES: usize = 16;
 
-type Found = Arc<Vec<PackageFiles>>;
+type PackageFileLists = Arc<Vec<PackageFiles>>;
 
 /// Looks up package file lists, once per run for each set of packages.
 pub(crate) struct PackageLists {
     shared: Weak<Shared>,
-    found: Mutex<HashMap<Vec<String>, Arc<SharedOnce<Found>>>>,
+    cache: Mutex<HashMap<Vec<String>, Arc<SharedOnce<PackageFileLists>>>>,
 }
 
 impl PackageLists {
     pub(crate) fn new(shared: Weak<Shared>) -> PackageLists {
-        PackageLists { shared, found: Mutex::default() }
+        PackageLists { shared, cache: Mutex::default() }
     }
 
     /// Returns the file lists of these packages from hosts of the run that have them installed.
     /// Cached for each set of names.
-    pub(crate) async fn find(&self, mut names: Vec<String>) -> Found {
+    pub(crate) async fn find(&self, mut names: Vec<String>) -> PackageFileLists {
         names.sort();
         let slot = self
-            .found
+            .cache
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .entry(names.clone())
@@ -42,7 +42,7 @@ impl PackageLists {
         let shared = self.shared.clone();
         slot.get_or_create(
             |_| true,
-            || async move { Ok(Arc::new(ask_hosts(&shared, names).await)) },
+            || async move { Ok(Arc::new(query_hosts(&shared, names).await)) },
         )
         .await
         .unwrap_or_default()
@@ -51,24 +51,25 @@ impl PackageLists {
 
 /// Queries hosts until the file lists of all these packages are found. Hosts are queried in name
 /// order, so that plans are deterministic.
-async fn ask_hosts(shared: &Weak<Shared>, names: Vec<String>) -> Vec<PackageFiles> {
+async fn query_hosts(shared: &Weak<Shared>, names: Vec<String>) -> Vec<PackageFiles> {
     let Some(shared) = shared.upgrade() else { return Vec::new() };
     let mut hosts = shared.hosts().all();
-    hosts.sort_by(|one, other| one.name().cmp(other.name()));
-    let mut found: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for some in hosts.chunks(MAX_CONCURRENT_QUERIES) {
-        let answers =
-            some.iter().map(|host| tokio::time::timeout(QUERY_TIMEOUT, host.package_files(&names)));
+    hosts.sort_by(|a, b| a.name().cmp(b.name()));
+    let mut files_by_package: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    for batch in hosts.chunks(MAX_CONCURRENT_QUERIES) {
+        let queries = batch
+            .iter()
+            .map(|host| tokio::time::timeout(QUERY_TIMEOUT, host.package_files(&names)));
         for PackageFiles { name, paths } in
-            futures::future::join_all(answers).await.into_iter().flatten().flatten()
+            futures::future::join_all(queries).await.into_iter().flatten().flatten()
         {
-            found.entry(name).or_default().extend(paths);
+            files_by_package.entry(name).or_default().extend(paths);
         }
-        if found.len() == names.len() {
+        if files_by_package.len() == names.len() {
             break;
         }
     }
-    found
+    files_by_package
         .into_iter()
         .map(|(name, paths)| PackageFiles { name, paths: paths.into_iter().collect() })
         .collect()

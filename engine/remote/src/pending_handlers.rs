@@ -18,7 +18,7 @@ struct State {
     plays: HashMap<(String, String), IndexMap<String, Vec<Entry>>>,
     /// Everything that this run has asked an agent to record. Inventory hosts on one machine share
     /// a file, so an agent that starts late may report these as if an earlier run had left them.
-    own: HashSet<PendingHandler>,
+    notified_in_this_run: HashSet<PendingHandler>,
 }
 
 struct Entry {
@@ -36,15 +36,20 @@ impl PendingHandlers {
 
     /// Records handlers as pending at an agent: found there from an earlier run if `is_leftover`,
     /// else about to be recorded for this one.
-    pub(crate) fn note(&self, agent: &Arc<Agent>, handlers: &[PendingHandler], is_leftover: bool) {
+    pub(crate) fn record(
+        &self,
+        agent: &Arc<Agent>,
+        handlers: &[PendingHandler],
+        is_leftover: bool,
+    ) {
         if handlers.is_empty() {
             return;
         }
         let (mut state, agent) = (self.lock(), Arc::downgrade(agent));
         for handler in handlers {
             if !is_leftover {
-                state.own.insert(handler.clone());
-            } else if state.own.contains(handler) {
+                state.notified_in_this_run.insert(handler.clone());
+            } else if state.notified_in_this_run.contains(handler) {
                 continue;
             }
             let play = state.plays.entry((handler.host.clone(), handler.play.clone())).or_default();
@@ -86,13 +91,13 @@ impl PendingHandlers {
         resumed: Option<&str>,
     ) -> ByAgent {
         let remaining: HashSet<&String> = remaining.iter().collect();
-        let all = self
+        let pending_names = self
             .lock()
             .plays
             .get(&(host.to_owned(), play.to_owned()))
             .map(|names| names.keys().cloned().collect::<Vec<_>>());
         let names: Vec<String> =
-            all.into_iter().flatten().filter(|name| !remaining.contains(name)).collect();
+            pending_names.into_iter().flatten().filter(|name| !remaining.contains(name)).collect();
         self.remove(host, play, &names, |entry| {
             !entry.is_leftover || resumed == Some(entry.handler.run.as_str())
         })

@@ -26,12 +26,12 @@ pub(crate) async fn run(
     let stderr_tail = Tail::follow(stderr, usize::MAX);
     // The command gets no input; stdin stays open only for a password.
     let mut stdin = escalation.as_ref().is_some_and(Escalation::has_password).then_some(stdin);
-    let mut out = Vec::new();
+    let mut stdout_bytes = Vec::new();
     {
-        let mut reading = pin!(stdout.read_to_end(&mut out));
+        let mut read_stdout = pin!(stdout.read_to_end(&mut stdout_bytes));
         loop {
             tokio::select! {
-                _ = &mut reading => break,
+                _ = &mut read_stdout => break,
                 prompted = escalation::wait_for_prompt(escalation.as_mut(), &stderr_tail) => {
                     let prompted = prompted?;
                     if let Some(mut stdin) = stdin.take() {
@@ -51,9 +51,14 @@ pub(crate) async fn run(
         ));
     }
     let Some(escalation) = escalation else {
-        return Ok(Output { code, stdout: out, stderr: stderr_tail.bytes(), ..Output::default() });
+        return Ok(Output {
+            code,
+            stdout: stdout_bytes,
+            stderr: stderr_tail.bytes(),
+            ..Output::default()
+        });
     };
-    match output_after_marker(&out) {
+    match output_after_marker(&stdout_bytes) {
         Some(stdout) => Ok(Output {
             code,
             stdout,
@@ -62,7 +67,7 @@ pub(crate) async fn run(
         }),
         None => Err(Box::new(escalation.escalation_error(
             &stderr_tail.text(),
-            last_lines(&String::from_utf8_lossy(&out)),
+            last_lines(&String::from_utf8_lossy(&stdout_bytes)),
             code,
         ))),
     }
@@ -71,9 +76,9 @@ pub(crate) async fn run(
 /// Returns the output after the marker that shows that privilege escalation succeeded; `None` if
 /// there is no marker.
 fn output_after_marker(out: &[u8]) -> Option<Vec<u8>> {
-    let mark = format!("{}\n", MARK.trim_end());
-    let at = out.windows(mark.len()).position(|part| part == mark.as_bytes())?;
-    Some(out[at + mark.len()..].to_vec())
+    let marker = format!("{}\n", MARK.trim_end());
+    let offset = out.windows(marker.len()).position(|part| part == marker.as_bytes())?;
+    Some(out[offset + marker.len()..].to_vec())
 }
 
 #[cfg(test)]

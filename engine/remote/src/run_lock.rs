@@ -40,9 +40,9 @@ impl ResumedRun {
     ///
     /// # Errors
     /// The run has finished in the meantime, so there is nothing to resume.
-    pub(super) async fn recheck_interrupted(&self, host: &str, login: &Agent) -> Result<()> {
+    pub(super) async fn recheck_interrupted(&self, host: &str, login_agent: &Agent) -> Result<()> {
         if !self.hosts.contains(host)
-            || login.interrupted_runs(&self.project).await?.contains(&self.run)
+            || login_agent.interrupted_runs(&self.project).await?.contains(&self.run)
         {
             return Ok(());
         }
@@ -73,9 +73,13 @@ pub fn user_at_machine() -> String {
 impl LockingRun {
     /// Acquires the lock on a host through an agent, waiting for another run up to the timeout, and
     /// starts the heartbeat. Returns the handlers that earlier runs left pending.
-    pub(super) async fn take(&self, host: &str, agent: &Agent) -> Result<Vec<PendingHandler>> {
-        let began = Instant::now();
-        let (mut last_reported, mut claimed) = (None, agent.claimed.clone());
+    pub(super) async fn acquire_lock(
+        &self,
+        host: &str,
+        agent: &Agent,
+    ) -> Result<Vec<PendingHandler>> {
+        let started_at = Instant::now();
+        let (mut last_reported, mut initial_answer) = (None, agent.lock_answer.clone());
         loop {
             let LockAnswer {
                 holder,
@@ -83,8 +87,8 @@ impl LockingRun {
                 doing: running_program,
                 owed: pending_handlers,
                 notices,
-            } = match claimed.take() {
-                Some(claimed) => claimed,
+            } = match initial_answer.take() {
+                Some(initial_answer) => initial_answer,
                 None => agent.lock(self.claim.clone()).await?,
             };
             if let Some(why) = lock_error {
@@ -107,21 +111,23 @@ impl LockingRun {
                     .filter(|_| !self.patience.is_zero())
                     .map_or(Duration::ZERO, |_| LEFTOVER_PROCESS_TIMEOUT),
             );
-            let left = timeout.saturating_sub(began.elapsed());
-            let what = running_program
+            let remaining = timeout.saturating_sub(started_at.elapsed());
+            let leftover_note = running_program
                 .map(|program| {
                     format!(": `{program}` is still running, although that run has ended")
                 })
                 .unwrap_or_default();
-            if left.is_zero() {
-                let waited = if timeout.is_zero() {
+            if remaining.is_zero() {
+                let waited_note = if timeout.is_zero() {
                     String::new()
                 } else {
                     format!(" after {} s", timeout.as_secs())
                 };
                 let error = Diagnostic::new(
                     Kind::Unreachable,
-                    format!("{host} is still being changed by {by}, since {since}{waited}{what}"),
+                    format!(
+                        "{host} is still being changed by {by}, since {since}{waited_note}{leftover_note}"
+                    ),
                 );
                 let error = error.note(format!(
                     "by a run of the project {project}; this run changed nothing on the host"
@@ -130,14 +136,14 @@ impl LockingRun {
                     "`--lock-timeout SECONDS` waits longer; a killed run does not keep the lock",
                 )));
             }
-            let now = Some((holder.clone(), what.clone()));
-            if last_reported != now {
+            let status = Some((holder.clone(), leftover_note.clone()));
+            if last_reported != status {
                 (self.tell)(Diagnostic::input(format!(
-                    "waiting for {host}: {by} has been changing it since {since} (project {project}){what}"
+                    "waiting for {host}: {by} has been changing it since {since} (project {project}){leftover_note}"
                 )));
-                last_reported = now;
+                last_reported = status;
             }
-            tokio::time::sleep(left.min(LOCK_POLL_INTERVAL)).await;
+            tokio::time::sleep(remaining.min(LOCK_POLL_INTERVAL)).await;
         }
     }
 }

@@ -41,12 +41,18 @@ pub(crate) struct Timings(Mutex<Vec<Timing>>);
 
 impl Timings {
     /// Awaits `work`, records how long it took as this step of the host, and returns its output.
-    pub(crate) async fn note<T>(&self, host: &str, step: Step, work: impl Future<Output = T>) -> T {
-        let began = Instant::now();
-        let done = work.await;
-        let timing = Timing { host: host.to_owned(), step, began, ended: Instant::now() };
+    pub(crate) async fn measure<T>(
+        &self,
+        host: &str,
+        step: Step,
+        work: impl Future<Output = T>,
+    ) -> T {
+        let started_at = Instant::now();
+        let output = work.await;
+        let timing =
+            Timing { host: host.to_owned(), step, began: started_at, ended: Instant::now() };
         self.0.lock().unwrap_or_else(PoisonError::into_inner).push(timing);
-        done
+        output
     }
 
     /// Returns all recorded timings, in the order in which they ended.

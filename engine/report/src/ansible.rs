@@ -225,11 +225,11 @@ impl AnsibleOutput {
         self.print_dry_run_banner();
     }
 
-    /// Returns a banner for `text`, with `[CHECK MODE]` appended if `checks` is true and markers
-    /// are on.
-    fn banner_with_check_marker(&self, text: &str, checks: bool) -> String {
-        let mark = if checks && self.style.markers { " [CHECK MODE]" } else { "" };
-        format!("\n{}", banner(&format!("{text}{mark}")))
+    /// Returns a banner for `text`, with `[CHECK MODE]` appended if `is_check_mode` is true and
+    /// markers are on.
+    fn banner_with_check_marker(&self, text: &str, is_check_mode: bool) -> String {
+        let marker = if is_check_mode && self.style.markers { " [CHECK MODE]" } else { "" };
+        format!("\n{}", banner(&format!("{text}{marker}")))
     }
 
     /// Prints the `TASK` or `RUNNING HANDLER` banner of a task, unless it was the last one printed.
@@ -485,8 +485,8 @@ impl Observer for AnsibleOutput {
 
     fn notice(&self, notice: &Notice) {
         // Ansible prints this once when it counts the failures and again when it ends the play.
-        let times = if matches!(notice, Notice::TooManyFailed) { 2 } else { 1 };
-        for _ in 0..times {
+        let repeat_count = if matches!(notice, Notice::TooManyFailed) { 2 } else { 1 };
+        for _ in 0..repeat_count {
             let print_output =
                 || format_notice(notice).iter().for_each(|text| self.console.print_line(text));
             match &self.events {

@@ -67,14 +67,14 @@ fn escape_task(task: &mut Arc<TaskName>, host: &mut String) {
 /// Returns true if none of a result's names or messages need escaping. This avoids a copy: most
 /// results need none, and some are large.
 fn needs_no_escaping(result: &TaskResult) -> bool {
-    let several = result.message.iter().chain(&result.hint).chain(&result.warnings);
-    let single = result
+    let multiline_texts = result.message.iter().chain(&result.hint).chain(&result.warnings);
+    let single_line_texts = result
         .delegate
         .iter()
         .chain(&result.item)
         .chain(result.changes.iter().flat_map(|change| [&change.kind, &change.name]));
-    several.into_iter().all(|text| matches!(lines(text), Cow::Borrowed(_)))
-        && single.into_iter().all(|text| matches!(line(text), Cow::Borrowed(_)))
+    multiline_texts.into_iter().all(|text| matches!(lines(text), Cow::Borrowed(_)))
+        && single_line_texts.into_iter().all(|text| matches!(line(text), Cow::Borrowed(_)))
 }
 
 /// Escapes control characters in a result's messages, warnings, delegate, item label and names of

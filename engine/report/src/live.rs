@@ -69,12 +69,12 @@ impl Live {
             let state = Arc::downgrade(&state);
             std::thread::spawn(move || {
                 while let Some(state) = state.upgrade() {
-                    let waits = {
+                    let waiting_line = {
                         let State { progress, tally, .. } = &mut *lock(&state);
                         progress.waiting_line(tally, paint)
                     };
                     drop(state);
-                    waits.into_iter().for_each(|line| eprint(&format!("{line}\n")));
+                    waiting_line.into_iter().for_each(|line| eprint(&format!("{line}\n")));
                     std::thread::sleep(Duration::from_secs(1));
                 }
             });
@@ -143,11 +143,11 @@ impl Live {
             failures.push((host.to_string(), task.clone(), result.clone()));
         }
         // Verbose output has a separate line for each host.
-        let (own, shared) =
+        let (host_line, grouped_line) =
             if self.verbosity > 0 { (result_line, None) } else { (None, result_line) };
         let mut lines =
-            tally.record_task_done(host, task.id, &task.name, shared, result.is_failure());
-        lines.extend(own.map(|result_line| result_line.line(host)));
+            tally.record_task_done(host, task.id, &task.name, grouped_line, result.is_failure());
+        lines.extend(host_line.map(|result_line| result_line.line(host)));
         progress.end(host, tally);
         drop(state);
         self.print_lines(lines);
@@ -180,17 +180,18 @@ impl Live {
         if self.quiet && self.verbosity == 0 {
             return None;
         }
-        let (colour, mark, always): (fn(Paint, &str) -> String, _, _) = match result.status {
-            Status::Failed if result.ignored => (Paint::yellow, "ignored", true),
-            Status::Failed if result.rescued => (Paint::yellow, "rescued", true),
-            Status::Failed => (Paint::red, "failed", true),
-            Status::Unreachable => (Paint::red, "unreachable", true),
-            Status::Unknown => (Paint::cyan, "unknown", result.changed != Changed::No),
-            Status::Skipped => (Paint::dim, "skipped", false),
-            Status::Ok if result.changed != Changed::No => (Paint::yellow, "changed", true),
-            Status::Ok => (Paint::green, "ok", debug),
-        };
-        if !always && self.verbosity == 0 {
+        let (colour, status_label, is_always_shown): (fn(Paint, &str) -> String, _, _) =
+            match result.status {
+                Status::Failed if result.ignored => (Paint::yellow, "ignored", true),
+                Status::Failed if result.rescued => (Paint::yellow, "rescued", true),
+                Status::Failed => (Paint::red, "failed", true),
+                Status::Unreachable => (Paint::red, "unreachable", true),
+                Status::Unknown => (Paint::cyan, "unknown", result.changed != Changed::No),
+                Status::Skipped => (Paint::dim, "skipped", false),
+                Status::Ok if result.changed != Changed::No => (Paint::yellow, "changed", true),
+                Status::Ok => (Paint::green, "ok", debug),
+            };
+        if !is_always_shown && self.verbosity == 0 {
             return None;
         }
         let delegate = result
@@ -222,10 +223,10 @@ impl Live {
             self.append_details(&mut line, result);
         }
         // Pad before colouring, since colour codes would count towards the width.
-        let mark = colour(p, &format!("{mark:>11}"));
+        let status_label = colour(p, &format!("{status_label:>11}"));
         Some(ResultLine {
             is_failure: failed,
-            mark,
+            mark: status_label,
             task: format!("{}{delegate}", task.name),
             text: line,
             elapsed: result.elapsed,

@@ -91,7 +91,7 @@ impl Profiler {
     /// Builds the profile from the recorded tasks and the connection timings.
     pub fn profile(&self, connections: &[Timing]) -> Profile {
         let state = lock(&self.state);
-        let since = |at: Instant| at.saturating_duration_since(self.started);
+        let offset_from_start = |at: Instant| at.saturating_duration_since(self.started);
         let connection = |timing: &Timing| Span {
             host: timing.host.clone(),
             what: timing.step.word().to_owned(),
@@ -99,13 +99,13 @@ impl Profiler {
             module: String::new(),
             items: 0,
             is_skipped: false,
-            began: since(timing.began),
-            ended: since(timing.ended),
+            began: offset_from_start(timing.began),
+            ended: offset_from_start(timing.ended),
         };
         let total = self.started.elapsed();
         Profile {
             total,
-            load_time: state.first_play_start.map_or(total, since),
+            load_time: state.first_play_start.map_or(total, offset_from_start),
             tasks: state.spans.clone(),
             connections: connections.iter().map(connection).collect(),
         }
@@ -174,12 +174,13 @@ impl Profile {
         let mut all: IndexMap<&str, (TimeBreakdown, Duration, Duration)> = IndexMap::new();
         let connections = group_by_host(&self.connections);
         for task in &self.tasks {
-            let own = connections.get(&*task.host).into_iter().flatten();
-            let connecting: Duration = own.map(|connection| connection.overlap(task)).sum();
-            let (shares, first, last) =
+            let host_connections = connections.get(&*task.host).into_iter().flatten();
+            let connecting: Duration =
+                host_connections.map(|connection| connection.overlap(task)).sum();
+            let (breakdown, first, last) =
                 all.entry(&task.host).or_insert((TimeBreakdown::default(), task.began, task.ended));
-            shares.connecting += connecting.min(task.duration());
-            shares.executing += task.duration().saturating_sub(connecting);
+            breakdown.connecting += connecting.min(task.duration());
+            breakdown.executing += task.duration().saturating_sub(connecting);
             (*first, *last) = ((*first).min(task.began), (*last).max(task.ended));
         }
         for connection in self.standalone_connections() {
@@ -191,13 +192,13 @@ impl Profile {
             entry.0.connecting += connection.duration();
             (entry.1, entry.2) = (entry.1.min(connection.began), entry.2.max(connection.ended));
         }
-        let total = |(host, (shares, first, last)): (_, (TimeBreakdown, Duration, Duration))| {
-            let busy = shares.connecting + shares.executing;
+        let total = |(host, (breakdown, first, last)): (_, (TimeBreakdown, Duration, Duration))| {
+            let busy = breakdown.connecting + breakdown.executing;
             (
                 host,
                 TimeBreakdown {
                     waiting: last.saturating_sub(first).saturating_sub(busy),
-                    ..shares
+                    ..breakdown
                 },
             )
         };
@@ -207,10 +208,10 @@ impl Profile {
     /// Returns the connection spans that overlap no task of their host.
     fn standalone_connections(&self) -> impl Iterator<Item = &Span> {
         let tasks = group_by_host(&self.tasks);
-        let within = move |c: &Span| {
+        let overlaps_task = move |c: &Span| {
             tasks.get(&*c.host).into_iter().flatten().any(|task| !task.overlap(c).is_zero())
         };
-        self.connections.iter().filter(move |connection| !within(connection))
+        self.connections.iter().filter(move |connection| !overlaps_task(connection))
     }
 
     /// Returns for each task its longest span, the total time of its spans and their number, sorted
@@ -246,16 +247,16 @@ impl Profile {
     }
 
     fn write_hosts(&self, out: &mut String, paint: Paint) {
-        let mut shares: Vec<_> = self.time_by_host().into_iter().collect();
-        shares.sort_by_key(|(_, s)| std::cmp::Reverse(s.connecting + s.executing));
+        let mut breakdowns: Vec<_> = self.time_by_host().into_iter().collect();
+        breakdowns.sort_by_key(|(_, s)| std::cmp::Reverse(s.connecting + s.executing));
         let width =
-            shares.iter().take(MAX_ROWS).map(|(host, _)| host.len()).max().unwrap_or(0).max(16);
+            breakdowns.iter().take(MAX_ROWS).map(|(host, _)| host.len()).max().unwrap_or(0).max(16);
         let heading = format!(
             "  {:width$}  connecting  executing  waiting",
-            list_heading("hosts", shares.len())
+            list_heading("hosts", breakdowns.len())
         );
         let _ = writeln!(out, "{}", paint.dim(&heading));
-        for (host, s) in shares.iter().take(MAX_ROWS) {
+        for (host, s) in breakdowns.iter().take(MAX_ROWS) {
             let _ = writeln!(
                 out,
                 "  {:width$}  {:>10}  {:>9}  {:>7}",
@@ -288,10 +289,10 @@ impl Profile {
 
     fn write_critical_path(&self, out: &mut String, paint: Paint) {
         let path = self.critical_path();
-        let inside: Duration = path.iter().map(|step| step.duration()).sum();
+        let path_duration: Duration = path.iter().map(|step| step.duration()).sum();
         let heading = format!(
             "  critical path: {} of {} in {} steps",
-            format_seconds(inside),
+            format_seconds(path_duration),
             format_seconds(self.total),
             path.len()
         );

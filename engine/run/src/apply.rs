@@ -63,30 +63,32 @@ impl Run {
 
     async fn run_playbooks(self: &Arc<Run>, paths: &[PathBuf]) -> Result<(), Vec<Diagnostic>> {
         // Load everything before running anything, so that all errors are reported at once.
-        let read = self.graphs(paths);
+        let graphs = self.graphs(paths);
         self.report_file_warnings();
-        read?;
+        graphs?;
         // When invoked under an Ansible command name, keep the output the same as Ansible's.
         if !self.settings.forgetful {
             self.compiler.unknown_tags().into_iter().for_each(|warning| self.warn(warning));
         }
-        if let Some(run) = &self.more.takes_over {
-            self.take_over(run, &self.hosts_of(paths)?).await?;
-        } else if let Some(plan) = self.more.plan.as_ref().filter(|_| self.settings.resumes) {
-            self.resume_saved_plan(plan, &self.hosts_of(paths)?).await?;
+        if let Some(run) = &self.more_settings.takes_over {
+            self.take_over(run, &self.playbook_hosts(paths)?).await?;
+        } else if let Some(plan) =
+            self.more_settings.plan.as_ref().filter(|_| self.settings.resumes)
+        {
+            self.resume_saved_plan(plan, &self.playbook_hosts(paths)?).await?;
         } else if self.settings.resumes {
-            self.resume(&self.hosts_of(paths)?).await?;
-        } else if let Some(plan) = self.more.plan.as_ref().filter(|_| self.live) {
-            self.mark_plan_applied(plan, &self.hosts_of(paths)?).await?;
+            self.resume(&self.playbook_hosts(paths)?).await?;
+        } else if let Some(plan) = self.more_settings.plan.as_ref().filter(|_| self.live) {
+            self.mark_plan_applied(plan, &self.playbook_hosts(paths)?).await?;
         }
         self.publish_takeover_data(paths).await;
         let mut number = 0;
         let mut entered_dirs = IndexSet::new();
         for path in paths {
-            for used in self.flatten(path, &[], 0)? {
+            for play_use in self.flatten(path, &[], 0)? {
                 number += 1;
-                let used = PlayUse { number, ..used };
-                let dir = used.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
+                let play_use = PlayUse { number, ..play_use };
+                let dir = play_use.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
                 self.fleet.enter_playbook_dir(&dir, self.templates.vault())?;
                 if entered_dirs.insert(dir.clone()) {
                     self.fleet
@@ -94,7 +96,7 @@ impl Run {
                         .into_iter()
                         .for_each(|warning| self.warn(warning));
                 }
-                play::run(self, &used, &dir).await?;
+                play::run(self, &play_use, &dir).await?;
                 self.report_file_warnings();
                 let errors = std::mem::take(&mut *language::locks::lock(&self.errors));
                 if !errors.is_empty() {
@@ -105,7 +107,7 @@ impl Run {
                 }
             }
         }
-        self.warn_of_unmatched_targets();
+        self.warn_about_unmatched_targets();
         Ok(())
     }
 
@@ -128,12 +130,12 @@ impl Run {
     ) -> Result<Vec<(String, crate::graph::dag::Dag)>, Vec<Diagnostic>> {
         let (mut graphs, mut problems) = (Vec::new(), Vec::new());
         for path in paths {
-            for used in self.flatten(path, &[], 0)? {
-                let dir = used.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
+            for play_use in self.flatten(path, &[], 0)? {
+                let dir = play_use.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
                 self.fleet.enter_playbook_dir(&dir, self.templates.vault())?;
-                match play::graph(self, &used, &dir) {
+                match play::graph(self, &play_use, &dir) {
                     Ok(graph) => graphs.push(graph),
-                    Err(more) => problems.extend(more),
+                    Err(errors) => problems.extend(errors),
                 }
             }
         }
@@ -143,16 +145,19 @@ impl Run {
     /// The hosts, tags and tasks of each play of a playbook, for `--list-tasks` and the like.
     pub fn listings(self: &Arc<Run>, path: &Path) -> Result<Vec<Listing>, Vec<Diagnostic>> {
         let mut listings = Vec::new();
-        for used in self.flatten(path, &[], 0)? {
-            let dir = used.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
+        for play_use in self.flatten(path, &[], 0)? {
+            let dir = play_use.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
             self.fleet.enter_playbook_dir(&dir, self.templates.vault())?;
-            listings.push(play::listing(self, &used, &dir)?);
+            listings.push(play::listing(self, &play_use, &dir)?);
         }
         Ok(listings)
     }
 
     /// Returns the hosts matched by any play in these playbooks.
-    fn hosts_of(self: &Arc<Run>, paths: &[PathBuf]) -> Result<IndexSet<String>, Vec<Diagnostic>> {
+    fn playbook_hosts(
+        self: &Arc<Run>,
+        paths: &[PathBuf],
+    ) -> Result<IndexSet<String>, Vec<Diagnostic>> {
         let mut hosts = IndexSet::new();
         for path in paths {
             hosts.extend(self.listings(path)?.into_iter().flat_map(|play| play.hosts));
@@ -184,7 +189,7 @@ impl Run {
                     let vars = imports
                         .iter()
                         .chain([&import.keywords])
-                        .map(|around| Arc::new(around.vars.clone()))
+                        .map(|import| Arc::new(import.vars.clone()))
                         .collect();
                     let scope = HostScope::of_run(&self.fleet)
                         .in_context(Arc::new(Context { vars, ..Context::default() }));
@@ -206,10 +211,10 @@ impl Run {
                                 .note(format!("looked for {}", file.display())),
                         ]);
                     }
-                    let mut around = imports.to_vec();
-                    around.push(import.keywords.clone());
+                    let mut import_chain = imports.to_vec();
+                    import_chain.push(import.keywords.clone());
                     let place = import.file.place();
-                    let imported = self.flatten(&file, &around, depth + 1);
+                    let imported = self.flatten(&file, &import_chain, depth + 1);
                     plays.extend(imported.map_err(|errors| {
                         errors.into_iter().map(|e| e.at(place)).collect::<Vec<_>>()
                     })?);
@@ -224,18 +229,18 @@ impl Run {
 /// resolve relative to its target.
 fn normalize_path(path: &Path) -> PathBuf {
     use std::path::Component;
-    let mut out = PathBuf::new();
+    let mut normalized = PathBuf::new();
     for part in path.components() {
         match part {
             Component::CurDir => {}
             Component::ParentDir
-                if matches!(out.components().next_back(), Some(Component::Normal(_)))
-                    && !out.is_symlink() =>
+                if matches!(normalized.components().next_back(), Some(Component::Normal(_)))
+                    && !normalized.is_symlink() =>
             {
-                out.pop();
+                normalized.pop();
             }
-            part => out.push(part),
+            part => normalized.push(part),
         }
     }
-    out
+    normalized
 }

@@ -12,7 +12,7 @@ mod spool;
 
 pub use collector::Collector;
 pub(crate) use collector::FileContent;
-pub(crate) use compare::{BECOME_USER, listed};
+pub(crate) use compare::{BECOME_USER, join_causes};
 pub use compare::{Comparison, compare};
 use language::confinement::{Identity, IdentityBuilder};
 use protocol::change::Action;
@@ -85,8 +85,9 @@ impl Attribute {
         }
         // `no_log` may hide the value in only one revision.
         let digest = |attribute: &Attribute| {
-            let of_text = || Identity::of_input("", attribute.shown.as_bytes()).digest().to_owned();
-            attribute.digest.clone().unwrap_or_else(of_text)
+            let text_digest =
+                || Identity::of_input("", attribute.shown.as_bytes()).digest().to_owned();
+            attribute.digest.clone().unwrap_or_else(text_digest)
         };
         digest(self) == digest(other)
     }
@@ -130,10 +131,15 @@ impl Declaration {
 
     /// Creates the declaration of an input whose effects cannot be evaluated, and of which only a
     /// change of `identity` can be detected.
-    pub(crate) fn opaque(kind: &str, name: String, identity: &Identity, why: &str) -> Declaration {
+    pub(crate) fn opaque(
+        kind: &str,
+        name: String,
+        identity: &Identity,
+        reason: &str,
+    ) -> Declaration {
         Declaration {
             conditions: vec![identity.digest().to_owned()],
-            doubt: Some(why.to_owned()),
+            doubt: Some(reason.to_owned()),
             ..Declaration::new(Nature::Opaque, kind, name)
         }
     }

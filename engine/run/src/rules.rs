@@ -38,13 +38,13 @@ impl HostRules {
     ) -> Result<()> {
         let layers = inventory.variables(host, playbook_vars);
         if let Some(var) = layers.iter().rev().find_map(|layer| layer.get(REQUIRE_PLAN)) {
-            let invalid = |why: String| invalid_value(REQUIRE_PLAN, var, host, &why);
+            let invalid = |reason: String| invalid_value(REQUIRE_PLAN, var, host, &reason);
             self.requires_plan |=
                 literal(var).and_then(|v| bool::from_value(&v)).map_err(invalid)?;
         }
         // With the usual precedence, a group's list would silently replace the list of `all`.
         for var in layers.iter().filter_map(|layer| layer.get(PROTECT)) {
-            let invalid = |why: String| invalid_value(PROTECT, var, host, &why);
+            let invalid = |reason: String| invalid_value(PROTECT, var, host, &reason);
             for pattern in literal(var).and_then(|value| patterns(&value)).map_err(invalid)? {
                 if !self.protection.patterns.contains(&pattern) {
                     self.protection.patterns.push(pattern);
@@ -90,8 +90,8 @@ fn patterns(value: &Value) -> Result<Vec<String>, String> {
     entries.iter().map(parse).collect()
 }
 
-fn invalid_value(name: &str, var: &Var, host: &str, why: &str) -> Box<Diagnostic> {
-    let error = Diagnostic::input(format!("`{name}` of {host} {why}"));
+fn invalid_value(name: &str, var: &Var, host: &str, reason: &str) -> Box<Diagnostic> {
+    let error = Diagnostic::input(format!("`{name}` of {host} {reason}"));
     Box::new(match var {
         Var::Source(node) => error.at(node.place()),
         Var::Data(_) => error,

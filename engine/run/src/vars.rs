@@ -56,12 +56,12 @@ pub struct Fleet {
     groups: Mutex<Option<Value>>,
     loader: Arc<Loader>,
     /// Cached strings that were found in the user's files.
-    written: Mutex<HashSet<String>>,
+    user_strings: Mutex<HashSet<String>>,
     /// Change counters: `changes` for changes to any variable, and `set` for names set by tasks.
     changes: AtomicU64,
     set: Mutex<HashMap<String, u64>>,
     /// If true, templates that read `vars` produce a warning.
-    warns_of_vars: AtomicBool,
+    warns_about_vars: AtomicBool,
     /// The variable files next to the current playbook that could not be read.
     unreadable_beside_playbook: RwLock<UnreadableVars>,
     /// False while every variable file is readable, so that tasks can check without taking locks.
@@ -154,19 +154,19 @@ pub struct HostMemory {
 
 impl HostMemory {
     /// Stores facts without their `ansible_` prefix, and records which were reported without it.
-    fn learn(&self, facts: &Map) {
-        let (mut known, mut plain) = (write(&self.facts), write(&self.plain));
-        let known = Arc::make_mut(&mut known);
+    fn store_facts(&self, facts: &Map) {
+        let (mut stored, mut unprefixed) = (write(&self.facts), write(&self.plain));
+        let stored = Arc::make_mut(&mut stored);
         for (name, value) in facts {
             let text = name.to_string();
             match text.strip_prefix("ansible_") {
-                Some(bare) => {
-                    plain.remove(bare);
-                    known.insert(Value::str(bare), value.clone());
+                Some(short_name) => {
+                    unprefixed.remove(short_name);
+                    stored.insert(Value::str(short_name), value.clone());
                 }
                 None => {
-                    plain.insert(text);
-                    known.insert(name.clone(), value.clone());
+                    unprefixed.insert(text);
+                    stored.insert(name.clone(), value.clone());
                 }
             }
         }
@@ -178,7 +178,7 @@ impl HostMemory {
     }
 
     /// Returns the facts under the names that they were reported with.
-    fn by_name(&self) -> Map {
+    fn facts_by_reported_name(&self) -> Map {
         let plain = read(&self.plain);
         let name = |bare: &Value| match plain.contains(&bare.to_string()) {
             true => bare.clone(),
@@ -210,7 +210,7 @@ impl Fleet {
     ) -> Fleet {
         Fleet {
             loader,
-            written: Mutex::default(),
+            user_strings: Mutex::default(),
             changes: AtomicU64::new(0),
             set: Mutex::default(),
             has_unreadable: AtomicBool::new(!inventory.unreadable().is_empty()),
@@ -223,7 +223,7 @@ impl Fleet {
             memories: RwLock::default(),
             generation: AtomicU64::new(0),
             groups: Mutex::default(),
-            warns_of_vars: AtomicBool::new(false),
+            warns_about_vars: AtomicBool::new(false),
             prediction: None,
             caches_templates: true,
             executed_lookups: AtomicU64::new(0),
@@ -238,13 +238,13 @@ impl Fleet {
 
     /// Enables a warning for templates that read `vars`, which ansible-core is about to remove.
     pub fn warn_of_vars(&self) {
-        self.warns_of_vars.store(true, Ordering::Relaxed);
+        self.warns_about_vars.store(true, Ordering::Relaxed);
     }
 
     /// Emits the deprecation warning for a template that reads `vars`, if `warn_of_vars` has turned
     /// it on.
-    pub(crate) fn note_vars(&self) {
-        if self.warns_of_vars.load(Ordering::Relaxed) {
+    pub(crate) fn warn_if_vars_deprecated(&self) {
+        if self.warns_about_vars.load(Ordering::Relaxed) {
             self.loader.warn(Diagnostic::input(
                 "The internal \"vars\" dictionary is deprecated: ansible-core 2.24 will remove it. Refer to the variable directly",
             ));
@@ -259,8 +259,8 @@ impl Fleet {
         }
         let memory = HostMemory { name: host.into(), ..HostMemory::default() };
         if let Some(facts) = self.options.cache.as_ref().and_then(|cache| cache.load(host)) {
-            memory.learn(&facts);
-            self.warn_of_restricted(&facts, host);
+            memory.store_facts(&facts);
+            self.warn_about_restricted_facts(&facts, host);
         }
         write(&self.memories).entry(host.to_string()).or_insert_with(|| Arc::new(memory)).clone()
     }
@@ -269,10 +269,11 @@ impl Fleet {
     pub fn layers(&self, host: &HostMemory) -> Layers {
         // Read this before the inventory, so that a concurrent change results in a new generation.
         let generation = self.generation.load(Ordering::Acquire);
-        if let Some((_, found)) =
-            read(&host.layers).as_ref().filter(|(known, _)| *known == generation)
+        if let Some((_, cached)) = read(&host.layers)
+            .as_ref()
+            .filter(|(cached_generation, _)| *cached_generation == generation)
         {
-            return found.clone();
+            return cached.clone();
         }
         let playbook_vars = read(&self.playbook_vars).clone();
         let layers = Arc::new(read(&self.inventory).variables(&host.name, Some(&playbook_vars)));
@@ -283,21 +284,23 @@ impl Fleet {
     /// Returns true if the user wrote this string, in a playbook file or a variable. Any other
     /// string may come from a host and is never evaluated.
     pub fn is_written(&self, text: &str, host: Option<&HostMemory>) -> bool {
-        if lock(&self.written).contains(text) {
+        if lock(&self.user_strings).contains(text) {
             return true;
         }
-        let holds =
+        let contains_text =
             |binding: &Binding| matches!(binding, Binding::Source(node) if node.holds(text));
-        let of_host = || {
+        let is_in_host_vars = || {
             host.is_some_and(|host| {
                 self.layers(host)
                     .iter()
-                    .any(|layer| layer.values().map(Var::binding).any(|b| holds(&b)))
+                    .any(|layer| layer.values().map(Var::binding).any(|b| contains_text(&b)))
             })
         };
-        let found = self.loader.has_read(text) || self.extra.values().any(holds) || of_host();
+        let found = self.loader.has_read(text)
+            || self.extra.values().any(contains_text)
+            || is_in_host_vars();
         if found {
-            lock(&self.written).insert(text.to_owned());
+            lock(&self.user_strings).insert(text.to_owned());
         }
         found
     }
@@ -334,7 +337,9 @@ impl Fleet {
     pub(crate) fn playbook_vars_warnings(&self) -> Vec<Diagnostic> {
         let mut warnings = read(&self.playbook_vars).warnings.clone();
         let inventory = read(&self.inventory);
-        warnings.retain(|own| inventory.warnings.iter().all(|other| other.summary != own.summary));
+        warnings.retain(|warning| {
+            inventory.warnings.iter().all(|other| other.summary != warning.summary)
+        });
         warnings
     }
 
@@ -348,11 +353,11 @@ impl Fleet {
     /// Changes the inventory, and invalidates the values computed from it.
     pub fn change_inventory<T>(&self, change: impl FnOnce(&mut Inventory) -> T) -> T {
         let mut inventory = write(&self.inventory);
-        let out = change(&mut inventory);
+        let result = change(&mut inventory);
         self.has_unreadable.fetch_or(!inventory.unreadable().is_empty(), Ordering::Release);
         drop(inventory);
         self.invalidate_caches();
-        out
+        result
     }
 
     /// Returns the `groups` variable: the hosts in each group.
@@ -395,7 +400,7 @@ impl Fleet {
     /// in a plan.
     pub fn add_facts(&self, host: &str, facts: &Map) {
         let memory = self.memory(host);
-        memory.learn(facts);
+        memory.store_facts(facts);
         self.note_change();
         self.cache_facts(host, &memory);
     }
@@ -403,12 +408,12 @@ impl Fleet {
     /// Stores the facts that a host has reported, and warns about those that cannot become
     /// variables.
     pub fn store_reported_facts(&self, host: &str, facts: &Map) {
-        self.warn_of_restricted(facts, host);
+        self.warn_about_restricted_facts(facts, host);
         self.add_facts(host, facts);
     }
 
     /// Warns about each fact whose name is restricted and so does not become a variable.
-    fn warn_of_restricted(&self, facts: &Map, host: &str) {
+    fn warn_about_restricted_facts(&self, facts: &Map, host: &str) {
         let names =
             facts.keys().map(Value::to_string).filter(|name| !facts::becomes_variable(name));
         names.for_each(|name| self.loader.warn(facts::restricted_fact_warning(&name, host)));
@@ -429,7 +434,7 @@ impl Fleet {
         if let Some(cache) =
             self.options.cache.as_ref().filter(|_| !self.options.check && self.prediction.is_none())
         {
-            cache.store(host, &memory.by_name());
+            cache.store(host, &memory.facts_by_reported_name());
         }
     }
 
@@ -437,12 +442,13 @@ impl Fleet {
     /// `hash_behaviour` is `merge`.
     pub fn include(&self, host: &str, vars: IndexMap<String, Node>) {
         let memory = self.memory(host);
-        let mut known = write(&memory.included);
+        let mut included = write(&memory.included);
         for (name, node) in vars {
-            let below = known.get(&name).filter(|_| self.options.merge);
-            let node = below.map_or_else(|| node.clone(), |below| merge::nodes(below, &node));
-            write(&memory.open).was_included(&name);
-            known.insert(name, node);
+            let existing = included.get(&name).filter(|_| self.options.merge);
+            let node =
+                existing.map_or_else(|| node.clone(), |existing| merge::nodes(existing, &node));
+            write(&memory.open).mark_included(&name);
+            included.insert(name, node);
         }
         self.note_change();
     }
@@ -452,10 +458,10 @@ impl Fleet {
     pub fn add_uncertain(&self, host: &str, names: UncertainNames, origin: String) {
         let memory = self.memory(host);
         if let UncertainNames::Set(name) = &names
-            && let Some(known) = write(&memory.set).get_mut(name.as_str())
+            && let Some(value) = write(&memory.set).get_mut(name.as_str())
         {
             // The variable exists either way, but its value is uncertain.
-            *known = Value::unknown(format!("{name}, {origin}"));
+            *value = Value::unknown(format!("{name}, {origin}"));
         } else {
             write(&memory.open).add(names, origin);
         }
@@ -466,7 +472,7 @@ impl Fleet {
     pub fn remember(&self, host: &str, name: &str, value: Value) {
         let memory = self.memory(host);
         write(&memory.set).insert(Value::str(name), value);
-        write(&memory.open).was_set(name);
+        write(&memory.open).mark_set(name);
         *lock(&self.set).entry(name.to_owned()).or_default() += 1;
     }
 }

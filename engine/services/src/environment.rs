@@ -56,10 +56,10 @@ impl Environment {
     }
 
     /// Converts a string to a path, expanding a leading `~/` with `HOME`.
-    pub fn path(&self, written: &str) -> PathBuf {
-        match (written.strip_prefix("~/"), self.get("HOME")) {
+    pub fn path(&self, raw_path: &str) -> PathBuf {
+        match (raw_path.strip_prefix("~/"), self.get("HOME")) {
             (Some(rest), Some(home)) => PathBuf::from(home).join(rest),
-            _ => PathBuf::from(written),
+            _ => PathBuf::from(raw_path),
         }
     }
 

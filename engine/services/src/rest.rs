@@ -32,7 +32,11 @@ pub struct Api<'a> {
 impl<'a> Api<'a> {
     /// Returns an unauthenticated client for the service at the base URL `root`, with a timeout of
     /// 60 seconds.
-    pub fn new(name: &'static str, root: impl Into<String>, around: &'a Environment) -> Api<'a> {
+    pub fn new(
+        name: &'static str,
+        root: impl Into<String>,
+        environment: &'a Environment,
+    ) -> Api<'a> {
         Api {
             name,
             root: root.into(),
@@ -42,7 +46,7 @@ impl<'a> Api<'a> {
             client_certificate: None,
             settled: &[],
             timeout: Duration::from_secs(60),
-            around,
+            around: environment,
         }
     }
 
@@ -70,17 +74,19 @@ impl<'a> Api<'a> {
         let root = self.root.trim_end_matches('/');
         let url = if path.starts_with("http") { path.to_owned() } else { format!("{root}{path}") };
         // Never send credentials elsewhere, even if a response links to the next page there.
-        let is_own = is_below(root, &url);
-        let mut headers = if is_own { self.headers.clone() } else { Vec::new() };
-        headers
-            .extend(body.iter().map(|(media, _)| ("Content-Type".to_owned(), (*media).to_owned())));
+        let is_same_service = is_below(root, &url);
+        let mut headers = if is_same_service { self.headers.clone() } else { Vec::new() };
+        headers.extend(
+            body.iter()
+                .map(|(media_type, _)| ("Content-Type".to_owned(), (*media_type).to_owned())),
+        );
         let request = Request {
             method: method.into(),
             headers,
             body: body.map(|(_, body)| body.into_bytes()),
             validate_certs: self.validate_certs,
             ca_path: self.ca_path.clone(),
-            client_certificate: self.client_certificate.clone().filter(|_| is_own),
+            client_certificate: self.client_certificate.clone().filter(|_| is_same_service),
             timeout: self.timeout,
             agent: concat!("engine/", env!("CARGO_PKG_VERSION")).into(),
             ..Request::get(&url)
@@ -113,28 +119,28 @@ impl<'a> Api<'a> {
         }))
     }
 
-    /// Fetches pages starting at `path`: `next` handles each one and returns the next page's path,
-    /// or `None` after the last.
+    /// Fetches pages starting at `path`: `handle_page` handles each one and returns the next page's
+    /// path, or `None` after the last.
     ///
     /// # Errors
-    /// Same as [`Api::get`]. Also fails if `next` does, or if a page links to itself as the next
-    /// page.
+    /// Same as [`Api::get`]. Also fails if `handle_page` does, or if a page links to itself as the
+    /// next page.
     pub fn walk(
         &self,
         path: &str,
-        mut next: impl FnMut(Json) -> Result<Option<String>>,
+        mut handle_page: impl FnMut(Json) -> Result<Option<String>>,
     ) -> Result<()> {
-        let mut at = path.to_owned();
+        let mut current = path.to_owned();
         loop {
-            match next(self.get(&at)?)? {
+            match handle_page(self.get(&current)?)? {
                 None => return Ok(()),
-                Some(after) if after == at => {
+                Some(next_path) if next_path == current => {
                     return Err(Box::new(Failure::new(format!(
                         "{} keeps returning the same page",
                         self.name
                     ))));
                 }
-                Some(after) => at = after,
+                Some(next_path) => current = next_path,
             }
         }
     }
@@ -152,7 +158,7 @@ impl<'a> Api<'a> {
     ) -> Result<Vec<Json>> {
         let mut items = Vec::new();
         self.walk(path, |mut page| {
-            let after = next(&page);
+            let next_path = next(&page);
             match page.get_mut(key).map(Json::take) {
                 Some(Json::Array(found)) => items.extend(found),
                 _ => {
@@ -162,7 +168,7 @@ impl<'a> Api<'a> {
                     ));
                 }
             }
-            Ok(after)
+            Ok(next_path)
         })?;
         Ok(items)
     }
@@ -203,7 +209,7 @@ pub fn page_of(path: &str, next: Option<&Json>) -> Option<String> {
 fn error_message(body: &[u8]) -> String {
     let text = String::from_utf8_lossy(body);
     let json: Json = serde_json::from_str(&text).unwrap_or_default();
-    let places = [
+    let pointers = [
         "/error/message",
         "/error_description",
         "/message",
@@ -211,7 +217,7 @@ fn error_message(body: &[u8]) -> String {
         "/errors/0/reason",
         "/error",
     ];
-    let json_message = places
+    let json_message = pointers
         .iter()
         .find_map(|json_pointer| json.pointer(json_pointer)?.as_str())
         .map(str::to_owned);

@@ -12,29 +12,29 @@ const MAX_ATTEMPTS: u32 = 6;
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(60);
 
 /// Sends a request that is safe to repeat, whatever its method, and retries with backoff on 429,
-/// 500, 502, 503 and 504, and on responses that `busy` recognises as throttling.
+/// 500, 502, 503 and 504, and on responses that `is_throttled` recognises as throttling.
 ///
 /// # Errors
 /// There is no response, or the retries are used up.
 pub fn ask(
     request: &Request,
-    around: &Environment,
-    busy: impl Fn(&Response) -> bool,
+    environment: &Environment,
+    is_throttled: impl Fn(&Response) -> bool,
 ) -> Result<Response> {
-    send_with_retries(request, around, |_| false, busy)
+    send_with_retries(request, environment, |_| false, is_throttled)
 }
 
-/// Sends a request with retries as `ask` does, but never retries a response that `settled` accepts
+/// Sends a request with retries as `ask` does, but never retries a response that `is_final` accepts
 /// as final.
 pub(crate) fn send_with_retries(
     request: &Request,
-    around: &Environment,
-    settled: impl Fn(&Response) -> bool,
-    busy: impl Fn(&Response) -> bool,
+    environment: &Environment,
+    is_final: impl Fn(&Response) -> bool,
+    is_throttled: impl Fn(&Response) -> bool,
 ) -> Result<Response> {
     let request = Request {
-        environment: around.pairs(),
-        connections: Some(around.connections.clone()),
+        environment: environment.pairs(),
+        connections: Some(environment.connections.clone()),
         ..request.clone()
     };
     let display_url = without_password(&request.url);
@@ -45,8 +45,8 @@ pub(crate) fn send_with_retries(
         attempts += 1;
         let wait = match response {
             Ok(response) => {
-                let Some(wait) = retry_delay(&response, busy(&response), attempts)
-                    .filter(|_| !settled(&response))
+                let Some(wait) = retry_delay(&response, is_throttled(&response), attempts)
+                    .filter(|_| !is_final(&response))
                 else {
                     return Ok(response);
                 };
@@ -54,7 +54,7 @@ pub(crate) fn send_with_retries(
                     return Err(Box::new(retries_exhausted(
                         display_url,
                         &response,
-                        busy(&response),
+                        is_throttled(&response),
                     )));
                 }
                 wait
@@ -74,9 +74,9 @@ pub(crate) fn send_with_retries(
 }
 
 /// Builds the failure for the last attempt, including the service's error message.
-fn retries_exhausted(display_url: &str, response: &Response, busy: bool) -> Failure {
+fn retries_exhausted(display_url: &str, response: &Response, is_throttled: bool) -> Failure {
     let status = format!("{} {}", response.status.unwrap_or_default(), response.reason);
-    let failure = match busy || matches!(response.status, Some(429 | 503)) {
+    let failure = match is_throttled || matches!(response.status, Some(429 | 503)) {
         true => Failure::new(format!(
             "{display_url} was still overloaded after {MAX_ATTEMPTS} attempts"
         ))
@@ -99,15 +99,15 @@ fn retries_exhausted(display_url: &str, response: &Response, busy: bool) -> Fail
 
 /// Returns how long to wait before a retry, by `Retry-After` or backoff; `None` if the response is
 /// final or the wait would exceed `MAX_RETRY_DELAY`.
-fn retry_delay(response: &Response, busy: bool, attempts: u32) -> Option<Duration> {
-    if !busy && !matches!(response.status, Some(429 | 500 | 502 | 503 | 504)) {
+fn retry_delay(response: &Response, is_throttled: bool, attempts: u32) -> Option<Duration> {
+    if !is_throttled && !matches!(response.status, Some(429 | 500 | 502 | 503 | 504)) {
         return None;
     }
-    let wanted = response
+    let retry_after = response
         .header("retry-after")
         .and_then(|seconds| seconds.trim().parse().ok())
         .map(Duration::from_secs);
-    let pause = wanted.unwrap_or_else(|| backoff(attempts));
+    let pause = retry_after.unwrap_or_else(|| backoff(attempts));
     (pause <= MAX_RETRY_DELAY).then_some(pause)
 }
 
@@ -116,10 +116,10 @@ fn retry_delay(response: &Response, busy: bool, attempts: u32) -> Option<Duratio
 fn backoff(attempts: u32) -> Duration {
     let now =
         std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
-    let spread = f64::from(now.subsec_nanos() % 1000) / 1000.0;
+    let jitter = f64::from(now.subsec_nanos() % 1000) / 1000.0;
     Duration::from_millis(200)
         .saturating_mul(2_u32.saturating_pow(attempts - 1))
-        .mul_f64(0.5 + spread / 2.0)
+        .mul_f64(0.5 + jitter / 2.0)
 }
 
 /// Parses a response's body as JSON.

@@ -30,8 +30,8 @@ pub fn metadata(file: &Value) -> Option<&Value> {
 ///
 /// # Errors
 /// No available key decrypts the file, or the file was modified without its key.
-pub fn decrypt_document(file: &Value, around: &Environment) -> Result<Value> {
-    Ok(decrypt_documents(std::slice::from_ref(file), around)?.pop().unwrap_or_default())
+pub fn decrypt_document(file: &Value, environment: &Environment) -> Result<Value> {
+    Ok(decrypt_documents(std::slice::from_ref(file), environment)?.pop().unwrap_or_default())
 }
 
 /// Decrypts all documents of a SOPS file, as [`decrypt_document`] does for one. They share one key
@@ -39,31 +39,31 @@ pub fn decrypt_document(file: &Value, around: &Environment) -> Result<Value> {
 ///
 /// # Errors
 /// As [`decrypt_document`].
-pub fn decrypt_documents(documents: &[Value], around: &Environment) -> Result<Vec<Value>> {
-    let about = documents
+pub fn decrypt_documents(documents: &[Value], environment: &Environment) -> Result<Vec<Value>> {
+    let sops_metadata = documents
         .first()
         .and_then(metadata)
         .ok_or_else(|| Box::new(Failure::new("it is not encrypted by SOPS")))?;
-    let key = data_key(about, around)?;
-    let text = |name: &str| about.get(name).map(ToString::to_string).unwrap_or_default();
-    let rules = Rules::of(about)?;
-    let mut opener = Decryptor { key: &key, code: Context::new(&SHA512), rules };
-    if opener.rules.encrypted_only {
+    let key = data_key(sops_metadata, environment)?;
+    let text = |name: &str| sops_metadata.get(name).map(ToString::to_string).unwrap_or_default();
+    let rules = Rules::of(sops_metadata)?;
+    let mut decryptor = Decryptor { key: &key, mac: Context::new(&SHA512), rules };
+    if decryptor.rules.encrypted_only {
         // Keeps this MAC distinct from a MAC over all values.
-        opener.code.update(digest(&SHA256, b"sops").as_ref());
+        decryptor.mac.update(digest(&SHA256, b"sops").as_ref());
     }
     let mut decrypted = Vec::new();
     for document in documents {
         let mut data = document.as_map().cloned().unwrap_or_default();
         data.shift_remove("sops");
-        decrypted.push(opener.value(&data.into(), &mut Vec::new())?);
+        decrypted.push(decryptor.value(&data.into(), &mut Vec::new())?);
     }
-    let found: String =
-        opener.code.finish().as_ref().iter().map(|byte| format!("{byte:02X}")).collect();
-    let wanted =
+    let actual_mac: String =
+        decryptor.mac.finish().as_ref().iter().map(|byte| format!("{byte:02X}")).collect();
+    let expected_mac =
         decrypt_value(&text("mac"), &key, &text("lastmodified")).map(|value| value.to_string());
-    match wanted {
-        Ok(wanted) if wanted == found => Ok(decrypted),
+    match expected_mac {
+        Ok(expected_mac) if expected_mac == actual_mac => Ok(decrypted),
         _ => Err(Box::new(
             Failure::new("it was changed without SOPS: its MAC does not match")
                 .hint("review the change; if it is legitimate, `sops --ignore-mac` opens it to be saved again"),
@@ -80,9 +80,10 @@ struct Rules {
 
 impl Rules {
     /// Reads from a file's SOPS metadata the rules for which values are encrypted.
-    fn of(about: &Value) -> Result<Rules> {
-        let text =
-            |name: &str| about.get(name).map(ToString::to_string).filter(|text| !text.is_empty());
+    fn of(sops_metadata: &Value) -> Result<Rules> {
+        let text = |name: &str| {
+            sops_metadata.get(name).map(ToString::to_string).filter(|text| !text.is_empty())
+        };
         let pattern = |name: &str| {
             let compiled = text(name).map(|pattern| fancy_regex::Regex::new(&pattern));
             compiled.transpose().map_err(|e| {
@@ -92,7 +93,7 @@ impl Rules {
                 )
             })
         };
-        let encrypted_only = about.get("mac_only_encrypted").is_some_and(Value::truthy);
+        let encrypted_only = sops_metadata.get("mac_only_encrypted").is_some_and(Value::truthy);
         if encrypted_only
             && (text("encrypted_comment_regex").is_some()
                 || text("unencrypted_comment_regex").is_some())
@@ -110,20 +111,20 @@ impl Rules {
 
     /// Returns whether the value at `path` must be encrypted. Later rules take precedence.
     fn requires_encryption(&self, path: &[String]) -> bool {
-        let ends = |suffix: &String| path.iter().any(|name| name.ends_with(suffix.as_str()));
-        let fits = |pattern: &fancy_regex::Regex| {
+        let has_suffix = |suffix: &String| path.iter().any(|name| name.ends_with(suffix.as_str()));
+        let matches_pattern = |pattern: &fancy_regex::Regex| {
             path.iter().any(|name| pattern.is_match(name).unwrap_or(false))
         };
-        let mut wanted = !self.suffixes[0].as_ref().is_some_and(ends);
-        wanted = self.suffixes[1].as_ref().map_or(wanted, ends);
-        wanted = wanted && !self.patterns[0].as_ref().is_some_and(fits);
-        self.patterns[1].as_ref().map_or(wanted, fits)
+        let mut is_required = !self.suffixes[0].as_ref().is_some_and(has_suffix);
+        is_required = self.suffixes[1].as_ref().map_or(is_required, has_suffix);
+        is_required = is_required && !self.patterns[0].as_ref().is_some_and(matches_pattern);
+        self.patterns[1].as_ref().map_or(is_required, matches_pattern)
     }
 }
 
 struct Decryptor<'a> {
     key: &'a [u8],
-    code: Context,
+    mac: Context,
     rules: Rules,
 }
 
@@ -158,11 +159,11 @@ impl Decryptor<'_> {
     /// plain values are not added, and one that should be encrypted is an error.
     fn leaf(&mut self, value: &Value, path: &[String]) -> Result<Value> {
         let text = value.as_str().unwrap_or_default();
-        let sealed = text.starts_with("ENC[AES256_GCM,");
+        let is_encrypted = text.starts_with("ENC[AES256_GCM,");
         // The rules only need checking if the MAC omits plain values. Otherwise the MAC detects any
         // change.
         if self.rules.encrypted_only
-            && !sealed
+            && !is_encrypted
             && self.rules.requires_encryption(path)
             && !matches!(value.as_str(), Some(""))
         {
@@ -171,14 +172,14 @@ impl Decryptor<'_> {
                 path.join(".")
             ))));
         }
-        let opened = match sealed {
+        let decrypted = match is_encrypted {
             true => decrypt_value(text, self.key, &format!("{}:", path.join(":")))
                 .map_err(|failure| Box::new(failure.note(format!("at `{}`", path.join(".")))))?,
             false => value.clone(),
         };
-        if sealed || !self.rules.encrypted_only {
-            self.code.update(
-                match &opened {
+        if is_encrypted || !self.rules.encrypted_only {
+            self.mac.update(
+                match &decrypted {
                     Value::Bool(true) => b"True".to_vec(),
                     Value::Bool(false) => b"False".to_vec(),
                     Value::Float(number) => format!("{number}").into_bytes(),
@@ -187,7 +188,7 @@ impl Decryptor<'_> {
                 .as_slice(),
             );
         }
-        Ok(if sealed { opened.into_secret() } else { opened })
+        Ok(if is_encrypted { decrypted.into_secret() } else { decrypted })
     }
 }
 
@@ -198,36 +199,37 @@ fn is_encrypted_comment(text: &str) -> bool {
 /// Decrypts `ENC[AES256_GCM,data:…,iv:…,tag:…,type:str]` to a value of its type; `key_path` is the
 /// additional authenticated data.
 fn decrypt_value(text: &str, key: &[u8], key_path: &str) -> Result<Value> {
-    let damaged =
+    let damaged_error =
         || Box::new(Failure::new("a value is damaged, or was moved after it was encrypted"));
     let inner = text
         .strip_prefix("ENC[AES256_GCM,")
         .and_then(|text| text.split(']').next())
-        .ok_or_else(damaged)?;
-    let part =
-        |name: &str| inner.split(',').find_map(|part| part.strip_prefix(name)).ok_or_else(damaged);
+        .ok_or_else(damaged_error)?;
+    let part = |name: &str| {
+        inner.split(',').find_map(|part| part.strip_prefix(name)).ok_or_else(damaged_error)
+    };
     let bytes = |name: &str| {
-        part(name).and_then(|text| BASE64_STANDARD.decode(text).map_err(|_| damaged()))
+        part(name).and_then(|text| BASE64_STANDARD.decode(text).map_err(|_| damaged_error()))
     };
     let (mut data, nonce, tag) = (bytes("data:")?, bytes("iv:")?, bytes("tag:")?);
     data.extend(tag);
     if nonce.len() != 32 {
-        return Err(damaged());
+        return Err(damaged_error());
     }
-    let cipher = AesGcm::<Aes256, U32>::new_from_slice(key).map_err(|_| damaged())?;
-    let plain = cipher
+    let cipher = AesGcm::<Aes256, U32>::new_from_slice(key).map_err(|_| damaged_error())?;
+    let plaintext = cipher
         .decrypt(nonce.as_slice().into(), Payload { msg: &data, aad: key_path.as_bytes() })
-        .map_err(|_| damaged())?;
-    let plain = byte_text::lossless(&plain);
+        .map_err(|_| damaged_error())?;
+    let plaintext = byte_text::lossless(&plaintext);
     Ok(match part("type:")? {
-        "int" => plain.parse().map_or_else(|_| Value::str(&plain), Value::Int),
+        "int" => plaintext.parse().map_or_else(|_| Value::str(&plaintext), Value::Int),
         // Every number in a JSON file has this type, and SOPS prints whole ones as integers.
-        "float" => match (plain.parse(), plain.parse()) {
-            (Ok(whole), _) if plain != "-0" => Value::Int(whole),
+        "float" => match (plaintext.parse(), plaintext.parse()) {
+            (Ok(integer), _) if plaintext != "-0" => Value::Int(integer),
             (_, Ok(number)) => Value::Float(number),
-            _ => Value::str(&plain),
+            _ => Value::str(&plaintext),
         },
-        "bool" => Value::Bool(plain.eq_ignore_ascii_case("true")),
-        _ => Value::from(plain),
+        "bool" => Value::Bool(plaintext.eq_ignore_ascii_case("true")),
+        _ => Value::from(plaintext),
     })
 }

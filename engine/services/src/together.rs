@@ -17,12 +17,12 @@ pub fn side_by_side<I: Sync, T: Send>(
     send_request: impl Fn(&I) -> Result<T> + Sync,
 ) -> Result<Vec<T>> {
     let next = AtomicUsize::new(0);
-    let answers: Vec<Mutex<Option<Result<T>>>> = items.iter().map(|_| Mutex::new(None)).collect();
+    let results: Vec<Mutex<Option<Result<T>>>> = items.iter().map(|_| Mutex::new(None)).collect();
     let failed = std::sync::atomic::AtomicBool::new(false);
     let work = || {
         while !failed.load(Ordering::Relaxed) {
             let number = next.fetch_add(1, Ordering::Relaxed);
-            let (Some(item), Some(result_slot)) = (items.get(number), answers.get(number)) else {
+            let (Some(item), Some(result_slot)) = (items.get(number), results.get(number)) else {
                 return;
             };
             let item_result = send_request(item);
@@ -39,7 +39,7 @@ pub fn side_by_side<I: Sync, T: Send>(
         work();
     });
     // Skipped items always come after a failure, so they can be ignored.
-    answers
+    results
         .into_iter()
         .filter_map(|result_slot| {
             result_slot.into_inner().unwrap_or_else(std::sync::PoisonError::into_inner)

@@ -89,12 +89,12 @@ impl Session<'_> {
     /// Sends an API request for a path below `/v1/` and returns the JSON response. Returns `None`
     /// for an empty body, or a 404 without `data`.
     fn send(&self, method: &str, path: &str, body: Option<Json>) -> Result<Option<Json>> {
-        let given = [
+        let optional_headers = [
             ("X-Vault-Request", Some("true")),
             ("X-Vault-Token", self.token),
             ("X-Vault-Namespace", self.server.namespace.as_deref()),
         ];
-        let headers = given
+        let headers = optional_headers
             .into_iter()
             .filter_map(|(name, value)| Some((name.to_owned(), value?.to_owned())))
             .collect();

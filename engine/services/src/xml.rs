@@ -23,17 +23,17 @@ impl Answer {
         self.tree.root()
     }
 
-    /// Returns the child elements of `of`, with their local names.
-    pub fn children(&self, of: Id) -> impl Iterator<Item = (&str, Id)> {
-        self.tree.nodes[of]
+    /// Returns the child elements of `element`, with their local names.
+    pub fn children(&self, element: Id) -> impl Iterator<Item = (&str, Id)> {
+        self.tree.nodes[element]
             .children
             .iter()
             .filter_map(|id| Some((self.tree.name(*id)?.local.as_str(), *id)))
     }
 
-    /// Returns the first child element of `of` with this name.
-    pub fn child(&self, of: Id, name: &str) -> Option<Id> {
-        self.children(of).find(|(known, _)| *known == name).map(|(_, id)| id)
+    /// Returns the first child element of `element` with this name.
+    pub fn child(&self, element: Id, name: &str) -> Option<Id> {
+        self.children(element).find(|(child_name, _)| *child_name == name).map(|(_, id)| id)
     }
 
     /// Returns the element reached by following these child names from the root element.
@@ -48,29 +48,29 @@ impl Answer {
     }
 
     /// Returns an element's attribute by its qualified name.
-    pub(crate) fn attribute(&self, of: Id, name: &str) -> Option<&str> {
+    pub(crate) fn attribute(&self, element: Id, name: &str) -> Option<&str> {
         self.tree
-            .attributes(of)
+            .attributes(element)
             .iter()
-            .find(|(known, _)| known.written() == name)
+            .find(|(attribute_name, _)| attribute_name.written() == name)
             .map(|(_, value)| value.as_str())
     }
 
     /// Returns the `xsi:type` of an element, without its namespace prefix.
-    pub(crate) fn stated_type(&self, of: Id) -> Option<&str> {
+    pub(crate) fn stated_type(&self, element: Id) -> Option<&str> {
         let is_type =
             |name: &Name| name.local == "type" && name.space.as_deref() == Some(XSI_NAMESPACE);
-        let (_, kind) = self.tree.attributes(of).iter().find(|(name, _)| is_type(name))?;
+        let (_, kind) = self.tree.attributes(element).iter().find(|(name, _)| is_type(name))?;
         Some(kind.rsplit(':').next().unwrap_or(kind))
     }
 
     /// Returns an element's text.
-    pub fn content(&self, of: Id) -> String {
-        self.tree.text(of).unwrap_or_default()
+    pub fn content(&self, element: Id) -> String {
+        self.tree.text(element).unwrap_or_default()
     }
 
     /// Returns the text of an element and all its descendants.
-    pub(crate) fn all_text(&self, of: Id) -> String {
-        self.tree.string(of)
+    pub(crate) fn all_text(&self, element: Id) -> String {
+        self.tree.string(element)
     }
 }

@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const COLLECTION_FILTERS: &str = "combine dict2items difference first flatten intersect items2dict join last list map reject rejectattr select selectattr sort union unique";
 
 #[derive(Default)]
-pub(super) struct ChangedMeanings {
+pub(super) struct TemplatingChanges {
     /// Variables whose template renders a string that looks like a list or dictionary, with the
     /// template's location.
     collection_like_strings: BTreeMap<String, Place>,
@@ -27,7 +27,7 @@ pub(super) struct ChangedMeanings {
     loops: Vec<Node>,
 }
 
-impl ChangedMeanings {
+impl TemplatingChanges {
     pub(super) fn add_variables(&mut self, vars: &Vars) {
         for (name, node) in vars {
             let Some(template) = node.as_str().filter(|text| is_composed(text)) else { continue };
@@ -50,14 +50,14 @@ impl ChangedMeanings {
         self.loops.extend(
             task.looped
                 .iter()
-                .map(|looped| looped.items.clone())
+                .map(|task_loop| task_loop.items.clone())
                 .filter(|items| items.as_str().is_some()),
         );
     }
 
     /// Returns the warnings, given all templates and expressions of the project.
     pub(super) fn warnings(&self, texts: &[(String, Place)]) -> Vec<Diagnostic> {
-        let stays_string = |subject: &str, place: &Place| {
+        let string_use_warning = |subject: &str, place: &Place| {
             Diagnostic::input(format!("{subject} is a string, but is used as a list or dictionary"))
                 .at(place)
                 .note(STRING_STAYS)
@@ -69,9 +69,9 @@ impl ChangedMeanings {
             match lone_variable(template)
                 .filter(|name| self.collection_like_strings.contains_key(*name))
             {
-                Some(name) => warnings.push(stays_string(&format!("`{name}`"), node.place())),
+                Some(name) => warnings.push(string_use_warning(&format!("`{name}`"), node.place())),
                 None if is_composed(template) && looks_like_collection(template) => {
-                    warnings.push(stays_string("this", node.place()))
+                    warnings.push(string_use_warning("this", node.place()))
                 }
                 None => {}
             }
@@ -81,7 +81,7 @@ impl ChangedMeanings {
                 variable_uses(text, name).any(|(before, after)| needs_collection(before, after))
             }) {
                 warnings.push(
-                    stays_string(&format!("`{name}`"), place)
+                    string_use_warning(&format!("`{name}`"), place)
                         .note(format!("it is defined at {definition}")),
                 );
             }
@@ -114,8 +114,10 @@ pub(super) fn between_statements(template: &str) -> impl Iterator<Item = &str> {
 }
 
 fn looks_like_collection(template: &str) -> bool {
-    let printed: Vec<&str> = between_statements(template).collect();
-    let (Some(first), Some(last)) = (printed.first(), printed.last()) else { return false };
+    let output_parts: Vec<&str> = between_statements(template).collect();
+    let (Some(first), Some(last)) = (output_parts.first(), output_parts.last()) else {
+        return false;
+    };
     let opens_dictionary =
         first.starts_with('{') && !first.starts_with("{{") && !first.starts_with("{#");
     first.starts_with('[') && last.ends_with(']') || opens_dictionary && last.ends_with('}')
@@ -137,9 +139,9 @@ fn may_print_nothing(template: &str) -> bool {
 /// Returns the text before and after each use of the variable `name`.
 fn variable_uses<'t>(text: &'t str, name: &'t str) -> impl Iterator<Item = (&'t str, &'t str)> {
     let is_word = |c: char| c.is_alphanumeric() || c == '_';
-    let around =
+    let surrounding_texts =
         text.match_indices(name).map(move |(at, _)| (&text[..at], &text[at + name.len()..]));
-    around.filter(move |(before, after)| {
+    surrounding_texts.filter(move |(before, after)| {
         !before.ends_with(|c| is_word(c) || "./'\"-".contains(c)) && !after.starts_with(is_word)
     })
 }

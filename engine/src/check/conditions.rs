@@ -87,18 +87,18 @@ impl Conditions {
     pub(super) fn non_boolean_findings(&self, templates: &Templates) -> Vec<Finding> {
         let kind = |name: &str| self.kinds.get(name).copied().flatten();
         let found = self.conditions.iter().filter_map(|node| {
-            let refused = templates.no_truth_value(node.as_str()?, &kind)?;
+            let non_boolean = templates.no_truth_value(node.as_str()?, &kind)?;
             let what = format!(
                 "a condition must be true or false, and `{}` is {}",
-                refused.part,
-                refused.kind.with_article()
+                non_boolean.part,
+                non_boolean.kind.with_article()
             );
             let error = Diagnostic::input(what)
                 .at(node.place())
-                .hint(format!("write `{}`", refused.mended));
-            let weight = if refused.always { Severity::Error } else { Severity::Warning };
+                .hint(format!("write `{}`", non_boolean.mended));
+            let severity = if non_boolean.always { Severity::Error } else { Severity::Warning };
             Some(Finding {
-                weight,
+                weight: severity,
                 diagnostic: error
                     .note("ansible-core 2.19 and later fail when they reach this task"),
             })

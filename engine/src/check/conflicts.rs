@@ -54,14 +54,14 @@ impl Walk<'_> {
                 play_scope.written_files.push(WrittenFile { path: path.to_owned(), text, task });
             }
             "lineinfile" | "blockinfile" if string_argument("state") != Some("absent") => {
-                let Some((path, added)) = string_argument("path")
+                let Some((path, added_text)) = string_argument("path")
                     .or(string_argument("dest"))
                     .zip(string_argument("line").or(string_argument("block")))
                 else {
                     return;
                 };
                 let Some(written) = play_scope.written_files.iter().find(|written| {
-                    written.path == path && !written.text.contains(added.trim_end())
+                    written.path == path && !written.text.contains(added_text.trim_end())
                 }) else {
                     return;
                 };

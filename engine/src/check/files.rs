@@ -32,15 +32,15 @@ impl Walk<'_> {
     /// every possible value of the name is known.
     pub(super) fn find_files(
         &mut self,
-        used: &FileUse<'_>,
+        file_use: &FileUse<'_>,
         search_path: &SearchPath,
         play_scope: &PlayScope,
     ) -> Option<Vec<PathBuf>> {
-        let resolved = self.resolve(used.written, used.task, search_path, play_scope);
+        let resolved = self.resolve(file_use.written, file_use.task, search_path, play_scope);
         let found = resolved
             .names
             .iter()
-            .filter_map(|name| self.find_file(name.trim(), used, search_path, play_scope))
+            .filter_map(|name| self.find_file(name.trim(), file_use, search_path, play_scope))
             .collect();
         resolved.is_complete.then_some(found)
     }
@@ -48,24 +48,24 @@ impl Walk<'_> {
     pub(super) fn find_file(
         &mut self,
         name: &str,
-        used: &FileUse<'_>,
+        file_use: &FileUse<'_>,
         search_path: &SearchPath,
         play_scope: &PlayScope,
     ) -> Option<PathBuf> {
         if name.is_empty() || name.contains("://") {
             return None;
         }
-        let dirs = search_directories(search_path, play_scope, used.kind);
+        let dirs = search_directories(search_path, play_scope, file_use.kind);
         let found = dirs.iter().map(|dir| dir.join(name)).find(|path| path.exists());
         if found.is_none()
             && is_in_project(name, search_path, play_scope)
             && !self.may_be_created(name, play_scope)
         {
-            let shown = Node::new(used.written.place().clone(), Data::Str(name.into()));
+            let shown = Node::new(file_use.written.place().clone(), Data::Str(name.into()));
             self.report_missing(
-                missing_file_error(used.what, &shown, &dirs),
-                used.written,
-                used.task,
+                missing_file_error(file_use.what, &shown, &dirs),
+                file_use.written,
+                file_use.task,
                 search_path,
                 play_scope,
             );
@@ -119,10 +119,12 @@ impl Walk<'_> {
         search_path: &SearchPath,
         play_scope: &PlayScope,
     ) {
-        if let Some(looped) = &task.looped
-            && let Some(kind) = looped.lookup.as_deref().and_then(lookup_directory)
+        if let Some(task_loop) = &task.looped
+            && let Some(kind) = task_loop.lookup.as_deref().and_then(lookup_directory)
         {
-            for written in looped.items.as_list().unwrap_or(std::slice::from_ref(&looped.items)) {
+            for written in
+                task_loop.items.as_list().unwrap_or(std::slice::from_ref(&task_loop.items))
+            {
                 self.find_files(
                     &FileUse { what: "file", kind, written, task: None },
                     search_path,
@@ -131,8 +133,10 @@ impl Walk<'_> {
             }
         }
         let arguments = task.action.args.iter().map(|(_, node)| node).chain(&task.action.free_form);
-        let mut nodes: Vec<Node> =
-            arguments.chain(task.looped.iter().map(|looped| &looped.items)).cloned().collect();
+        let mut nodes: Vec<Node> = arguments
+            .chain(task.looped.iter().map(|task_loop| &task_loop.items))
+            .cloned()
+            .collect();
         // Variables are rendered lazily, so a lookup is only certain to run if a string variable is
         // used unconditionally.
         let mut next = 0;
@@ -264,7 +268,9 @@ fn call_arguments(text: &str) -> Vec<&str> {
     let (mut arguments, mut start, mut depth, mut quote) = (Vec::new(), 0, 0usize, None);
     for (at, c) in text.char_indices() {
         match (quote, c) {
-            (Some(open), _) => quote = Some(open).filter(|open| *open != c),
+            (Some(opening_quote), _) => {
+                quote = Some(opening_quote).filter(|opening_quote| *opening_quote != c)
+            }
             (None, '\'' | '"') => quote = Some(c),
             (None, '(' | '[' | '{') => depth += 1,
             (None, ',' | ')') if depth == 0 => {

@@ -105,10 +105,12 @@ impl Walk<'_> {
         search_path: &SearchPath,
         play_scope: &PlayScope,
     ) -> Option<Vec<Value>> {
-        let looped = task.looped.as_ref().filter(|looped| self.is_pure(&looped.items))?;
-        let value =
-            self.render(&looped.items, self.known_values(&looped.items, search_path, play_scope))?;
-        let items: Vec<Value> = match looped.lookup.as_deref() {
+        let task_loop = task.looped.as_ref().filter(|task_loop| self.is_pure(&task_loop.items))?;
+        let value = self.render(
+            &task_loop.items,
+            self.known_values(&task_loop.items, search_path, play_scope),
+        )?;
+        let items: Vec<Value> = match task_loop.lookup.as_deref() {
             None | Some("list") => value.as_list()?.to_vec(),
             Some("items") => value
                 .as_list()?
@@ -197,11 +199,11 @@ impl Walk<'_> {
         if self.set_at_run_time.contains(name) {
             return None;
         }
-        let mut inner = search_path
+        let mut scoped_definitions = search_path
             .variables
             .iter()
-            .filter_map(|vars| vars.iter().rev().find(|(known, _)| known == name));
-        match (inner.next(), inner.next()) {
+            .filter_map(|vars| vars.iter().rev().find(|(defined_name, _)| defined_name == name));
+        match (scoped_definitions.next(), scoped_definitions.next()) {
             (None, _) => play_scope.variables.get(name),
             (Some((_, node)), None) => Some(node),
             // Parameters of an outer include override inner `vars`, but outer `vars` do not.
@@ -225,10 +227,9 @@ impl Walk<'_> {
             let text = node.as_str().unwrap_or_default();
             let Ok(names) = self.templates.names(text, node.place(), false) else { return false };
             !text.contains("{%")
-                && names
-                    .called
-                    .iter()
-                    .all(|(_, name, ..)| PURE_FILTERS.split_whitespace().any(|pure| pure == name))
+                && names.called.iter().all(|(_, name, ..)| {
+                    PURE_FILTERS.split_whitespace().any(|pure_filter| pure_filter == name)
+                })
                 && !names.read.iter().any(|(name, ..)| LOOKUP_FUNCTIONS.contains(&name.as_str()))
         })
     }

@@ -69,16 +69,17 @@ impl Walk<'_> {
     /// Checks a role that a play lists or another role depends on, with its keywords and arguments.
     pub(super) fn check_role_use(
         &mut self,
-        used: &RoleUse,
+        role_use: &RoleUse,
         search_path: &SearchPath,
         play_scope: &mut PlayScope,
     ) {
-        let search_path = &search_path.within(&used.keywords).with_variables(&used.params);
+        let search_path = &search_path.within(&role_use.keywords).with_variables(&role_use.params);
         self.names.conditional = search_path.conditional;
-        self.check_keywords(&used.keywords);
-        self.check_variables(&used.params);
-        self.names.read_variables(&used.params, self.templates);
-        let Some(role) = self.load_roles(&used.name, None, search_path, play_scope).pop() else {
+        self.check_keywords(&role_use.keywords);
+        self.check_variables(&role_use.params);
+        self.names.read_variables(&role_use.params, self.templates);
+        let Some(role) = self.load_roles(&role_use.name, None, search_path, play_scope).pop()
+        else {
             return;
         };
         self.check_role(
@@ -87,8 +88,9 @@ impl Walk<'_> {
             search_path,
             play_scope,
         );
-        let given: Vec<&(String, Node)> = used.keywords.vars.iter().chain(&used.params).collect();
-        self.check_argument_specs(&role, "main", &given, used.name.place());
+        let passed_vars: Vec<&(String, Node)> =
+            role_use.keywords.vars.iter().chain(&role_use.params).collect();
+        self.check_argument_specs(&role, "main", &passed_vars, role_use.name.place());
     }
 
     /// Checks the role of an `import_role` or `include_role` task, and its variables against the
@@ -143,8 +145,8 @@ impl Walk<'_> {
                 None => {}
             }
         }
-        let given: Vec<&(String, Node)> = task.keywords.vars.iter().collect();
-        self.check_argument_specs(role, tasks, &given, name.place());
+        let passed_vars: Vec<&(String, Node)> = task.keywords.vars.iter().collect();
+        self.check_argument_specs(role, tasks, &passed_vars, name.place());
     }
 
     /// Loads the named role, or one role per item of the task's loop. Reports each role that is
@@ -170,11 +172,16 @@ impl Walk<'_> {
         if !resolved.is_complete {
             self.warn_not_checked("role", name);
         }
-        let near = search_path.role.as_ref().map(|role| parent_directory(&role.path));
+        let parent_roles_dir = search_path.role.as_ref().map(|role| parent_directory(&role.path));
         let collections = library::searched_collections(search_path.collections.as_ref());
         let mut roles = Vec::new();
         for text in &resolved.names {
-            match self.loader.role_among(text, &play_scope.dir, near.as_deref(), &collections) {
+            match self.loader.role_among(
+                text,
+                &play_scope.dir,
+                parent_roles_dir.as_deref(),
+                &collections,
+            ) {
                 Ok(role) => roles.push(role),
                 Err(error) if is_template => {
                     self.report_missing(error.at(name.place()), name, task, search_path, play_scope)
@@ -222,8 +229,8 @@ impl Walk<'_> {
                 }
             }
             self.declare_arguments(role);
-            for used in &role.dependencies {
-                self.check_role_use(used, &search_path, play_scope);
+            for role_use in &role.dependencies {
+                self.check_role_use(role_use, &search_path, play_scope);
             }
         }
         match role.file("handlers", entry.handlers) {
@@ -263,7 +270,7 @@ impl Walk<'_> {
         &mut self,
         role: &Role,
         entry: &str,
-        given: &[&(String, Node)],
+        passed_vars: &[&(String, Node)],
         place: &Place,
     ) {
         let Some(options) = role
@@ -276,7 +283,9 @@ impl Walk<'_> {
         };
         for (key, option) in options.as_map().into_iter().flatten() {
             let Some(name) = key.as_str() else { continue };
-            if let Some((_, value)) = given.iter().find(|(given, _)| given == name) {
+            if let Some((_, value)) =
+                passed_vars.iter().find(|(passed_name, _)| passed_name == name)
+            {
                 if let Err(error) = validate_option(name, value, option) {
                     let error = error.at(value.place());
                     self.error(
@@ -305,13 +314,13 @@ fn is_required(option: &Node) -> bool {
 
 /// Validates a value against an option's type and choices.
 fn validate_option(name: &str, value: &Node, option: &Node) -> Result<()> {
-    let refuse = |what: String| Err(Box::new(Diagnostic::input(what)));
+    let reject = |what: String| Err(Box::new(Diagnostic::input(what)));
     if has_template(value) || matches!(value.data(), Data::Unsafe(_) | Data::Vault(_)) {
         return Ok(());
     }
     let kind = option.get("type").and_then(Node::as_str).unwrap_or("str");
     let text = value.as_str();
-    let fits = match (kind, value.data()) {
+    let matches_type = match (kind, value.data()) {
         ("dict", Data::Map(_))
         | ("list", Data::List(_) | Data::Str(_) | Data::Int(_) | Data::Float(_))
         | ("bool", Data::Bool(_)) => true,
@@ -331,8 +340,8 @@ fn validate_option(name: &str, value: &Node, option: &Node) -> Result<()> {
         ("path", Data::Map(_) | Data::List(_)) => false,
         _ => true,
     };
-    if !fits {
-        return refuse(format!("`{name}` must be of type {kind}, not {}", value.type_name()));
+    if !matches_type {
+        return reject(format!("`{name}` must be of type {kind}, not {}", value.type_name()));
     }
     let choices = option.get("choices").and_then(Node::as_list).unwrap_or_default();
     let values = value.as_list().map_or_else(|| vec![value.clone()], <[Node]>::to_vec);
@@ -345,7 +354,7 @@ fn validate_option(name: &str, value: &Node, option: &Node) -> Result<()> {
         Some(invalid) => {
             let shown: Vec<String> =
                 choices.iter().map(|choice| choice.raw().to_string()).collect();
-            refuse(format!("`{name}` must be one of {}, not `{invalid}`", shown.join(", ")))
+            reject(format!("`{name}` must be one of {}, not `{invalid}`", shown.join(", ")))
         }
         None => Ok(()),
     }
@@ -353,5 +362,8 @@ fn validate_option(name: &str, value: &Node, option: &Node) -> Result<()> {
 
 /// Strips the YAML or JSON extension from a file name.
 fn strip_extension(name: &str) -> &str {
-    [".yml", ".yaml", ".json"].iter().find_map(|ending| name.strip_suffix(ending)).unwrap_or(name)
+    [".yml", ".yaml", ".json"]
+        .iter()
+        .find_map(|extension| name.strip_suffix(extension))
+        .unwrap_or(name)
 }

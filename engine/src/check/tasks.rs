@@ -90,7 +90,7 @@ impl Walk<'_> {
             );
             static_errors(task, self.templates, defaults)
                 .into_iter()
-                .for_each(|mistake| self.error(mistake));
+                .for_each(|diagnostic| self.error(diagnostic));
             refused_unless_omitted(task)
                 .into_iter()
                 .chain(ignored_argument_warning(task))
@@ -104,7 +104,7 @@ impl Walk<'_> {
         }
         self.names.conditional = search_path.conditional;
         self.check_keywords(&task.keywords);
-        self.changed_meanings.add_task(task);
+        self.templating_changes.add_task(task);
         self.record_uses(task);
         task.notify.iter().for_each(|node| self.record_notifications(node, play_scope));
         self.check_write_conflicts(task, search_path, play_scope);
@@ -115,11 +115,11 @@ impl Walk<'_> {
         self.record_definitions(task);
         self.check_referenced_files(task, search_path, play_scope);
         self.record_controller_outputs(task, search_path, play_scope);
-        let others =
+        let other_arguments =
             task.action.args.iter().filter(|(name, _)| name != "src").map(|(_, node)| node);
-        play_scope
-            .earlier_arguments
-            .extend(others.chain(&task.action.free_form).map(|node| node.raw().to_string()));
+        play_scope.earlier_arguments.extend(
+            other_arguments.chain(&task.action.free_form).map(|node| node.raw().to_string()),
+        );
     }
 
     /// Records the variables that a task sets.
@@ -170,9 +170,9 @@ impl Walk<'_> {
     /// Records the variables that a task uses.
     fn record_uses(&mut self, task: &Task) {
         let templates = self.templates;
-        let asserts = short_name(&task.action.module) == "assert";
+        let is_assert = short_name(&task.action.module) == "assert";
         for (name, node) in &task.action.args {
-            match asserts && name == "that" {
+            match is_assert && name == "that" {
                 true => self.check_condition(node),
                 false => self.names.read_node(node, templates),
             }
@@ -185,8 +185,8 @@ impl Walk<'_> {
             .chain(&task.action.templates)
             .for_each(|node| self.names.read_node(node, templates));
         task.projections.iter().for_each(|(_, node)| self.names.read_node(node, templates));
-        if let Some(looped) = &task.looped {
-            self.names.read_node(&looped.items, templates);
+        if let Some(task_loop) = &task.looped {
+            self.names.read_node(&task_loop.items, templates);
         }
         for node in [&task.until, &task.changed_when, &task.failed_when].into_iter().flatten() {
             self.check_condition(node);
@@ -215,10 +215,10 @@ impl Walk<'_> {
             "include_tasks" | "import_tasks" | "include" => {
                 let file = argument(task, "file").or(task.action.free_form.as_ref());
                 let Some(file) = file else { return };
-                let used =
+                let file_use =
                     FileUse { what: "task file", kind: "tasks", written: file, task: Some(task) };
                 let known = has_template(file)
-                    .then(|| self.find_files(&used, search_path, play_scope))
+                    .then(|| self.find_files(&file_use, search_path, play_scope))
                     .flatten();
                 let found = known.filter(|files| !files.is_empty()).unwrap_or_else(|| {
                     self.candidate_files(file, "tasks", search_path, play_scope)
@@ -285,14 +285,14 @@ impl Walk<'_> {
             return;
         };
         if name.contains("{{") || name.contains("{%") {
-            let used = FileUse { what: "file", kind: "files", written, task: Some(task) };
+            let file_use = FileUse { what: "file", kind: "files", written, task: Some(task) };
             for name in self
                 .resolve(written, Some(task), search_path, play_scope)
                 .names
                 .into_iter()
                 .filter_map(file_name)
             {
-                self.find_file(&name, &used, search_path, play_scope);
+                self.find_file(&name, &file_use, search_path, play_scope);
             }
             return;
         }
@@ -374,12 +374,13 @@ impl Walk<'_> {
 
     /// Checks the syntax of a template file, and records the variables that it uses.
     fn check_template_file(&mut self, path: &Path, task: &Task) {
-        let custom = ["variable_start_string", "block_start_string", "comment_start_string"]
-            .iter()
-            .any(|key| argument(task, key).is_some());
+        let has_custom_delimiters =
+            ["variable_start_string", "block_start_string", "comment_start_string"]
+                .iter()
+                .any(|key| argument(task, key).is_some());
         // Encrypted and binary files are not checked until the task runs.
         let Ok(source) = Source::read(path) else { return };
-        if custom || source.text().starts_with("$ANSIBLE_VAULT") {
+        if has_custom_delimiters || source.text().starts_with("$ANSIBLE_VAULT") {
             return;
         }
         let start = Place { source: source.clone(), line: 1, column: 1, length: 0 };
@@ -397,20 +398,20 @@ pub(super) fn argument<'t>(task: &'t Task, name: &str) -> Option<&'t Node> {
 
 /// Returns a warning for an argument that the action accepts but ignores.
 fn ignored_argument_warning(task: &Task) -> Option<Diagnostic> {
-    let given = |names: &[&str]| {
+    let argument_place = |names: &[&str]| {
         names.iter().find_map(|name| argument(task, name)).map(|node| node.place())
     };
     let warning_with_hint =
         |place: &Place, problem: &str, hint: &str| Diagnostic::input(problem).at(place).hint(hint);
     match short_name(&task.action.module) {
-        "raw" => given(&["creates", "removes"]).map(|place| {
+        "raw" => argument_place(&["creates", "removes"]).map(|place| {
             warning_with_hint(
                 place,
                 "`raw` always runs, whether or not the file exists",
                 "`command` and `shell` support `creates` and `removes`",
             )
         }),
-        "fetch" => given(&["mode"]).map(|place| {
+        "fetch" => argument_place(&["mode"]).map(|place| {
             warning_with_hint(
                 place,
                 "`fetch` accepts `mode` but ignores it",

@@ -75,7 +75,7 @@ pub(super) struct VariableNames {
     declared: BTreeSet<String>,
     used: Vec<VariableUse>,
     required: Vec<(String, String, Place)>,
-    called: BTreeMap<(Kind, String), Place>,
+    plugin_calls: BTreeMap<(Kind, String), Place>,
     /// Every template and expression that was read.
     pub(super) texts: Vec<(String, Place)>,
     /// True if variables may be defined whose names are only known at run time.
@@ -147,7 +147,7 @@ impl VariableNames {
             .into_iter()
             .for_each(|(kind, name, ..)| self.record_call(kind, name, place.clone()));
         let (conditional, enclosing_variable) = (self.conditional, &self.enclosing_variable);
-        let used = names.read.into_iter().map(|(name, ..)| {
+        let uses = names.read.into_iter().map(|(name, ..)| {
             let conditional = conditional || names.conditional.contains(&name);
             VariableUse {
                 name,
@@ -156,7 +156,7 @@ impl VariableNames {
                 enclosing_variable: enclosing_variable.clone(),
             }
         });
-        self.used.extend(used);
+        self.used.extend(uses);
     }
 
     /// Records the variables that a template file reads, with their line numbers.
@@ -183,12 +183,12 @@ impl VariableNames {
 
     /// Records the first place where a filter or test is used.
     fn record_call(&mut self, kind: Kind, name: String, place: Place) {
-        self.called.entry((kind, name)).or_insert(place);
+        self.plugin_calls.entry((kind, name)).or_insert(place);
     }
 
     /// Returns each filter or test that does not exist or cannot be loaded, at its first use.
     pub(super) fn missing_plugins(&self) -> Vec<MissingPlugin> {
-        self.called
+        self.plugin_calls
             .iter()
             .filter_map(|((kind, name), place)| {
                 let problem = missing(*kind, name)?.at(place);
@@ -213,24 +213,24 @@ impl VariableNames {
     /// Returns the variables that are used without a `default`, directly or through other
     /// variables.
     fn required_names(&self) -> BTreeSet<&str> {
-        let mut needed = BTreeSet::new();
-        let mut inside: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        let mut required = BTreeSet::new();
+        let mut uses_by_variable: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
         let mut pending: Vec<&str> = Vec::new();
-        for used in &self.used {
-            match &used.enclosing_variable {
+        for variable_use in &self.used {
+            match &variable_use.enclosing_variable {
                 // Connection variables are used by the run itself.
                 Some(name) if !name.starts_with("ansible_") => {
-                    inside.entry(name).or_default().push(&used.name)
+                    uses_by_variable.entry(name).or_default().push(&variable_use.name)
                 }
-                _ => pending.push(&used.name),
+                _ => pending.push(&variable_use.name),
             }
         }
         while let Some(name) = pending.pop() {
-            if !self.optional.contains(name) && needed.insert(name) {
-                pending.extend(inside.get(name).into_iter().flatten());
+            if !self.optional.contains(name) && required.insert(name) {
+                pending.extend(uses_by_variable.get(name).into_iter().flatten());
             }
         }
-        needed
+        required
     }
 
     /// Records the variables read by all templates in a value.
@@ -260,7 +260,7 @@ impl VariableNames {
     /// Returns the variables that are used but neither defined nor accepted by a role. Each is
     /// returned once, preferring an unconditional use.
     pub(super) fn undefined(&self) -> Vec<VariableUse> {
-        let known = |name: &str| {
+        let is_known = |name: &str| {
             self.defined.contains(name)
                 || self.optional.contains(name)
                 || self.declared.contains(name)
@@ -269,19 +269,25 @@ impl VariableNames {
                 // Facts and connection variables.
                 || name.starts_with("ansible_")
         };
-        let needed = self.required_names();
-        let mut first: BTreeMap<&str, &VariableUse> = BTreeMap::new();
-        let is_relevant = |used: &&VariableUse| {
-            used.enclosing_variable
+        let required = self.required_names();
+        let mut use_by_name: BTreeMap<&str, &VariableUse> = BTreeMap::new();
+        let is_relevant = |variable_use: &&VariableUse| {
+            variable_use
+                .enclosing_variable
                 .as_deref()
-                .is_none_or(|name| needed.contains(name) || name.starts_with("ansible_"))
+                .is_none_or(|name| required.contains(name) || name.starts_with("ansible_"))
         };
-        for used in self.used.iter().filter(|used| !known(&used.name)).filter(is_relevant) {
-            let kept = first.entry(&used.name).or_insert(used);
-            if kept.conditional && !used.conditional {
-                *kept = used;
+        for variable_use in self
+            .used
+            .iter()
+            .filter(|variable_use| !is_known(&variable_use.name))
+            .filter(is_relevant)
+        {
+            let preferred = use_by_name.entry(&variable_use.name).or_insert(variable_use);
+            if preferred.conditional && !variable_use.conditional {
+                *preferred = variable_use;
             }
         }
-        first.into_values().cloned().collect()
+        use_by_name.into_values().cloned().collect()
     }
 }

@@ -1,6 +1,6 @@
 //! Walks playbooks, plays, roles and task files. Each file is read once per play.
 
-use super::before_2_19::ChangedMeanings;
+use super::before_2_19::TemplatingChanges;
 use super::conditions::Conditions;
 use super::files::{FileUse, runs_on_controller};
 use super::tasks::argument;
@@ -34,7 +34,7 @@ pub(super) struct Walk<'a> {
     pub(super) patterns: Vec<Node>,
     /// True if a task may add hosts or groups to the inventory.
     pub(super) adds_hosts: bool,
-    pub(super) changed_meanings: ChangedMeanings,
+    pub(super) templating_changes: TemplatingChanges,
     /// Variables set by `-e`, prompts or earlier tasks, whose value no static definition
     /// determines.
     pub(super) set_at_run_time: HashSet<String>,
@@ -130,7 +130,7 @@ impl<'a> Walk<'a> {
             module_defaults: Vec::new(),
             patterns: Vec::new(),
             adds_hosts: false,
-            changed_meanings: ChangedMeanings::default(),
+            templating_changes: TemplatingChanges::default(),
             set_at_run_time: HashSet::new(),
             controller_outputs: Vec::new(),
             has_unknown_effects: false,
@@ -174,11 +174,11 @@ impl<'a> Walk<'a> {
             return self.check_standalone_role(path);
         }
         if path.is_dir() {
-            let inside = ["site.yml", "site.yaml"]
+            let site_playbook = ["site.yml", "site.yaml"]
                 .map(|name| path.join(name))
                 .into_iter()
                 .find(|file| file.is_file());
-            match inside {
+            match site_playbook {
                 Some(site) => self.check_playbook(&site),
                 None => self.error(
                     Diagnostic::input(format!(
@@ -305,8 +305,8 @@ impl<'a> Walk<'a> {
             self.names.read_node(node, self.templates);
         }
         self.check_items(&play.pre_tasks, &search_path, &mut play_scope);
-        for used in &play.roles {
-            self.check_role_use(used, &search_path, &mut play_scope);
+        for role_use in &play.roles {
+            self.check_role_use(role_use, &search_path, &mut play_scope);
         }
         for items in [&play.tasks, &play.post_tasks] {
             self.check_items(items, &search_path, &mut play_scope);
@@ -334,11 +334,11 @@ impl<'a> Walk<'a> {
         search_path: &SearchPath,
         play_scope: &mut PlayScope,
     ) {
-        let mut open: Vec<&Item> = items.iter().collect();
-        while let Some(item) = open.pop() {
+        let mut pending: Vec<&Item> = items.iter().collect();
+        while let Some(item) = pending.pop() {
             match item {
                 Item::Block(block) => {
-                    open.extend(block.body.iter().chain(&block.rescue).chain(&block.always))
+                    pending.extend(block.body.iter().chain(&block.rescue).chain(&block.always))
                 }
                 Item::Task(task) => {
                     let topics = task.listen.iter().flat_map(|node| {
@@ -405,7 +405,7 @@ impl<'a> Walk<'a> {
     pub(super) fn check_variables(&mut self, vars: &Vars) {
         vars.iter().for_each(|(name, _)| self.names.define(name));
         self.conditions.record_types(vars);
-        self.changed_meanings.add_variables(vars);
+        self.templating_changes.add_variables(vars);
         if let Some(problem) = readable_variables(vars, self.templates) {
             self.error(problem);
         }
@@ -441,10 +441,10 @@ impl<'a> Walk<'a> {
         let mut found = false;
         for choice in &choices {
             self.names.read_node(choice, self.templates);
-            let used =
+            let file_use =
                 FileUse { what: "variables file", kind: "vars", written: choice, task: None };
             let known = if choices.len() == 1 && has_template(choice) {
-                self.find_files(&used, search_path, play_scope)
+                self.find_files(&file_use, search_path, play_scope)
             } else {
                 None
             };
@@ -509,16 +509,17 @@ impl<'a> Walk<'a> {
     fn files_matching(&self, parts: &[String], dirs: &[PathBuf]) -> Vec<PathBuf> {
         let mut found: Vec<PathBuf> = Vec::new();
         for dir in dirs {
-            let deep = parts.iter().any(|part| part.contains('/'));
-            let files =
-                files_below(dir).into_iter().filter(|path| deep || path.parent() == Some(dir));
-            let fits = |path: &PathBuf| {
+            let is_recursive = parts.iter().any(|part| part.contains('/'));
+            let files = files_below(dir)
+                .into_iter()
+                .filter(|path| is_recursive || path.parent() == Some(dir));
+            let is_match = |path: &PathBuf| {
                 path.strip_prefix(dir)
                     .ok()
                     .and_then(Path::to_str)
                     .is_some_and(|name| matches_parts(name, parts))
             };
-            found.extend(files.filter(fits));
+            found.extend(files.filter(is_match));
         }
         found
     }
@@ -546,12 +547,13 @@ pub(super) fn substitute_known_directories(
 
 /// Returns the directories dedicated to files of one kind.
 fn dedicated_dirs(kind: &str, search_path: &SearchPath, play_scope: &PlayScope) -> Vec<PathBuf> {
-    let own = match &search_path.role {
+    let primary_dir = match &search_path.role {
         Some(role) => role.path.join(kind),
         None => play_scope.dir.join(kind),
     };
-    let near = search_path.dirs.last().cloned().filter(|dir| *dir != own && kind == "tasks");
-    std::iter::once(own).chain(near).collect()
+    let including_dir =
+        search_path.dirs.last().cloned().filter(|dir| *dir != primary_dir && kind == "tasks");
+    std::iter::once(primary_dir).chain(including_dir).collect()
 }
 
 /// Returns true if a document is a list of tasks rather than plays.
@@ -598,9 +600,11 @@ pub(super) fn search_directories(
 pub(super) fn missing_file_error(what: &str, node: &Node, dirs: &[PathBuf]) -> Diagnostic {
     let name = node.as_str().unwrap_or_default();
     let error = Diagnostic::input(format!("the {what} `{name}` does not exist")).at(node.place());
-    let near = dirs.iter().find_map(|dir| language::files::near(&dir.join(name)));
+    let similar_name = dirs.iter().find_map(|dir| language::files::near(&dir.join(name)));
     let error = error.note(format!("looked in {}", language::files::listed(dirs)));
-    near.into_iter().fold(error, |error, near| error.hint(format!("did you mean `{near}`?")))
+    similar_name
+        .into_iter()
+        .fold(error, |error, similar_name| error.hint(format!("did you mean `{similar_name}`?")))
 }
 
 /// Returns the literal pieces around each `{{ … }}` in a string, or `None` if they contain no
@@ -608,9 +612,9 @@ pub(super) fn missing_file_error(what: &str, node: &Node, dirs: &[PathBuf]) -> D
 fn literal_parts(text: &str) -> Option<Vec<String>> {
     let mut parts = Vec::new();
     let mut rest = text;
-    while let Some(open) = rest.find("{{") {
-        parts.push(rest[..open].to_owned());
-        rest = &rest[open + rest[open..].find("}}")? + 2..];
+    while let Some(template_start) = rest.find("{{") {
+        parts.push(rest[..template_start].to_owned());
+        rest = &rest[template_start + rest[template_start..].find("}}")? + 2..];
     }
     parts.push(rest.to_owned());
     parts.iter().any(|part| part.chars().any(char::is_alphanumeric)).then_some(parts)
@@ -652,10 +656,10 @@ pub(super) fn files_below(dir: &Path) -> Vec<PathBuf> {
 /// hidden nor a `~` backup.
 fn is_data_file(path: &Path) -> bool {
     let name = path.file_name().and_then(|name| name.to_str()).unwrap_or(".");
-    let plain = !name.starts_with('.') && !name.ends_with('~');
-    plain
+    let is_visible = !name.starts_with('.') && !name.ends_with('~');
+    is_visible
         && (!name.contains('.')
-            || [".yml", ".yaml", ".json"].iter().any(|ending| name.ends_with(ending)))
+            || [".yml", ".yaml", ".json"].iter().any(|extension| name.ends_with(extension)))
 }
 
 #[cfg(test)]

@@ -192,23 +192,23 @@ impl Apply {
             return Ok(code);
         }
         let mut reviewed = None;
-        let asks = !self.check && self.needs_confirmation();
-        if self.check || asks || !self.rules.is_empty() {
+        let should_confirm = !self.check && self.needs_confirmation();
+        if self.check || should_confirm || !self.rules.is_empty() {
             // Only a plan with fingerprints lists the commands that report no change.
             if !self.check || !self.rules.is_empty() {
                 session.set_fingerprinter(Arc::new(Fingerprinter::ephemeral(saved::random_key()?)));
             }
             let ((plan, unreported, annotations), run) =
                 run_plan(&session, &self.profile.only_if(self.check), |plan, extras| {
-                    let brief = without_repeated_failures(&plan);
+                    let condensed_plan = without_repeated_failures(&plan);
                     let style = Style::stdout(session.verbosity > 0);
-                    print(&text::styled(brief.as_ref().unwrap_or(&plan), style));
+                    print(&text::styled(condensed_plan.as_ref().unwrap_or(&plan), style));
                     print(&format_commit_line(&extras));
                     let (plan, annotations) = self.check_rules(&session, plan, &extras)?;
                     Ok((plan, extras.unreported.unwrap_or_default(), annotations))
                 })?;
             if annotations.is_rejected() || run.is_rejected() {
-                return Ok(self.rejected());
+                return Ok(self.report_rejection());
             }
             let code = run_exit_code(&run);
             if self.check || !plan.totals().any() {
@@ -227,14 +227,14 @@ impl Apply {
                     return Ok(code);
                 }
             };
-            if asks && !confirm_plan(question, &plan, &unreported)? {
+            if should_confirm && !confirm_plan(question, &plan, &unreported)? {
                 eprint("Nothing was changed.\n");
                 return Ok(EXIT_INTERRUPTED);
             }
             reviewed = Some(Reviewed {
                 plan,
                 unreported: Some(unreported),
-                consent: Consent::of(asks),
+                consent: Consent::of(should_confirm),
                 fail_on: annotations.fail_on,
             });
         }
@@ -283,7 +283,7 @@ impl Apply {
     }
 
     /// Reports that a rule has rejected the plan, and returns the exit code.
-    fn rejected(&self) -> u8 {
+    fn report_rejection(&self) -> u8 {
         if !self.check {
             eprint("\nNothing was changed, since a rule rejected the plan.\n");
         }
@@ -347,11 +347,11 @@ impl Apply {
     /// Applies exactly the saved plan at `path`: checks that it is not stale, asks for
     /// confirmation, marks the file as applied, and stops each host that deviates from the plan.
     fn apply_saved_plan(&self, path: &Path) -> CommandResult {
-        for (option, given) in [
+        for (option, is_given) in [
             ("--prune", self.prune.requested().is_some()),
             ("--target", !self.target.target.is_empty()),
         ] {
-            if given {
+            if is_given {
                 let error =
                     Diagnostic::input(format!("`{option}` cannot be given with a saved plan"));
                 return Err(vec![error.hint(format!(
@@ -375,7 +375,7 @@ impl Apply {
         let annotations = Annotations::read(path)?;
         if annotations.is_rejected() {
             print(&text::verdicts(&annotations.verdicts, Paint::stdout()));
-            return Ok(self.rejected());
+            return Ok(self.report_rejection());
         }
         let ReviewedPlan { saved, extras, plan, mut session, stale, undo } =
             saved::load_and_validate(
@@ -394,12 +394,12 @@ impl Apply {
             prune.map(|prune| Prune { reviewed: Some(Arc::new(Prune::reviewed(&plan))), ..prune }),
         )?;
         // A plan file must not choose programs to run, so only this command's policies apply.
-        let mut checked = annotations.clone();
-        checked.verdicts.clear();
-        self.rules.check(&session, &saved, &extras, &mut checked)?;
-        print(&text::verdicts(&checked.verdicts, Paint::stdout()));
-        if checked.is_rejected() {
-            return Ok(self.rejected());
+        let mut rechecked_annotations = annotations.clone();
+        rechecked_annotations.verdicts.clear();
+        self.rules.check(&session, &saved, &extras, &mut rechecked_annotations)?;
+        print(&text::verdicts(&rechecked_annotations.verdicts, Paint::stdout()));
+        if rechecked_annotations.is_rejected() {
+            return Ok(self.report_rejection());
         }
         let hosts = saved.plan.hosts().len();
         if self.check || stale.len() == hosts {
@@ -429,7 +429,12 @@ impl Apply {
             extras.unreported.as_deref().map(|unreported| applied_plan.unreported_here(unreported));
         let outcome = self.apply_and_report(
             &session,
-            Some(Reviewed { plan, unreported, consent: Consent::Saved, fail_on: checked.fail_on }),
+            Some(Reviewed {
+                plan,
+                unreported,
+                consent: Consent::Saved,
+                fail_on: rechecked_annotations.fail_on,
+            }),
             &stale,
         );
         let fully_applied = match &outcome {
@@ -457,7 +462,8 @@ impl Apply {
     ) -> CommandResult {
         let recorder = Arc::new(Recorder::default());
         let live = Arc::new(Live::new(session.verbosity, false));
-        let terms = reviewed.as_ref().map(|reviewed| (reviewed.consent, reviewed.fail_on.clone()));
+        let consent_and_fail_on =
+            reviewed.as_ref().map(|reviewed| (reviewed.consent, reviewed.fail_on.clone()));
         let guard = reviewed.map(|Reviewed { plan, unreported, consent, .. }| {
             let is_interactive = consent == Consent::Confirmed;
             if consent != Consent::Saved {
@@ -470,7 +476,7 @@ impl Apply {
                 is_interactive.then(|| confirm::unreviewed_changes(live.clone())),
             ))
         });
-        let profiler = self.profile.profiler(session.opened);
+        let profiler = self.profile.profiler(session.opened_at);
         let mut observers: Vec<Arc<dyn Observer>> = vec![recorder.clone(), live.clone()];
         observers.extend(guard.clone().map(|guard| guard as Arc<dyn Observer>));
         observers.extend(profiler.clone().map(|profiler| profiler as Arc<dyn Observer>));
@@ -484,7 +490,7 @@ impl Apply {
             // A task's name describes what it created, not its removal.
             live.list_changes();
         }
-        if let Some((guard, (consent, fail_on))) = guard.as_ref().zip(terms) {
+        if let Some((guard, (consent, fail_on))) = guard.as_ref().zip(consent_and_fail_on) {
             guard.watch(&run);
             run.forbid(&fail_on);
             if consent == Consent::Unconfirmed {
@@ -500,16 +506,16 @@ impl Apply {
             // Registering a handler makes SIGHUP harmless, so closing the terminal does not leave
             // hosts half changed.
             let _hangup = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::hangup());
-            let finishing = Arc::new(tokio::sync::Mutex::new(()));
-            let watch = tokio::spawn(handle_signals(
+            let shutdown_lock = Arc::new(tokio::sync::Mutex::new(()));
+            let signal_handler = tokio::spawn(handle_signals(
                 run.clone(),
                 live.clone(),
                 interrupted.clone(),
-                finishing.clone(),
+                shutdown_lock.clone(),
             ));
             let outcome = run_apply(&run, &session.playbooks).await;
-            let _finishing = finishing.lock().await;
-            watch.abort();
+            let _finishing = shutdown_lock.lock().await;
+            signal_handler.abort();
             outcome
         });
         live.flush_pending_lines();
@@ -631,18 +637,18 @@ pub(super) async fn run_apply(
 
 /// Handles signals during an apply. After the first Ctrl-C, no further task starts. A second one,
 /// or SIGTERM, checks for a lockout, prints the summary and exits the process. The caller must lock
-/// `finishing` before it ends the run itself, or it could cut that check short.
+/// `shutdown_lock` before it ends the run itself, or it could cut that check short.
 async fn handle_signals(
     run: Arc<Run>,
     live: Arc<Live>,
     interrupted: Arc<AtomicBool>,
-    finishing: Arc<tokio::sync::Mutex<()>>,
+    shutdown_lock: Arc<tokio::sync::Mutex<()>>,
 ) {
-    let why = tokio::select! {
+    let signal_message = tokio::select! {
         () = wait_for_sigterm() => "Terminated by SIGTERM.\n",
         () = wait_for_second_ctrl_c(&run, &interrupted) => "",
     };
-    let _finishing = finishing.lock().await;
+    let _finishing = shutdown_lock.lock().await;
     run.stop();
     // A deliberately stopped run must not be resumed by a standby controller. The timeout covers an
     // unreachable bus.
@@ -652,14 +658,14 @@ async fn handle_signals(
     if run.has_unchecked_access() {
         eprint("Checking that hosts still accept logins. Interrupt again to skip the check.\n");
     }
-    let skipped = "The login check was skipped: changes to SSH access stay in place, even if they lock you out.\n";
+    let skipped_warning = "The login check was skipped: changes to SSH access stay in place, even if they lock you out.\n";
     tokio::select! {
         checked = run.check_access_before_abort() => checked.unwrap_or_else(|lockouts| super::exit::print_errors(&lockouts)),
-        () = wait_for_sigterm() => eprint(skipped),
-        Ok(()) = tokio::signal::ctrl_c() => eprint(skipped),
+        () = wait_for_sigterm() => eprint(skipped_warning),
+        Ok(()) = tokio::signal::ctrl_c() => eprint(skipped_warning),
     }
     // The terminal may already be closed.
-    eprint(&format!("{why}{}", final_summary(&run, &live)));
+    eprint(&format!("{signal_message}{}", final_summary(&run, &live)));
     // Agents exit when their connections close and terminate their child processes, except for
     // package managers and similar programs.
     std::process::exit(EXIT_INTERRUPTED.into());
@@ -673,8 +679,8 @@ async fn wait_for_second_ctrl_c(run: &Arc<Run>, interrupted: &AtomicBool) {
     }
     interrupted.store(true, Ordering::Relaxed);
     run.stop();
-    let stopped = run.clone();
-    tokio::spawn(async move { stopped.forget_on_bus().await });
+    let stopped_run = run.clone();
+    tokio::spawn(async move { stopped_run.forget_on_bus().await });
     eprint(
         "Interrupted: waiting for running tasks; no new tasks will start. Interrupt again to exit immediately.\n",
     );
@@ -696,19 +702,19 @@ fn final_summary(run: &Run, live: &Live) -> String {
     let counts: Vec<_> =
         run.progress.counts().into_iter().map(|(host, counts, _)| (host, counts)).collect();
     // With `--target`, the tasks that were not selected are not unfinished work.
-    let undone = if run.settings.aims.is_empty() { run.progress.undone() } else { Vec::new() };
-    let undone = resume_hint::render(&undone, Paint::stderr());
+    let unfinished = if run.settings.aims.is_empty() { run.progress.undone() } else { Vec::new() };
+    let unfinished = resume_hint::render(&unfinished, Paint::stderr());
     let hint_text = match counts.iter().any(|(_, counts)| counts.failed > 0) {
-        _ if undone.is_empty() => "",
+        _ if unfinished.is_empty() => "",
         true => {
             "The same command with `--resume` retries the failed tasks and continues from there.\n"
         }
         false => "The same command with `--resume` continues from there.\n",
     };
-    let left = report::plan::leftovers::undeclared_message(&run.undeclared_resources())
-        .map(|left| format!("{}\n", terminal::legible::line(&left)))
+    let undeclared = report::plan::leftovers::undeclared_message(&run.undeclared_resources())
+        .map(|undeclared| format!("{}\n", terminal::legible::line(&undeclared)))
         .unwrap_or_default();
-    format!("{}{left}{undone}{hint_text}", live.finish(&counts))
+    format!("{}{undeclared}{unfinished}{hint_text}", live.finish(&counts))
 }
 
 /// Writes the HTML report of an apply, readable only by its owner.
@@ -720,7 +726,7 @@ fn write_html_report(
 ) -> Result<(), Vec<Diagnostic>> {
     let playbooks: Vec<String> =
         session.playbooks.iter().map(|path| path.display().to_string()).collect();
-    let about = format!(
+    let subtitle = format!(
         "{} on {}; engine {}, {}",
         playbooks.join(", "),
         session.sources.join(", "),
@@ -729,7 +735,7 @@ fn write_html_report(
     );
     let page = html::Page {
         plan,
-        about,
+        about: subtitle,
         graph: super::graph::svg_if_small(session),
         timeline: Some(timeline),
     }

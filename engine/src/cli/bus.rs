@@ -72,16 +72,17 @@ impl Worker {
     }
 }
 
-/// Runs a worker on the message bus for the hosts that `reach` describes, until it is terminated.
-pub(super) fn run_worker(place: BusOptions, reach: ServedHosts) -> CommandResult {
-    let address = BusAddress { servers: place.servers, folder: BusFolder::new(place.folder) };
-    let name = place.name.unwrap_or_else(local_hostname);
-    let ready = {
+/// Runs a worker on the message bus for the hosts that `served_hosts` describes, until it is
+/// terminated.
+pub(super) fn run_worker(options: BusOptions, served_hosts: ServedHosts) -> CommandResult {
+    let address = BusAddress { servers: options.servers, folder: BusFolder::new(options.folder) };
+    let name = options.name.unwrap_or_else(local_hostname);
+    let on_ready = {
         let name = name.clone();
         move || eprint(&format!("`{name}` waits for controllers\n"))
     };
     runtime()?
-        .block_on(serve(WorkerOptions { address, name, reach }, ready))
+        .block_on(serve(WorkerOptions { address, name, reach: served_hosts }, on_ready))
         .map_err(|error| vec![*error])?;
     Ok(EXIT_DONE)
 }

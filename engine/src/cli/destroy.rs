@@ -5,7 +5,7 @@ use super::confirm::confirm_plan;
 use super::exit::CommandResult;
 use super::machines::{self, MachineScope};
 use super::plan::{run_exit_code, without_repeated_failures};
-use super::rules::{EXIT_REJECTED, InventoryRules, object_to_yes};
+use super::rules::{EXIT_REJECTED, InventoryRules, unconfirmed_change_violation};
 use super::saved;
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 use super::setup::session::{LOCK_TIMEOUT, Session, runtime};
@@ -93,10 +93,11 @@ impl Destroy {
         let machine_plans = if keeps_machines { Vec::new() } else { machine_scope.removals()? };
         let (inventory, limit) = session.inventory_and_limit();
         let mut hosts = inventory.select(limit.unwrap_or("all"))?;
-        if machine_scope.is_refused(&machine_plans, self.yes && !self.check)?
+        if machine_scope.report_rule_violation(&machine_plans, self.yes && !self.check)?
             || self.yes
                 && !self.check
-                && InventoryRules::for_session(&session).refuses(&hosts, object_to_yes)?
+                && InventoryRules::for_session(&session)
+                    .report_first_violation(&hosts, unconfirmed_change_violation)?
         {
             return Ok(EXIT_REJECTED);
         }
@@ -214,9 +215,9 @@ fn show_plan(session: &Session, scope: &Scope) -> Result<HostPlan, Vec<Diagnosti
     live.flush_pending_lines();
     let plan = recorder.take_plan();
     if !plan.hosts().is_empty() {
-        let brief = without_repeated_failures(&plan);
+        let condensed_plan = without_repeated_failures(&plan);
         let style = Style::stdout(session.verbosity > 0);
-        print(&text::styled(brief.as_ref().unwrap_or(&plan), style));
+        print(&text::styled(condensed_plan.as_ref().unwrap_or(&plan), style));
     }
     if plan.totals().any() {
         print("Changes made by commands, handlers and delegated tasks are not undone.\n");

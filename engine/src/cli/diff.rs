@@ -144,9 +144,12 @@ impl Diff {
     /// environment name are left alone, so that a branch never gets one by default.
     fn read_passwords(&self, repository: &Path) -> Result<Vec<Secret>, Vec<Diagnostic>> {
         let vault = &self.hosts.vault;
-        let mut wanted: Vec<Wanted> = vault.ids.iter().map(|id| Wanted::parse(id)).collect();
-        wanted.extend(vault.password_files.iter().map(Wanted::unnamed));
-        if let Some(script) = wanted.iter().find(|one| may_run_code_from(repository, &one.source)) {
+        let mut password_sources: Vec<Wanted> =
+            vault.ids.iter().map(|id| Wanted::parse(id)).collect();
+        password_sources.extend(vault.password_files.iter().map(Wanted::unnamed));
+        if let Some(script) =
+            password_sources.iter().find(|one| may_run_code_from(repository, &one.source))
+        {
             let error = Diagnostic::input(format!(
                 "`engine diff` does not run `{}`, because the branch may have changed it",
                 script.source
@@ -155,8 +158,9 @@ impl Diff {
                 error.hint("pass a password file or script from outside the repository"),
             ]);
         }
-        wanted.extend(vault.ask.then(|| Wanted::unnamed("prompt")));
-        let (secrets, missing) = language::vault::collect(&wanted, &super::setup::passwords::ask)?;
+        password_sources.extend(vault.ask.then(|| Wanted::unnamed("prompt")));
+        let (secrets, missing) =
+            language::vault::collect(&password_sources, &super::setup::passwords::ask)?;
         if missing.is_empty() { Ok(secrets) } else { Err(missing) }
     }
 }
@@ -167,11 +171,11 @@ fn may_run_code_from(repository: &Path, source: &str) -> bool {
     let path = source.strip_prefix("~/").map_or_else(|| source.into(), |rest| home.join(rest));
     let is_executable = path.metadata().is_ok_and(|found| found.permissions().mode() & 0o111 != 0);
     let is_inside =
-        |path: &Path| path.canonicalize().is_ok_and(|real| real.starts_with(repository));
+        |path: &Path| path.canonicalize().is_ok_and(|canonical| canonical.starts_with(repository));
     let directory = Path::new(".").join(path.parent().unwrap_or(Path::new("")));
     // `../password.sh` leaves the repository, but a link in the repository is under its control.
-    let passes_link = path.ancestors().any(|part| {
+    let crosses_symlink = path.ancestors().any(|part| {
         part.is_symlink() && is_inside(&Path::new(".").join(part.parent().unwrap_or(Path::new(""))))
     });
-    is_executable && (is_inside(&path) || is_inside(&directory) || passes_link)
+    is_executable && (is_inside(&path) || is_inside(&directory) || crosses_symlink)
 }

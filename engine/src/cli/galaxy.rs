@@ -104,11 +104,11 @@ impl Galaxy {
 }
 
 impl RoleCommand {
-    /// Runs a role subcommand. `plain` is true if the word `role` was left out; `install -r` then
-    /// installs collections too.
-    fn run(&self, plain: bool) -> CommandResult {
+    /// Runs a role subcommand. `is_implicit_role` is true if the word `role` was left out; `install
+    /// -r` then installs collections too.
+    fn run(&self, is_implicit_role: bool) -> CommandResult {
         match self {
-            RoleCommand::Install(command) => command.run(plain),
+            RoleCommand::Install(command) => command.run(is_implicit_role),
             RoleCommand::List(command) => command.run(),
             RoleCommand::Init(command) => command.run(),
             RoleCommand::Remove(command) => command.run(),

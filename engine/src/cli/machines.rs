@@ -2,7 +2,9 @@
 
 use super::confirm::ask_confirmation;
 use super::exit::{CommandResult, print_errors};
-use super::rules::{EXIT_REJECTED, InventoryRules, object_to_deleting_disks, object_to_yes};
+use super::rules::{
+    EXIT_REJECTED, InventoryRules, disk_deletion_violation, unconfirmed_change_violation,
+};
 use super::setup::options::InventoryOptions;
 use super::setup::session::{Session, read_inventory};
 use inventory::Inventory;
@@ -149,7 +151,7 @@ impl MachineScope {
 
     /// Returns true, after printing why, if the inventory's rules forbid deleting the disks that
     /// these plans delete. `yes` is true if nobody will be asked.
-    pub(super) fn is_refused(
+    pub(super) fn report_rule_violation(
         &self,
         plans: &[Plan<'_>],
         yes: bool,
@@ -157,13 +159,13 @@ impl MachineScope {
         let Some(inventory) = &self.inventory else { return Ok(false) };
         let machines: Vec<&str> = plans.iter().flat_map(|plan| plan.destroyed_machines()).collect();
         let mut rules = InventoryRules::new(inventory, &self.playbooks);
-        Ok(rules.refuses(&machines, object_to_deleting_disks)?
-            || yes && rules.refuses(&machines, object_to_yes)?)
+        Ok(rules.report_first_violation(&machines, disk_deletion_violation)?
+            || yes && rules.report_first_violation(&machines, unconfirmed_change_violation)?)
     }
 
     /// Applies the plans of an `engine machines` command, unless a rule forbids that.
     fn apply(&self, plans: &[Plan<'_>], yes: bool) -> CommandResult {
-        if self.is_refused(plans, yes)? {
+        if self.report_rule_violation(plans, yes)? {
             return Ok(EXIT_REJECTED);
         }
         apply_machine_plans(plans, yes)
@@ -339,7 +341,7 @@ impl MachineScope {
         if plans.is_empty() {
             return Ok(None);
         }
-        if self.is_refused(&plans, yes)? {
+        if self.report_rule_violation(&plans, yes)? {
             return Ok(Some(EXIT_REJECTED));
         }
         let code = confirm_and_apply(&plans, yes, Terminal::open().is_some())?;
@@ -385,14 +387,14 @@ impl MachineScope {
             }
             return booted;
         }
-        let (running, finished) = mpsc::channel::<()>();
+        let (done_sender, done_receiver) = mpsc::channel::<()>();
         let mut removed = Ok(());
         let outcome = std::thread::scope(|scope| {
             // The test's steps cannot be cancelled, so another thread cleans up and exits.
             let (removed, remove_new) = (&mut removed, &remove_new);
             scope.spawn(move || {
                 while !Interrupts::received()
-                    && finished.recv_timeout(INTERRUPT_POLL_INTERVAL)
+                    && done_receiver.recv_timeout(INTERRUPT_POLL_INTERVAL)
                         == Err(RecvTimeoutError::Timeout)
                 {}
                 *removed = remove_new();
@@ -404,7 +406,7 @@ impl MachineScope {
                 }
             });
             // Dropping the sender, also in a panic, wakes the thread.
-            let _running = running;
+            let _running = done_sender;
             test()
         });
         match (outcome, removed) {

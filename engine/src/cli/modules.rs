@@ -245,22 +245,22 @@ fn write_arguments(arguments: &[Argument], indent: usize, out: &mut String) {
 
 /// Converts the Rust source of a declared default (`State::Present`, `"x".to_string()`) to the
 /// value as written in a task.
-fn format_default(written: &str, choices: &[&str]) -> String {
-    let plain = |word: &str| word.to_lowercase().replace(['-', '_', '.'], "");
+fn format_default(source: &str, choices: &[&str]) -> String {
+    let normalize = |word: &str| word.to_lowercase().replace(['-', '_', '.'], "");
     // Show a single-item list as the item, which tasks may also write.
-    let one = written
+    let single_item = source
         .strip_prefix("vec![")
         .and_then(|list| list.strip_suffix(']'))
         .filter(|list| !list.is_empty());
-    let written = one.unwrap_or(written);
-    if written.contains('"') {
-        return written.split('"').skip(1).step_by(2).collect::<Vec<_>>().join(",");
+    let source = single_item.unwrap_or(source);
+    if source.contains('"') {
+        return source.split('"').skip(1).step_by(2).collect::<Vec<_>>().join(",");
     }
-    if let Some(bits) = written.split("0o").nth(1) {
-        return format!("0{}", bits.trim_end_matches(')'));
+    if let Some(octal_digits) = source.split("0o").nth(1) {
+        return format!("0{}", octal_digits.trim_end_matches(')'));
     }
     let (kind, last) =
-        written.rsplit_once("::").map_or(("", written), |(kind, last)| (kind.trim(), last.trim()));
+        source.rsplit_once("::").map_or(("", source), |(kind, last)| (kind.trim(), last.trim()));
     match last {
         "new()" | "default()" if kind.ends_with("Map") => "{}".into(),
         "new()" if kind.ends_with("Vec") => "[]".into(),
@@ -269,12 +269,16 @@ fn format_default(written: &str, choices: &[&str]) -> String {
         word if kind.is_empty() => word.to_string(),
         // A variant's name matches its choice, a prefix of the choice or, for versions, a suffix.
         word => {
-            let name = plain(word);
-            let same = choices.iter().find(|c| plain(c) == name);
-            let near = || {
-                choices.iter().find(|c| plain(c).starts_with(&name) || plain(c).ends_with(&name))
+            let name = normalize(word);
+            let exact_match = choices.iter().find(|c| normalize(c) == name);
+            let partial_match = || {
+                choices
+                    .iter()
+                    .find(|c| normalize(c).starts_with(&name) || normalize(c).ends_with(&name))
             };
-            same.or_else(near).map_or_else(|| word.to_lowercase(), ToString::to_string)
+            exact_match
+                .or_else(partial_match)
+                .map_or_else(|| word.to_lowercase(), ToString::to_string)
         }
     }
 }

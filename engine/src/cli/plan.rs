@@ -133,8 +133,13 @@ impl ShowOptions {
             Format::Junit => junit::render_overview(&overview),
             Format::Markdown => markdown::render_overview(&overview, self.max_bytes),
             Format::Html => {
-                let about = format!("engine {}, {}", saved.program, saved.made);
-                let page = html::Page { plan: &saved.plan, about, graph: graph(), timeline: None };
+                let subtitle = format!("engine {}, {}", saved.program, saved.made);
+                let page = html::Page {
+                    plan: &saved.plan,
+                    about: subtitle,
+                    graph: graph(),
+                    timeline: None,
+                };
                 page.render_overview(&overview)
             }
         });
@@ -220,10 +225,12 @@ impl Plan {
                 }
             }
             self.rules.check(&session, &saved, &extras, &mut annotations)?;
-            let brief = self.show.is_text().then(|| without_repeated_failures(&saved.plan));
-            let brief = brief.flatten().map(|plan| Saved { plan, ..saved.clone() });
+            let condensed_plan =
+                self.show.is_text().then(|| without_repeated_failures(&saved.plan));
+            let condensed_plan =
+                condensed_plan.flatten().map(|plan| Saved { plan, ..saved.clone() });
             self.show.print(
-                brief.as_ref().unwrap_or(&saved),
+                condensed_plan.as_ref().unwrap_or(&saved),
                 &extras,
                 &annotations,
                 session.verbosity > 0 || self.diff,
@@ -278,7 +285,7 @@ pub(super) fn run_plan<T>(
 ) -> Result<(T, Arc<Run>), Vec<Diagnostic>> {
     let recorder = Arc::new(Recorder::default());
     let live = Arc::new(Live::new(session.verbosity, true));
-    let profiler = profile.profiler(session.opened);
+    let profiler = profile.profiler(session.opened_at);
     let mut observers: Vec<Arc<dyn Observer>> = vec![recorder.clone(), live.clone()];
     observers.extend(profiler.clone().map(|profiler| profiler as Arc<dyn Observer>));
     let run = session.plan(Arc::new(Observers(observers)))?;

@@ -61,7 +61,8 @@ impl RuleOptions {
         annotations: &mut Annotations,
     ) -> Result<(), Vec<Diagnostic>> {
         let mut rules = InventoryRules::for_session(session);
-        let protection_of = |host: &str| rules.of_host(host).map(|own| own.protection);
+        let protection_of =
+            |host: &str| rules.of_host(host).map(|host_rules| host_rules.protection);
         self.check_with(protection_of, saved, extras, annotations)
     }
 
@@ -131,18 +132,18 @@ impl<'a> InventoryRules<'a> {
         Ok(rules)
     }
 
-    /// Asks `objection` about each host in turn. Prints the first objection as an error, and returns
+    /// Calls `find_violation` for each host. Prints the first violation as an error, and returns
     /// true if there was one.
     ///
     /// # Errors
     /// As for [`InventoryRules::of_host`].
-    pub(super) fn refuses(
+    pub(super) fn report_first_violation(
         &mut self,
         hosts: &[impl AsRef<str>],
-        objection: impl Fn(&str, &HostRules) -> Option<Diagnostic>,
+        find_violation: impl Fn(&str, &HostRules) -> Option<Diagnostic>,
     ) -> Result<bool, Vec<Diagnostic>> {
         for host in hosts.iter().map(AsRef::<str>::as_ref) {
-            if let Some(error) = objection(host, &self.of_host(host)?) {
+            if let Some(error) = find_violation(host, &self.of_host(host)?) {
                 print_errors(&[error.note("nothing was changed")]);
                 return Ok(true);
             }
@@ -151,8 +152,8 @@ impl<'a> InventoryRules<'a> {
     }
 }
 
-/// Objects to changing a host that requires a plan, in a command that was given `--yes`.
-pub(super) fn object_to_yes(host: &str, rules: &HostRules) -> Option<Diagnostic> {
+/// Returns an error if the host requires a plan, for a command that was given `--yes`.
+pub(super) fn unconfirmed_change_violation(host: &str, rules: &HostRules) -> Option<Diagnostic> {
     rules.requires_plan.then(|| {
         Diagnostic::input(format!(
             "{host} accepts only a saved or confirmed plan (`{REQUIRE_PLAN}`)"
@@ -161,18 +162,19 @@ pub(super) fn object_to_yes(host: &str, rules: &HostRules) -> Option<Diagnostic>
     })
 }
 
-/// Objects to deleting the disks of a machine that is protected, or that has protected resources.
-pub(super) fn object_to_deleting_disks(machine: &str, rules: &HostRules) -> Option<Diagnostic> {
+/// Returns an error that forbids deleting the disks if the machine or its resources are protected.
+pub(super) fn disk_deletion_violation(machine: &str, rules: &HostRules) -> Option<Diagnostic> {
     let patterns = &rules.protection.patterns;
-    let content = || patterns.iter().map(String::as_str).find(|own| !own.starts_with("machine "));
-    let pattern = rules.protection.pattern_for("machine", machine).or_else(content)?;
+    let resource_pattern =
+        || patterns.iter().map(String::as_str).find(|candidate| !candidate.starts_with("machine "));
+    let pattern = rules.protection.pattern_for("machine", machine).or_else(resource_pattern)?;
     Some(Diagnostic::input(format!(
         "refused to delete the disks of machine {machine}: `{PROTECT}` lists `{pattern}`"
     )))
 }
 
-/// Objects to running `engine test`, which deletes managed resources, on a host with any rule.
-pub(super) fn object_to_test(host: &str, rules: &HostRules) -> Option<Diagnostic> {
+/// Returns an error if the host has any rule, because `engine test` deletes managed resources.
+pub(super) fn destructive_test_violation(host: &str, rules: &HostRules) -> Option<Diagnostic> {
     let variable = if rules.requires_plan { REQUIRE_PLAN } else { PROTECT };
     (rules.requires_plan || !rules.protection.is_empty()).then(|| {
         Diagnostic::input(format!(

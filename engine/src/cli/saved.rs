@@ -166,11 +166,11 @@ pub(super) fn warn_about_external_files(command: &Command) {
         .map(PathBuf::from)
         .chain(command.playbooks.iter().cloned())
         .chain(extra);
-    let outside: Vec<PathBuf> = all.filter(|path| path.is_absolute()).collect();
-    if !outside.is_empty() {
+    let external_files: Vec<PathBuf> = all.filter(|path| path.is_absolute()).collect();
+    if !external_files.is_empty() {
         let summary = format!(
             "the plan can only be applied on a machine that also has {}",
-            language::files::listed(&outside)
+            language::files::listed(&external_files)
         );
         let warning = Diagnostic::input(summary)
             .note("files outside the project are not included in its clones");
@@ -235,9 +235,9 @@ pub(super) fn load_and_validate(
     // Include the content in the key, so that an edited plan counts as a different plan.
     let key = format!("{} {}", saved.key, serde_json::to_string(&saved.plan).unwrap_or_default());
     let reviewed = run::apply::ReviewedPlan { path: path.to_owned(), key };
-    if let Some(when) = saved.applied.as_ref().filter(|_| !resumes) {
+    if let Some(applied_at) = saved.applied.as_ref().filter(|_| !resumes) {
         return Err(vec![reviewed.applied_before(
-            when,
+            applied_at,
             saved.applied_by.as_deref().unwrap_or_default(),
             extras.whole,
         )]);
@@ -246,12 +246,13 @@ pub(super) fn load_and_validate(
     enter_plan_directory(path, &saved.command);
     let changed_inputs = saved.stale_inputs();
     if !changed_inputs.is_empty() {
-        let are_missing = saved.inputs.keys().filter(|path| std::fs::read(path).is_err()).count()
-            == changed_inputs.len();
+        let all_are_missing =
+            saved.inputs.keys().filter(|path| std::fs::read(path).is_err()).count()
+                == changed_inputs.len();
         let error = changed_inputs
             .into_iter()
             .fold(stale("is stale: its inputs have changed"), Diagnostic::note);
-        let hint = match are_missing {
+        let hint = match all_are_missing {
             true => "apply it in a clone of the repository that it was made in, at the same commit",
             false => "plan again, and have it reviewed",
         };
@@ -279,52 +280,55 @@ pub(super) fn load_and_validate(
     session.set_targets(&saved.command.target)?;
     session.set_prune(PruneOptions::from_saved(&saved.command).requested())?;
     let (plan, run) = run_plan(&session, &ProfileOptions::default(), |plan, _| Ok(plan))?;
-    let new = saved.new_inputs(&inputs::recorded_digests());
-    if !new.is_empty() {
-        let error =
-            new.into_iter().fold(stale("is stale: it now has additional inputs"), Diagnostic::note);
+    let new_inputs = saved.new_inputs(&inputs::recorded_digests());
+    if !new_inputs.is_empty() {
+        let error = new_inputs
+            .into_iter()
+            .fold(stale("is stale: it now has additional inputs"), Diagnostic::note);
         return Err(vec![error.hint("plan again, and have it reviewed")]);
     }
     // If more variables are redacted now than in the saved plan, the texts cannot be compared. The
     // fingerprints still are.
     let planned = saved.here(&plan);
-    let has_gone = |host: &&str| {
+    let became_unreachable = |host: &&str| {
         staleness::is_unreachable(&plan, host) && !staleness::is_unreachable(&planned, host)
     };
-    if needs_all_hosts && let Some(host) = planned.hosts().into_iter().find(has_gone) {
-        let why = staleness::reason(&planned, &plan, host, true).unwrap_or_default();
-        let error = Diagnostic::new(Kind::Unreachable, format!("{host} {why}"));
+    if needs_all_hosts && let Some(host) = planned.hosts().into_iter().find(became_unreachable) {
+        let unreachable_reason = staleness::reason(&planned, &plan, host, true).unwrap_or_default();
+        let error = Diagnostic::new(Kind::Unreachable, format!("{host} {unreachable_reason}"));
         return Err(vec![error.note("nothing was changed; the plan can be applied later")]);
     }
-    let named: indexmap::IndexSet<&str> = planned.hosts().into_iter().chain(plan.hosts()).collect();
+    let all_hosts: indexmap::IndexSet<&str> =
+        planned.hosts().into_iter().chain(plan.hosts()).collect();
     let mut stale_hosts = Vec::new();
     let comparison = Comparison {
         resumes,
         compares_text: !has_new_sensitive_variables,
         is_legacy: extras.unreported.is_none(),
     };
-    let deviate = |host| comparison.deviations(&planned, &plan, host);
-    let deviating: Vec<_> = named
+    let find_deviations = |host| comparison.deviations(&planned, &plan, host);
+    let deviations_by_host: Vec<_> = all_hosts
         .into_iter()
-        .map(|host| (host, deviate(host)))
-        .filter(|(_, found)| !found.is_empty())
+        .map(|host| (host, find_deviations(host)))
+        .filter(|(_, deviations)| !deviations.is_empty())
         .collect();
-    if !deviating.is_empty() && !resumes {
+    if !deviations_by_host.is_empty() && !resumes {
         // The hosts may deviate because another copy of this plan has already been applied.
         runtime()?.block_on(async {
-            let refused = run.require_unapplied_plan(&reviewed, planned.hosts().into_iter()).await;
+            let check_result =
+                run.require_unapplied_plan(&reviewed, planned.hosts().into_iter()).await;
             run.remotes.close().await;
-            refused
+            check_result
         })?;
     }
-    for (host, found) in deviating {
+    for (host, deviations) in deviations_by_host {
         match staleness::reason(&planned, &plan, host, session.has_host(host)) {
             Some(reason) => {
                 print_deviations(host, &[], &format!("{reason}; nothing is changed there"))
             }
             None => print_deviations(
                 host,
-                &found,
+                &deviations,
                 "no longer matches the plan; nothing is changed there",
             ),
         }
@@ -424,9 +428,9 @@ fn restore_options(
         ]);
     }
     check_extra_vars(command, &playbook.extra_vars, fingerprinter)?;
-    let typed = |file: &String| checkout::typed(Path::new(file)).display().to_string();
+    let resolve_typed_path = |file: &String| checkout::typed(Path::new(file)).display().to_string();
     let vault = VaultOptions {
-        password_files: hosts.vault.password_files.iter().map(typed).collect(),
+        password_files: hosts.vault.password_files.iter().map(resolve_typed_path).collect(),
         ..hosts.vault.clone()
     };
     let hosts = InventoryOptions {
@@ -462,7 +466,7 @@ fn restore_options(
         become_user: connection.become_user.clone().or_else(|| command.become_user.clone()),
         become_method: connection.become_method.clone().or_else(|| command.become_method.clone()),
         connection: connection.connection.clone().or_else(|| command.connection.clone()),
-        private_key: connection.private_key.as_ref().map(typed),
+        private_key: connection.private_key.as_ref().map(resolve_typed_path),
         connection_password_file: connection
             .connection_password_file
             .as_deref()
@@ -477,14 +481,14 @@ fn restore_options(
 /// not store them and they must be passed again.
 fn check_extra_vars(
     command: &Command,
-    given: &[String],
+    passed_vars: &[String],
     fingerprinter: &Fingerprinter,
 ) -> Result<(), Vec<Diagnostic>> {
-    let mut given = given.iter().filter(|option| !option.starts_with('@'));
+    let mut passed_vars = passed_vars.iter().filter(|option| !option.starts_with('@'));
     for extra in &command.extra_vars {
         let Extra::Sealed { names, seal } = extra else { continue };
         let names = names.join(", ");
-        match given.next() {
+        match passed_vars.next() {
             Some(option) if fingerprinter.secret(option.as_bytes().to_vec()) == *seal => {}
             Some(_) => {
                 return Err(vec![Diagnostic::new(
@@ -501,7 +505,7 @@ fn check_extra_vars(
             }
         }
     }
-    match given.next() {
+    match passed_vars.next() {
         Some(option) => {
             let names =
                 run::vars::extra_vars(option, &Vault::new(Vec::new())).map_err(|e| vec![*e])?;

@@ -8,7 +8,7 @@ mod takeover;
 use super::exit::CommandResult;
 use super::setup::session::runtime;
 use figures::Metrics;
-use jobs::{Job, Work};
+use jobs::{Job, JobKind};
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
 use serde_json::Value as Json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -79,7 +79,7 @@ impl Serve {
             .map(|folder| std::path::absolute(folder).unwrap_or_else(|_| folder.clone()));
         let bus =
             self.bus.clone().map(|servers| BusAddress { servers, folder: BusFolder::new(keys) });
-        if let Some(job) = jobs.iter().find(|job| job.work == Work::TakeOver && bus.is_none()) {
+        if let Some(job) = jobs.iter().find(|job| job.kind == JobKind::TakeOver && bus.is_none()) {
             let error = Diagnostic::input(format!(
                 "the job `{}` needs a message bus to find the runs of other controllers",
                 job.name
@@ -98,11 +98,11 @@ impl Serve {
                 shutdown_requested,
             });
             if self.once {
-                let mut highest = EXIT_DONE;
+                let mut highest_exit_code = EXIT_DONE;
                 for job in &jobs {
-                    highest = highest.max(server.run_job_once(job).await);
+                    highest_exit_code = highest_exit_code.max(server.run_job_once(job).await);
                 }
-                return Ok(highest);
+                return Ok(highest_exit_code);
             }
             if self.listen != "off" {
                 let listener = TcpListener::bind(&self.listen)
@@ -172,22 +172,22 @@ impl Server {
     /// Runs a job once and records its metrics. Returns the highest exit code of its commands.
     async fn run_job_once(&self, job: &Job) -> u8 {
         self.metrics().record_start(&job.name);
-        let began = Instant::now();
-        let (done, drifted) = match &job.work {
-            Work::Command(words) => {
-                let (code, drifted) = self.run_command(&job.name, words).await;
+        let started_at = Instant::now();
+        let (exit_code, drifted) = match &job.kind {
+            JobKind::Command(arguments) => {
+                let (code, drifted) = self.run_command(&job.name, arguments).await;
                 (Some(code), drifted)
             }
-            Work::Plans(folder) => (Some(self.apply_saved_plans(&job.name, folder).await), None),
-            Work::TakeOver => (self.take_over(&job.name).await, None),
+            JobKind::Plans(folder) => (Some(self.apply_saved_plans(&job.name, folder).await), None),
+            JobKind::TakeOver => (self.take_over(&job.name).await, None),
         };
-        let code = done.unwrap_or(EXIT_DONE);
-        self.metrics().record_finish(&job.name, code, began.elapsed(), drifted);
-        if done.is_some() {
+        let code = exit_code.unwrap_or(EXIT_DONE);
+        self.metrics().record_finish(&job.name, code, started_at.elapsed(), drifted);
+        if exit_code.is_some() {
             eprint(&format!(
                 "{}: exited with code {code} after {:.1}s\n",
                 job.name,
-                began.elapsed().as_secs_f64()
+                started_at.elapsed().as_secs_f64()
             ));
         }
         code
@@ -198,9 +198,9 @@ impl Server {
     async fn run_command(
         &self,
         job: &str,
-        words: &[String],
+        arguments: &[String],
     ) -> (u8, Option<BTreeMap<String, usize>>) {
-        self.run_command_in(&self.folder, job, words).await
+        self.run_command_in(&self.folder, job, arguments).await
     }
 
     /// Runs an `engine` command as a child process in `folder`, and prints its output prefixed with
@@ -210,21 +210,22 @@ impl Server {
         &self,
         folder: &Path,
         job: &str,
-        words: &[String],
+        arguments: &[String],
     ) -> (u8, Option<BTreeMap<String, usize>>) {
-        let counts = words[0] == "drift" && !words.iter().any(|word| word.starts_with("--format"));
+        let counts_drift =
+            arguments[0] == "drift" && !arguments.iter().any(|word| word.starts_with("--format"));
         let mut command = tokio::process::Command::new(&self.program);
         // Setting `argv[0]` makes the executable behave as that Ansible program.
-        let words = match words.split_first() {
+        let arguments = match arguments.split_first() {
             Some((name, rest)) if name.starts_with("ansible") => {
                 command.arg0(name);
                 rest
             }
-            _ => words,
+            _ => arguments,
         };
         command
-            .args(words)
-            .args(if counts { &["--format", "json"][..] } else { &[] })
+            .args(arguments)
+            .args(if counts_drift { &["--format", "json"][..] } else { &[] })
             .current_dir(folder);
         if let Some(BusAddress { servers, folder }) = &self.bus {
             command.env("ENGINE_BUS", servers).env("ENGINE_BUS_FOLDER", folder.path());
@@ -242,8 +243,8 @@ impl Server {
             }
         };
         let (out, err) = (child.stdout.take(), child.stderr.take());
-        let (printed, _, status) = tokio::join!(
-            read_lines(out, |line| print_job_line(job, line, !counts)),
+        let (stdout_text, _, status) = tokio::join!(
+            read_lines(out, |line| print_job_line(job, line, !counts_drift)),
             read_lines(err, |line| print_job_line(job, line, true)),
             child.wait()
         );
@@ -252,7 +253,7 @@ impl Server {
             .and_then(|status| status.code())
             .and_then(|code| u8::try_from(code).ok())
             .unwrap_or(language::diagnostic::EXIT_FAILED);
-        let drifted = counts.then(|| count_drifted_resources(&printed));
+        let drifted = counts_drift.then(|| count_drifted_resources(&stdout_text));
         for (host, count) in drifted.iter().flatten() {
             eprint(&format!(
                 "{job}: {count} resource{} of {host} drifted\n",
@@ -270,13 +271,13 @@ fn print_job_line(job: &str, line: &str, shown: bool) {
     }
 }
 
-/// Calls `each` for every line of a child's output as it arrives, and returns the whole text.
-async fn read_lines(from: Option<impl AsyncRead + Unpin>, each: impl Fn(&str)) -> String {
-    let Some(from) = from else { return String::new() };
-    let (mut reader, mut all, mut line) = (BufReader::new(from), String::new(), Vec::new());
+/// Calls `on_line` for every line of a child's output as it arrives, and returns the whole text.
+async fn read_lines(stream: Option<impl AsyncRead + Unpin>, on_line: impl Fn(&str)) -> String {
+    let Some(stream) = stream else { return String::new() };
+    let (mut reader, mut all, mut line) = (BufReader::new(stream), String::new(), Vec::new());
     while reader.read_until(b'\n', &mut line).await.is_ok_and(|count| count > 0) {
         let text = String::from_utf8_lossy(&line);
-        each(text.trim_end_matches(['\n', '\r']));
+        on_line(text.trim_end_matches(['\n', '\r']));
         all.push_str(&text);
         line.clear();
     }
@@ -285,18 +286,19 @@ async fn read_lines(from: Option<impl AsyncRead + Unpin>, each: impl Fn(&str)) -
 
 /// Counts the drifted resources per host in the output of `drift --format json`. Omits a host
 /// on which none were found because it could not be inspected.
-fn count_drifted_resources(printed: &str) -> BTreeMap<String, usize> {
-    let plan: Json = serde_json::from_str(printed).unwrap_or_default();
-    let lists =
-        |of: &Json, name: &str| of.get(name).and_then(Json::as_array).cloned().unwrap_or_default();
+fn count_drifted_resources(output: &str) -> BTreeMap<String, usize> {
+    let plan: Json = serde_json::from_str(output).unwrap_or_default();
+    let array_field = |object: &Json, name: &str| {
+        object.get(name).and_then(Json::as_array).cloned().unwrap_or_default()
+    };
     let (mut counts, mut uninspected) = (BTreeMap::<String, usize>::new(), BTreeSet::new());
-    for play in lists(&plan, "plays") {
-        for host in lists(&play, "hosts").iter().filter_map(Json::as_str) {
+    for play in array_field(&plan, "plays") {
+        for host in array_field(&play, "hosts").iter().filter_map(Json::as_str) {
             counts.entry(host.to_owned()).or_default();
         }
-        for task in lists(&play, "tasks") {
+        for task in array_field(&play, "tasks") {
             for (host, row) in task.get("hosts").and_then(Json::as_object).into_iter().flatten() {
-                *counts.entry(host.clone()).or_default() += lists(row, "changes").len();
+                *counts.entry(host.clone()).or_default() += array_field(row, "changes").len();
                 if row["failed"] == true {
                     uninspected.insert(host.clone());
                 }

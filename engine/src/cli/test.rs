@@ -4,7 +4,7 @@ use super::apply;
 use super::exit::CommandResult;
 use super::machines::MachineScope;
 use super::plan::{run_exit_code, run_plan};
-use super::rules::{EXIT_REJECTED, InventoryRules, object_to_test};
+use super::rules::{EXIT_REJECTED, InventoryRules, destructive_test_violation};
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions};
 use super::setup::session::{Session, runtime};
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INTERRUPTED};
@@ -64,7 +64,9 @@ impl Test {
     pub(super) fn run(&self) -> CommandResult {
         let session = Session::open(&self.hosts, &self.playbook, &self.connection, true)?;
         let hosts = session.require_selected_hosts("all")?;
-        if InventoryRules::for_session(&session).refuses(&hosts, object_to_test)? {
+        if InventoryRules::for_session(&session)
+            .report_first_violation(&hosts, destructive_test_violation)?
+        {
             return Ok(EXIT_REJECTED);
         }
         if !self.confirm_destructive_test(&hosts)? {
@@ -90,12 +92,12 @@ impl Test {
         let paint = Paint::stdout();
         for (description, step) in steps.into_iter().take(if self.keep { 3 } else { 4 }) {
             match step(&mut test_run)? {
-                Ok(more) => {
-                    let line = format!("{}  {description}{more}\n", paint.green("kept  "));
+                Ok(details) => {
+                    let line = format!("{}  {description}{details}\n", paint.green("kept  "));
                     print(&wrap::for_stdout(&line));
                 }
-                Err(why) => {
-                    print(&format!("{}  {description}\n{why}\n", paint.red("broken")));
+                Err(reason) => {
+                    print(&format!("{}  {description}\n{reason}\n", paint.red("broken")));
                     return Ok(EXIT_FAILED);
                 }
             }
@@ -153,8 +155,12 @@ impl TestRun<'_> {
     fn check_idempotence(&mut self) -> Result<StepResult, Vec<Diagnostic>> {
         let (plan, run) =
             run_plan(&self.new_session()?, &ProfileOptions::default(), |plan, _| Ok(plan))?;
-        let settled = run_exit_code(&run) == EXIT_DONE && !plan.totals().any();
-        Ok(if settled { Ok(String::new()) } else { Err(text::render(&plan, Paint::stdout())) })
+        let is_idempotent = run_exit_code(&run) == EXIT_DONE && !plan.totals().any();
+        Ok(if is_idempotent {
+            Ok(String::new())
+        } else {
+            Err(text::render(&plan, Paint::stdout()))
+        })
     }
 
     /// Tampers with managed resources on the hosts, then checks that drift reports all of them and
@@ -163,16 +169,18 @@ impl TestRun<'_> {
         let session = self.new_session()?;
         let run = session.run(true, Arc::new(Observers(Vec::new())))?;
         run.claim_hosts();
-        let disturbed = runtime()?.block_on(async {
-            let disturbed = run.disturb(&self.hosts).await;
+        let injected_drift = runtime()?.block_on(async {
+            let injected_drift = run.disturb(&self.hosts).await;
             run.remotes.close().await;
-            disturbed
+            injected_drift
         });
         let drift = self.drift()?;
-        let missed: Vec<String> =
-            disturbed.iter().flat_map(|of| undetected_changes(of, &drift)).collect();
-        if !missed.is_empty() {
-            return Ok(Err(format!("drift did not detect:\n  {}", missed.join("\n  "))));
+        let undetected: Vec<String> = injected_drift
+            .iter()
+            .flat_map(|host_drift| undetected_changes(host_drift, &drift))
+            .collect();
+        if !undetected.is_empty() {
+            return Ok(Err(format!("drift did not detect:\n  {}", undetected.join("\n  "))));
         }
         let (_, run, failures) = apply_quietly(&self.new_session()?)?;
         if run_exit_code(&run) != EXIT_DONE {
@@ -185,15 +193,18 @@ impl TestRun<'_> {
                 text::changes(&left, Paint::stdout())
             )));
         }
-        let count: usize = disturbed.iter().map(|of| of.changes.len()).sum();
-        let troubles: Vec<&str> =
-            disturbed.iter().flat_map(|of| &of.troubles).map(String::as_str).collect();
-        let troubles = if troubles.is_empty() {
+        let count: usize = injected_drift.iter().map(|host_drift| host_drift.changes.len()).sum();
+        let problems: Vec<&str> = injected_drift
+            .iter()
+            .flat_map(|host_drift| &host_drift.troubles)
+            .map(String::as_str)
+            .collect();
+        let problems = if problems.is_empty() {
             String::new()
         } else {
-            format!("; could not be modified: {}", troubles.join(", "))
+            format!("; could not be modified: {}", problems.join(", "))
         };
-        Ok(Ok(format!(" ({count} resources{troubles})")))
+        Ok(Ok(format!(" ({count} resources{problems})")))
     }
 
     /// Returns the drift of the project on the hosts, as a plan.
@@ -211,7 +222,7 @@ impl TestRun<'_> {
     /// Checks that the created resources can be removed, by applying an empty playbook for the same
     /// project with pruning.
     fn check_removal(&mut self) -> Result<StepResult, Vec<Diagnostic>> {
-        let nothing = (
+        let empty_playbook = (
             PathBuf::from("nothing.yaml"),
             "- hosts: all\n  gather_facts: false\n  tasks: []\n".to_owned(),
         );
@@ -221,7 +232,7 @@ impl TestRun<'_> {
             &PlaybookOptions::default(),
             &self.connection,
             true,
-            nothing,
+            empty_playbook,
         )?;
         session.set_project(project);
         session.set_prune(Some(Prune {
@@ -251,14 +262,16 @@ fn apply_quietly(session: &Session) -> Result<(Plan, Arc<Run>, String), Vec<Diag
 }
 
 /// Returns the tampered resources on a host that drift did not report.
-fn undetected_changes(disturbed: &Disturbed, drift: &Plan) -> Vec<String> {
-    let rows = || drift.of_host(&disturbed.host).map(|(_, row)| row);
+fn undetected_changes(injected_drift: &Disturbed, drift: &Plan) -> Vec<String> {
+    let rows = || drift.of_host(&injected_drift.host).map(|(_, row)| row);
     let is_named = |name: &str| {
         rows().any(|row| {
             row.changes.iter().any(|change| change.name == name)
                 || row.failed && row.reason.as_ref().is_some_and(|why| why.contains(name))
         })
     };
-    let missed = disturbed.changes.iter().filter(|change| !is_named(&change.name));
-    missed.map(|change| format!("{}: {} {}", disturbed.host, change.kind, change.name)).collect()
+    let undetected = injected_drift.changes.iter().filter(|change| !is_named(&change.name));
+    undetected
+        .map(|change| format!("{}: {} {}", injected_drift.host, change.kind, change.name))
+        .collect()
 }

@@ -4,7 +4,7 @@ use super::apply::Apply;
 use super::confirm::confirm_plan;
 use super::exit::{CommandResult, print_errors};
 use super::plan::{run_exit_code, run_plan, saved_message, without_repeated_failures};
-use super::rules::{self, EXIT_REJECTED, InventoryRules, object_to_yes};
+use super::rules::{self, EXIT_REJECTED, InventoryRules, unconfirmed_change_violation};
 use super::saved;
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions};
 use super::setup::session::{LOCK_TIMEOUT, Session};
@@ -107,7 +107,8 @@ impl Undo {
         let hosts = selected_hosts(&session)?;
         if self.yes
             && self.may_change_hosts()
-            && InventoryRules::for_session(&session).refuses(&hosts, object_to_yes)?
+            && InventoryRules::for_session(&session)
+                .report_first_violation(&hosts, unconfirmed_change_violation)?
         {
             return Ok(EXIT_REJECTED);
         }
@@ -211,9 +212,9 @@ fn show_plan(session: &Session, scope: &Scope) -> Result<ShownPlan, Vec<Diagnost
             let summary = scope.take_summary();
             print(&format_heading(&summary));
             if plan.totals().any() || plan.totals().failed + plan.totals().unreachable > 0 {
-                let brief = without_repeated_failures(&plan);
+                let condensed_plan = without_repeated_failures(&plan);
                 let style = Style::stdout(session.verbosity > 0);
-                print(&text::styled(brief.as_ref().unwrap_or(&plan), style));
+                print(&text::styled(condensed_plan.as_ref().unwrap_or(&plan), style));
             } else if summary.remains.is_empty() {
                 print("Nothing to undo.\n");
             } else {

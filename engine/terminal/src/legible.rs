@@ -19,13 +19,13 @@ pub(super) fn escape_controls(text: &str, colours: bool) -> Cow<'_, str> {
     while let Some(c) = rest.chars().next() {
         let code_len =
             if colours && c == '\u{1b}' { super::paint::own_colour_code_len(rest) } else { 0 };
-        let sign = code_len == 0 && is_hidden(before, c);
+        let needs_escaping = code_len == 0 && is_hidden(before, c);
         match code_len {
-            0 if sign => write_unicode_escape(&mut out, c),
+            0 if needs_escaping => write_unicode_escape(&mut out, c),
             0 => out.push(c),
             code_len => out.push_str(&rest[..code_len]),
         }
-        (before, rest) = (Some(c).filter(|_| !sign), &rest[code_len.max(c.len_utf8())..]);
+        (before, rest) = (Some(c).filter(|_| !needs_escaping), &rest[code_len.max(c.len_utf8())..]);
     }
     Cow::Owned(out)
 }

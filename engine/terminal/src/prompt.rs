@@ -24,12 +24,13 @@ impl Terminal {
         ];
         // If the terminal is not the controlling terminal, it is only reachable through the
         // standard streams.
-        let own = streams.contains(&true).then(|| "/dev/tty".to_owned());
-        let others = (0..3)
+        let controlling_terminal = streams.contains(&true).then(|| "/dev/tty".to_owned());
+        let stream_paths = (0..3)
             .filter(|number| streams[*number])
             .map(|number| format!("/proc/self/fd/{number}"));
-        own.into_iter()
-            .chain(others)
+        controlling_terminal
+            .into_iter()
+            .chain(stream_paths)
             .find_map(|path| File::options().read(true).write(true).open(path).ok())
             .map(Terminal)
     }
@@ -117,9 +118,9 @@ impl TermLike for Screen {
     }
 
     fn flush(&self) -> Result<()> {
-        let drawn = std::mem::take(&mut *lock(&self.0));
+        let buffered = std::mem::take(&mut *lock(&self.0));
         let mut err = std::io::stderr().lock();
-        let _ = err.write_all(drawn.as_bytes()).and_then(|()| err.flush());
+        let _ = err.write_all(buffered.as_bytes()).and_then(|()| err.flush());
         Ok(())
     }
 }

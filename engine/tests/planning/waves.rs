@@ -36,7 +36,7 @@ fn rollout_is_shown_and_stops_after_too_many_failures() {
     let said = engine(0, &["plan", "-i", "hosts", "--limit", "!web3", "--out", "plan.json"]);
     let rule = "more than 40 % of the hosts fail or cannot be reached. Checked by: Listens.";
     for part in
-        ["Deploy goes in 3 waves\n  1  web1 (canary)\n  2  web2, web[4:6]\n  3  web[7:9]\n", rule]
+        ["Deploy runs in 3 waves\n  1  web1 (canary)\n  2  web2, web[4:6]\n  3  web[7:9]\n", rule]
     {
         assert!(said.contains(part), "{part}: {said}");
     }

@@ -198,6 +198,28 @@ fn a_fatal_failure_also_stops_hosts_that_had_ended_the_play() {
 }
 
 #[test]
+fn ending_a_host_before_its_always_section_finishes_keeps_its_failure() {
+    let fail = "{fail: {}, when: inventory_hostname == 'c'}";
+    for action in ["end_host", "end_batch", "end_play"] {
+        let end = format!("{{meta: {action}}}");
+        let mut blocks = vec![
+            (format!("block: [{fail}], always: [{end}]"), 3, ""),
+            (format!("block: [{fail}], rescue: [{fail}], always: [{end}]"), 3, ""),
+            (format!("block: [{fail}], rescue: [{{debug: {{}}}}], always: [{end}]"), 0, "later"),
+        ];
+        if action != "end_host" {
+            blocks.push((format!("block: [{fail}, {end}], always: [{{MARK(always)}}]"), 3, ""));
+        }
+        for (block, code, on_failing_host) in blocks {
+            let site = play(&format!("\n  - {{{block}}}")) + &play("\n  - MARK(later)");
+            let project = project(&site, &[]);
+            project.run(code, APPLY);
+            assert_eq!(marks(&project), ["later", "later", on_failing_host], "{block}");
+        }
+    }
+}
+
+#[test]
 fn clear_host_errors_only_applies_to_its_batch() {
     let site = "
 - {hosts: all, gather_facts: false, tasks: [{fail: {}, when: inventory_hostname != 'c'}]}

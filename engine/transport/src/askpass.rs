@@ -17,7 +17,7 @@ const SOCKET_VARIABLE: &str = "ENGINE_ASKPASS";
 #[derive(Debug)]
 pub(crate) struct AskpassServer {
     socket: PathBuf,
-    serving: tokio::task::JoinHandle<()>,
+    accept_task: tokio::task::JoinHandle<()>,
 }
 
 impl AskpassServer {
@@ -26,15 +26,15 @@ impl AskpassServer {
     pub(crate) fn open(socket: PathBuf, password: String) -> io::Result<AskpassServer> {
         let _ = std::fs::remove_file(&socket);
         let listener = UnixListener::bind(&socket)?;
-        let own = rustix::process::getuid().as_raw();
-        let serving = tokio::spawn(async move {
+        let own_uid = rustix::process::getuid().as_raw();
+        let accept_task = tokio::spawn(async move {
             while let Ok((mut helper_stream, _)) = listener.accept().await {
-                if helper_stream.peer_cred().is_ok_and(|peer| peer.uid() == own) {
+                if helper_stream.peer_cred().is_ok_and(|peer| peer.uid() == own_uid) {
                     let _ = helper_stream.write_all(password.as_bytes()).await;
                 }
             }
         });
-        Ok(AskpassServer { socket, serving })
+        Ok(AskpassServer { socket, accept_task })
     }
 
     /// Returns the environment variables that make ssh run `program` as its askpass helper with
@@ -52,7 +52,7 @@ impl AskpassServer {
 
 impl Drop for AskpassServer {
     fn drop(&mut self) {
-        self.serving.abort();
+        self.accept_task.abort();
         let _ = std::fs::remove_file(&self.socket);
     }
 }

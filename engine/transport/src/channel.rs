@@ -76,11 +76,11 @@ impl Channel {
         if let (Some(original_limit), Some(id)) = (ORIGINAL_FILE_LIMIT.get(), child.id()) {
             set_open_file_limit(id, *original_limit);
         }
-        let missing = || std::io::Error::other("a pipe is missing");
+        let missing_pipe_error = || std::io::Error::other("a pipe is missing");
         Ok(Channel {
-            stdin: Box::new(child.stdin.take().ok_or_else(missing)?),
-            stdout: Box::new(child.stdout.take().ok_or_else(missing)?),
-            stderr: Box::new(child.stderr.take().ok_or_else(missing)?),
+            stdin: Box::new(child.stdin.take().ok_or_else(missing_pipe_error)?),
+            stdout: Box::new(child.stdout.take().ok_or_else(missing_pipe_error)?),
+            stderr: Box::new(child.stderr.take().ok_or_else(missing_pipe_error)?),
             ending: Box::pin(async move { child.wait().await.map_or(255, shell_exit_code) }),
         })
     }
@@ -96,7 +96,7 @@ fn shell_exit_code(status: std::process::ExitStatus) -> i32 {
 #[derive(Debug, Clone)]
 pub struct Tail {
     text: Arc<Mutex<Vec<u8>>>,
-    grown: watch::Receiver<u64>,
+    updates: watch::Receiver<u64>,
 }
 
 impl Tail {
@@ -113,21 +113,21 @@ impl Tail {
         filter: impl Fn(&mut Vec<u8>) + Send + 'static,
     ) -> Tail {
         let text = Arc::new(Mutex::new(Vec::new()));
-        let (growth, grown) = watch::channel(0);
-        let kept = text.clone();
+        let (notifier, updates) = watch::channel(0);
+        let buffer = text.clone();
         tokio::spawn(async move {
-            let mut piece = [0; 4096];
-            while let Ok(length @ 1..) = stream.read(&mut piece).await {
-                let mut kept = kept.lock().unwrap_or_else(PoisonError::into_inner);
-                kept.extend_from_slice(&piece[..length]);
-                filter(&mut kept);
-                let excess = kept.len().saturating_sub(limit);
-                kept.drain(..excess);
-                drop(kept);
-                growth.send_modify(|n| *n += 1);
+            let mut chunk = [0; 4096];
+            while let Ok(length @ 1..) = stream.read(&mut chunk).await {
+                let mut buffer = buffer.lock().unwrap_or_else(PoisonError::into_inner);
+                buffer.extend_from_slice(&chunk[..length]);
+                filter(&mut buffer);
+                let excess = buffer.len().saturating_sub(limit);
+                buffer.drain(..excess);
+                drop(buffer);
+                notifier.send_modify(|n| *n += 1);
             }
         });
-        Tail { text, grown }
+        Tail { text, updates }
     }
 
     /// Returns the buffered output as text.
@@ -141,16 +141,16 @@ impl Tail {
         last_lines(&self.text())
     }
 
-    /// Waits until `needle` has appeared `times` times in the stream. Never returns if the stream
-    /// ends or outgrows `TAIL` first: prompts come early.
-    pub async fn wait_for_text(&self, needle: &str, times: usize) {
-        let mut grown = self.grown.clone();
+    /// Waits until `needle` has appeared `occurrences` times in the stream. Never returns if the
+    /// stream ends or outgrows `TAIL` first: prompts come early.
+    pub async fn wait_for_text(&self, needle: &str, occurrences: usize) {
+        let mut updates = self.updates.clone();
         loop {
             let text = self.text();
-            if text.matches(needle).count() >= times {
+            if text.matches(needle).count() >= occurrences {
                 return;
             }
-            if text.len() > TAIL || grown.changed().await.is_err() {
+            if text.len() > TAIL || updates.changed().await.is_err() {
                 std::future::pending::<()>().await;
             }
         }
@@ -163,9 +163,9 @@ impl Tail {
 
     /// Waits for the stream to end, but only briefly, since a background process may hold it open.
     pub async fn end(&self) {
-        let mut grown = self.grown.clone();
-        let ended = async { while grown.changed().await.is_ok() {} };
-        let _ = tokio::time::timeout(std::time::Duration::from_millis(500), ended).await;
+        let mut updates = self.updates.clone();
+        let stream_closed = async { while updates.changed().await.is_ok() {} };
+        let _ = tokio::time::timeout(std::time::Duration::from_millis(500), stream_closed).await;
     }
 }
 

@@ -47,29 +47,33 @@ fn has_aes_instructions() -> bool {
 
 /// Returns the ciphers that the installed ssh supports.
 async fn supported_ciphers() -> String {
-    let asked = tokio::process::Command::new("ssh").args(["-Q", "cipher"]).output().await;
-    asked.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default()
+    let result = tokio::process::Command::new("ssh").args(["-Q", "cipher"]).output().await;
+    result.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default()
 }
 
-/// Returns the ciphers of `CIPHER_ORDER` that ssh lists in `known`, joined by commas, or `None` if
-/// it lacks the first one.
-fn ordered_ciphers(known: &str) -> Option<String> {
+/// Returns the ciphers of `CIPHER_ORDER` that ssh lists in `supported`, joined by commas, or `None`
+/// if it lacks the first one.
+fn ordered_ciphers(supported: &str) -> Option<String> {
     let usable: Vec<&str> = CIPHER_ORDER
         .into_iter()
-        .filter(|cipher| known.lines().any(|line| line == *cipher))
+        .filter(|cipher| supported.lines().any(|line| line == *cipher))
         .collect();
     (usable.first() == Some(&CIPHER_ORDER[0])).then(|| usable.join(","))
 }
 
 /// Returns the configuration files that ssh reads by default.
 fn config_files() -> Vec<PathBuf> {
-    let own = std::env::home_dir().map(|home| home.join(".ssh/config"));
+    let user_config = std::env::home_dir().map(|home| home.join(".ssh/config"));
     let drop_in_files = std::fs::read_dir(SYSTEM_CONFIG_DIR)
         .into_iter()
         .flatten()
         .flatten()
         .map(|entry| entry.path());
-    own.into_iter().chain([PathBuf::from("/etc/ssh/ssh_config")]).chain(drop_in_files).collect()
+    user_config
+        .into_iter()
+        .chain([PathBuf::from("/etc/ssh/ssh_config")])
+        .chain(drop_in_files)
+        .collect()
 }
 
 /// Returns true if one of these ssh configuration files sets `Ciphers`, or includes further files

@@ -49,27 +49,28 @@ const KUBECTL_OPTION_ALIASES: [(&str, &[&str], &[&str]); 14] = [
     ("password", &[], &["PASSWORD"]),
 ];
 
-/// Returns the inventory variables and the environment variables that set the option `ending` of a
-/// connection `kind`.
-pub fn names(kind: &str, ending: &str) -> (Vec<String>, Vec<String>) {
-    let more =
-        KUBECTL_OPTION_ALIASES.iter().find(|(known, ..)| kind == "kubectl" && *known == ending);
-    let (others, variables) =
-        more.map_or((&[][..], &[][..]), |(_, others, variables)| (*others, *variables));
-    let inventory = std::iter::once(&ending)
-        .chain(others)
-        .map(|ending| format!("ansible_{kind}_{ending}"))
+/// Returns the inventory variables and the environment variables that set the option `option_name`
+/// of a connection `kind`.
+pub fn names(kind: &str, option_name: &str) -> (Vec<String>, Vec<String>) {
+    let alias_entry = KUBECTL_OPTION_ALIASES
+        .iter()
+        .find(|(canonical, ..)| kind == "kubectl" && *canonical == option_name);
+    let (aliases, variables) =
+        alias_entry.map_or((&[][..], &[][..]), |(_, aliases, variables)| (*aliases, *variables));
+    let inventory_names = std::iter::once(&option_name)
+        .chain(aliases)
+        .map(|option_name| format!("ansible_{kind}_{option_name}"))
         .collect();
-    (inventory, variables.iter().map(|name| format!("K8S_AUTH_{name}")).collect())
+    (inventory_names, variables.iter().map(|name| format!("K8S_AUTH_{name}")).collect())
 }
 
 /// Returns the first option that would expose credentials on the command line.
 fn find_credential_option(
     option: &mut dyn FnMut(&str) -> Result<Option<String>>,
 ) -> Result<Option<&'static str>> {
-    for ending in ["token", "username", "password"] {
-        if option(ending)?.is_some() {
-            return Ok(Some(ending));
+    for option_name in ["token", "username", "password"] {
+        if option(option_name)?.is_some() {
+            return Ok(Some(option_name));
         }
     }
     Ok(None)
@@ -122,18 +123,20 @@ impl ContainerConnection {
                 .or(option("exe")?)
                 .unwrap_or_else(|| if kind == "lxd" { "lxc" } else { kind }.into()),
         ];
-        let named = |words: &mut Vec<String>,
-                     option: &mut dyn FnMut(&str) -> Result<Option<String>>,
-                     flag: &str,
-                     ending: &str|
+        let push_flag = |words: &mut Vec<String>,
+                         option: &mut dyn FnMut(&str) -> Result<Option<String>>,
+                         flag: &str,
+                         option_name: &str|
          -> Result<()> {
-            words.extend(option(ending)?.into_iter().flat_map(|value| [flag.to_owned(), value]));
+            words.extend(
+                option(option_name)?.into_iter().flat_map(|value| [flag.to_owned(), value]),
+            );
             Ok(())
         };
         match kind {
             "docker" | "podman" => {
                 if kind == "docker" {
-                    named(&mut words, option, "-H", "docker_host")?;
+                    push_flag(&mut words, option, "-H", "docker_host")?;
                 }
                 words.extend(super::split_args(&option("extra_args")?.unwrap_or_default())?);
                 words.extend(["exec", "-i"].map(String::from));
@@ -141,9 +144,9 @@ impl ContainerConnection {
                 words.push(option("host")?.unwrap_or_else(|| name.into()));
             }
             "kubectl" => {
-                if let Some(ending) = find_credential_option(option)? {
+                if let Some(option_name) = find_credential_option(option)? {
                     let error = Diagnostic::input(format!(
-                        "the connection `kubectl` takes no `{ending}`: all users of this machine could read it"
+                        "the connection `kubectl` takes no `{option_name}`: all users of this machine could read it"
                     ));
                     return Err(Box::new(error.hint(
                         "write it into a kubeconfig, and name that in `ansible_kubectl_kubeconfig`",
@@ -158,7 +161,7 @@ impl ContainerConnection {
                         path.into_iter().flat_map(|path| ["--kubeconfig".to_owned(), path]),
                     ),
                 }
-                for (flag, ending) in [
+                for (flag, option_name) in [
                     ("--context", "context"),
                     ("--server", "host"),
                     ("--client-certificate", "cert_file"),
@@ -166,23 +169,23 @@ impl ContainerConnection {
                     ("--certificate-authority", "ssl_ca_cert"),
                     ("-n", "namespace"),
                 ] {
-                    named(&mut words, option, flag, ending)?;
+                    push_flag(&mut words, option, flag, option_name)?;
                 }
-                let trusts = |word: &String| {
+                let is_false = |word: &String| {
                     ["0", "n", "no", "f", "false", "off"].contains(&word.to_lowercase().as_str())
                 };
                 words.extend(
                     option("verify_ssl")?
-                        .filter(trusts)
+                        .filter(is_false)
                         .map(|_| "--insecure-skip-tls-verify=true".to_owned()),
                 );
                 words.extend(super::split_args(&option("extra_args")?.unwrap_or_default())?);
                 words.extend(["exec", "-i"].map(String::from));
-                named(&mut words, option, "-c", "container")?;
+                push_flag(&mut words, option, "-c", "container")?;
                 words.extend([option("pod")?.unwrap_or_else(|| name.into()), "--".into()]);
             }
             "lxd" | "incus" => {
-                named(&mut words, option, "--project", "project")?;
+                push_flag(&mut words, option, "--project", "project")?;
                 let remote =
                     option("remote")?.map(|remote| format!("{remote}:")).unwrap_or_default();
                 words.extend(["exec".into(), format!("{remote}{name}"), "--".into()]);
@@ -210,10 +213,10 @@ mod tests {
     use super::*;
 
     fn line(kind: &str, name: &str, options: &[(&str, &str)]) -> Result<String> {
-        let mut option = |ending: &str| {
+        let mut option = |option_name: &str| {
             Ok(options
                 .iter()
-                .find(|(known, _)| *known == ending)
+                .find(|(known, _)| *known == option_name)
                 .map(|(_, value)| (*value).to_owned()))
         };
         ContainerConnection::new(kind, ContainerVariables { name, user: None, option: &mut option })

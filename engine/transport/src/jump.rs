@@ -25,46 +25,53 @@ static UNSHAREABLE_SOCKETS: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new(
 #[derive(Debug, PartialEq, Eq)]
 struct Jump {
     /// The arguments that specify the jump host.
-    place: Range<usize>,
+    arg_range: Range<usize>,
     /// The program that connects to the jump host, in shell syntax.
     program: String,
     /// The program's arguments, including the forwarding to the target.
     rest: String,
     /// The same arguments without the forwarding, for logging in to the jump host.
-    alone: String,
+    args_without_forward: String,
 }
 
 impl Jump {
     /// Finds the jump host in ssh's arguments (`-J`, `ProxyJump`, `ProxyCommand`). Returns `None`
     /// if there is none, or if it is no plain `ssh -W` whose connection can be shared.
     fn find(args: &[String], client: &str) -> Option<Jump> {
-        let configuration =
+        let config_file =
             options(args).find(|(option, ..)| *option == 'F').map(|(_, file, _)| file);
-        let (line, place) = options(args).find_map(|(option, value, place)| match option {
-            'J' => Some((proxy_command(value, client, configuration), place)),
-            'o' => {
-                let (name, value) = value.trim_start().split_once(['=', ' '])?;
-                let value = value.trim_start_matches(['=', ' ']);
-                match name.to_ascii_lowercase().as_str() {
-                    "proxyjump" => Some((proxy_command(value, client, configuration), place)),
-                    "proxycommand" => Some((value.to_owned(), place)),
-                    _ => None,
+        let (line, arg_range) =
+            options(args).find_map(|(option, value, arg_range)| match option {
+                'J' => Some((proxy_command(value, client, config_file), arg_range)),
+                'o' => {
+                    let (name, value) = value.trim_start().split_once(['=', ' '])?;
+                    let value = value.trim_start_matches(['=', ' ']);
+                    match name.to_ascii_lowercase().as_str() {
+                        "proxyjump" => Some((proxy_command(value, client, config_file), arg_range)),
+                        "proxycommand" => Some((value.to_owned(), arg_range)),
+                        _ => None,
+                    }
                 }
-            }
-            _ => None,
-        })?;
+                _ => None,
+            })?;
         let (program, rest) =
             line.trim().strip_prefix("exec ").unwrap_or(line.trim()).split_once(' ')?;
         let rest = format!(" {rest}");
-        let forwards = FORWARD_OPTION.as_ref()?.find(&rest).ok()??;
-        let alone = [&rest[..forwards.start()], &rest[forwards.end()..]].concat();
+        let forward_option = FORWARD_OPTION.as_ref()?.find(&rest).ok()??;
+        let args_without_forward =
+            [&rest[..forward_option.start()], &rest[forward_option.end()..]].concat();
         // Do not share if the command has other `%` tokens, which differ per host, runs further
         // commands, or already uses connection sharing.
-        let own = alone.contains(['%', '|', ';', '&', '\n'])
-            || alone.contains("Control")
-            || alone.contains(" -S");
+        let is_unshareable = args_without_forward.contains(['%', '|', ';', '&', '\n'])
+            || args_without_forward.contains("Control")
+            || args_without_forward.contains(" -S");
         let is_ssh = program.rsplit('/').next() == Some("ssh");
-        (is_ssh && !own).then(|| Jump { place, program: program.to_owned(), rest, alone })
+        (is_ssh && !is_unshareable).then(|| Jump {
+            arg_range,
+            program: program.to_owned(),
+            rest,
+            args_without_forward,
+        })
     }
 
     /// Returns the shell command that starts a control master to the jump host at `socket`.
@@ -72,7 +79,7 @@ impl Jump {
         let socket = quote(&socket.to_string_lossy());
         format!(
             "exec {} -M -N -f -S {socket} -o ControlPersist=60s -o BatchMode=yes{}",
-            self.program, self.alone
+            self.program, self.args_without_forward
         )
     }
 
@@ -82,17 +89,18 @@ impl Jump {
         let socket = quote(&socket.to_string_lossy()).replace('%', "%%");
         let command =
             format!("ProxyCommand={} -S {socket} -o ControlMaster=no{}", self.program, self.rest);
-        [&args[..self.place.start], &["-o".to_owned(), command], &args[self.place.end..]].concat()
+        [&args[..self.arg_range.start], &["-o".to_owned(), command], &args[self.arg_range.end..]]
+            .concat()
     }
 }
 
 /// Returns the options in ssh's arguments, each with its value and its range of arguments.
 fn options(args: &[String]) -> impl Iterator<Item = (char, &str, Range<usize>)> {
-    let mut at = 0;
+    let mut cursor = 0;
     std::iter::from_fn(move || {
-        while let Some(word) = args.get(at) {
-            let from = at;
-            at += 1;
+        while let Some(word) = args.get(cursor) {
+            let start = cursor;
+            cursor += 1;
             let letters = word.strip_prefix('-').unwrap_or_default();
             if let Some((index, option)) =
                 letters.char_indices().find(|(_, letter)| OPTIONS_WITH_VALUE.contains(*letter))
@@ -100,22 +108,22 @@ fn options(args: &[String]) -> impl Iterator<Item = (char, &str, Range<usize>)> 
                 let value = &letters[index + 1..];
                 // Skip an option bundled with other flags, since replacing the argument would drop
                 // them.
-                let place = if index == 0 { from } else { usize::MAX };
+                let arg_range = if index == 0 { start } else { usize::MAX };
                 if !value.is_empty() {
-                    return Some((option, value, place..at));
+                    return Some((option, value, arg_range..cursor));
                 }
-                at += 1;
-                return Some((option, args.get(from + 1)?, place..at));
+                cursor += 1;
+                return Some((option, args.get(start + 1)?, arg_range..cursor));
             }
         }
         None
     })
-    .filter(|(_, _, place)| place.start != usize::MAX)
+    .filter(|(_, _, arg_range)| arg_range.start != usize::MAX)
 }
 
 /// Converts a `ProxyJump` value to the equivalent `ProxyCommand` (ssh_config(5)), in which the last
 /// host forwards to the target. Returns `none` for `none` and for values with `%` or spaces.
-fn proxy_command(hosts: &str, client: &str, configuration: Option<&str>) -> String {
+fn proxy_command(hosts: &str, client: &str, config_file: Option<&str>) -> String {
     let (before, last) =
         hosts.rsplit_once(',').map_or((None, hosts), |(before, last)| (Some(before), last));
     if last.eq_ignore_ascii_case("none") || hosts.contains(['%', ' ']) {
@@ -132,7 +140,7 @@ fn proxy_command(hosts: &str, client: &str, configuration: Option<&str>) -> Stri
                 _ => (address, None),
             },
         };
-    let options = [("-F", configuration), ("-J", before), ("-l", user), ("-p", port)];
+    let options = [("-F", config_file), ("-J", before), ("-l", user), ("-p", port)];
     let options = options
         .into_iter()
         .filter_map(|(option, value)| Some(format!("{option} {} ", quote(value?))));
@@ -191,9 +199,9 @@ pub(super) async fn share(
     let digest = Sha256::digest(format!("{}{}", jump.program, jump.rest));
     let name: String = digest.iter().take(10).map(|byte| format!("{byte:02x}")).collect();
     let socket = folder.join(name);
-    let alone = || UNSHAREABLE_SOCKETS.lock().unwrap_or_else(PoisonError::into_inner);
+    let unshareable_sockets = || UNSHAREABLE_SOCKETS.lock().unwrap_or_else(PoisonError::into_inner);
     let _lock = super::ssh::lock(socket.with_extension("lock")).await.ok()?;
-    if alone().contains(&socket) {
+    if unshareable_sockets().contains(&socket) {
         return None;
     }
     if !is_master_alive(&socket).await {
@@ -205,10 +213,11 @@ pub(super) async fn share(
             .stdout(Stdio::null())
             .stderr(Stdio::null())
             .kill_on_drop(true);
-        let opened = tokio::time::timeout(timeout, command.status()).await;
-        if !matches!(opened, Ok(Ok(status)) if status.success()) || !is_master_alive(&socket).await
+        let master_status = tokio::time::timeout(timeout, command.status()).await;
+        if !matches!(master_status, Ok(Ok(status)) if status.success())
+            || !is_master_alive(&socket).await
         {
-            alone().insert(socket);
+            unshareable_sockets().insert(socket);
             return None;
         }
     }

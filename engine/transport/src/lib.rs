@@ -68,13 +68,13 @@ impl Connection {
     /// Returns a copy that uses a separate ssh master, identified by `number`. Other kinds of
     /// connection are unchanged.
     pub fn with_numbered_master(&self, number: usize) -> Connection {
-        let mut further = self.clone();
-        if let Some(ssh) = further.kind.ssh_mut() {
+        let mut copy = self.clone();
+        if let Some(ssh) = copy.kind.ssh_mut() {
             // Masters are identified by their arguments, and this option has almost no other
             // effect.
             ssh.args.extend(["-o".to_owned(), format!("ConnectionAttempts={number}")]);
         }
-        further
+        copy
     }
 }
 
@@ -252,8 +252,8 @@ impl Transport {
     pub async fn open(connection: &Connection, program: &Path) -> Result<Transport> {
         match &connection.kind {
             ConnectionKind::Local => Ok(Transport::Local),
-            ConnectionKind::Inside(inside) => Ok(Transport::Inside(inside.words.clone())),
-            ConnectionKind::Socket(listening) => Ok(Transport::Socket(listening.path.clone())),
+            ConnectionKind::Inside(container) => Ok(Transport::Inside(container.words.clone())),
+            ConnectionKind::Socket(socket) => Ok(Transport::Socket(socket.path.clone())),
             ConnectionKind::Ssh(ssh) | ConnectionKind::SshClient(_, ssh) => {
                 Master::open(&connection.host, ssh, connection.kind.ssh_program(), program)
                     .await

@@ -45,7 +45,7 @@ pub struct Master {
     /// True if the master was already running.
     pub(crate) reused: bool,
     /// Whether a session has been opened over it since.
-    proven: Arc<AtomicBool>,
+    has_opened_channel: Arc<AtomicBool>,
 }
 
 impl Master {
@@ -69,7 +69,7 @@ impl Master {
             ssh: Arc::new(ssh.clone()),
             client: client.into(),
             reused: true,
-            proven: Arc::default(),
+            has_opened_channel: Arc::default(),
         };
         if !master.alive().await {
             let _ = std::fs::remove_file(&master.socket);
@@ -93,22 +93,22 @@ impl Master {
     /// Connects, retrying while the host or its jump host drops connections before authentication.
     /// sshd does this if many arrive at once (`MaxStartups`).
     async fn dial_with_retries(&self, host: &str, program: &Path) -> Result<()> {
-        let mut turn = None;
-        for pause in RETRY_DELAYS_MS {
+        let mut permit = None;
+        for delay_ms in RETRY_DELAYS_MS {
             match self.dial(host, program).await {
                 Err(error)
                     if error.notes.iter().any(|line| {
-                        DROPPED_BEFORE_LOGIN.iter().any(|words| line.contains(words))
+                        DROPPED_BEFORE_LOGIN.iter().any(|pattern| line.contains(pattern))
                     }) =>
                 {
-                    drop(turn.take());
+                    drop(permit.take());
                     tracing::debug!(
                         host,
-                        pause_ms = pause,
+                        pause_ms = delay_ms,
                         "sshd dropped the connection before the login; retrying"
                     );
-                    tokio::time::sleep(Duration::from_millis(pause)).await;
-                    turn = RETRY_PERMITS.acquire().await.ok();
+                    tokio::time::sleep(Duration::from_millis(delay_ms)).await;
+                    permit = RETRY_PERMITS.acquire().await.ok();
                 }
                 other => return other,
             }
@@ -118,30 +118,30 @@ impl Master {
 
     /// Runs ssh until it has logged in and gone to the background.
     async fn dial(&self, host: &str, program: &Path) -> Result<()> {
-        let system = |e: std::io::Error| {
+        let spawn_error = |e: std::io::Error| {
             Box::new(Diagnostic::new(Kind::System, "cannot start ssh").note(e.to_string()))
         };
         // Use a file rather than a pipe, because the master keeps stderr open for its whole
         // lifetime.
-        let mut stderr_file = tempfile::tempfile().map_err(system)?;
+        let mut stderr_file = tempfile::tempfile().map_err(spawn_error)?;
         let mut command = tokio::process::Command::new(&*self.client);
         let ciphers = ciphers::preferred(&self.ssh.args).await;
         let folder = self.socket.parent().unwrap_or(Path::new("/"));
-        let shared =
+        let jump_args =
             jump::share(&self.ssh, &self.client, folder, self.ssh.timeout + AUTHENTICATION_TIMEOUT)
                 .await;
         let ssh =
-            Ssh { args: shared.unwrap_or_else(|| self.ssh.args.clone()), ..(*self.ssh).clone() };
+            Ssh { args: jump_args.unwrap_or_else(|| self.ssh.args.clone()), ..(*self.ssh).clone() };
         command
             .args(arguments(&ssh, &self.socket, ciphers))
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .kill_on_drop(true);
-        command.stderr(Stdio::from(stderr_file.try_clone().map_err(system)?));
+        command.stderr(Stdio::from(stderr_file.try_clone().map_err(spawn_error)?));
         let askpass = match &self.ssh.password {
             Some(password) => Some(
                 AskpassServer::open(self.socket.with_extension("ask"), password.clone())
-                    .map_err(system)?,
+                    .map_err(spawn_error)?,
             ),
             None => None,
         };
@@ -161,21 +161,21 @@ impl Master {
                 error
             }
         })?;
-        let ended =
+        let wait_result =
             tokio::time::timeout(self.ssh.timeout + AUTHENTICATION_TIMEOUT, child.wait()).await;
-        let success = matches!(&ended, Ok(Ok(status)) if status.success());
+        let success = matches!(&wait_result, Ok(Ok(status)) if status.success());
         let mut text = read_stderr(&mut stderr_file);
         if success && text.trim().is_empty() {
             text = format!("ssh logged in but does not respond at {}", self.socket.display());
         }
-        match ended {
+        match wait_result {
             _ if success && self.alive().await => Ok(()),
             Err(_) => {
-                let waited = (self.ssh.timeout + AUTHENTICATION_TIMEOUT).as_secs();
+                let timeout_seconds = (self.ssh.timeout + AUTHENTICATION_TIMEOUT).as_secs();
                 Err(Box::new(ssh_errors::unreachable(
                     host,
                     &self.ssh,
-                    &format!("{text}\nlogging in timed out after {waited} seconds"),
+                    &format!("{text}\nlogging in timed out after {timeout_seconds} seconds"),
                 )))
             }
             _ => Err(Box::new(ssh_errors::unreachable(host, &self.ssh, &text))),
@@ -196,12 +196,12 @@ impl Master {
     /// Starts a command through the ssh program itself, so that it can forward the ssh-agent.
     fn start_with_agent(&self, line: &str) -> Result<Channel> {
         let socket = self.socket.to_string_lossy();
-        let own: Vec<OsString> = self.ssh.args.iter().map(OsString::from).collect();
+        let user_args: Vec<OsString> = self.ssh.args.iter().map(OsString::from).collect();
         let mut args: Vec<OsString> =
             ["-T", "-S", &socket, "-o", "ControlMaster=no", "-o", "LogLevel=ERROR"]
                 .map(OsString::from)
                 .to_vec();
-        args.extend(own);
+        args.extend(user_args);
         args.extend(["--", &self.ssh.address, line].map(OsString::from));
         let args: Vec<&str> = args.iter().filter_map(|word| word.to_str()).collect();
         Channel::local(Path::new(&*self.client), Path::new(&*self.client), &args)
@@ -220,7 +220,7 @@ impl Master {
             .stderr(openssh::Stdio::piped());
         // The host behind a reused master may have gone down, so time out sooner and let a new
         // connection find out.
-        let may_be_stale = self.reused && !self.proven.load(Ordering::Relaxed);
+        let may_be_stale = self.reused && !self.has_opened_channel.load(Ordering::Relaxed);
         let timeout =
             if may_be_stale { self.ssh.timeout } else { self.ssh.timeout + AUTHENTICATION_TIMEOUT };
         let mut child =
@@ -238,12 +238,12 @@ impl Master {
                     .into());
                 }
             };
-        self.proven.store(true, Ordering::Relaxed);
-        let missing = || Box::new(lost(host));
+        self.has_opened_channel.store(true, Ordering::Relaxed);
+        let missing_pipe_error = || Box::new(lost(host));
         Ok(Channel {
-            stdin: Box::new(child.stdin().take().ok_or_else(missing)?),
-            stdout: Box::new(child.stdout().take().ok_or_else(missing)?),
-            stderr: Box::new(child.stderr().take().ok_or_else(missing)?),
+            stdin: Box::new(child.stdin().take().ok_or_else(missing_pipe_error)?),
+            stdout: Box::new(child.stdout().take().ok_or_else(missing_pipe_error)?),
+            stderr: Box::new(child.stderr().take().ok_or_else(missing_pipe_error)?),
             ending: self.clone().exit_code_future(child),
         })
     }
@@ -317,9 +317,9 @@ impl Master {
     }
 
     /// Sends the master a control command (`ssh -O <what>`) and removes its socket.
-    async fn send_control(&self, what: &str) {
+    async fn send_control(&self, control_command: &str) {
         let mut command = tokio::process::Command::new(&*self.client);
-        command.arg("-S").arg(&self.socket).args(["-O", what, "--", &self.ssh.address]);
+        command.arg("-S").arg(&self.socket).args(["-O", control_command, "--", &self.ssh.address]);
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).kill_on_drop(true);
         if let Ok(mut child) = command.spawn() {
             let _ = tokio::time::timeout(Duration::from_secs(5), child.wait()).await;
@@ -333,8 +333,9 @@ static CONFIG_FORWARDS_AGENT: OnceLock<bool> = OnceLock::new();
 
 /// Returns the contents of ssh's default configuration files, without comments.
 fn read_config_files() -> impl Iterator<Item = String> {
-    let own = std::env::var_os("HOME").map(|home| Path::new(&home).join(".ssh/config"));
-    own.into_iter()
+    let user_config = std::env::var_os("HOME").map(|home| Path::new(&home).join(".ssh/config"));
+    user_config
+        .into_iter()
         .chain([PathBuf::from("/etc/ssh/ssh_config")])
         .filter_map(|path| std::fs::read_to_string(path).ok())
         .map(|text| {
@@ -411,10 +412,10 @@ pub fn remote_shell(host: &str, ssh: &Ssh, client: &str, shared: bool) -> Result
     };
     words.extend(["-S".to_string(), socket]);
     // Drop the options that start a master, and the address, which the calling program adds.
-    let all = arguments(ssh, Path::new(""), None)
+    let master_args = arguments(ssh, Path::new(""), None)
         .into_iter()
         .map(|word| word.to_string_lossy().into_owned());
-    let mut rest = all.skip(5).collect::<Vec<_>>();
+    let mut rest = master_args.skip(5).collect::<Vec<_>>();
     rest.truncate(rest.len().saturating_sub(2));
     // Skip `-o ControlPersist=…`.
     words.extend(rest.into_iter().skip(2));
@@ -433,7 +434,7 @@ fn quote_for_rsync(word: &str) -> String {
 /// Returns the control socket's name, which is unique to the host and its options. It depends on
 /// whether there is a password but not on the password itself, since the name is visible to others.
 fn name(host: &str, ssh: &Ssh, client: &str) -> String {
-    let all = (
+    let identity = (
         host,
         client,
         &ssh.address,
@@ -444,25 +445,25 @@ fn name(host: &str, ssh: &Ssh, client: &str) -> String {
         &ssh.args,
         ssh.host_key_checking,
     );
-    let digest = Sha256::digest(format!("{all:?}"));
+    let digest = Sha256::digest(format!("{identity:?}"));
     digest.iter().take(10).map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// Returns the private directory for control sockets.
 fn control_socket_dir() -> Result<PathBuf> {
-    let own = rustix::process::getuid().as_raw();
+    let uid = rustix::process::getuid().as_raw();
     let variable =
         |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
     let candidates = [
         variable("XDG_RUNTIME_DIR").map(|dir| dir.join("engine")),
         variable("HOME").map(|dir| dir.join(".cache/engine/ssh")),
-        Some(PathBuf::from(format!("/tmp/engine-{own}"))),
+        Some(PathBuf::from(format!("/tmp/engine-{uid}"))),
     ];
     let mut error = Diagnostic::new(Kind::System, "no private folder for ssh's control sockets");
     for candidate in
         candidates.into_iter().flatten().filter(|dir| dir.as_os_str().len() <= MAX_SOCKET_DIR_LEN)
     {
-        match ensure_private_dir(&candidate, own) {
+        match ensure_private_dir(&candidate, uid) {
             Ok(()) => return Ok(candidate),
             Err(why) => error = error.note(format!("{}: {why}", candidate.display())),
         }
@@ -471,17 +472,17 @@ fn control_socket_dir() -> Result<PathBuf> {
 }
 
 /// Creates a directory that only its owner can access, or verifies and restricts an existing one.
-fn ensure_private_dir(folder: &Path, own: u32) -> Result<(), String> {
+fn ensure_private_dir(folder: &Path, uid: u32) -> Result<(), String> {
     std::fs::DirBuilder::new()
         .recursive(true)
         .mode(0o700)
         .create(folder)
         .map_err(|e| e.to_string())?;
-    let found = std::fs::symlink_metadata(folder).map_err(|e| e.to_string())?;
-    if !found.is_dir() || found.uid() != own {
+    let metadata = std::fs::symlink_metadata(folder).map_err(|e| e.to_string())?;
+    if !metadata.is_dir() || metadata.uid() != uid {
         return Err("not a directory that you own".to_owned());
     }
-    if found.mode() & 0o077 != 0 {
+    if metadata.mode() & 0o077 != 0 {
         std::fs::set_permissions(folder, std::fs::Permissions::from_mode(0o700))
             .map_err(|e| e.to_string())?;
     }

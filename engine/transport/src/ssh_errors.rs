@@ -121,8 +121,8 @@ pub(crate) fn unreachable(host: &str, ssh: &Ssh, stderr_text: &str) -> Diagnosti
         Some(port) => format!("{} port {port}", ssh.address),
         None => ssh.address.clone(),
     };
-    let found = KNOWN_ERRORS.iter().find(|(words, ..)| stderr_text.contains(words));
-    let mut error = match found {
+    let known_error = KNOWN_ERRORS.iter().find(|(pattern, ..)| stderr_text.contains(pattern));
+    let mut error = match known_error {
         Some((_, summary, _)) => {
             // Omit the address if it equals the host's name.
             let summary = if address == host {
@@ -151,17 +151,17 @@ pub(crate) fn unreachable(host: &str, ssh: &Ssh, stderr_text: &str) -> Diagnosti
     };
     let bracketed =
         ssh.port.map_or_else(|| ssh.address.clone(), |port| format!("'[{}]:{port}'", ssh.address));
-    for hint in found.map_or(&[][..], |(_, _, hints)| hints) {
-        let (scans, removes) = (format!("keyscan {keyscan}"), format!("-R {bracketed}"));
-        let known = known_hosts(ssh);
-        let hint = match hint.contains("KNOWN") && known == "/dev/null" {
+    for hint in known_error.map_or(&[][..], |(_, _, hints)| hints) {
+        let (keyscan_args, remove_args) = (format!("keyscan {keyscan}"), format!("-R {bracketed}"));
+        let known_hosts_file = known_hosts(ssh);
+        let hint = match hint.contains("KNOWN") && known_hosts_file == "/dev/null" {
             true => "ssh is configured with no known hosts: remove `UserKnownHostsFile=/dev/null` from `ansible_ssh_common_args`".to_owned(),
-            false => fill_placeholders(hint, &[("keyscan ADDRESS", &scans), ("-R ADDRESS", &removes), ("KNOWN", &known), ("HOST", host)]),
+            false => fill_placeholders(hint, &[("keyscan ADDRESS", &keyscan_args), ("-R ADDRESS", &remove_args), ("KNOWN", &known_hosts_file), ("HOST", host)]),
         };
         error = error.hint(hint);
     }
-    if found.is_some_and(|(words, ..)| {
-        matches!(*words, "Permission denied" | "not accessible: No such file")
+    if known_error.is_some_and(|(pattern, ..)| {
+        matches!(*pattern, "Permission denied" | "not accessible: No such file")
     }) && let Some((why, hint)) =
         reported_key_problem(stderr_text).or_else(|| unreported_key_problem(ssh))
     {
@@ -169,7 +169,7 @@ pub(crate) fn unreachable(host: &str, ssh: &Ssh, stderr_text: &str) -> Diagnosti
         error.hints = vec![hint];
         return error;
     }
-    if found.is_some_and(|(words, ..)| *words == "Permission denied") {
+    if known_error.is_some_and(|(pattern, ..)| *pattern == "Permission denied") {
         if ssh.password.is_some() {
             error.hints = vec![
                 "check `ansible_user` and `ansible_password`; sshd may also forbid passwords"
@@ -193,7 +193,7 @@ fn is_stopped_machine(ssh: &Ssh, stderr_text: &str) -> bool {
     ssh.args.iter().any(is_machine_config)
         && ["Can't open user config file", "Connection refused"]
             .iter()
-            .any(|words| stderr_text.contains(words))
+            .any(|pattern| stderr_text.contains(pattern))
 }
 
 /// Replaces each placeholder in `text` with its value. Values are not rescanned, since a host may
@@ -213,29 +213,28 @@ fn known_hosts(ssh: &Ssh) -> String {
         name.eq_ignore_ascii_case("UserKnownHostsFile")
             .then(|| value.trim().split(' ').next().unwrap_or_default().to_owned())
     };
-    let given =
-        ssh.args.iter().enumerate().filter_map(|(at, word)| match word.strip_prefix("-o") {
-            Some("") => option(ssh.args.get(at + 1)?),
+    let values =
+        ssh.args.iter().enumerate().filter_map(|(index, word)| match word.strip_prefix("-o") {
+            Some("") => option(ssh.args.get(index + 1)?),
             Some(rest) => option(rest),
             None => None,
         });
     // The first value wins, as in ssh_config(5).
-    let named = given.into_iter().next().filter(|file| !file.is_empty());
-    named.map_or_else(
-        default_known_hosts,
-        |file| if file.starts_with("~/") { file } else { quote(&file) },
-    )
+    let configured_file = values.into_iter().next().filter(|file| !file.is_empty());
+    configured_file.map_or_else(default_known_hosts, |file| {
+        if file.starts_with("~/") { file } else { quote(&file) }
+    })
 }
 
 /// Returns the path of the default `known_hosts`, quoted for a shell. ssh uses the account's home
 /// directory, regardless of `HOME`.
 fn default_known_hosts() -> String {
-    let own = rustix::process::getuid().as_raw();
+    let uid = rustix::process::getuid().as_raw();
     let users = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
-    let account = parse_passwd(&users).into_iter().find(|user| user.uid == own);
-    let elsewhere =
+    let account = parse_passwd(&users).into_iter().find(|user| user.uid == uid);
+    let account_with_other_home =
         account.filter(|user| std::env::var("HOME").is_ok_and(|home| home != user.home));
-    elsewhere.map_or_else(
+    account_with_other_home.map_or_else(
         || "~/.ssh/known_hosts".to_owned(),
         |user| quote(&format!("{}/.ssh/known_hosts", user.home)),
     )
@@ -244,13 +243,13 @@ fn default_known_hosts() -> String {
 /// Returns why ssh could not use a private key, and a hint, from the warnings that it prints before
 /// the login is rejected.
 fn reported_key_problem(stderr_text: &str) -> Option<(String, String)> {
-    let open = stderr_text.lines().find_map(|line| {
+    let too_open = stderr_text.lines().find_map(|line| {
         line.trim()
             .strip_prefix("Permissions ")?
             .strip_suffix(" are too open.")?
             .split_once(" for ")
     });
-    if let Some((_, file)) = open {
+    if let Some((_, file)) = too_open {
         let file = file.trim_matches('\'');
         return Some((
             format!("ssh ignores the private key {file}: others may read it"),
@@ -260,17 +259,19 @@ fn reported_key_problem(stderr_text: &str) -> Option<(String, String)> {
     let (file, why) = stderr_text
         .lines()
         .find_map(|line| line.trim().strip_prefix("Load key \"")?.split_once("\": "))?;
-    let shown = quote(file);
+    let quoted_file = quote(file);
     Some(match why {
         why if why.contains("ermission denied") => (
             format!("the private key {file} cannot be read"),
-            format!("see `ls -l {shown}`: it must be owned by the user who runs this program"),
+            format!(
+                "see `ls -l {quoted_file}`: it must be owned by the user who runs this program"
+            ),
         ),
         why if why.contains("passphrase") => (
             format!(
                 "the private key {file} is protected by a passphrase, which cannot be entered here"
             ),
-            format!("`ssh-add {shown}` adds it to the SSH agent"),
+            format!("`ssh-add {quoted_file}` adds it to the SSH agent"),
         ),
         why if why.contains("No such file") => (
             format!("the private key {file} does not exist"),
@@ -279,7 +280,7 @@ fn reported_key_problem(stderr_text: &str) -> Option<(String, String)> {
         why => (
             format!("ssh cannot use the private key {file}: {why}"),
             format!(
-                "check that it is a complete private key in an OpenSSH format: `ssh-keygen -y -f {shown}`"
+                "check that it is a complete private key in an OpenSSH format: `ssh-keygen -y -f {quoted_file}`"
             ),
         ),
     })
@@ -294,8 +295,8 @@ fn unreported_key_problem(ssh: &Ssh) -> Option<(String, String)> {
         Some(rest) => Path::new(&std::env::var_os("HOME")?).join(rest),
         None => file.into(),
     };
-    let is = std::fs::metadata(&path).ok()?;
-    if is.mode() & 0o077 != 0 && is.uid() == rustix::process::geteuid().as_raw() {
+    let metadata = std::fs::metadata(&path).ok()?;
+    if metadata.mode() & 0o077 != 0 && metadata.uid() == rustix::process::geteuid().as_raw() {
         return Some((
             format!("ssh ignores the private key {file}: others may read it"),
             format!("`chmod 600 {}`", quote(file)),
@@ -315,9 +316,11 @@ fn unreported_key_problem(ssh: &Ssh) -> Option<(String, String)> {
 /// Returns true if a private key is encrypted. Older formats state this; the OpenSSH format names a
 /// cipher after its magic string (PROTOCOL.key).
 fn is_encrypted(key: &str) -> bool {
-    let plain = "b3BlbnNzaC1rZXktdjEAAAAABG5vbmU";
-    let own = key.lines().skip_while(|line| *line != "-----BEGIN OPENSSH PRIVATE KEY-----").nth(1);
-    own.map_or_else(|| key.contains("ENCRYPTED"), |line| !line.starts_with(plain))
+    let unencrypted_prefix = "b3BlbnNzaC1rZXktdjEAAAAABG5vbmU";
+    let first_line =
+        key.lines().skip_while(|line| *line != "-----BEGIN OPENSSH PRIVATE KEY-----").nth(1);
+    first_line
+        .map_or_else(|| key.contains("ENCRYPTED"), |line| !line.starts_with(unencrypted_prefix))
 }
 
 #[cfg(test)]

@@ -103,9 +103,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let (desired, is_new) = (args.desired(), host.files().stat(path)?.is_none());
         Ok(Desired { mode: desired.mode.clone().or(is_new.then_some(Mode::Bits(mode))), ..desired })
     };
-    let (of_private, of_public) = (desired(&path, 0o600)?, desired(&public_path, 0o644)?);
+    let (private_desired, public_desired) = (desired(&path, 0o600)?, desired(&public_path, 0o644)?);
     if host.is_generated_during_apply(&path) && args.state == State::Present {
-        host.files().converge(&path, &of_private)?;
+        host.files().converge(&path, &private_desired)?;
         return Ok(with_unknown_key(outcome, args));
     }
     let private = host.files().read(&path)?;
@@ -126,18 +126,24 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(outcome);
     }
     let Some(key) = reusable_public_key(args, size, private.as_deref(), host)? else {
-        let generated =
-            write_new_pair(args, size, &path, &public_path, [of_private, of_public], host)?;
+        let generated = write_new_pair(
+            args,
+            size,
+            &path,
+            &public_path,
+            [private_desired, public_desired],
+            host,
+        )?;
         return generated.map_or_else(
             || Ok(with_unknown_key(outcome.clone(), args)),
             |public| with_public_key(outcome.clone(), &public, host),
         );
     };
-    host.files().converge(&path, &of_private)?;
+    host.files().converge(&path, &private_desired)?;
     let known =
         public.filter(|public| public.key == key).map(|public| public.comment).unwrap_or_default();
     let public = SshPublicKey { key, comment: args.comment.clone().unwrap_or(known) };
-    host.edit(&public_path, Content::of(public.line().into_bytes()), of_public, false, None)?;
+    host.edit(&public_path, Content::of(public.line().into_bytes()), public_desired, false, None)?;
     with_public_key(outcome, &public, host)
 }
 
@@ -153,14 +159,14 @@ fn with_unknown_key(outcome: Outcome, args: &Args) -> Outcome {
 /// Returns the key size in bits, as given or the type's default. Fails if the type does not allow
 /// it.
 fn key_size(args: &Args) -> Result<i64, ModuleError> {
-    let (usual, allowed): (i64, &[i64]) = match args.kind {
+    let (default_bits, allowed): (i64, &[i64]) = match args.kind {
         Kind::Rsa | Kind::Rsa1 => (4096, &[]),
         Kind::Dsa => (1024, &[1024]),
         Kind::Ecdsa => (256, &[256, 384, 521]),
         // Ed25519 has a fixed size, so `size` is ignored.
         Kind::Ed25519 => return Ok(256),
     };
-    let size = args.size.unwrap_or(usual);
+    let size = args.size.unwrap_or(default_bits);
     if size < 1024 && allowed.is_empty() || !allowed.is_empty() && !allowed.contains(&size) {
         let sizes = if allowed.is_empty() {
             "at least 1024".into()
@@ -193,11 +199,11 @@ fn reusable_public_key(
         let passphrase = args.passphrase.as_deref().unwrap_or_default();
         let file = file.display().to_string();
         let read = ["ssh-keygen", "-y", "-f", &file];
-        let open = host.query(&Command::new(read.into_iter().chain(["-P", ""])))?;
-        if passphrase.is_empty() || open.success() {
+        let without_passphrase = host.query(&Command::new(read.into_iter().chain(["-P", ""])))?;
+        if passphrase.is_empty() || without_passphrase.success() {
             // An unencrypted key does not satisfy a task that sets a passphrase.
-            return Ok((passphrase.is_empty() && open.success())
-                .then(|| SshPublicKey::parse(&open.text()).key));
+            return Ok((passphrase.is_empty() && without_passphrase.success())
+                .then(|| SshPublicKey::parse(&without_passphrase.text()).key));
         }
         // Pass the passphrase on stdin, since every user on the host can read command lines.
         let output = host.query(&Command {
@@ -290,8 +296,8 @@ fn write_new_pair(
 fn generate(args: &Args, size: i64, host: &mut Host) -> Result<(Vec<u8>, String), ModuleError> {
     let passphrase = args.passphrase.as_deref().unwrap_or_default();
     // The placeholder file provides a private directory, which is removed with its contents.
-    host.with_private_file("seat", b"", |host, seat| {
-        let file = seat.with_file_name("key");
+    host.with_private_file("seat", b"", |host, placeholder_file| {
+        let file = placeholder_file.with_file_name("key");
         let (size, name) = (size.to_string(), file.display().to_string());
         let mut argv = vec![
             "ssh-keygen",

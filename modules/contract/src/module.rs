@@ -49,7 +49,8 @@ impl Module {
         match attempt(host) {
             // The previous state is unknown, but the final state is known, so the plan can show it.
             Err(ModuleError::Unknown(why)) => {
-                let guessed = self.foresight.guess().and_then(|how| host.guess(how, &attempt).ok());
+                let guessed =
+                    self.foresight.guess().and_then(|strategy| host.guess(strategy, &attempt).ok());
                 guessed.ok_or(ModuleError::Unknown(why))
             }
             // A read-only module may wait a long time for an unresponsive host, so do not run it twice.
@@ -158,7 +159,7 @@ pub fn converge_with_one_of<A: Arguments>(
         let returns = e.familiar.iter().map(|text| (Value::str("msg"), Value::str(text))).collect();
         Failure { hint: e.hint.map(Into::into), returns, ..Failure::new(e.message) }
     })?;
-    converge(&args, host).map_err(|halt| lines::with_argument_name(halt, module, given))
+    converge(&args, host).map_err(|error| lines::with_argument_name(error, module, given))
 }
 
 /// Declares `MODULE` and `MODULE_TRAITS` for the module's file, from its `Args` and its function

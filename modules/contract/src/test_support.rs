@@ -85,8 +85,8 @@ impl Bench {
 
     /// Runs a module live and expects it to succeed.
     pub fn apply(&mut self, module: &Module, args: serde_json::Value) -> (Outcome, Vec<Change>) {
-        let ran = self.run(true, module, args);
-        (ran.result.expect("the module succeeds"), ran.changes)
+        let run_result = self.run(true, module, args);
+        (run_result.result.expect("the module succeeds"), run_result.changes)
     }
 
     /// Runs a module live, expects it to fail and returns the message.
@@ -134,15 +134,15 @@ impl Bench {
         assert_eq!(plan.changes, changes, "the plan is what happens");
         let mismatches =
             otherwise(&planned_outcome.returns.into(), &outcome.returns.clone().into(), "");
-        let wrong = if compares_result { mismatches } else { Vec::new() };
+        let result_mismatches = if compares_result { mismatches } else { Vec::new() };
         assert_eq!(
-            wrong,
+            result_mismatches,
             Vec::<String>::new(),
             "`{}`: a plan's result holds what the apply's does, or leaves it open: {args}",
             module.name
         );
-        let (_, again) = self.apply(module, args);
-        assert_eq!(again, Vec::new(), "a second apply changes nothing");
+        let (_, second_changes) = self.apply(module, args);
+        assert_eq!(second_changes, Vec::new(), "a second apply changes nothing");
         (outcome, changes)
     }
 }
@@ -200,10 +200,10 @@ pub fn otherwise(planned: &Value, applied: &Value, path: &str) -> Vec<String> {
     }
 }
 
-/// Merges two argument objects; `more` takes precedence.
-pub fn merged(mut args: serde_json::Value, more: &serde_json::Value) -> serde_json::Value {
-    let more = more.as_object().expect("arguments are an object").clone();
-    args.as_object_mut().expect("arguments are an object").extend(more);
+/// Merges two argument objects; `extra` takes precedence.
+pub fn merged(mut args: serde_json::Value, extra: &serde_json::Value) -> serde_json::Value {
+    let extra = extra.as_object().expect("arguments are an object").clone();
+    args.as_object_mut().expect("arguments are an object").extend(extra);
     args
 }
 

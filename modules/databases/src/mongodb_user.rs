@@ -104,9 +104,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "when supplying login arguments, both login_user and login_password must be provided",
         ));
     }
-    let exception =
+    let localhost_marker =
         args.create_for_localhost_exception.as_ref().filter(|_| args.login_user.is_none());
-    if let Some(file) = exception
+    if let Some(file) = localhost_marker
         && host.files().stat_followed(file)?.is_some()
     {
         return Ok(outcome);
@@ -183,11 +183,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 (change, format!("target.updateUser({user}, {update});"))
             }
         };
-    let becomes = roles.or_else(|| existing.map(|current| current.roles)).unwrap_or_default();
-    host.perform_change(change, roles_value(Some(&becomes)), |host| {
+    let new_roles = roles.or_else(|| existing.map(|current| current.roles)).unwrap_or_default();
+    host.perform_change(change, roles_value(Some(&new_roles)), |host| {
         run_script(args, &script, host)
     })?;
-    if let Some(file) = exception {
+    if let Some(file) = localhost_marker {
         use host::files::{Content, Desired, Entry};
         host.files().converge(
             file,
@@ -312,9 +312,9 @@ fn read_user(args: &Args, host: &mut Host) -> Result<Option<User>, ModuleError> 
     let text = output.text() + &output.errors();
     if !output.success() {
         // Nobody can log in until the first user exists.
-        let closed = args.login_user.is_none()
+        let needs_authentication = args.login_user.is_none()
             && (text.contains("requires authentication") || text.contains("not authorized"));
-        if closed {
+        if needs_authentication {
             return Ok(None);
         }
         return Err(host.defer_failure(

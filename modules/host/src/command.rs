@@ -127,11 +127,11 @@ pub(crate) const QUERY_CACHE_TTL: Duration = Duration::from_secs(10);
 
 /// The cached output of a query that several tasks run.
 #[derive(Debug)]
-pub(crate) struct Answer {
+pub(crate) struct CachedQuery {
     pub(crate) command: Command,
     /// The task's environment variables.
     pub(crate) environment: Vec<(String, String)>,
-    pub(crate) since: Instant,
+    pub(crate) cached_at: Instant,
     pub(crate) output: Output,
 }
 
@@ -169,9 +169,9 @@ impl Children {
         if !is_uninterruptible {
             self.signal(rustix::process::Signal::KILL);
         }
-        let began = Instant::now();
+        let started_at = Instant::now();
         while matches!(self.writing.try_lock(), Err(TryLockError::WouldBlock))
-            && began.elapsed() < TERMINATION_GRACE
+            && started_at.elapsed() < TERMINATION_GRACE
         {
             std::thread::sleep(Duration::from_millis(2));
         }
@@ -197,8 +197,8 @@ impl Children {
     /// Waits briefly to see whether `end` is called. During shutdown, processes are signalled one
     /// at a time, and this one may be last.
     fn wait_for_shutdown(&self) {
-        let began = Instant::now();
-        while !self.are_ended() && began.elapsed() < MAX_SIGNAL_DELAY {
+        let started_at = Instant::now();
+        while !self.are_ended() && started_at.elapsed() < MAX_SIGNAL_DELAY {
             std::thread::sleep(Duration::from_millis(2));
         }
     }
@@ -226,36 +226,36 @@ pub(crate) struct CommandContext<'a> {
 
 /// Runs a command and captures its output. Fails if it cannot start, times out, or is killed
 /// because the connection ended. A non-zero exit code is not an error.
-pub(crate) fn run(command: &Command, around: &CommandContext<'_>) -> Result<Output, ModuleError> {
-    let (started, own) = (Instant::now(), command.timeout);
-    let deadline = own
+pub(crate) fn run(command: &Command, context: &CommandContext<'_>) -> Result<Output, ModuleError> {
+    let (started, command_timeout) = (Instant::now(), command.timeout);
+    let deadline = command_timeout
         .and_then(|timeout| started.checked_add(timeout))
         .into_iter()
-        .chain(around.deadline)
+        .chain(context.deadline)
         .min();
     if command.whole {
-        return unbreakable::run(command, around, deadline);
+        return unbreakable::run(command, context, deadline);
     }
-    let mut child = spawn(command, around, None)?;
+    let mut child = spawn(command, context, None)?;
     if let Some(stdin) = child.stdin.take() {
         feed_stdin(stdin, command.stdin.clone().unwrap_or_default());
     }
     let ended = Streams::of(&mut child).and_then(|mut streams| {
-        Ok((streams.watch(&mut child, deadline, around.children)?, streams))
+        Ok((streams.watch(&mut child, deadline, context.children)?, streams))
     });
-    *around.children.running() = None;
-    into_output(command, around, started, ended)
+    *context.children.running() = None;
+    into_output(command, context, started, ended)
 }
 
 /// Returns the output of a program that has ended, given its exit status, whether it timed out, and
 /// its streams. Fails if it timed out or was killed because the connection ended.
 fn into_output(
     command: &Command,
-    around: &CommandContext<'_>,
+    context: &CommandContext<'_>,
     started: Instant,
     ended: io::Result<((ExitStatus, bool), Streams)>,
 ) -> Result<Output, ModuleError> {
-    let ((status, late), streams) = ended.map_err(|e| {
+    let ((status, timed_out), streams) = ended.map_err(|e| {
         ModuleError::failed(format!(
             "cannot wait for `{}`: {}",
             command.line(),
@@ -264,17 +264,18 @@ fn into_output(
     })?;
     let Streams { out, err, .. } = streams;
     let code = status.code().unwrap_or_else(|| 128 + status.signal().unwrap_or(0));
-    let output = Output { code, stdout: out.kept, stderr: err.kept, cut: out.cut || err.cut };
-    if !late && matches!(code, SIGHUP_EXIT_CODE | SIGTERM_EXIT_CODE) {
-        around.children.wait_for_shutdown();
+    let output =
+        Output { code, stdout: out.captured, stderr: err.captured, cut: out.cut || err.cut };
+    if !timed_out && matches!(code, SIGHUP_EXIT_CODE | SIGTERM_EXIT_CODE) {
+        context.children.wait_for_shutdown();
     }
-    if around.children.ended.load(Ordering::SeqCst) {
+    if context.children.ended.load(Ordering::SeqCst) {
         return Err(ModuleError::failed(format!(
             "`{}` was ended because the connection to this host ended",
             command.line()
         )));
     }
-    if late {
+    if timed_out {
         let after = started.elapsed().as_secs_f64();
         return Err(Failure::new(format!(
             "`{}` was ended after {after:.0} s, its time limit",
@@ -291,10 +292,10 @@ fn into_output(
 /// Starts a command with pipes, or on `terminal`, the slave side of a pseudo-terminal.
 pub(crate) fn spawn(
     command: &Command,
-    around: &CommandContext<'_>,
+    context: &CommandContext<'_>,
     terminal: Option<&OwnedFd>,
 ) -> Result<Child, ModuleError> {
-    start(command, around, terminal, None).map_err(ModuleError::mark_not_started)
+    start(command, context, terminal, None).map_err(ModuleError::mark_not_started)
 }
 
 /// The stdin, stdout and stderr of a program that may outlive this process.
@@ -304,14 +305,14 @@ type Files = [Stdio; 3];
 /// else `files`, else pipes; with `files` it may outlive this process.
 fn start(
     command: &Command,
-    around: &CommandContext<'_>,
+    context: &CommandContext<'_>,
     terminal: Option<&OwnedFd>,
     files: Option<Files>,
 ) -> Result<Child, ModuleError> {
     let Some((program, arguments)) = command.argv.split_first() else {
         return Err(ModuleError::failed("there is no program to run: the command is empty"));
     };
-    let mut process = std::process::Command::new(program_path(command, around, program));
+    let mut process = std::process::Command::new(program_path(command, context, program));
     process.arg0(program);
     let copy = |fd: &OwnedFd| {
         fd.try_clone().map_err(|e| ModuleError::failed(format!("cannot open a terminal: {e}")))
@@ -319,7 +320,7 @@ fn start(
     // Restore the original bytes of file names that are not valid UTF-8.
     process
         .args(arguments.iter().map(|word| OsString::from_vec(protocol::byte_text::restored(word))));
-    let whole = files.is_some();
+    let is_uninterruptible = files.is_some();
     if let Some(terminal) = terminal {
         process.stdin(copy(terminal)?).stdout(copy(terminal)?).stderr(copy(terminal)?);
     } else if let Some([stdin, stdout, stderr]) = files {
@@ -329,12 +330,12 @@ fn start(
         // The agent's stdin carries the controller protocol, so a program must never inherit it.
         process.stdin(if command.stdin.is_some() { Stdio::piped() } else { Stdio::null() });
     }
-    set_environment(&mut process, command, around);
+    set_environment(&mut process, command, context);
     if let Some(cwd) = &command.cwd {
         process.current_dir(cwd);
     }
-    detach_session(&mut process, terminal.map(copy).transpose()?, !whole);
-    let children = around.children;
+    detach_session(&mut process, terminal.map(copy).transpose()?, !is_uninterruptible);
+    let children = context.children;
     // Hold the lock while spawning, so that `Children::end` either sees the program or prevents it
     // from starting.
     let mut running = children.running();
@@ -353,11 +354,11 @@ fn start(
                 tries += 1;
                 std::thread::sleep(Duration::from_millis(10));
             }
-            other => break other.map_err(|e| start_error(command, around, program, &e))?,
+            other => break other.map_err(|e| start_error(command, context, program, &e))?,
         }
     };
     let group = i32::try_from(child.id()).ok().and_then(rustix::process::Pid::from_raw);
-    *running = group.map(|group| Running { group, whole });
+    *running = group.map(|group| Running { group, whole: is_uninterruptible });
     Ok(child)
 }
 
@@ -365,12 +366,12 @@ fn start(
 fn set_environment(
     process: &mut std::process::Command,
     command: &Command,
-    around: &CommandContext<'_>,
+    context: &CommandContext<'_>,
 ) {
     process.env("PATH", search_path(std::env::var_os("PATH").unwrap_or_default()));
     process.envs(run_lock::ancestors_environment());
     process.envs(
-        around
+        context
             .environment
             .iter()
             .chain(&command.environment)
@@ -379,8 +380,8 @@ fn set_environment(
 }
 
 /// Appends any missing standard directories to a `PATH` value.
-fn search_path(own: OsString) -> OsString {
-    let mut path = own;
+fn search_path(inherited_path: OsString) -> OsString {
+    let mut path = inherited_path;
     for folder in STANDARD_PROGRAM_DIRECTORIES {
         if !std::env::split_paths(&path).any(|known| known == Path::new(folder)) {
             if !path.is_empty() {
@@ -393,16 +394,20 @@ fn search_path(own: OsString) -> OsString {
 }
 
 /// Makes the program start in a new session, so that it cannot prompt on the user's terminal.
-/// `terminal` becomes its controlling terminal. If `dies` is true, the program is killed when this
-/// process exits.
-fn detach_session(process: &mut std::process::Command, terminal: Option<OwnedFd>, dies: bool) {
+/// `terminal` becomes its controlling terminal. If `dies_with_parent` is true, the program is
+/// killed when this process exits.
+fn detach_session(
+    process: &mut std::process::Command,
+    terminal: Option<OwnedFd>,
+    dies_with_parent: bool,
+) {
     let parent = rustix::process::getpid();
-    let in_child = move || {
+    let child_setup = move || {
         rustix::process::setsid()?;
         if let Some(terminal) = &terminal {
             rustix::process::ioctl_tiocsctty(terminal)?;
         }
-        if !dies {
+        if !dies_with_parent {
             return Ok(());
         }
         calls::kill_on_parent_exit()?;
@@ -416,14 +421,14 @@ fn detach_session(process: &mut std::process::Command, terminal: Option<OwnedFd>
     // plain system calls, does not allocate and takes no locks. It is needed because a killed agent
     // cannot terminate its own children.
     unsafe {
-        process.pre_exec(in_child);
+        process.pre_exec(child_setup);
     }
 }
 
 /// Builds the error for a program that could not be started.
 pub(crate) fn start_error(
     command: &Command,
-    around: &CommandContext<'_>,
+    context: &CommandContext<'_>,
     program: &str,
     error: &io::Error,
 ) -> ModuleError {
@@ -432,7 +437,7 @@ pub(crate) fn start_error(
         // If `PATH` contains a directory that this user cannot enter, every missing program is
         // reported as "permission denied".
         io::ErrorKind::PermissionDenied
-            if !program.contains('/') && !is_in_path(command, around, program) =>
+            if !program.contains('/') && !is_in_path(command, context, program) =>
         {
             io::ErrorKind::NotFound
         }
@@ -458,26 +463,26 @@ pub(crate) fn start_error(
 
 /// Returns the path to execute: `program` itself, or its location in the standard directories if it
 /// is not in `PATH`. A program that the task names is searched for only in `PATH`.
-fn program_path(command: &Command, around: &CommandContext<'_>, program: &str) -> PathBuf {
-    let usual = || {
+fn program_path(command: &Command, context: &CommandContext<'_>, program: &str) -> PathBuf {
+    let find_in_standard_directories = || {
         STANDARD_PROGRAM_DIRECTORIES
             .iter()
             .map(|folder| Path::new(folder).join(program))
             .find(|path| path.is_file())
     };
     let missing =
-        !command.of_task && !program.contains('/') && !is_in_path(command, around, program);
-    missing.then(usual).flatten().unwrap_or_else(|| program.into())
+        !command.of_task && !program.contains('/') && !is_in_path(command, context, program);
+    missing.then(find_in_standard_directories).flatten().unwrap_or_else(|| program.into())
 }
 
-fn is_in_path(command: &Command, around: &CommandContext<'_>, program: &str) -> bool {
-    let given = around
+fn is_in_path(command: &Command, context: &CommandContext<'_>, program: &str) -> bool {
+    let path_variable = context
         .environment
         .iter()
         .chain(&command.environment)
         .rev()
         .find(|(name, _)| name == "PATH");
-    let path = given.map_or_else(
+    let path = path_variable.map_or_else(
         || search_path(std::env::var_os("PATH").unwrap_or_default()),
         |(_, path)| path.into(),
     );

@@ -19,7 +19,7 @@ pub use crate::compat::large_content::*;
 /// A cheaply cloneable byte buffer, or a slice of one.
 #[derive(Clone)]
 pub struct LargeContent {
-    held: Arc<Storage>,
+    backing: Arc<Storage>,
     range: Range<usize>,
 }
 
@@ -29,14 +29,15 @@ enum Storage {
 }
 
 impl LargeContent {
-    /// Reads a reader to its end. Content larger than `MAX_IN_MEMORY_BYTES` spills to an anonymous temporary file.
+    /// Reads a reader to its end. Content larger than `MAX_IN_MEMORY_BYTES` spills to an anonymous
+    /// temporary file.
     ///
     /// # Errors
     /// Fails on a read error, or if the disk is full.
     pub fn read(mut from: impl Read) -> io::Result<LargeContent> {
-        let mut gathering = Gathering::default();
-        io::copy(&mut from, &mut gathering)?;
-        gathering.finish()
+        let mut writer = Gathering::default();
+        io::copy(&mut from, &mut writer)?;
+        writer.finish()
     }
 
     /// Returns a range of the bytes without copying them.
@@ -46,17 +47,17 @@ impl LargeContent {
     pub fn part(&self, range: Range<usize>) -> LargeContent {
         assert!(range.start <= range.end && range.end <= self.len(), "no such part");
         LargeContent {
-            held: self.held.clone(),
+            backing: self.backing.clone(),
             range: self.range.start + range.start..self.range.start + range.end,
         }
     }
 
     /// Converts the content to an in-memory vector.
     pub fn into_vec(self) -> Vec<u8> {
-        let LargeContent { held, range } = self;
-        match Arc::try_unwrap(held) {
+        let LargeContent { backing: storage, range } = self;
+        match Arc::try_unwrap(storage) {
             Ok(Storage::Memory(bytes)) if range == (0..bytes.len()) => bytes,
-            Ok(held) => held.bytes()[range].to_vec(),
+            Ok(storage) => storage.bytes()[range].to_vec(),
             Err(shared) => shared.bytes()[range].to_vec(),
         }
     }
@@ -75,7 +76,7 @@ impl Deref for LargeContent {
     type Target = [u8];
 
     fn deref(&self) -> &[u8] {
-        &self.held.bytes()[self.range.clone()]
+        &self.backing.bytes()[self.range.clone()]
     }
 }
 
@@ -106,7 +107,7 @@ impl PartialEq for LargeContent {
 impl From<Vec<u8>> for LargeContent {
     fn from(bytes: Vec<u8>) -> LargeContent {
         let range = 0..bytes.len();
-        LargeContent { held: Arc::new(Storage::Memory(bytes)), range }
+        LargeContent { backing: Arc::new(Storage::Memory(bytes)), range }
     }
 }
 
@@ -157,7 +158,7 @@ impl Gathering {
         // SAFETY: A mapped file must not change. This file has no name, was never opened by anyone
         // else, and is not written after this point.
         let mapped = unsafe { Mmap::map(&file)? };
-        Ok(LargeContent { range: 0..mapped.len(), held: Arc::new(Storage::File(mapped)) })
+        Ok(LargeContent { range: 0..mapped.len(), backing: Arc::new(Storage::File(mapped)) })
     }
 }
 
@@ -201,7 +202,7 @@ mod tests {
         {
             let bytes: Vec<u8> = (0..length).map(|at| at as u8).collect();
             let bulk = LargeContent::read(bytes.as_slice()).unwrap();
-            assert_eq!(matches!(*bulk.held, Storage::File(_)), length > MAX_IN_MEMORY_BYTES);
+            assert_eq!(matches!(*bulk.backing, Storage::File(_)), length > MAX_IN_MEMORY_BYTES);
             assert!(*bulk == *bytes && bulk.clone().into_vec() == bytes);
             let half = bulk.part(length / 3..length / 2);
             assert!(*half == bytes[length / 3..length / 2] && half.part(0..half.len()) == half);

@@ -73,8 +73,8 @@ pub trait Blobs: Send {
     /// not have it.
     fn fetch(&mut self, hash: &str) -> Result<LargeContent, ModuleError>;
 
-    /// Fetches the content with this digest if it has at most `max_bytes` bytes; otherwise the inner
-    /// error is its size.
+    /// Fetches the content with this digest if it has at most `max_bytes` bytes; otherwise the
+    /// inner error is its size.
     fn fetch_at_most(
         &mut self,
         hash: &str,
@@ -155,7 +155,7 @@ pub struct Host {
     restriction: Option<review::Restriction>,
     /// The package lists that this plan has fetched into a private directory. The inner value is
     /// `None` if fetching failed.
-    new_lists: Option<Option<state::private_folder::PrivateFolder>>,
+    fetched_package_lists: Option<Option<state::private_folder::PrivateFolder>>,
     /// The pending handlers to persist before the first change.
     pub owes: Vec<PendingHandler>,
     /// The journal entry to write before the first change.
@@ -208,7 +208,7 @@ impl Host {
             task: TaskState::default(),
             reviewed: None,
             restriction: None,
-            new_lists: None,
+            fetched_package_lists: None,
             owes: Vec::new(),
             beginning: None,
             guesses: None,
@@ -362,8 +362,8 @@ impl Host {
         self.blobs.read_along(Some((listing, left)));
     }
 
-    /// Fetches the content with this digest if it has at most `max_bytes` bytes; otherwise the inner
-    /// error is its size.
+    /// Fetches the content with this digest if it has at most `max_bytes` bytes; otherwise the
+    /// inner error is its size.
     pub(crate) fn content_at_most(
         &mut self,
         hash: &str,

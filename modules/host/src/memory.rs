@@ -1,7 +1,7 @@
 //! A type map in which parts of this crate keep per-host state, so that [`Host`](crate::Host) need
 //! not depend on their types.
 
-use crate::command::Answer;
+use crate::command::CachedQuery;
 use std::any::{Any, TypeId};
 use std::collections::HashMap;
 
@@ -15,7 +15,7 @@ pub(crate) struct ScopedMemory {
     /// Kept for the current module run.
     pub(crate) module_run: Memory,
     /// The query outputs that this plan has cached.
-    pub(crate) query_outputs: Vec<Answer>,
+    pub(crate) query_outputs: Vec<CachedQuery>,
 }
 
 impl ScopedMemory {

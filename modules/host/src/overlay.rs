@@ -117,12 +117,12 @@ pub enum NodeKind {
 /// The result of looking up a path in the overlay.
 pub(crate) enum OverlayEntry<'a> {
     /// The path exists in the plan.
-    There(&'a Node),
+    Present(&'a Node),
     /// The path does not exist in the plan, although an action with unknown effects may still
     /// create it.
     Missing,
     /// The overlay has no information, so the real file system applies.
-    Nothing,
+    Untracked,
 }
 
 impl Overlay {
@@ -152,21 +152,21 @@ impl Overlay {
 
     /// Records a planned action whose effects are not fully known, such as a command or a package
     /// install. `what` names it in messages.
-    pub fn add_possible_creator(&mut self, what: impl Into<String>, makes: PossibleEffects) {
-        self.makers.push(PossibleCreator { what: what.into(), makes, command: None });
+    pub fn add_possible_creator(&mut self, what: impl Into<String>, effects: PossibleEffects) {
+        self.makers.push(PossibleCreator { what: what.into(), makes: effects, command: None });
     }
 
-    /// Records a planned command as `add_possible_creator` does. `command` is its line, followed by its
-    /// working directory if it has one.
-    pub(crate) fn add_command(&mut self, what: String, command: String, makes: PossibleEffects) {
-        self.makers.push(PossibleCreator { what, makes, command: Some(command) });
+    /// Records a planned command as `add_possible_creator` does. `command` is its line, followed by
+    /// its working directory if it has one.
+    pub(crate) fn add_command(&mut self, what: String, command: String, effects: PossibleEffects) {
+        self.makers.push(PossibleCreator { what, makes: effects, command: Some(command) });
     }
 
     /// Merges in the effects of a task that may or may not run, as uncertain. `after` and `changes`
     /// are the overlay and the changes if it runs; `what` names it in messages.
     pub fn may_become(&mut self, after: Overlay, changes: &[Change], what: &str) {
-        for maker in after.makers.into_iter().skip(self.makers.len()) {
-            self.makers.push(PossibleCreator { what: what.to_owned(), ..maker });
+        for creator in after.makers.into_iter().skip(self.makers.len()) {
+            self.makers.push(PossibleCreator { what: what.to_owned(), ..creator });
         }
         for path in after.open.into_keys() {
             self.open.entry(path).or_insert_with(|| what.to_owned());
@@ -189,14 +189,14 @@ impl Overlay {
         }
     }
 
-    /// Returns the description of an earlier planned action that may create `thing`, which the host
-    /// lacks. `None` means it will still be missing.
-    pub fn possible_creator_of(&self, thing: HostObject<'_>) -> Option<&str> {
-        let before = match thing {
+    /// Returns the description of an earlier planned action that may create `object`, which the
+    /// host lacks. `None` means it will still be missing.
+    pub fn possible_creator_of(&self, object: HostObject<'_>) -> Option<&str> {
+        let before = match object {
             HostObject::Path(path) => self.creators_before(path),
             _ => 0,
         };
-        self.creator_since(before, thing)
+        self.creator_since(before, object)
     }
 
     /// Returns the number of actions that preceded the plan's last removal of a path, or its
@@ -208,7 +208,7 @@ impl Overlay {
     /// Returns true if the plan installs a package, which may create services and accounts of any
     /// name.
     pub fn installs_packages(&self) -> bool {
-        self.makers.iter().any(|maker| matches!(maker.makes, PossibleEffects::Package(_)))
+        self.makers.iter().any(|creator| matches!(creator.makes, PossibleEffects::Package(_)))
     }
 
     /// Returns the paths at which the plan creates, changes or removes something.
@@ -216,59 +216,59 @@ impl Overlay {
         self.nodes.keys().chain(self.open.keys()).map(PathBuf::as_path)
     }
 
-    /// Returns the description of the earlier planned package that most likely provides `thing`.
+    /// Returns the description of the earlier planned package that most likely provides `object`.
     /// Ties go to the first package.
-    pub(crate) fn package_providing(&self, thing: HostObject<'_>) -> Option<&str> {
-        likeliest_package(&self.makers, &CreatorQuery::of(thing)).map(|maker| maker.what.as_str())
+    pub(crate) fn package_providing(&self, object: HostObject<'_>) -> Option<&str> {
+        likeliest_package(&self.makers, &CreatorQuery::of(object))
+            .map(|creator| creator.what.as_str())
     }
 
-    /// Returns the description of a planned action that may create `thing`, skipping the first
+    /// Returns the description of a planned action that may create `object`, skipping the first
     /// `before` actions. Prefers one with known effects to an arbitrary command.
-    fn creator_since(&self, before: usize, thing: HostObject<'_>) -> Option<&str> {
-        let question = CreatorQuery::of(thing);
-        let mut makers = self.makers.get(before..).unwrap_or_default().iter().filter(|maker| {
+    fn creator_since(&self, before: usize, object: HostObject<'_>) -> Option<&str> {
+        let query = CreatorQuery::of(object);
+        let mut creators = self.makers.get(before..).unwrap_or_default().iter().filter(|creator| {
             let started = self.heeds_starts
                 && matches!(
-                    (&maker.makes, thing),
+                    (&creator.makes, object),
                     (PossibleEffects::Started, HostObject::Path(_) | HostObject::Other)
                 );
-            started || maker.makes.may_create(&question)
+            started || creator.makes.may_create(&query)
         });
-        let first = makers.next()?;
+        let first = creators.next()?;
         // An action known to create such objects is a better explanation than an arbitrary command.
-        let telling = std::iter::once(first)
-            .chain(makers)
-            .find(|maker| !matches!(maker.makes, PossibleEffects::Anything))
+        let most_specific = std::iter::once(first)
+            .chain(creators)
+            .find(|creator| !matches!(creator.makes, PossibleEffects::Anything))
             .unwrap_or(first);
-        let likeliest =
-            || likeliest_package(self.makers.get(before..).unwrap_or_default(), &question);
-        let is_package = matches!(telling.makes, PossibleEffects::Package(_));
-        Some(&if is_package { likeliest().unwrap_or(telling) } else { telling }.what)
+        let likeliest = || likeliest_package(self.makers.get(before..).unwrap_or_default(), &query);
+        let is_package = matches!(most_specific.makes, PossibleEffects::Package(_));
+        Some(&if is_package { likeliest().unwrap_or(most_specific) } else { most_specific }.what)
     }
 
     /// Returns the descriptions of the earlier planned commands that may have any effect.
     pub(crate) fn programs(&self) -> impl Iterator<Item = &str> {
         self.makers
             .iter()
-            .filter(|maker| matches!(maker.makes, PossibleEffects::Anything))
-            .map(|maker| maker.what.as_str())
+            .filter(|creator| matches!(creator.makes, PossibleEffects::Anything))
+            .map(|creator| creator.what.as_str())
     }
 
     /// Returns the description of an earlier planned action that may create an object that a task
-    /// needs. Unlike `possible_creator_of`, it accepts any package for a user, unit or program, because
-    /// packages can give those any name.
-    pub(crate) fn provider_of(&self, thing: HostObject<'_>) -> Option<&str> {
-        match thing {
-            HostObject::Path(_) => self.possible_creator_of(thing),
+    /// needs. Unlike `possible_creator_of`, it accepts any package for a user, unit or program,
+    /// because packages can give those any name.
+    pub(crate) fn provider_of(&self, object: HostObject<'_>) -> Option<&str> {
+        match object {
+            HostObject::Path(_) => self.possible_creator_of(object),
             _ => self
-                .possible_creator_of(thing)
+                .possible_creator_of(object)
                 .or_else(|| self.possible_creator_of(HostObject::Other)),
         }
     }
 
     /// Returns true if the plan starts a service, which may create its own files.
     pub(crate) fn starts_any_service(&self) -> bool {
-        self.makers.iter().any(|maker| matches!(maker.makes, PossibleEffects::Started))
+        self.makers.iter().any(|creator| matches!(creator.makes, PossibleEffects::Started))
     }
 
     /// Marks the directories that the plan has created since the snapshot `certain` as only
@@ -299,11 +299,11 @@ impl Overlay {
     /// Returns true if the plan may change SSH login access or the SSH port, through keys, the sshd
     /// configuration, or a command with unknown effects.
     pub fn may_change_logins(&self) -> bool {
-        let decides = |path: &PathBuf| {
+        let affects_login = |path: &PathBuf| {
             path.starts_with("/etc/ssh")
                 || path.iter().any(|name| name == ".ssh" || name == "ssh.socket.d")
         };
-        self.nodes.keys().any(decides) || self.programs().next().is_some()
+        self.nodes.keys().any(affects_login) || self.programs().next().is_some()
     }
 
     /// Returns the home directory of a user that this plan creates, if it is known.
@@ -321,10 +321,10 @@ impl Overlay {
     /// Looks up a resolved path in the overlay.
     pub(crate) fn lookup(&self, path: &Path) -> OverlayEntry<'_> {
         if self.nodes.is_empty() {
-            return OverlayEntry::Nothing;
+            return OverlayEntry::Untracked;
         }
         match self.nodes.get(path) {
-            Some(Some(node)) => return OverlayEntry::There(node),
+            Some(Some(node)) => return OverlayEntry::Present(node),
             Some(None) => return OverlayEntry::Missing,
             None => {}
         }
@@ -334,7 +334,7 @@ impl Overlay {
                 Some(_) => return OverlayEntry::Missing,
             }
         }
-        OverlayEntry::Nothing
+        OverlayEntry::Untracked
     }
 
     /// Records that the plan puts a file, directory or link at a path.
@@ -359,13 +359,13 @@ impl Overlay {
 
     /// Records that the plan removes a path and everything below it.
     pub(crate) fn remove(&mut self, path: &Path) {
-        let below: Vec<PathBuf> = self
+        let descendants: Vec<PathBuf> = self
             .nodes
             .range(path.to_path_buf()..)
             .map(|(p, _)| p.clone())
             .take_while(|p| p.starts_with(path))
             .collect();
-        for path in below {
+        for path in descendants {
             self.nodes.remove(&path);
         }
         self.nodes.insert(path.to_path_buf(), None);
@@ -418,14 +418,14 @@ mod tests {
     fn removed_directory_hides_its_content() {
         let mut overlay = Overlay::default();
         overlay.put("/a/b/c".into(), node(NodeKind::File("x".into())));
-        assert!(matches!(overlay.lookup(Path::new("/a/b")), OverlayEntry::Nothing));
+        assert!(matches!(overlay.lookup(Path::new("/a/b")), OverlayEntry::Untracked));
         overlay.remove(Path::new("/a"));
         assert!(matches!(overlay.lookup(Path::new("/a/b/c")), OverlayEntry::Missing));
         overlay.put("/a".into(), node(NodeKind::Directory));
-        assert!(matches!(overlay.lookup(Path::new("/a")), OverlayEntry::There(_)));
+        assert!(matches!(overlay.lookup(Path::new("/a")), OverlayEntry::Present(_)));
         assert!(matches!(overlay.lookup(Path::new("/a/b")), OverlayEntry::Missing));
         overlay.put("/k".into(), node(NodeKind::Kept));
-        assert!(matches!(overlay.lookup(Path::new("/k/b")), OverlayEntry::Nothing));
+        assert!(matches!(overlay.lookup(Path::new("/k/b")), OverlayEntry::Untracked));
     }
 
     #[test]
@@ -439,7 +439,7 @@ mod tests {
         let read = Overlay::parse(&rmp_serde::to_vec_named(&overlay).unwrap()).unwrap();
         assert_eq!((read.nodes.len(), &read.certain), (3, &overlay.certain));
         assert!(
-            matches!(read.lookup(name), OverlayEntry::There(Node { kind: NodeKind::Link(target), .. }) if target == name)
+            matches!(read.lookup(name), OverlayEntry::Present(Node { kind: NodeKind::Link(target), .. }) if target == name)
         );
     }
 

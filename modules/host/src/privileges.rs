@@ -7,7 +7,7 @@ use protocol::outcome::Failure;
 const HINT: &str = "permission denied: does it need `become: true`?";
 
 /// An action that the current module run cannot perform as this user.
-struct Forbidden(String);
+struct MissingPrivilege(String);
 
 impl Host {
     /// Records in a plan that an action requires root. `action` returns a phrase that completes
@@ -15,9 +15,9 @@ impl Host {
     pub(crate) fn needs_root(&mut self, action: impl FnOnce() -> String) {
         if !self.live
             && !rustix::process::geteuid().is_root()
-            && self.memory.module_run.get::<Forbidden>().is_none()
+            && self.memory.module_run.get::<MissingPrivilege>().is_none()
         {
-            self.memory.module_run.set(Forbidden(action()));
+            self.memory.module_run.set(MissingPrivilege(action()));
         }
     }
 
@@ -48,7 +48,7 @@ impl Host {
     /// Returns the failure that the apply of the current module run would have because it does not
     /// run as root.
     pub fn take_missing_privilege(&mut self) -> Option<Failure> {
-        let Forbidden(action) = self.memory.module_run.take::<Forbidden>()?;
+        let MissingPrivilege(action) = self.memory.module_run.take::<MissingPrivilege>()?;
         Some(Failure::new(format!("cannot {action}: that needs root")).hint(HINT))
     }
 }

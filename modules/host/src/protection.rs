@@ -35,10 +35,12 @@ fn pattern_for<'a>(protection: &'a Protection, kind: &str, name: &str) -> Option
     let path = Path::new(&resolved(path.parent()?)).join(path.file_name()?);
     let protects = |pattern: &&str| {
         pattern_path(pattern).is_some_and(|protected| {
-            let mut real = Protection::default();
-            real.patterns.push(format!("directory {protected}"));
-            real.patterns.push(format!("directory {}", resolved(Path::new(protected))));
-            real.pattern_for(kind, &path.to_string_lossy()).is_some()
+            let mut resolved_protection = Protection::default();
+            resolved_protection.patterns.push(format!("directory {protected}"));
+            resolved_protection
+                .patterns
+                .push(format!("directory {}", resolved(Path::new(protected))));
+            resolved_protection.pattern_for(kind, &path.to_string_lossy()).is_some()
         })
     };
     protection.patterns.iter().map(String::as_str).find(protects)

@@ -127,9 +127,9 @@ impl Host {
     /// are the request ID, the number of earlier changes that are still valid, and the batch.
     pub fn on_streamed_changes(
         &mut self,
-        outlet: impl FnMut(u64, usize, Vec<Change>) + Send + 'static,
+        sink: impl FnMut(u64, usize, Vec<Change>) + Send + 'static,
     ) {
-        self.changes.sink = Some(Box::new(outlet));
+        self.changes.sink = Some(Box::new(sink));
     }
 
     /// Allows the changes of the current module run to be streamed before its response, under this
@@ -215,10 +215,10 @@ impl Host {
         {
             beginning.write();
         }
-        let owes = std::mem::take(&mut self.owes);
-        if self.live && !owes.is_empty() {
+        let pending_handlers = std::mem::take(&mut self.owes);
+        if self.live && !pending_handlers.is_empty() {
             let written = crate::state_files::pending_handlers::place()
-                .map(|file| crate::state_files::pending_handlers::add(&file, &owes));
+                .map(|file| crate::state_files::pending_handlers::add(&file, &pending_handlers));
             if let Some(Err(why)) = written {
                 self.warn(format!("if this run is interrupted, the next run will not run the pending handlers: {why}"));
             }
@@ -237,11 +237,12 @@ impl Host {
 
     /// Records a change that was checked against the reviewed plan earlier.
     pub(crate) fn record_unchecked(&mut self, mut change: Change) {
-        if let Some(by) = self.guesses.as_ref().and_then(|guesses| guesses.blank.as_ref()) {
+        if let Some(cause) = self.guesses.as_ref().and_then(|guesses| guesses.prerequisite.as_ref())
+        {
             for field in &mut change.fields {
-                field.before = protocol::value::Value::unknown(format!("{by} comes first"));
+                field.before = protocol::value::Value::unknown(format!("{cause} comes first"));
             }
-            change.brought_by = Some(by.clone());
+            change.brought_by = Some(cause.clone());
         }
         if change.action == protocol::change::Action::Run && change.brought_by.is_none() {
             // The command runs unless its `creates` path exists by then.

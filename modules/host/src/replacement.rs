@@ -79,11 +79,11 @@ pub fn replace_with(
                 .arg(state.as_raw_fd().to_string())
                 .exec()
         };
-        let refused = install(&path, program).map_or_else(|error| error, |()| exec(&path));
+        let exec_error = install(&path, program).map_or_else(|error| error, |()| exec(&path));
         // Earlier tasks may have removed the directory, filled its disk, or mounted it `noexec`.
         let program = in_memory(program)?;
         let _ = exec(Path::new(&format!("/proc/self/fd/{}", program.as_raw_fd())));
-        Err(refused)
+        Err(exec_error)
     };
     let Err(error) = replace();
     io::Error::other(format!("cannot start the full agent: {}", io_error_message(&error)))

@@ -85,10 +85,10 @@ impl Restriction {
                 .is_none_or(|expected| *expected == fingerprint(&self.review.key, value))
         };
         let has_field = |reviewed: &ReviewedChange, field: &Field| {
-            reviewed.fields.iter().any(|own| {
-                own.name == field.name
-                    && equals(&own.before, &field.before)
-                    && equals(&own.after, &field.after)
+            reviewed.fields.iter().any(|reviewed_field| {
+                reviewed_field.name == field.name
+                    && equals(&reviewed_field.before, &field.before)
+                    && equals(&reviewed_field.after, &field.after)
             })
         };
         let matches = |reviewed: &ReviewedChange| {
@@ -211,7 +211,10 @@ impl Host {
     pub(crate) fn require_not_refused(&self) -> Result<(), ModuleError> {
         match self.stage() {
             Some(Stage::Refused | Stage::NeedsRehearsal) => {
-                let broken_rule = self.restriction.as_ref().and_then(|own| own.broken_rule.clone());
+                let broken_rule = self
+                    .restriction
+                    .as_ref()
+                    .and_then(|restriction| restriction.broken_rule.clone());
                 Err(broken_rule.map_or_else(unreviewed_change_error, ModuleError::from))
             }
             _ => Ok(()),
@@ -276,14 +279,14 @@ impl Host {
         module: &str,
         run: impl FnOnce(&mut Host) -> Result<Outcome, ModuleError>,
     ) -> Result<(), ModuleError> {
-        let (owes, declared) = (std::mem::take(&mut self.owes), self.declared.clone());
+        let (pending_handlers, declared) = (std::mem::take(&mut self.owes), self.declared.clone());
         let (warnings, overlay) = (self.task.warnings.len(), std::mem::take(&mut self.overlay));
         let was_awaited = std::mem::replace(&mut self.is_awaited, false);
         self.live = false;
         let result = run(self);
         let mut changes = std::mem::take(&mut self.changes.pending);
         self.live = true;
-        (self.owes, self.declared, self.is_awaited) = (owes, declared, was_awaited);
+        (self.owes, self.declared, self.is_awaited) = (pending_handlers, declared, was_awaited);
         self.task.warnings.truncate(warnings);
         self.overlay = overlay;
         self.memory.forget_plan();

@@ -62,9 +62,10 @@ impl Host {
         module: &str,
         changes: &[Change],
     ) -> Result<(), ModuleError> {
-        let again = guard.again && matches!(module, "command" | "shell");
-        let stays = changes.iter().find(|change| !before::can_roll_back(change, again));
-        let Some(Change { kind, name, .. }) = stays else { return Ok(()) };
+        let reruns_command = guard.again && matches!(module, "command" | "shell");
+        let irreversible =
+            changes.iter().find(|change| !before::can_roll_back(change, reruns_command));
+        let Some(Change { kind, name, .. }) = irreversible else { return Ok(()) };
         let message =
             format!("`revert_after` cannot guard `{module}`: the {kind} {name} cannot be restored");
         let hint = "it guards files, units, mounts, kernel parameters and firewalls: remove it from this task";
@@ -81,30 +82,30 @@ impl Host {
         let folder = timer_directory(&guard.id).ok_or_else(|| {
             ModuleError::failed("`revert_after` has no home directory to store rollback data in")
         })?;
-        let refuse = |e: io::Error| {
+        let backup_error = |e: io::Error| {
             ModuleError::failed(format!(
                 "`revert_after` cannot back up the current state in {}: {}",
                 folder.display(),
                 io_error_message(&e)
             ))
         };
-        DirBuilder::new().recursive(true).mode(0o700).create(&folder).map_err(refuse)?;
+        DirBuilder::new().recursive(true).mode(0o700).create(&folder).map_err(backup_error)?;
         let list = folder.join("puts.json");
-        let mut puts: Vec<RollbackStep> = store::read(&list).map_err(|why| {
+        let mut steps: Vec<RollbackStep> = store::read(&list).map_err(|why| {
             ModuleError::failed(format!("`revert_after` cannot back up the current state: {why}"))
         })?;
         for change in changes {
-            self.back_up(change, &folder, &mut puts)?;
+            self.back_up(change, &folder, &mut steps)?;
         }
         let write = || -> io::Result<PathBuf> {
-            fs::write(&list, serde_json::to_vec(&puts)?)?;
-            fs::write(folder.join("put-back"), before::script(&puts, &folder))?;
-            let token = folder.join(format!("armed-{}", puts.len()));
+            fs::write(&list, serde_json::to_vec(&steps)?)?;
+            fs::write(folder.join("put-back"), before::script(&steps, &folder))?;
+            let token = folder.join(format!("armed-{}", steps.len()));
             File::create(&token)?.sync_all()?;
             start_countdown(&folder, &token, guard.seconds + CHANGE_GRACE_SECS)?;
             Ok(token)
         };
-        write().map(drop).map_err(refuse)
+        write().map(drop).map_err(backup_error)
     }
 }
 
@@ -113,18 +114,19 @@ impl Host {
 /// has fired or is disarmed.
 pub fn restart_timer(guard: &RollbackTimer) {
     let Some(folder) = timer_directory(&guard.id) else { return };
-    let former = armed_tokens(&folder);
-    let token = folder.join(format!("armed-made-{}", former.len()));
+    let old_tokens = armed_tokens(&folder);
+    let token = folder.join(format!("armed-made-{}", old_tokens.len()));
     // The timer has already fired, been disarmed or been restarted.
-    if former.is_empty() || former.contains(&token) {
+    if old_tokens.is_empty() || old_tokens.contains(&token) {
         return;
     }
-    let counts =
+    let is_started =
         File::create(&token).is_ok() && start_countdown(&folder, &token, guard.seconds).is_ok();
     // If the first countdown has expired, or the new one cannot start, the first one stays in
     // effect.
-    if !counts
-        || former.iter().filter(|token| fs::remove_file(token).is_ok()).count() < former.len()
+    if !is_started
+        || old_tokens.iter().filter(|token| fs::remove_file(token).is_ok()).count()
+            < old_tokens.len()
     {
         let _ = fs::remove_file(&token);
     }
@@ -173,11 +175,11 @@ fn run_detached(line: &str) -> io::Result<()> {
     }
     let mut command = quiet("/bin/sh");
     command.args(["-c", line]);
-    let alone = || rustix::process::setsid().map(drop).map_err(io::Error::from);
+    let new_session = || rustix::process::setsid().map(drop).map_err(io::Error::from);
     // SAFETY: between fork and exec only async-signal-safe calls are allowed: the closure makes one
     // plain system call.
     unsafe {
-        command.pre_exec(alone);
+        command.pre_exec(new_session);
     }
     let mut child = command.spawn()?;
     // Reap the child, or it remains a zombie for as long as the agent runs.
@@ -211,16 +213,16 @@ fn timer_state(id: &str, disarm: bool) -> RollbackState {
         return RollbackState::Armed;
     }
     // Only one process can remove a token, and that process decides the outcome.
-    let taken = tokens.iter().filter(|token| fs::remove_file(token).is_ok()).count();
-    if !folder.join("begun").exists() && taken == tokens.len() {
+    let removed_count = tokens.iter().filter(|token| fs::remove_file(token).is_ok()).count();
+    if !folder.join("begun").exists() && removed_count == tokens.len() {
         if folder.join(access::LOCKOUT_BACKUP_MARKER).exists() {
             // A login has just succeeded, so the backups are no longer needed.
             let _ = fs::remove_dir_all(&folder);
         }
         return RollbackState::Disarmed;
     }
-    let began = std::time::Instant::now();
-    while !folder.join("over").exists() && began.elapsed() < ROLLBACK_WAIT_TIMEOUT {
+    let started_at = std::time::Instant::now();
+    while !folder.join("over").exists() && started_at.elapsed() < ROLLBACK_WAIT_TIMEOUT {
         std::thread::sleep(Duration::from_millis(100));
     }
     // If this fails, the next run reports the rollback again.
@@ -230,9 +232,9 @@ fn timer_state(id: &str, disarm: bool) -> RollbackState {
 
 /// Lists the resources that the rollback in `folder` restores.
 fn restored_resources(folder: &Path) -> Vec<String> {
-    let puts: Result<Vec<RollbackStep>, String> = store::read(&folder.join("puts.json"));
-    let mut names: Vec<String> = match puts {
-        Ok(puts) => puts.into_iter().map(|put| put.what).collect(),
+    let steps: Result<Vec<RollbackStep>, String> = store::read(&folder.join("puts.json"));
+    let mut names: Vec<String> = match steps {
+        Ok(steps) => steps.into_iter().map(|step| step.what).collect(),
         Err(why) => vec![format!(
             "everything that was backed up, though the list of backups is lost ({why})"
         )],
@@ -272,9 +274,9 @@ mod tests {
     use crate::test_support::TestHost;
     use protocol::change::Action;
 
-    fn put_back(folder: &Path, puts: &[RollbackStep]) {
+    fn put_back(folder: &Path, steps: &[RollbackStep]) {
         let script = folder.join("script");
-        fs::write(&script, before::script(puts, folder)).unwrap();
+        fs::write(&script, before::script(steps, folder)).unwrap();
         assert!(Command::new("sh").arg(&script).status().unwrap().success());
     }
 
@@ -292,14 +294,14 @@ mod tests {
         ];
         let before = bench.tree();
         let kept = tempfile::tempdir().unwrap();
-        let mut puts = Vec::new();
+        let mut steps = Vec::new();
         for change in &changes {
-            bench.host.back_up(change, kept.path(), &mut puts).unwrap();
+            bench.host.back_up(change, kept.path(), &mut steps).unwrap();
         }
         bench.write("a file", "after\n");
         bench.write("new/it's", "new");
         fs::remove_dir_all(bench.path("gone")).unwrap();
-        put_back(kept.path(), &puts);
+        put_back(kept.path(), &steps);
         assert_eq!(bench.tree(), before);
     }
 
@@ -307,15 +309,15 @@ mod tests {
     fn user_supplied_names_and_commands_are_not_altered() {
         let mut bench = TestHost::new();
         bench.write("it's {folder}", "before\n");
-        let (kept, mut puts) = (tempfile::tempdir().unwrap(), Vec::new());
+        let (kept, mut steps) = (tempfile::tempdir().unwrap(), Vec::new());
         let command = format!("folder=again; echo ${{folder}} >{}", bench.path("said").display());
         let file =
             Change::new(Action::Update, "file", bench.path("it's {folder}").display().to_string());
         for change in [file, Change::new(Action::Run, "command", command)] {
-            bench.host.back_up(&change, kept.path(), &mut puts).unwrap();
+            bench.host.back_up(&change, kept.path(), &mut steps).unwrap();
         }
         bench.write("it's {folder}", "after\n");
-        put_back(kept.path(), &puts);
+        put_back(kept.path(), &steps);
         assert_eq!(
             ["it's {folder}", "said"].map(|name| fs::read_to_string(bench.path(name)).unwrap()),
             ["before\n", "again\n"]

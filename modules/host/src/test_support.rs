@@ -125,11 +125,11 @@ pub const FINGERPRINT: &str = include_str!("formats/openpgp/key.fingerprint");
 pub struct SeededRandom(pub u64);
 
 impl SeededRandom {
-    /// Returns a number below `most`.
-    pub fn below(&mut self, most: usize) -> usize {
+    /// Returns a number below `limit`.
+    pub fn below(&mut self, limit: usize) -> usize {
         self.0 =
             self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (self.0 >> 33) as usize % most
+        (self.0 >> 33) as usize % limit
     }
 
     /// Returns a string of up to `most` random `pieces`.

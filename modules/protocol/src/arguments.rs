@@ -131,12 +131,12 @@ pub trait FromValue: Sized {
 /// Finds an argument's value in `given`, under its name or an alias. `null` is treated as omitted.
 pub fn find<'a>(given: &'a Map, argument: &Argument) -> Option<(&'a str, &'a Value)> {
     // Tasks specify few arguments, so a linear scan is faster than hashing every declared name.
-    let named = |name: &&str| {
+    let find_by_name = |name: &&str| {
         given.iter().find_map(|(key, value)| Some((key.as_str().filter(|key| key == name)?, value)))
     };
     std::iter::once(&argument.name)
         .chain(argument.aliases)
-        .filter_map(named)
+        .filter_map(find_by_name)
         .find(|(_, value)| !matches!(value, Value::Null))
 }
 
@@ -180,7 +180,7 @@ fn unsupported_parameters_message(module: &str, given: &Map, declared: &[Argumen
         std::iter::once(argument.name).chain(argument.aliases.iter().copied()).collect::<Vec<_>>()
     };
     let known: Vec<&str> = declared.iter().flat_map(all).collect();
-    let mut wrong: Vec<String> = given
+    let mut unsupported: Vec<String> = given
         .keys()
         .map(ToString::to_string)
         .filter(|key| !known.contains(&key.as_str()))
@@ -188,14 +188,14 @@ fn unsupported_parameters_message(module: &str, given: &Map, declared: &[Argumen
     let mut names: Vec<&str> =
         declared.iter().map(|a| a.name).filter(|name| !name.starts_with('_')).collect();
     let mut aliases: Vec<&str> = declared.iter().flat_map(|a| a.aliases).copied().collect();
-    wrong.sort();
+    unsupported.sort();
     names.sort_unstable();
     aliases.sort_unstable();
     let aliases =
         if aliases.is_empty() { String::new() } else { format!(" ({})", aliases.join(", ")) };
     format!(
         "Unsupported parameters for ({module}) module: {}. Supported parameters include: {}{aliases}.",
-        wrong.join(", "),
+        unsupported.join(", "),
         names.join(", ")
     )
 }
@@ -248,17 +248,17 @@ pub fn check_choices(
     given: &Map,
     declared: &[Argument],
 ) -> Result<(), ArgumentError> {
-    let mut reading = ArgumentParser { module, given, declared: [].iter(), mistake: None };
+    let mut parser = ArgumentParser { module, given, declared: [].iter(), first_error: None };
     for argument in
         declared.iter().filter(|argument| !argument.choices.is_empty() && argument.kind.lists == 0)
     {
         let Some((name, value)) = find(given, argument) else { continue };
         if let Err(why) = chosen(value, argument.choices) {
-            reading.refuse(argument, name, value, &why, argument.choices);
+            parser.refuse(argument, name, value, &why, argument.choices);
             break;
         }
     }
-    reading.end(())
+    parser.end(())
 }
 
 /// Returns the index of a value among `choices`, reading booleans as `yes` and `no`.
@@ -291,7 +291,7 @@ pub fn read<T: FromValue>(
         module,
         given,
         declared: std::slice::from_ref(argument).iter(),
-        mistake: None,
+        first_error: None,
     };
     let value = reading.next::<Option<T>>(None);
     reading.end(value)
@@ -308,17 +308,17 @@ pub struct ArgumentParser<'a> {
     module: &'a str,
     given: &'a Map,
     declared: std::slice::Iter<'a, Argument>,
-    mistake: Option<ArgumentError>,
+    first_error: Option<ArgumentError>,
 }
 
 impl<'a> ArgumentParser<'a> {
     /// Starts parsing a task's arguments, recording an unknown or missing argument as the first
     /// error.
     pub fn of(module: &'a str, given: &'a Map, declared: &'a [Argument]) -> ArgumentParser<'a> {
-        let mistake = refuse_unknown(module, given, declared)
+        let first_error = refuse_unknown(module, given, declared)
             .and_then(|()| refuse_missing(module, given, declared))
             .err();
-        ArgumentParser { module, given, declared: declared.iter(), mistake }
+        ArgumentParser { module, given, declared: declared.iter(), first_error }
     }
 
     /// Returns the next argument, or its default.
@@ -346,11 +346,11 @@ impl<'a> ArgumentParser<'a> {
     /// # Errors
     /// The first error.
     pub fn end<T>(self, read: T) -> Result<T, ArgumentError> {
-        self.mistake.map_or(Ok(read), Err)
+        self.first_error.map_or(Ok(read), Err)
     }
 
     fn find_next(&mut self) -> Option<(&'a Argument, Option<(&'a str, &'a Value)>)> {
-        let argument = self.declared.next().filter(|_| self.mistake.is_none())?;
+        let argument = self.declared.next().filter(|_| self.first_error.is_none())?;
         Some((argument, find(self.given, argument)))
     }
 
@@ -368,7 +368,7 @@ impl<'a> ArgumentParser<'a> {
             .and_then(|s| nearest(s, choices.iter().copied()))
             .map(|n| format!("did you mean `{n}`?"));
         let message = format!("argument `{name}` of `{}` {why}", self.module);
-        self.mistake = Some(ArgumentError {
+        self.first_error = Some(ArgumentError {
             argument: Some(name.to_string()),
             message,
             hint,

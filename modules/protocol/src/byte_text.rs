@@ -18,7 +18,7 @@ fn may_have_raw_bytes(text: &str) -> bool {
 /// become private-use characters.
 pub fn lossless(bytes: &[u8]) -> String {
     let mut out = String::with_capacity(bytes.len());
-    let stray = |bytes: &[u8], out: &mut String| {
+    let push_raw_bytes = |bytes: &[u8], out: &mut String| {
         out.extend(bytes.iter().filter_map(|byte| char::from_u32(RAW_BYTE_BASE + u32::from(*byte))))
     };
     for chunk in bytes.utf8_chunks() {
@@ -26,11 +26,11 @@ pub fn lossless(bytes: &[u8]) -> String {
             false => out.push_str(chunk.valid()),
             // If the input contains these same characters, encode them byte by byte.
             true => chunk.valid().chars().for_each(|c| match raw_byte(c) {
-                Some(_) => stray(c.encode_utf8(&mut [0; 4]).as_bytes(), &mut out),
+                Some(_) => push_raw_bytes(c.encode_utf8(&mut [0; 4]).as_bytes(), &mut out),
                 None => out.push(c),
             }),
         }
-        stray(chunk.invalid(), &mut out);
+        push_raw_bytes(chunk.invalid(), &mut out);
     }
     out
 }
@@ -60,18 +60,18 @@ pub fn readable(bytes: &[u8]) -> Option<String> {
     if let Ok(text) = std::str::from_utf8(bytes) {
         return (!text.contains('\0')).then(|| text.to_string());
     }
-    let (mut out, mut strays) = (String::with_capacity(bytes.len()), 0);
+    let (mut out, mut invalid_count) = (String::with_capacity(bytes.len()), 0);
     for chunk in bytes.utf8_chunks() {
         out.push_str(chunk.valid());
         for byte in chunk.invalid() {
             out.push_str(&format!("\\x{byte:02x}"));
-            strays += 1;
+            invalid_count += 1;
         }
     }
     // A few non-UTF-8 bytes among mostly valid ones suggest text in another encoding.
-    let text = strays * 3 <= bytes.len()
+    let text = invalid_count * 3 <= bytes.len()
         && !bytes.iter().any(control)
-        && out.matches("\\x").count() == strays;
+        && out.matches("\\x").count() == invalid_count;
     text.then_some(out)
 }
 

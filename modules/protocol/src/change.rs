@@ -102,9 +102,9 @@ impl Named {
     /// Returns true if a change is to a matching resource, or creates a parent directory of the
     /// named path.
     pub fn needs(&self, change: &Change) -> bool {
-        let makes = change.action == Action::Create && change.kind == "directory";
+        let creates_directory = change.action == Action::Create && change.kind == "directory";
         self.covers(&change.kind, &change.name)
-            || makes && Path::new(&self.name).starts_with(&change.name)
+            || creates_directory && Path::new(&self.name).starts_with(&change.name)
     }
 }
 
@@ -149,32 +149,34 @@ impl Change {
     /// Returns true if the plan only describes in words an edit of a file whose content it does not
     /// know, so the edit may match nothing.
     pub fn may_find_nothing(&self) -> bool {
-        let in_words = |field: &Field| {
+        let is_description = |field: &Field| {
             field.partial == Some(Partial::Lines)
                 && matches!(&field.after, Value::Str(text) if !text.ends_with('\n'))
         };
-        self.brought_by.is_none() && !self.fields.is_empty() && self.fields.iter().all(in_words)
+        self.brought_by.is_none()
+            && !self.fields.is_empty()
+            && self.fields.iter().all(is_description)
     }
     /// Returns true if the change alters lasting state; false for mere events: a restart, reload,
     /// remount, command or package list update.
     pub fn is_persistent(&self) -> bool {
-        let happens =
+        let is_transient =
             |value: &Value| matches!(value.as_str(), Some("restarted" | "reloaded" | "remounted"));
         !self.may_be_none()
-            && !self.fields.iter().any(|field| field.name == "state" && happens(&field.after))
+            && !self.fields.iter().any(|field| field.name == "state" && is_transient(&field.after))
     }
     /// Returns true if the change starts a service or container, which keeps running and may create
     /// its own files.
     pub fn starts(&self) -> bool {
-        let ends = |value: &Value| {
+        let is_stopped_state = |value: &Value| {
             matches!(value.as_str(), Some("stopped" | "inactive" | "exited" | "absent" | "created"))
         };
         let state =
             self.fields.iter().find(|field| field.name == "state").map(|field| &field.after);
         match self.kind.as_str() {
-            "unit" => state.is_some_and(|state| !ends(state)),
+            "unit" => state.is_some_and(|state| !is_stopped_state(state)),
             "container" | "stack" | "swarm service" => {
-                self.action != Action::Delete && !state.is_some_and(ends)
+                self.action != Action::Delete && !state.is_some_and(is_stopped_state)
             }
             _ => false,
         }

@@ -281,8 +281,8 @@ impl Ledger {
             return;
         }
         self.runs.push(run);
-        let spare = self.runs.len().saturating_sub(MAX_RUNS);
-        self.runs.drain(..spare);
+        let excess_count = self.runs.len().saturating_sub(MAX_RUNS);
+        self.runs.drain(..excess_count);
     }
 
     /// Returns the tasks that would be orphaned if this run ended now, and those of their resources
@@ -301,20 +301,20 @@ impl Ledger {
             .into_iter()
             .partition(|task| task.dropped.is_some() && task.project == run.project);
         let removed: Vec<Task> = removed.into_iter().filter(is_own).collect();
-        let by = |task: &Task| match task.project == run.project {
+        let describe_owner = |task: &Task| match task.project == run.project {
             true => format!("the host {}", task.host),
             false => format!("the project {}", task.project),
         };
         let removed_keys: HashSet<(&str, &str)> =
             removed.iter().flat_map(|task| &task.resources).map(Resource::key).collect();
-        let also = |resource: &Resource| removed_keys.contains(&resource.key());
+        let is_removed = |resource: &Resource| removed_keys.contains(&resource.key());
         let others = remaining.iter().filter(|task| task.dropped.is_none());
         let others = others
             .flat_map(|task| {
                 task.resources
                     .iter()
-                    .filter(|r| !r.absent && also(r))
-                    .map(|r| (r.clone(), by(task)))
+                    .filter(|r| !r.absent && is_removed(r))
+                    .map(|r| (r.clone(), describe_owner(task)))
             })
             .collect();
         (removed, others)
@@ -397,30 +397,30 @@ impl Ledger {
         let known = |(name, tasks): (Name, Vec<&Task>)| {
             let identities: HashSet<(&str, &str)> =
                 tasks.iter().map(|task| (task.module.as_str(), task.identity.as_str())).collect();
-            let things: HashSet<(&str, &str)> =
+            let recorded_resources: HashSet<(&str, &str)> =
                 tasks.iter().flat_map(|task| &task.resources).map(Resource::key).collect();
             let is_recorded = |seen: &&&Seen| {
                 identities.contains(&(seen.module.as_str(), seen.record.identity.as_str()))
-                    || seen.resources.iter().any(|r| things.contains(&r.key()))
+                    || seen.resources.iter().any(|r| recorded_resources.contains(&r.key()))
             };
-            let own_words: HashSet<(&str, &str)> =
+            let declared_identities: HashSet<(&str, &str)> =
                 declared.iter().map(|s| (s.module.as_str(), s.record.identity.as_str())).collect();
-            let own_things: HashSet<(&str, &str)> =
+            let declared_resources: HashSet<(&str, &str)> =
                 declared.iter().flat_map(|seen| &seen.resources).map(Resource::key).collect();
             let is_same = |task: &&&Task| {
-                own_words.contains(&(task.module.as_str(), task.identity.as_str()))
-                    || task.resources.iter().any(|r| own_things.contains(&r.key()))
+                declared_identities.contains(&(task.module.as_str(), task.identity.as_str()))
+                    || task.resources.iter().any(|r| declared_resources.contains(&r.key()))
             };
             let same = tasks.iter().filter(is_same).count();
             let missing = declared.len() - declared.iter().filter(is_recorded).count();
-            let of_name = |past: &&Run| {
+            let ran_under_name = |past: &&Run| {
                 past.project == name.project && past.hosts.iter().any(|host| host.host == name.host)
             };
             let last = self
                 .runs
                 .iter()
                 .rev()
-                .find(of_name)
+                .find(ran_under_name)
                 .map(|past| past.began.clone())
                 .unwrap_or_default();
             Known { tasks: tasks.len(), same, missing, last, name }
@@ -431,9 +431,9 @@ impl Ledger {
     /// Returns true if a task may belong to another project of the same name, because a different
     /// clone declared it last.
     pub fn is_doubtful(&self, run: &Run, task: &Task) -> bool {
-        let Some(own) = &run.clone else { return false };
+        let Some(run_clone) = &run.clone else { return false };
         match &task.clone {
-            Some(clone) => !clone.is_empty() && clone != own,
+            Some(clone) => !clone.is_empty() && clone != run_clone,
             // Earlier versions recorded only the user, not the clone.
             None => self
                 .runs
@@ -453,19 +453,24 @@ impl Ledger {
             .filter(in_project)
             .flat_map(|task| &task.resources)
             .filter(|resource| resource.made);
-        let mut wholes: HashMap<(String, String), bool> = HashMap::new();
+        let mut created_whole: HashMap<(String, String), bool> = HashMap::new();
         for resource in created {
-            *wholes.entry((resource.kind.clone(), resource.name.clone())).or_default() |=
+            *created_whole.entry((resource.kind.clone(), resource.name.clone())).or_default() |=
                 resource.whole;
         }
         let mut new = Vec::new();
-        let reworded = match_edited_tasks(&old, &seen);
+        let former_identities = match_edited_tasks(&old, &seen);
         for (number, seen) in seen.into_iter().map(Seen::trimmed).enumerate() {
-            let before =
-                take_earlier_entry(&mut old, &seen, reworded.get(&number).map(String::as_str));
+            let before = take_earlier_entry(
+                &mut old,
+                &seen,
+                former_identities.get(&number).map(String::as_str),
+            );
             let mut resources = managed_resources(before.as_ref(), &seen);
             for resource in &mut resources {
-                if let Some(whole) = wholes.get(&(resource.kind.clone(), resource.name.clone())) {
+                if let Some(whole) =
+                    created_whole.get(&(resource.kind.clone(), resource.name.clone()))
+                {
                     resource.made = true;
                     resource.whole |= whole;
                 }
@@ -474,7 +479,7 @@ impl Ledger {
                 continue;
             }
             let since = before.as_ref().map_or_else(|| run.id.clone(), |task| task.since.clone());
-            let set =
+            let last_changed_run =
                 before.filter(|_| !seen.changed).map_or_else(|| run.id.clone(), |task| task.set);
             let Seen {
                 record: Record { project, host, name, place, identity, .. },
@@ -494,7 +499,7 @@ impl Ledger {
                 args,
                 environment,
                 since,
-                set,
+                set: last_changed_run,
                 dropped: None,
                 clone,
                 resources,

@@ -55,7 +55,7 @@ pub struct ListingBuilder {
 impl ListingBuilder {
     /// Adds an entry.
     pub fn add(&mut self, listed: &Listed<'_>) {
-        let (letter, about, target) = match &listed.kind {
+        let (letter, file_details, target) = match &listed.kind {
             ListedKind::Directory => ('d', String::new(), None),
             ListedKind::File { hash, size } => ('f', format!(" {size} {hash}"), None),
             ListedKind::Link(target) => ('l', String::new(), Some(target.as_path())),
@@ -63,7 +63,7 @@ impl ListingBuilder {
         let names = || std::iter::once(listed.path.as_path()).chain(target);
         let is_text = names().all(|name| name.to_str().is_some());
         self.text.push(if is_text { letter } else { letter.to_ascii_uppercase() });
-        self.text.push_str(&format!("{:o}{about}\0", listed.mode));
+        self.text.push_str(&format!("{:o}{file_details}\0", listed.mode));
         for name in names() {
             match name.to_str().filter(|_| is_text) {
                 Some(name) => self.text.push_str(name),

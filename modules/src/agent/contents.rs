@@ -36,9 +36,9 @@ pub(super) enum Data {
     /// The next chunk, and whether it is the last.
     Bytes(Vec<u8>, bool),
     /// The content exceeds the requested limit, and has this size.
-    Much(u64),
+    TooLarge(u64),
     /// The content is unavailable, for this reason.
-    None(String),
+    Unavailable(String),
     /// Complete small blobs that were requested together.
     Small(Vec<SmallBlob>),
     /// The file lists of packages.
@@ -47,9 +47,9 @@ pub(super) enum Data {
 
 /// Fetches content from the controller by digest, verifies it, and caches it.
 pub(super) struct Contents {
-    asks: Sender<Event>,
-    pieces: Receiver<ContentChunk>,
-    kept: ContentCache,
+    events: Sender<Event>,
+    chunks: Receiver<ContentChunk>,
+    cache: ContentCache,
     /// The listing that the task is processing and the bytes left in it, used to prefetch the next
     /// files.
     current_listing: Option<(Listing, usize)>,
@@ -91,7 +91,7 @@ impl ContentCache {
 #[derive(Default)]
 struct Prefetch {
     count: usize,
-    asked: usize,
+    last_batch_size: usize,
     /// The blobs of the last batch that no task has used yet.
     unused: HashSet<String>,
 }
@@ -99,23 +99,23 @@ struct Prefetch {
 impl Prefetch {
     /// Returns how many blobs to prefetch next: four times as many, from 1 up to `MAX_PREFETCH`, if
     /// at least half of the last batch was used; otherwise none.
-    fn next(&mut self) -> usize {
-        self.count = if self.unused.len() * 2 <= self.asked {
+    fn next_batch_size(&mut self) -> usize {
+        self.count = if self.unused.len() * 2 <= self.last_batch_size {
             (self.count * 4).clamp(1, MAX_PREFETCH)
         } else {
             0
         };
-        (self.asked, self.unused) = (0, HashSet::new());
+        (self.last_batch_size, self.unused) = (0, HashSet::new());
         self.count
     }
 }
 
 impl Contents {
-    pub(super) fn new(asks: Sender<Event>, pieces: Receiver<ContentChunk>) -> Contents {
+    pub(super) fn new(events: Sender<Event>, chunks: Receiver<ContentChunk>) -> Contents {
         Contents {
-            asks,
-            pieces,
-            kept: ContentCache::default(),
+            events,
+            chunks,
+            cache: ContentCache::default(),
             current_listing: None,
             prefetch: Prefetch::default(),
         }
@@ -123,12 +123,12 @@ impl Contents {
 
     /// Returns content from the cache, first fetching it in a batch if it is the next small file of
     /// the current listing. `None` if it has to be fetched separately.
-    fn kept(&mut self, hash: &str) -> Result<Option<LargeContent>, ModuleError> {
-        if !self.kept.contents.contains_key(hash) {
+    fn get_cached(&mut self, hash: &str) -> Result<Option<LargeContent>, ModuleError> {
+        if !self.cache.contents.contains_key(hash) {
             self.receive_small(hash)?;
         }
         self.prefetch.unused.remove(hash);
-        Ok(self.kept.contents.get(hash).cloned())
+        Ok(self.cache.contents.get(hash).cloned())
     }
 
     /// Fetches the content `hash` into the cache together with the small files that follow it in
@@ -136,7 +136,7 @@ impl Contents {
     /// and small.
     fn receive_small(&mut self, hash: &str) -> Result<(), ModuleError> {
         let Some((listing, left)) = &self.current_listing else { return Ok(()) };
-        let small = |listed: Result<Listed<'_>, _>| match listed {
+        let small_file = |listed: Result<Listed<'_>, _>| match listed {
             Ok(Listed { kind: ListedKind::File { hash, size }, .. })
                 if size <= MAX_BATCHED_BLOB_BYTES =>
             {
@@ -145,16 +145,17 @@ impl Contents {
             _ => None,
         };
         let mut entries = listing.last(*left);
-        if entries.next().and_then(small).is_none_or(|(first, _)| first != hash) {
+        if entries.next().and_then(small_file).is_none_or(|(first, _)| first != hash) {
             return Ok(());
         }
-        let (max_blobs, mut size, mut wanted) = (self.prefetch.next(), 0, vec![hash.to_string()]);
-        for (next, bytes) in entries.filter_map(small).take(MAX_PREFETCH) {
+        let (max_blobs, mut size, mut wanted) =
+            (self.prefetch.next_batch_size(), 0, vec![hash.to_string()]);
+        for (next, bytes) in entries.filter_map(small_file).take(MAX_PREFETCH) {
             size += bytes;
             if wanted.len() > max_blobs || size > MAX_CONTENT_CHUNK_BYTES {
                 break;
             }
-            if !self.kept.contents.contains_key(&next)
+            if !self.cache.contents.contains_key(&next)
                 && !self.prefetch.unused.contains(&next)
                 && next != hash
             {
@@ -162,19 +163,19 @@ impl Contents {
                 wanted.push(next);
             }
         }
-        self.prefetch.asked = wanted.len() - 1;
-        self.asks
+        self.prefetch.last_batch_size = wanted.len() - 1;
+        self.events
             .send(Event::send(FromAgent::NeedSmallBlobs(wanted)))
             .map_err(|_| connection_lost())?;
         loop {
             // Anything else is left over from an abandoned transfer.
-            let Data::Small(all) = self.pieces.recv().map_err(|_| connection_lost())?.data else {
+            let Data::Small(all) = self.chunks.recv().map_err(|_| connection_lost())?.data else {
                 continue;
             };
             for SmallBlob { hash, data } in all {
                 // A blob that arrived damaged is requested again separately.
                 if digest::content(&data) == hash {
-                    self.kept.insert(&hash, &data.into());
+                    self.cache.insert(&hash, &data.into());
                 }
             }
             return Ok(());
@@ -186,48 +187,48 @@ impl Contents {
         &mut self,
         hash: &str,
         max_bytes: u64,
-        into: &mut dyn Write,
+        writer: &mut dyn Write,
     ) -> Result<FetchResult, ModuleError> {
-        self.asks
+        self.events
             .send(Event::send(FromAgent::NeedBlob { hash: hash.to_string(), most: max_bytes }))
             .map_err(|_| connection_lost())?;
-        let (mut naming, mut written) = (ContentHasher::default(), Ok(()));
+        let (mut hasher, mut write_result) = (ContentHasher::default(), Ok(()));
         loop {
-            let piece = self.pieces.recv().map_err(|_| connection_lost())?;
-            match piece.data {
+            let chunk = self.chunks.recv().map_err(|_| connection_lost())?;
+            match chunk.data {
                 // Left over from an abandoned transfer.
-                _ if piece.hash != hash => {}
+                _ if chunk.hash != hash => {}
                 Data::Bytes(data, last) => {
                     // After a write error, the remaining chunks are already in flight and must
                     // still be read.
-                    written = written
-                        .and_then(|()| naming.write_all(&data))
-                        .and_then(|()| into.write_all(&data));
+                    write_result = write_result
+                        .and_then(|()| hasher.write_all(&data))
+                        .and_then(|()| writer.write_all(&data));
                     if last {
                         break;
                     }
                 }
-                Data::Much(size) => return Ok(FetchResult::Much(size)),
+                Data::TooLarge(size) => return Ok(FetchResult::TooLarge(size)),
                 Data::Small(_) | Data::Packages(_) => {}
-                Data::None(why) => {
+                Data::Unavailable(why) => {
                     return Err(ModuleError::failed(format!(
                         "cannot fetch the file's content: {why}"
                     )));
                 }
             }
         }
-        if let Err(e) = written {
-            return Ok(FetchResult::Lost(e));
+        if let Err(e) = write_result {
+            return Ok(FetchResult::WriteFailed(e));
         }
-        let found = naming.name();
-        if found != hash {
+        let actual_hash = hasher.name();
+        if actual_hash != hash {
             return Err(Failure::new(format!(
-                "the content of the file arrived damaged: its digest is {found}, not {hash}"
+                "the content of the file arrived damaged: its digest is {actual_hash}, not {hash}"
             ))
             .hint("did the file change on the controller while it was sent? Run again")
             .into());
         }
-        Ok(FetchResult::Whole)
+        Ok(FetchResult::Complete)
     }
 }
 
@@ -239,11 +240,11 @@ fn connection_lost() -> ModuleError {
 /// The result of a content request.
 enum FetchResult {
     /// It was written completely.
-    Whole,
+    Complete,
     /// It exceeds the requested limit, and has this size.
-    Much(u64),
+    TooLarge(u64),
     /// It could not be written.
-    Lost(io::Error),
+    WriteFailed(io::Error),
 }
 
 impl Blobs for Contents {
@@ -257,35 +258,35 @@ impl Blobs for Contents {
         hash: &str,
         max_bytes: u64,
     ) -> Result<Result<LargeContent, u64>, ModuleError> {
-        if let Some(content) = self.kept(hash)? {
+        if let Some(content) = self.get_cached(hash)? {
             return Ok(Ok(content));
         }
         let mut content = Gathering::default();
-        let gathered = match self.receive(hash, max_bytes, &mut content)? {
-            FetchResult::Whole => content.finish(),
-            FetchResult::Lost(e) => Err(e),
-            FetchResult::Much(size) => return Ok(Err(size)),
+        let buffered = match self.receive(hash, max_bytes, &mut content)? {
+            FetchResult::Complete => content.finish(),
+            FetchResult::WriteFailed(e) => Err(e),
+            FetchResult::TooLarge(size) => return Ok(Err(size)),
         };
-        let content = gathered.map_err(|e| {
+        let content = buffered.map_err(|e| {
             Failure::new(format!("cannot store the file's content on this host: {e}"))
                 .hint("check the free space in /var/tmp")
         })?;
-        self.kept.insert(hash, &content);
+        self.cache.insert(hash, &content);
         Ok(Ok(content))
     }
 
     fn fetch_into(
         &mut self,
         hash: &str,
-        into: &mut dyn Write,
+        writer: &mut dyn Write,
     ) -> Result<io::Result<()>, ModuleError> {
-        if let Some(content) = self.kept(hash)? {
-            return Ok(into.write_all(&content));
+        if let Some(content) = self.get_cached(hash)? {
+            return Ok(writer.write_all(&content));
         }
-        Ok(match self.receive(hash, u64::MAX, into)? {
-            FetchResult::Whole => Ok(()),
-            FetchResult::Lost(e) => Err(e),
-            FetchResult::Much(size) => {
+        Ok(match self.receive(hash, u64::MAX, writer)? {
+            FetchResult::Complete => Ok(()),
+            FetchResult::WriteFailed(e) => Err(e),
+            FetchResult::TooLarge(size) => {
                 Err(io::Error::other(format!("the content is too large ({size} bytes)")))
             }
         })
@@ -296,11 +297,11 @@ impl Blobs for Contents {
     }
 
     fn package_files(&mut self, names: Vec<String>) -> Vec<PackageFiles> {
-        if self.asks.send(Event::send(FromAgent::NeedPackageFiles(names))).is_err() {
+        if self.events.send(Event::send(FromAgent::NeedPackageFiles(names))).is_err() {
             return Vec::new();
         }
         loop {
-            match self.pieces.recv() {
+            match self.chunks.recv() {
                 Ok(ContentChunk { data: Data::Packages(found), .. }) => return found,
                 // Left over from an abandoned transfer.
                 Ok(_) => {}
@@ -314,24 +315,24 @@ impl Blobs for Contents {
             FromAgent::Changes { id: request, after: 0, changes },
             FromAgent::NeedBlob { hash: APPROVAL.into(), most: u64::MAX },
         ];
-        if messages.into_iter().any(|message| self.asks.send(Event::send(message)).is_err()) {
+        if messages.into_iter().any(|message| self.events.send(Event::send(message)).is_err()) {
             return false;
         }
         // Other pieces are left over from a transfer that was abandoned.
-        let answer = self.pieces.iter().find(|piece| piece.hash == APPROVAL);
+        let answer = self.chunks.iter().find(|piece| piece.hash == APPROVAL);
         matches!(answer, Some(ContentChunk { data: Data::Bytes(bytes, _), .. }) if bytes == APPROVED)
     }
 
     fn later_packages(&mut self) -> Vec<String> {
         if self
-            .asks
+            .events
             .send(Event::send(FromAgent::NeedBlob { hash: LATER_PACKAGES.into(), most: u64::MAX }))
             .is_err()
         {
             return Vec::new();
         }
         // Anything else is left over from an abandoned transfer.
-        match self.pieces.iter().find(|piece| piece.hash == LATER_PACKAGES).map(|piece| piece.data)
+        match self.chunks.iter().find(|piece| piece.hash == LATER_PACKAGES).map(|piece| piece.data)
         {
             Some(Data::Bytes(names, _)) => {
                 String::from_utf8_lossy(&names).lines().map(str::to_owned).collect()
@@ -367,8 +368,8 @@ mod tests {
         wanted: impl Fn(usize) -> bool,
         damaged: Option<usize>,
     ) -> (usize, usize) {
-        let (asks, asked) = channel();
-        let (send, pieces) = sync_channel(MAX_BUFFERED_CHUNKS);
+        let (events, last_batch_size) = channel();
+        let (send, chunks) = sync_channel(MAX_BUFFERED_CHUNKS);
         let known: HashMap<String, Vec<u8>> = texts
             .iter()
             .map(|text| (digest::content(text.as_bytes()), text.clone().into_bytes()))
@@ -383,7 +384,7 @@ mod tests {
         let (listing, damaged) = (listing.finish(), damaged.map(|at| hashes[at].clone()));
         let engine = std::thread::spawn(move || {
             let (mut several, mut single) = (0, 0);
-            while let Ok(Event::Send(message)) = asked.recv() {
+            while let Ok(Event::Send(message)) = last_batch_size.recv() {
                 match *message {
                     FromAgent::NeedSmallBlobs(all) => {
                         several += 1;
@@ -411,7 +412,7 @@ mod tests {
             }
             (several, single)
         });
-        let mut contents = Contents::new(asks, pieces);
+        let mut contents = Contents::new(events, chunks);
         let mut entries = listing.entries();
         for (at, text) in texts.iter().enumerate() {
             let left = entries.left();
@@ -437,15 +438,15 @@ mod tests {
 
     #[test]
     fn oldest_content_is_evicted() {
-        let (mut kept, content) =
+        let (mut cache, content) =
             (ContentCache::default(), LargeContent::from(vec![0; CACHE_BYTES / 4]));
         for name in ["a", "b", "c", "d", "a"] {
-            kept.insert(name, &content);
+            cache.insert(name, &content);
         }
         assert_eq!(
-            (kept.order.len(), kept.contents.len(), kept.size),
+            (cache.order.len(), cache.contents.len(), cache.size),
             (3, 3, 3 * (content.len() + ENTRY_OVERHEAD_BYTES))
         );
-        assert!(!kept.contents.contains_key("b") && kept.contents.contains_key("a"));
+        assert!(!cache.contents.contains_key("b") && cache.contents.contains_key("a"));
     }
 }

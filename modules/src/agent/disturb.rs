@@ -57,27 +57,31 @@ fn stop(find: ModuleLookup, task: &Task, host: &mut Host) -> Result<(), ModuleEr
         .map(Value::from_json)
         .and_then(|args| args.as_map().cloned())
         .unwrap_or_default();
-    let mut other: Map = args
+    let mut stop_args: Map = args
         .iter()
         .filter(|(name, _)| matches!(name.as_str(), Some("name" | "service" | "scope")))
         .map(|(k, v)| (k.clone(), v.clone()))
         .collect();
     if args.get("state").and_then(Value::as_str) == Some("started") {
-        other.insert("state".into(), "stopped".into());
+        stop_args.insert("state".into(), "stopped".into());
     }
     if args.get("enabled").is_some_and(Value::truthy) {
-        other.insert("enabled".into(), false.into());
+        stop_args.insert("enabled".into(), false.into());
     }
-    let Some(module) = find(&task.module).filter(|_| other.len() > 1) else { return Ok(()) };
-    (module.converge)(&other, host).map(|_| ())
+    let Some(module) = find(&task.module).filter(|_| stop_args.len() > 1) else { return Ok(()) };
+    (module.converge)(&stop_args, host).map(|_| ())
 }
 
-/// Introduces drift at a managed path: appends a line to a file whose `whole` content the task
-/// sets; otherwise removes the file, link or empty directory.
-fn disturb_path(resource: &Resource, whole: bool, host: &mut Host) -> Result<(), ModuleError> {
+/// Introduces drift at a managed path: appends a line to a file if the task sets its whole
+/// content; otherwise removes the file, link or empty directory.
+fn disturb_path(
+    resource: &Resource,
+    sets_whole_content: bool,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     let path = Path::new(&resource.name);
     let entry = match host.files().stat(path)?.map(|stat| stat.kind) {
-        Some(FileKind::File) if whole => {
+        Some(FileKind::File) if sets_whole_content => {
             let text = host.files().read(path)?.unwrap_or_default();
             Entry::File(Content::of([&text[..], b"disturbed\n"].concat()))
         }

@@ -63,15 +63,15 @@ pub(super) fn was_signalled() -> bool {
 }
 
 /// Sets whether a step is running or being journalled, which `wait_for_step` waits on.
-pub(super) fn set_step_in_progress(works: bool) {
-    STEP_IN_PROGRESS.store(works, Ordering::SeqCst);
+pub(super) fn set_step_in_progress(in_progress: bool) {
+    STEP_IN_PROGRESS.store(in_progress, Ordering::SeqCst);
 }
 
 /// Waits up to `JOURNAL_WAIT` for the current step's result to be journalled, so that the next run
 /// does not repeat a command that has just finished.
 pub(super) fn wait_for_step() {
-    let began = Instant::now();
-    while STEP_IN_PROGRESS.load(Ordering::SeqCst) && began.elapsed() < JOURNAL_WAIT {
+    let started_at = Instant::now();
+    while STEP_IN_PROGRESS.load(Ordering::SeqCst) && started_at.elapsed() < JOURNAL_WAIT {
         std::thread::sleep(Duration::from_millis(2));
     }
 }

@@ -32,7 +32,7 @@ pub(super) struct Handover {
 impl Handover {
     /// Consumes the host, which removes its temporary directories, and collects the state that the
     /// full agent needs.
-    pub(super) fn of(host: Host, progress: Progress, is_held: bool) -> Handover {
+    pub(super) fn new(host: Host, progress: Progress, is_held: bool) -> Handover {
         Handover { host: host.into_memory(), progress, is_held }
     }
 
@@ -68,8 +68,8 @@ struct ReceivedAgent {
 /// Creates the channel that passes the downloaded full agent from the thread that reads the wire to
 /// the one that runs modules.
 pub(super) fn channel() -> (Download, FullAgent) {
-    let (to_runner, arrivals) = mpsc::channel();
-    (Download { compressed: Vec::new(), to_runner }, FullAgent { arrivals })
+    let (to_runner, downloads) = mpsc::channel();
+    (Download { compressed: Vec::new(), to_runner }, FullAgent { downloads })
 }
 
 /// The download of the full agent in progress.
@@ -81,8 +81,8 @@ pub(super) struct Download {
 impl Download {
     /// Adds a chunk of the full agent's binary. After the last one it blocks, so that the rest of
     /// the input is left for the full agent, and returns only if the handover fails.
-    pub(super) fn add(&mut self, name: String, piece: &[u8], is_last: bool) -> Option<()> {
-        self.compressed.extend_from_slice(piece);
+    pub(super) fn add(&mut self, name: String, chunk: &[u8], is_last: bool) -> Option<()> {
+        self.compressed.extend_from_slice(chunk);
         if !is_last {
             return Some(());
         }
@@ -106,7 +106,7 @@ impl Download {
 
 /// A handle for fetching the full agent from the controller.
 pub(super) struct FullAgent {
-    arrivals: Receiver<Result<ReceivedAgent, String>>,
+    downloads: Receiver<Result<ReceivedAgent, String>>,
 }
 
 impl FullAgent {
@@ -121,9 +121,9 @@ impl FullAgent {
         // If the receiver is gone, the download below fails too.
         let _ = events
             .send(Event::send(FromAgent::NeedBlob { hash: FULL_AGENT.to_owned(), most: u64::MAX }));
-        let arrived =
-            self.arrivals.recv().unwrap_or_else(|_| Err("the connection ended".to_owned()));
-        let ReceivedAgent { name, compressed, pause } = arrived.map_err(|why| failure(&why))?;
+        let received =
+            self.downloads.recv().unwrap_or_else(|_| Err("the connection ended".to_owned()));
+        let ReceivedAgent { name, compressed, pause } = received.map_err(|why| failure(&why))?;
         let program = zstd::decode_all(&compressed[..]).map_err(|e| failure(&e.to_string()))?;
         if name != format!("{FULL_AGENT}{:x}", Sha256::digest(&program)) {
             return Err(failure("it arrived damaged")

@@ -28,26 +28,26 @@ impl Write for Unbuffered {
 
 /// The connection to the controller.
 pub(super) struct Output<W: Write> {
-    wire: BufWriter<W>,
+    writer: BufWriter<W>,
     /// The deadline for writing the oldest buffered message.
     due: Option<Instant>,
 }
 
 impl<W: Write> Output<W> {
-    pub(super) fn new(wire: W) -> Output<W> {
-        Output { wire: BufWriter::with_capacity(BUFFER_BYTES, wire), due: None }
+    pub(super) fn new(writer: W) -> Output<W> {
+        Output { writer: BufWriter::with_capacity(BUFFER_BYTES, writer), due: None }
     }
 
     /// Writes a message immediately, after any buffered ones.
     pub(super) fn send(&mut self, message: FromAgent) -> io::Result<()> {
-        self.wire.write_all(&frame(message)?)?;
+        self.writer.write_all(&frame(message)?)?;
         self.flush()
     }
 
     /// Buffers a message. The caller must call `flush` when it is `due`.
     pub(super) fn send_batched(&mut self, message: FromAgent) -> io::Result<()> {
         self.due.get_or_insert_with(|| Instant::now() + BATCH_DELAY);
-        self.wire.write_all(&frame(message)?)
+        self.writer.write_all(&frame(message)?)
     }
 
     /// Returns the deadline for writing the buffered messages; `None` if there are none.
@@ -58,7 +58,7 @@ impl<W: Write> Output<W> {
     /// Writes the buffered messages.
     pub(super) fn flush(&mut self) -> io::Result<()> {
         self.due = None;
-        self.wire.flush()
+        self.writer.flush()
     }
 }
 

@@ -31,13 +31,14 @@ pub(super) struct Progress {
 /// Returns true if a request must not be started: it was sent ahead, and then another step failed
 /// or the run was stopped.
 fn is_refused(request: &Request, failed: Option<QueuePosition>, held: &AtomicBool) -> bool {
-    let missed_failure = |turn: QueuePosition| {
-        failed
-            .is_some_and(|failed| turn.failures <= failed.failures && turn.number != failed.number)
+    let missed_failure = |position: QueuePosition| {
+        failed.is_some_and(|failed| {
+            position.failures <= failed.failures && position.number != failed.number
+        })
     };
-    request
-        .turn
-        .is_some_and(|turn| turn.ahead && (missed_failure(turn) || held.load(Ordering::Relaxed)))
+    request.turn.is_some_and(|position| {
+        position.ahead && (missed_failure(position) || held.load(Ordering::Relaxed))
+    })
 }
 
 /// Returns true if a response may be batched with that of the `next` job. Changes and failures are
@@ -49,9 +50,9 @@ pub(super) fn can_batch(response: &Response, live: bool, next: Option<&ToAgent>)
 }
 
 /// Processes messages in order, until the connection ends or the full agent takes over. A core
-/// agent uses `full` to fetch the full agent.
+/// agent uses `full_agent` to fetch the full agent.
 pub(super) fn run_all(
-    (find, full): (ModuleLookup, Option<FullAgent>),
+    (find, full_agent): (ModuleLookup, Option<FullAgent>),
     mut host: Host,
     (user, progress): (&str, Progress),
     jobs: &Receiver<ToAgent>,
@@ -88,13 +89,14 @@ pub(super) fn run_all(
             _ => false,
         };
         let mut fetch_failure = None;
-        match full.as_ref().filter(|_| needs_full).map(|full| full.fetch(events)) {
+        match full_agent.as_ref().filter(|_| needs_full).map(|full_agent| full_agent.fetch(events))
+        {
             Some(Ok(program)) => {
                 // No more input is being read, so these are the only messages that the full agent
                 // will not find on stdin.
                 waiting.push_front(job);
                 waiting.extend(jobs.try_iter());
-                let handover = Handover::of(
+                let handover = Handover::new(
                     host,
                     Progress { log, failed, waiting },
                     held.load(Ordering::Relaxed),
@@ -123,7 +125,7 @@ pub(super) fn run_all(
             }
             ToAgent::Run(request) => {
                 let limit = (request.timeout > 0).then(|| Duration::from_secs(request.timeout));
-                let _ = events.send(Event::Began(RunningStep {
+                let _ = events.send(Event::Started(RunningStep {
                     id: request.id,
                     module: request.module.clone(),
                     limit,
@@ -172,7 +174,7 @@ pub(super) fn run_all(
                 }
             }
             ToAgent::Close { run, well } => {
-                let closed = log.ledger.close(
+                let close_result = log.ledger.close(
                     &mut host,
                     ModuleRegistry {
                         run: &|host, name, args| work::run(find, host, name, args),
@@ -186,11 +188,11 @@ pub(super) fn run_all(
                 // The controller does not wait for this process to exit, so do this now.
                 sync_directories();
                 run_lock::release();
-                let trouble = closed
+                let ledger_error = close_result
                     .err()
                     .map(|why| format!("what this run did is not in the ledger: {why}"));
                 let messages: Vec<String> =
-                    trouble.into_iter().chain(store::take_notices()).collect();
+                    ledger_error.into_iter().chain(store::take_notices()).collect();
                 Event::send(FromAgent::Closed(
                     Some(messages.join("\n")).filter(|messages| !messages.is_empty()),
                 ))
@@ -234,10 +236,10 @@ pub(super) fn run_all(
                 Event::send(FromAgent::ProjectRenamed(ledger_file::rename(&project, to.as_deref())))
             }
             ToAgent::Lock(claim) => {
-                let claimed = try_lock_host(&claim);
+                let lock_answer = try_lock_host(&claim);
                 rollback::access::expect();
                 log.steps.claim = Some(claim);
-                Event::send(FromAgent::Locked(claimed))
+                Event::send(FromAgent::Locked(lock_answer))
             }
             ToAgent::ReadLedger => {
                 let read = ledger_file::read();

@@ -45,20 +45,20 @@ fn run_if_targeted(
     limit: Option<Duration>,
     log: &mut Log,
 ) -> Response {
-    let only = request.only.clone().unwrap_or_default();
+    let targets = request.only.clone().unwrap_or_default();
     let planned =
         Request { live: false, aside: false, record: None, owes: Vec::new(), ..request.clone() };
     let (mut response, (resources, _)) = execute_and_record(find, host, planned, limit, log);
-    let is_met = |named: &&Named| {
-        let manages = response.changes.iter().any(|change| named.needs(change))
-            || resources.iter().any(|r| named.covers(&r.kind, &r.name));
+    let is_touched = |target: &&Named| {
+        let manages = response.changes.iter().any(|change| target.needs(change))
+            || resources.iter().any(|r| target.covers(&r.kind, &r.name));
         // A task that cannot be planned is matched by its arguments.
         manages
             || matches!(response.status, Status::Failed(_))
-                && request.args.values().any(|arg| arg.as_str() == Some(&named.name))
+                && request.args.values().any(|arg| arg.as_str() == Some(&target.name))
     };
-    let met: Vec<Named> = only.iter().filter(is_met).cloned().collect();
-    if met.is_empty() {
+    let touched_targets: Vec<Named> = targets.iter().filter(is_touched).cloned().collect();
+    if touched_targets.is_empty() {
         response.changes.clear();
         if let Status::Failed(failure) = response.status {
             response.status = Status::Unknown(failure.message);
@@ -70,7 +70,7 @@ fn run_if_targeted(
     } else {
         response
     };
-    Response { met, ..response }
+    Response { met: touched_targets, ..response }
 }
 
 /// Handles a request, unless it had already finished in the interrupted run that this one resumes.
@@ -156,29 +156,30 @@ fn run_or_resume(
         None if step.asks => return Response { id, ..Response::default() },
         _ => {}
     }
-    let reads = find(&request.module).is_some_and(|module| module.foresight == Foresight::Reads);
+    let is_read_only =
+        find(&request.module).is_some_and(|module| module.foresight == Foresight::Reads);
     // A change that was started before the interruption may be complete by now, but must still be
     // reported as a change.
-    let begun = step.resumes && earlier.is_none() && log.steps.had_begun(&step);
-    let earlier = if begun {
+    let had_begun = step.resumes && earlier.is_none() && log.steps.had_begun(&step);
+    let earlier = if had_begun {
         Some(Earlier { finished: false, changed: true, stands: false })
     } else {
         earlier
     };
-    log.beginning = if live && !reads { log.steps.beginning(&step) } else { None };
-    let (mut response, left) = execute_and_record(find, host, request, limit, log);
-    let is_first_completion = !earlier.is_some_and(|earlier| earlier.finished) && !reads;
+    log.beginning = if live && !is_read_only { log.steps.beginning(&step) } else { None };
+    let (mut response, traces) = execute_and_record(find, host, request, limit, log);
+    let is_first_completion = !earlier.is_some_and(|earlier| earlier.finished) && !is_read_only;
     // A step that failed because the agent is exiting is not finished.
     let was_interrupted =
         matches!(response.status, Status::Failed(_)) && host.children().are_ended();
     let is_refused = matches!(response.status, Status::Refused);
     log.steps.mark_next_as_probe(is_probe);
-    let written = if live && !was_interrupted && !is_refused {
-        log.steps.write(&step, &response, left, begun, is_first_completion)
+    let journal_result = if live && !was_interrupted && !is_refused {
+        log.steps.write(&step, &response, traces, had_begun, is_first_completion)
     } else {
         Ok(())
     };
-    if let Err(why) = written {
+    if let Err(why) = journal_result {
         response.warnings.push(format!("if this run is interrupted, it cannot be resumed: {why}"));
     }
     Response { earlier, ..response }
@@ -200,13 +201,15 @@ fn is_still_valid(
     }
     let plan = host.set_plan_aside();
     host.begin(false, request.environment.clone());
-    let done = run(find, host, &request.module, &request.args);
+    let plan_result = run(find, host, &request.module, &request.args);
     let changes = host.finish();
     host.restore_plan(plan);
     let is_open = |change: &Change| {
-        finished.open.iter().any(|left| (&left.kind, &left.name) == (&change.kind, &change.name))
+        finished.open.iter().any(|open_resource| {
+            (&open_resource.kind, &open_resource.name) == (&change.kind, &change.name)
+        })
     };
-    done.is_err() || !changes.iter().any(|change| change.is_persistent() && is_open(change))
+    plan_result.is_err() || !changes.iter().any(|change| change.is_persistent() && is_open(change))
 }
 
 /// Runs a request, and returns its response with its journal and ledger records. With
@@ -222,7 +225,7 @@ fn execute_and_record(
         return execute_request(find, host, request, limit, log);
     };
     let id = request.id;
-    let refused = |changes: Vec<Change>, halt: ModuleError| match halt {
+    let error_response = |changes: Vec<Change>, error: ModuleError| match error {
         ModuleError::Failed(failure) => (failed(id, *failure, changes), StepTraces::default()),
         ModuleError::Unknown(why) => (
             failed(
@@ -242,24 +245,24 @@ fn execute_and_record(
         owes: Vec::new(),
         ..request.clone()
     };
-    let (response, left) = execute_request(find, host, planned, limit, log);
+    let (response, traces) = execute_request(find, host, planned, limit, log);
     plan.into_iter().for_each(|plan| host.restore_plan(plan));
     let changes = response.changes.clone();
-    if let Err(halt) = host.may_guard(&guard, &module, &changes) {
-        return refused(changes, halt);
+    if let Err(error) = host.may_guard(&guard, &module, &changes) {
+        return error_response(changes, error);
     }
     if !live {
-        return (response, left);
+        return (response, traces);
     }
     let guarded = !changes.is_empty();
-    if guarded && let Err(halt) = host.arm(&guard, &changes) {
-        return refused(Vec::new(), halt);
+    if guarded && let Err(error) = host.arm(&guard, &changes) {
+        return error_response(Vec::new(), error);
     }
-    let (response, left) = execute_request(find, host, request, limit, log);
+    let (response, traces) = execute_request(find, host, request, limit, log);
     if guarded {
         host::rollback::restart_timer(&guard);
     }
-    (Response { guarded, ..response }, left)
+    (Response { guarded, ..response }, traces)
 }
 
 /// The return values that depend on a file's content.
@@ -380,7 +383,7 @@ fn execute_request(
     }
     response.access = host.take_access();
     response.warnings = host.take_warnings();
-    let left = (host.take_declared(), None);
+    let traces = (host.take_declared(), None);
     let is_read_only = find(&module).is_some_and(|module| module.foresight == Foresight::Reads);
     let declaration =
         host.take_tracked().and_then(|task| task.finish(&args, is_read_only, result.is_err()));
@@ -424,10 +427,12 @@ fn execute_request(
         }
         Err(ModuleError::Unknown(why)) => {
             // Whatever the task writes, later tasks may find it at that path.
-            let known = find(&module);
-            let writes = known.is_none_or(|module| module.foresight != Foresight::Reads);
-            if let Some(place) = registry::destination_path(known, &args).filter(|_| writes) {
-                host.mark_content_unknown(Some(&place), &format!("the module `{module}`"));
+            let found_module = find(&module);
+            let writes = found_module.is_none_or(|module| module.foresight != Foresight::Reads);
+            if let Some(destination) =
+                registry::destination_path(found_module, &args).filter(|_| writes)
+            {
+                host.mark_content_unknown(Some(&destination), &format!("the module `{module}`"));
             }
             response.status = Status::Unknown(why);
         }
@@ -445,7 +450,7 @@ fn execute_request(
     if let Some(plan) = planned {
         host.restore_plan(plan);
     }
-    (response, left)
+    (response, traces)
 }
 
 /// Plans one task, for tests of modules.
@@ -473,9 +478,9 @@ fn retain_applied_changes(
     let is_needed = |change: &Change| {
         needed.iter().any(|other| (&other.kind, &other.name) == (&change.kind, &change.name))
     };
-    let mut kept = std::mem::take(changes);
-    kept.retain(|change| !change.is_persistent() || !is_needed(change));
-    *changes = kept;
+    let mut applied = std::mem::take(changes);
+    applied.retain(|change| !change.is_persistent() || !is_needed(change));
+    *changes = applied;
 }
 
 /// Starts an async job in a detached process, and returns the response with its job id.

@@ -71,12 +71,12 @@ impl Api {
     /// # Errors
     /// Fails if the request fails or the response is malformed.
     pub fn describe_role(&self, name: &str) -> Result<Option<Json>> {
-        let (owner, short) = name.split_once('.').unwrap_or(("", name));
+        let (owner, role_name) = name.split_once('.').unwrap_or(("", name));
         let url = format!(
             "{}roles/?owner__username={}&name={}",
             self.roles_url()?,
             escaped(owner),
-            escaped(short)
+            escaped(role_name)
         );
         let json = self.server.json(&url)?.unwrap_or_default();
         Ok(json["results"].as_array().and_then(|results| results.first()).cloned())
@@ -121,11 +121,11 @@ impl Api {
                 .push(("Content-Type".into(), "application/x-www-form-urlencoded".into()));
         }
         let body = (!fields.is_empty()).then(|| body.into_bytes());
-        let answer = self.server.ask(Request { method: method.into(), body, ..request })?;
-        if !matches!(answer.status, Some(200..300)) {
-            return Err(Box::new(self.server.http_error(url, &answer)));
+        let response = self.server.ask(Request { method: method.into(), body, ..request })?;
+        if !matches!(response.status, Some(200..300)) {
+            return Err(Box::new(self.server.http_error(url, &response)));
         }
-        Ok(serde_json::from_slice(&answer.body).unwrap_or_default())
+        Ok(serde_json::from_slice(&response.body).unwrap_or_default())
     }
 
     /// Registers a CI integration: the server accepts build notifications for a GitHub repository
@@ -194,8 +194,8 @@ impl Api {
     ///
     /// # Errors
     /// Fails if the server has no such import.
-    pub fn imports(&self, which: &ImportQuery<'_>) -> Result<Vec<Json>> {
-        match which {
+    pub fn imports(&self, query: &ImportQuery<'_>) -> Result<Vec<Json>> {
+        match query {
             ImportQuery::Number(number) => self.import(u128::from(*number)),
             // By default, the oldest import comes first.
             ImportQuery::Of(user, repository) => self.find_imports(&format!(
@@ -220,7 +220,7 @@ impl Api {
         let found = json["results"].as_array().or_else(|| json["data"].as_array());
         let found = found.filter(|results| !results.is_empty()).cloned();
         found.ok_or_else(|| {
-            Box::new(Diagnostic::input(format!("{} has no such import", self.server.name)))
+            Box::new(Diagnostic::input(format!("{} has no matching role import", self.server.name)))
         })
     }
 }

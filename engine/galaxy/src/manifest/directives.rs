@@ -79,7 +79,7 @@ impl Rule {
         let Some((start, rest)) = path.split_at_checked(self.start.len()) else { return false };
         // At the top level, a pattern's leading slash matches the start of the path.
         let rest = if self.start.is_empty() { [&[""][..], rest].concat() } else { rest.to_vec() };
-        let last = rest.len().checked_sub(end.len()).map(|at| &rest[at..]);
+        let last = rest.len().checked_sub(end.len()).map(|offset| &rest[offset..]);
         all_match(&self.start, start) && last.is_some_and(|last| all_match(end, last))
     }
 }
@@ -93,9 +93,9 @@ fn parse_directive(directive: &str) -> Result<Vec<Rule>, String> {
     // Ansible ignores `prune keys/`. Packing the directory would be the worse mistake.
     let directory =
         |name: &str| components(if includes { name } else { name.trim_end_matches('/') });
-    let exact = |pattern: &&str| Rule { includes, start: components(pattern), end: None };
+    let exact_rule = |pattern: &&str| Rule { includes, start: components(pattern), end: None };
     // The pattern may start in the middle of a name: `global-exclude .key` matches `site.key`.
-    let below = |start: Vec<String>, pattern: &str| Rule {
+    let recursive_rule = |start: Vec<String>, pattern: &str| Rule {
         includes,
         start,
         end: Some(components(&format!("*{pattern}"))),
@@ -103,18 +103,18 @@ fn parse_directive(directive: &str) -> Result<Vec<Rule>, String> {
     let is_action = |word: &str| word.ends_with("include") || !includes || word == "graft";
     Ok(match words.as_slice() {
         ["include" | "exclude", patterns @ ..] if !patterns.is_empty() => {
-            patterns.iter().map(exact).collect()
+            patterns.iter().map(exact_rule).collect()
         }
         ["global-include" | "global-exclude", patterns @ ..] if !patterns.is_empty() => {
-            patterns.iter().map(|pattern| below(Vec::new(), pattern)).collect()
+            patterns.iter().map(|pattern| recursive_rule(Vec::new(), pattern)).collect()
         }
         ["recursive-include" | "recursive-exclude", name, patterns @ ..]
             if !patterns.is_empty() =>
         {
-            patterns.iter().map(|pattern| below(directory(name), pattern)).collect()
+            patterns.iter().map(|pattern| recursive_rule(directory(name), pattern)).collect()
         }
-        ["graft" | "prune", name] => vec![below(directory(name), "")],
-        [pattern] if !is_action(pattern) => vec![exact(pattern)],
+        ["graft" | "prune", name] => vec![recursive_rule(directory(name), "")],
+        [pattern] if !is_action(pattern) => vec![exact_rule(pattern)],
         _ => return Err(format!("`{directive}` is not a valid directive")),
     })
 }
@@ -144,9 +144,9 @@ impl Directives {
                 .map(|kind| format!("recursive-include plugins/{kind} *.yml *.yaml"));
             let license = info.license_file.iter().map(|file| format!("include {file}"));
             let archives = format!("exclude {}-{}-*.tar.gz", info.namespace, info.name);
-            let before =
+            let default_includes =
                 DEFAULT_INCLUDES.map(str::to_owned).into_iter().chain(documentation).chain(license);
-            before
+            default_includes
                 .chain(directives)
                 .chain(DEFAULT_EXCLUDES.map(str::to_owned))
                 .chain([archives])

@@ -17,22 +17,22 @@ pub(super) fn fetch(index: &str, wheel: &Wheel) -> Result<LargeContent, String> 
     }
     let server = Server::named(index, None);
     let url = format!("{}/{}/", index.trim_end_matches('/'), wheel.name);
-    let shown = without_password(&url);
+    let display_url = without_password(&url);
     let request = server.request(&url).map_err(|error| error.summary)?;
     let page = server
         .send_with_retries(&Request { limit: MAX_PAGE_BYTES, use_netrc: true, ..request })
-        .map_err(|why| format!("{shown} cannot be read: {why}"))?;
+        .map_err(|why| format!("{display_url} cannot be read: {why}"))?;
     if page.status != Some(200) {
         let status = page.status.unwrap_or_default();
         return Err(format!(
-            "{shown} cannot be read: the server answered {status} {}",
+            "{display_url} cannot be read: the server answered {status} {}",
             page.reason
         ));
     }
     let link = link_to(&String::from_utf8_lossy(&page.body), &wheel.file)
-        .ok_or_else(|| format!("{shown} does not list {}", wheel.file))?;
+        .ok_or_else(|| format!("{display_url} does not list {}", wheel.file))?;
     // The final URL has no credentials, which links to the same server need.
-    let base = if page.url == shown { &url } else { &page.url };
+    let base = if page.url == display_url { &url } else { &page.url };
     fetch::download(&joined(base, &link), &server).map_err(|error| error.summary)
 }
 

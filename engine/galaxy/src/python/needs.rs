@@ -28,7 +28,7 @@ pub fn imports_ansible(directory: &Path) -> bool {
 fn has_import(directory: &Path, depth: usize) -> bool {
     let imports = |text: String| text.contains("from ansible") || text.contains("import ansible");
     entries(directory).iter().any(|path| {
-        if path.extension().is_some_and(|ending| ending == "py") {
+        if path.extension().is_some_and(|extension| extension == "py") {
             path.is_file() && std::fs::read_to_string(path).is_ok_and(imports)
         } else {
             depth > 1 && has_import(path, depth - 1)

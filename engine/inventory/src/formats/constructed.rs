@@ -37,12 +37,12 @@ impl Scope for HostScope {
         if let Some(value) = self.extra.get(name).or_else(|| self.facts.get(name)) {
             return Some(Binding::Value(value.clone()));
         }
-        let layers = self.inventory.variables(&self.host, Some(&self.inventory.beside));
+        let layers = self.inventory.variables(&self.host, Some(&self.inventory.playbook_vars));
         layers.iter().rev().find_map(|layer| layer.get(name)).map(Var::binding)
     }
     fn names(&self) -> Vec<String> {
         self.inventory
-            .variables(&self.host, Some(&self.inventory.beside))
+            .variables(&self.host, Some(&self.inventory.playbook_vars))
             .iter()
             .flat_map(|layer| layer.keys().cloned())
             .collect()
@@ -63,13 +63,13 @@ pub(crate) fn host_scope(inventory: &Arc<Inventory>, host: &str) -> Arc<dyn Scop
 }
 
 /// Sanitises a group name as Ansible's inventory plugins do, replacing invalid characters with `_`.
-/// With `dashes`, keeps dashes and a leading digit, like the legacy `ec2.py` script.
-pub(crate) fn sanitize_group_name(name: &str, dashes: bool) -> String {
+/// With `allow_dashes`, keeps dashes and a leading digit, like the legacy `ec2.py` script.
+pub(crate) fn sanitize_group_name(name: &str, allow_dashes: bool) -> String {
     let mut out: String = name
         .chars()
-        .map(|c| if c.is_alphanumeric() || c == '_' || dashes && c == '-' { c } else { '_' })
+        .map(|c| if c.is_alphanumeric() || c == '_' || allow_dashes && c == '-' { c } else { '_' })
         .collect();
-    if !dashes && out.starts_with(|c: char| c.is_ascii_digit()) {
+    if !allow_dashes && out.starts_with(|c: char| c.is_ascii_digit()) {
         out.replace_range(..1, "_");
     }
     out
@@ -77,15 +77,15 @@ pub(crate) fn sanitize_group_name(name: &str, dashes: bool) -> String {
 
 /// The `constructed` plugin: adds variables (`compose`) and groups (`groups`, `keyed_groups`) to
 /// the hosts read so far.
-pub(crate) fn constructed(config: &Node, draft: &mut InventoryBuilder) -> Result<()> {
-    let reading = draft.reading.clone();
-    let options = Options::new(config, &reading);
+pub(crate) fn constructed(config: &Node, builder: &mut InventoryBuilder) -> Result<()> {
+    let read_options = builder.reading.clone();
+    let options = Options::new(config, &read_options);
     if options.flag("use_vars_plugins", false)? {
-        draft.read_vars_dirs();
+        builder.read_vars_dirs();
     }
     let hosts: Vec<KnownHost> =
-        draft.inventory.hosts.keys().map(|host| (host.clone(), Arc::default())).collect();
-    construct_for_hosts(&options, &hosts, &Rules::default(), draft)
+        builder.inventory.hosts.keys().map(|host| (host.clone(), Arc::default())).collect();
+    construct_for_hosts(&options, &hosts, &Rules::default(), builder)
 }
 
 /// A host name, and the data that expressions can read in addition to its variables.
@@ -111,9 +111,9 @@ pub(crate) fn construct_for_hosts(
     options: &Options<'_>,
     hosts: &[KnownHost],
     rules: &Rules,
-    draft: &mut InventoryBuilder,
+    builder: &mut InventoryBuilder,
 ) -> Result<()> {
-    let construction = Constructor {
+    let constructor = Constructor {
         options,
         rules,
         strict: options.flag("strict", false)?,
@@ -127,23 +127,27 @@ pub(crate) fn construct_for_hosts(
     };
     // Group membership is finalised later, but expressions can already see each host's current
     // groups.
-    let composed = construction.evaluate_compose(hosts, draft)?;
+    let composed = constructor.evaluate_compose(hosts, builder)?;
     for (host, name, value) in composed {
-        draft.host_var(&host, &name, Var::Data(value));
+        builder.host_var(&host, &name, Var::Data(value));
     }
     // Unlike `compose`, groups see a host's own variables in preference to the plugin's data.
     let visible_data = |(host, facts): &KnownHost| {
-        let own = draft.inventory.hosts.get(host).filter(|_| !rules.data_hides_variables);
+        let inventory_host =
+            builder.inventory.hosts.get(host).filter(|_| !rules.data_hides_variables);
         let mut facts = Map::clone(facts);
-        facts.retain(|name, _| own.is_none_or(|own| !own.vars.contains_key(&name.to_string())));
+        facts.retain(|name, _| {
+            inventory_host
+                .is_none_or(|inventory_host| !inventory_host.vars.contains_key(&name.to_string()))
+        });
         (host.clone(), Arc::new(facts))
     };
     let hosts: Vec<KnownHost> = hosts.iter().map(visible_data).collect();
-    let groups = construction.groups(&hosts, draft)?;
+    let groups = constructor.groups(&hosts, builder)?;
     for (host, group, parent) in groups {
-        draft.host(&host, &group);
+        builder.host(&host, &group);
         if let Some(parent) = parent.filter(|parent| *parent != group) {
-            draft.child(&parent, &group, options.file.place());
+            builder.child(&parent, &group, options.file.place());
         }
     }
     Ok(())
@@ -168,9 +172,9 @@ impl Constructor<'_> {
     fn scopes(
         &self,
         hosts: &[KnownHost],
-        draft: &InventoryBuilder,
+        builder: &InventoryBuilder,
     ) -> Vec<(String, Arc<dyn Scope>)> {
-        let inventory = Arc::new(draft.inventory.clone());
+        let inventory = Arc::new(builder.inventory.clone());
         let scope = |(host, facts): &KnownHost| {
             let names = HostScope {
                 inventory: inventory.clone(),
@@ -209,12 +213,12 @@ impl Constructor<'_> {
     fn evaluate_compose(
         &self,
         hosts: &[KnownHost],
-        draft: &InventoryBuilder,
+        builder: &InventoryBuilder,
     ) -> Result<Vec<(String, String, Value)>> {
         let mut out = Vec::new();
-        let wanted = self.options.entries("compose")?;
-        for (host, scope) in self.scopes(hosts, draft) {
-            for (name, expression) in wanted {
+        let expressions = self.options.entries("compose")?;
+        for (host, scope) in self.scopes(hosts, builder) {
+            for (name, expression) in expressions {
                 if let Some(value) =
                     self.evaluate(expression, &scope, self.strict || self.rules.strict_compose)?
                 {
@@ -229,12 +233,12 @@ impl Constructor<'_> {
     fn groups(
         &self,
         hosts: &[KnownHost],
-        draft: &InventoryBuilder,
+        builder: &InventoryBuilder,
     ) -> Result<Vec<GroupAssignment>> {
         let mut out = Vec::new();
         let conditions = self.options.entries("groups")?;
         let keyed = self.options.items("keyed_groups")?;
-        for (host, scope) in self.scopes(hosts, draft) {
+        for (host, scope) in self.scopes(hosts, builder) {
             if self.rules.compose_only.contains(&host) {
                 continue;
             }
@@ -275,8 +279,8 @@ impl Constructor<'_> {
         let separator =
             entry.get("separator").map_or_else(|| "_".to_owned(), |s| s.raw().to_string());
         let default_value = text("default_value");
-        let trailing = self.options.nested_flag(entry, "trailing_separator", true)?;
-        let names = raw_names(&value, &separator, default_value.as_deref(), trailing).ok_or_else(|| {
+        let trailing_separator = self.options.nested_flag(entry, "trailing_separator", true)?;
+        let names = raw_names(&value, &separator, default_value.as_deref(), trailing_separator).ok_or_else(|| {
             let summary =
                 format!("Invalid group name format, expected a string or a list of them or dictionary, got {}", value.type_name());
             Box::new(Diagnostic::input(summary).at(key.place()))
@@ -286,7 +290,8 @@ impl Constructor<'_> {
             return Err(Box::new(Diagnostic::input(summary).at(key.place())));
         }
         let leading_separator = !prefix.is_empty() || self.leading_separator;
-        let before = format!("{prefix}{}", if leading_separator { separator.as_str() } else { "" });
+        let name_prefix =
+            format!("{prefix}{}", if leading_separator { separator.as_str() } else { "" });
         // `parent_group` is the only field that is a template.
         let parent = match entry.get("parent_group").filter(|node| !node.is_null()) {
             None => None,
@@ -298,7 +303,7 @@ impl Constructor<'_> {
         };
         Ok(names
             .into_iter()
-            .map(|name| (self.group_name(&format!("{before}{name}")), parent.clone()))
+            .map(|name| (self.group_name(&format!("{name_prefix}{name}")), parent.clone()))
             .collect())
     }
 }
@@ -310,20 +315,20 @@ fn raw_names(
     value: &Value,
     separator: &str,
     default_value: Option<&str>,
-    trailing: bool,
+    trailing_separator: bool,
 ) -> Option<Vec<String>> {
-    let filled = |value: &Value| match default_value {
+    let text_or_default = |value: &Value| match default_value {
         Some(default_value) if !value.truthy() => default_value.to_owned(),
         _ => value.to_string(),
     };
     Some(match value.reveal() {
-        Value::List(items) => items.iter().map(filled).collect(),
+        Value::List(items) => items.iter().map(text_or_default).collect(),
         Value::Map(pairs) => {
             let pair = |(key, value): (&Value, &Value)| match (
                 value.truthy() || default_value.is_some(),
-                trailing,
+                trailing_separator,
             ) {
-                (true, _) => format!("{key}{separator}{}", filled(value)),
+                (true, _) => format!("{key}{separator}{}", text_or_default(value)),
                 (false, true) => format!("{key}{separator}"),
                 (false, false) => key.to_string(),
             };
@@ -337,36 +342,37 @@ fn raw_names(
 
 /// The `generator` plugin: adds a host for every combination of `layers`, in the groups named by
 /// its `parents`.
-pub(crate) fn generator(config: &Node, draft: &mut InventoryBuilder) -> Result<()> {
-    let wrong = |what: &str| {
+pub(crate) fn generator(config: &Node, builder: &mut InventoryBuilder) -> Result<()> {
+    let missing_error = |what: &str| {
         Box::new(
             Diagnostic::input(format!("the inventory plugin `generator` needs {what}"))
                 .at(config.place()),
         )
     };
-    let hosts = config.get("hosts").ok_or_else(|| wrong("`hosts`"))?;
-    let name = hosts.get("name").ok_or_else(|| wrong("a `name` in `hosts`"))?;
-    let layers = config.get("layers").and_then(Node::as_map).ok_or_else(|| wrong("`layers`"))?;
-    let reading = draft.reading.clone();
-    let extra = if Options::new(config, &reading).flag("use_extra_vars", false)? {
-        (*reading.extra).clone()
+    let hosts = config.get("hosts").ok_or_else(|| missing_error("`hosts`"))?;
+    let name = hosts.get("name").ok_or_else(|| missing_error("a `name` in `hosts`"))?;
+    let layers =
+        config.get("layers").and_then(Node::as_map).ok_or_else(|| missing_error("`layers`"))?;
+    let read_options = builder.reading.clone();
+    let extra = if Options::new(config, &read_options).flag("use_extra_vars", false)? {
+        (*read_options.extra).clone()
     } else {
         Map::default()
     };
     let mut combinations = vec![extra];
     for (layer, values) in layers {
-        let values = values.as_list().ok_or_else(|| wrong("lists in `layers`"))?;
-        let with = |partial: &Map| -> Vec<Map> {
-            let one = |value: &Node| {
+        let values = values.as_list().ok_or_else(|| missing_error("lists in `layers`"))?;
+        let extend_combination = |partial: &Map| -> Vec<Map> {
+            let with_value = |value: &Node| {
                 let mut map = partial.clone();
                 map.insert(layer.raw(), value.raw());
                 map
             };
-            values.iter().map(one).collect()
+            values.iter().map(with_value).collect()
         };
-        combinations = combinations.iter().flat_map(with).collect();
+        combinations = combinations.iter().flat_map(extend_combination).collect();
     }
-    let templates = Templates::decrypting(draft.reading.vault.clone());
+    let templates = Templates::decrypting(builder.reading.vault.clone());
     for combination in combinations {
         let scope: Arc<dyn Scope> = Arc::new(FixedScope(Arc::new(combination)));
         let host = templates.value(name, &scope)?.to_string();
@@ -377,12 +383,12 @@ pub(crate) fn generator(config: &Node, draft: &mut InventoryBuilder) -> Result<(
                     .label(why),
             ));
         }
-        let generation = Generator { templates: &templates, scope };
-        let groups = generation.parents(hosts, &host, draft)?;
+        let host_generator = Generator { templates: &templates, scope };
+        let groups = host_generator.parents(hosts, &host, builder)?;
         if groups.is_empty() {
-            draft.host(&host, "ungrouped");
+            builder.host(&host, "ungrouped");
         }
-        groups.iter().for_each(|group| draft.host(&host, group));
+        groups.iter().for_each(|group| builder.host(&host, group));
     }
     Ok(())
 }
@@ -399,18 +405,18 @@ impl Generator<'_> {
         &self,
         element: &Node,
         name: &str,
-        draft: &mut InventoryBuilder,
+        builder: &mut InventoryBuilder,
     ) -> Result<Vec<String>> {
         let mut groups = Vec::new();
         for parent in element.get("parents").and_then(Node::as_list).unwrap_or_default() {
-            let Some(written) = parent.get("name") else {
+            let Some(name_node) = parent.get("name") else {
                 let error = Diagnostic::input(format!("Element {name} has a parent with no name."));
                 return Err(Box::new(error.at(parent.place())));
             };
-            let group = self.templates.value(written, &self.scope)?.to_string();
-            draft.group(&group);
-            for ancestor in self.parents(parent, &group, draft)? {
-                draft.child(&ancestor, &group, written.place());
+            let group = self.templates.value(name_node, &self.scope)?.to_string();
+            builder.group(&group);
+            for ancestor in self.parents(parent, &group, builder)? {
+                builder.child(&ancestor, &group, name_node.place());
             }
             for (name, value) in parent.get("vars").and_then(Node::as_map).unwrap_or_default() {
                 // Nested templates are rendered when they are used.
@@ -418,7 +424,7 @@ impl Generator<'_> {
                     Some(_) => Var::Data(self.templates.value(value, &self.scope)?),
                     None => Var::Source(value.clone()),
                 };
-                draft.group_var(&group, &name.raw().to_string(), var);
+                builder.group_var(&group, &name.raw().to_string(), var);
             }
             groups.push(group);
         }

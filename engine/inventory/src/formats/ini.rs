@@ -20,8 +20,8 @@ struct GroupDeclarations {
     used: Vec<(String, Place, &'static str)>,
 }
 
-/// Parses an INI inventory into `draft`, where it also records errors.
-pub(crate) fn read(source: &Source, draft: &mut InventoryBuilder) {
+/// Parses an INI inventory into `builder`, where it also records errors.
+pub(crate) fn read(source: &Source, builder: &mut InventoryBuilder) {
     let mut section = Section::Hosts("ungrouped".into());
     let mut declared = GroupDeclarations::default();
     for (number, line) in (1..).zip(source.text().lines()) {
@@ -34,27 +34,27 @@ pub(crate) fn read(source: &Source, draft: &mut InventoryBuilder) {
         let length = u32::try_from(text.chars().count()).unwrap_or(u32::MAX);
         let place = Place { source: source.clone(), line: number, column, length };
         if text.starts_with('[')
-            && let Some(header) = parse_header(text, &place, draft, &mut declared)
+            && let Some(header) = parse_header(text, &place, builder, &mut declared)
         {
             section = header;
             continue;
         }
         match &section {
-            Section::Hosts(group) => host(text, group, &place, draft),
-            Section::Vars(group) => parse_variable_line(text, group, &place, draft),
-            Section::Children(parent) => child(text, parent, &place, draft, &mut declared),
+            Section::Hosts(group) => host(text, group, &place, builder),
+            Section::Vars(group) => parse_variable_line(text, group, &place, builder),
+            Section::Children(parent) => child(text, parent, &place, builder, &mut declared),
         }
     }
-    let known: Vec<String> =
-        draft.inventory.groups.keys().filter(|g| !is_pending(g, &declared)).cloned().collect();
-    for (name, place, what) in &declared.used {
-        if !declared.groups.contains(name) && !known.contains(name) {
+    let known_groups: Vec<String> =
+        builder.inventory.groups.keys().filter(|g| !is_pending(g, &declared)).cloned().collect();
+    for (name, place, usage) in &declared.used {
+        if !declared.groups.contains(name) && !known_groups.contains(name) {
             let error =
-                Diagnostic::input(format!("{what} the group `{name}`, which is not declared"))
+                Diagnostic::input(format!("{usage} the group `{name}`, which is not declared"))
                     .at(place);
-            draft.errors.push(
+            builder.errors.push(
                 error
-                    .nearest(name, known.iter().map(String::as_str))
+                    .nearest(name, known_groups.iter().map(String::as_str))
                     .hint(format!("declare it with a line `[{name}]`")),
             );
         }
@@ -71,28 +71,28 @@ fn is_pending(name: &str, declared: &GroupDeclarations) -> bool {
 fn parse_header(
     text: &str,
     place: &Place,
-    draft: &mut InventoryBuilder,
+    builder: &mut InventoryBuilder,
     declared: &mut GroupDeclarations,
 ) -> Option<Section> {
-    let (inside, after) = text[1..].split_once(']')?;
+    let (header, after) = text[1..].split_once(']')?;
     let after = after.trim();
-    let address = inside.parse::<std::net::Ipv6Addr>().is_ok();
-    if address || !(after.is_empty() || after.starts_with('#')) {
+    let is_ipv6_address = header.parse::<std::net::Ipv6Addr>().is_ok();
+    if is_ipv6_address || !(after.is_empty() || after.starts_with('#')) {
         return None;
     }
-    let (name, kind) = inside.split_once(':').map_or((inside, "hosts"), |(n, k)| (n, k));
+    let (name, kind) = header.split_once(':').map_or((header, "hosts"), |(n, k)| (n, k));
     let name = name.to_owned();
     if name.is_empty() || name.contains(char::is_whitespace) {
-        draft.record_error(
+        builder.record_error(
             place,
             "a section is `[group]`, `[group:vars]` or `[group:children]`, without spaces",
         );
     }
-    let exists = draft.inventory.groups.contains_key(&name);
+    let exists = builder.inventory.groups.contains_key(&name);
     Some(match kind {
         "hosts" | "children" => {
             declared.groups.insert(name.clone());
-            draft.group(&name);
+            builder.group(&name);
             if kind == "hosts" { Section::Hosts(name) } else { Section::Children(name) }
         }
         "vars" => {
@@ -103,7 +103,7 @@ fn parse_header(
         }
         _ => {
             let error = Diagnostic::input(format!("unknown kind of section `{kind}`")).at(place);
-            draft.errors.push(error.nearest(kind, ["vars", "children", "hosts"]));
+            builder.errors.push(error.nearest(kind, ["vars", "children", "hosts"]));
             Section::Hosts(name)
         }
     })
@@ -114,55 +114,55 @@ fn child(
     text: &str,
     parent: &str,
     place: &Place,
-    draft: &mut InventoryBuilder,
+    builder: &mut InventoryBuilder,
     declared: &mut GroupDeclarations,
 ) {
     let name = text.split('#').next().unwrap_or_default().trim();
     if name.contains(char::is_whitespace) {
-        return draft
+        return builder
             .record_error(place, "each line in a `children` section must be one group name");
     }
-    if !draft.inventory.groups.contains_key(name) {
+    if !builder.inventory.groups.contains_key(name) {
         declared.used.push((name.to_owned(), place.clone(), "children:"));
     }
-    draft.child(parent, name, place);
+    builder.child(parent, name, place);
 }
 
 /// Parses a `name=value` line of a `[group:vars]` section and sets the group's variable.
-fn parse_variable_line(text: &str, group: &str, place: &Place, draft: &mut InventoryBuilder) {
+fn parse_variable_line(text: &str, group: &str, place: &Place, builder: &mut InventoryBuilder) {
     match text.split_once('=') {
         Some((name, value)) => {
             let value = python_literal::value(value.trim(), place);
-            draft.group_var(group, name.trim(), Var::Source(value));
+            builder.group_var(group, name.trim(), Var::Source(value));
         }
-        None => draft.record_error(place, "expected `name=value`"),
+        None => builder.record_error(place, "expected `name=value`"),
     }
 }
 
 /// Parses a host line, and adds its hosts to `group` with their `name=value` variables.
-fn host(text: &str, group: &str, place: &Place, draft: &mut InventoryBuilder) {
+fn host(text: &str, group: &str, place: &Place, builder: &mut InventoryBuilder) {
     let words = match split_shell_words(text) {
         Ok(words) => words,
         Err(why) => {
-            return draft
+            return builder
                 .errors
                 .push(Diagnostic::input("cannot read this host line").at(place).label(why));
         }
     };
     let Some((name, assignments)) = words.split_first() else { return };
-    let names = draft.hosts(&name.text, group, &name.at(place));
+    let names = builder.hosts(&name.text, group, &name.at(place));
     for word in assignments {
         let place = word.at(place);
         let Some((key, value)) = word.text.split_once('=') else {
             let error = Diagnostic::input("expected `name=value`").at(&place);
-            draft
+            builder
                 .errors
                 .push(error.hint("write one host per line, and quote values that contain spaces"));
             continue;
         };
         let value = python_literal::value(value, &place);
         for name in &names {
-            draft.host_var(name, key, Var::Source(value.clone()));
+            builder.host_var(name, key, Var::Source(value.clone()));
         }
     }
 }
@@ -189,19 +189,22 @@ impl Word {
 /// Splits a line like a shell, honouring quotes, backslashes and `#` comments.
 fn split_shell_words(line: &str) -> Result<Vec<Word>, String> {
     let mut words: Vec<Word> = Vec::new();
-    let mut open: Option<Word> = None;
+    let mut current_word: Option<Word> = None;
     let mut quote: Option<char> = None;
     let mut chars = line.chars().enumerate().peekable();
     while let Some((index, c)) = chars.next() {
         if quote.is_none() && c.is_whitespace() {
-            words.extend(open.take());
+            words.extend(current_word.take());
             continue;
         }
         if quote.is_none() && c == '#' {
             break;
         }
-        let word =
-            open.get_or_insert_with(|| Word { text: String::new(), start: index, length: 0 });
+        let word = current_word.get_or_insert_with(|| Word {
+            text: String::new(),
+            start: index,
+            length: 0,
+        });
         match (quote, c) {
             (Some(q), c) if c == q => quote = None,
             (None, '\'' | '"') => quote = Some(c),
@@ -216,6 +219,6 @@ fn split_shell_words(line: &str) -> Result<Vec<Word>, String> {
     if let Some(q) = quote {
         return Err(format!("the quote `{q}` is never closed"));
     }
-    words.extend(open);
+    words.extend(current_word);
     Ok(words)
 }

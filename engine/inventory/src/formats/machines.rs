@@ -11,21 +11,22 @@ use protocol::value::Value;
 use std::sync::Arc;
 
 /// Adds the declared machines as hosts, with their groups, connection variables and `private_ip`.
-pub(crate) fn read(root: &Node, draft: &mut InventoryBuilder) -> Result<()> {
+pub(crate) fn read(root: &Node, builder: &mut InventoryBuilder) -> Result<()> {
     let cluster = Cluster::read(root)?;
     for machine in &cluster.machines {
         let name = &machine.name;
-        let has_name = |other: &Arc<Cluster>| {
-            other.store != cluster.store && other.machines.iter().any(|known| known.name == *name)
+        let declares_same_name = |other: &Arc<Cluster>| {
+            other.store != cluster.store
+                && other.machines.iter().any(|other_machine| other_machine.name == *name)
         };
-        if draft.inventory.clusters.iter().any(has_name) {
-            draft.record_error(
+        if builder.inventory.clusters.iter().any(declares_same_name) {
+            builder.record_error(
                 root.place(),
                 format!("another inventory also declares the machine `{name}`"),
             );
         }
-        draft.host(name, "ungrouped");
-        machine.groups.iter().for_each(|group| draft.host(name, group));
+        builder.host(name, "ungrouped");
+        machine.groups.iter().for_each(|group| builder.host(name, group));
         let ssh_config = cluster.store.ssh_config(name);
         for (variable, value) in [
             ("ansible_connection", "ssh".to_owned()),
@@ -33,15 +34,15 @@ pub(crate) fn read(root: &Node, draft: &mut InventoryBuilder) -> Result<()> {
             ("ansible_ssh_common_args", format!("-F {}", quoted(&ssh_config.to_string_lossy()))),
             ("private_ip", machine.private_ip().to_string()),
         ] {
-            draft.host_var(name, variable, Var::Data(Value::from(value)));
+            builder.host_var(name, variable, Var::Data(Value::from(value)));
         }
         for (variable, value) in &machine.vars {
-            draft.host_var(name, variable, Var::Source(value.clone()));
+            builder.host_var(name, variable, Var::Source(value.clone()));
         }
     }
     // A file can be named twice, such as directly and through its directory.
-    if draft.inventory.clusters.iter().all(|other| other.store != cluster.store) {
-        draft.inventory.clusters.push(Arc::new(cluster));
+    if builder.inventory.clusters.iter().all(|other| other.store != cluster.store) {
+        builder.inventory.clusters.push(Arc::new(cluster));
     }
     Ok(())
 }

@@ -36,7 +36,7 @@ impl Reader<'_> {
     }
 
     /// Skips whitespace, then consumes `token` and returns true if it comes next.
-    fn take(&mut self, token: char) -> bool {
+    fn consume(&mut self, token: char) -> bool {
         self.skip_space();
         match self.rest.strip_prefix(token) {
             Some(rest) => {
@@ -50,14 +50,14 @@ impl Reader<'_> {
     /// Parses one value, or a tuple without parentheses such as `1, 2`.
     fn line(&mut self) -> Option<Node> {
         let first = self.expression()?;
-        if !self.take(',') {
+        if !self.consume(',') {
             return Some(first);
         }
         let mut items = vec![first];
         self.skip_space();
         while !self.rest.is_empty() {
             items.push(self.expression()?);
-            if !self.take(',') {
+            if !self.consume(',') {
                 break;
             }
         }
@@ -84,46 +84,50 @@ impl Reader<'_> {
 
     /// Parses the items up to the closing bracket. Also returns whether there was a comma.
     fn parse_sequence(&mut self, open: char, close: char) -> Option<(Vec<Node>, bool)> {
-        let (mut items, mut comma) = (Vec::new(), false);
-        if !self.take(open) {
+        let (mut items, mut has_comma) = (Vec::new(), false);
+        if !self.consume(open) {
             return None;
         }
-        while !self.take(close) {
-            if !items.is_empty() && !comma {
+        while !self.consume(close) {
+            if !items.is_empty() && !has_comma {
                 return None;
             }
             items.push(self.expression()?);
-            if self.take(',') {
-                comma = true;
+            if self.consume(',') {
+                has_comma = true;
             } else {
-                return self.take(close).then_some((items, comma));
+                return self.consume(close).then_some((items, has_comma));
             }
         }
-        Some((items, comma))
+        Some((items, has_comma))
     }
 
     /// Parses a tuple or a parenthesised value.
     fn parse_parenthesized(&mut self) -> Option<Node> {
-        let (mut items, comma) = self.parse_sequence('(', ')')?;
-        if items.len() == 1 && !comma { items.pop() } else { Some(self.node(Data::List(items))) }
+        let (mut items, has_comma) = self.parse_sequence('(', ')')?;
+        if items.len() == 1 && !has_comma {
+            items.pop()
+        } else {
+            Some(self.node(Data::List(items)))
+        }
     }
 
     /// Parses a dictionary or a set.
     fn parse_dict_or_set(&mut self) -> Option<Node> {
         let mut pairs: Vec<(Node, Node)> = Vec::new();
         let mut items = Vec::new();
-        self.take('{');
-        while !self.take('}') {
+        self.consume('{');
+        while !self.consume('}') {
             let key = self.expression()?;
-            if self.take(':') {
+            if self.consume(':') {
                 let value = self.expression()?;
                 pairs.retain(|(k, _)| k.raw() != key.raw());
                 pairs.push((key, value));
             } else {
                 items.push(key);
             }
-            if !self.take(',') {
-                if !self.take('}') {
+            if !self.consume(',') {
+                if !self.consume('}') {
                     return None;
                 }
                 break;
@@ -138,18 +142,18 @@ impl Reader<'_> {
 
     /// Returns the prefix length if a string literal starts here: `'`, `r'`, `u'`, `b'` or `rb'`.
     fn prefix(&self) -> Option<usize> {
-        let letters = self.rest.find(['\'', '"'])?;
-        let known = ["", "r", "u", "b", "rb", "br"]
-            .contains(&self.rest.get(..letters)?.to_ascii_lowercase().as_str());
-        known.then_some(letters)
+        let prefix_length = self.rest.find(['\'', '"'])?;
+        let is_valid = ["", "r", "u", "b", "rb", "br"]
+            .contains(&self.rest.get(..prefix_length)?.to_ascii_lowercase().as_str());
+        is_valid.then_some(prefix_length)
     }
 
     /// Parses a string, concatenating adjacent literals.
     fn parse_adjacent_strings(&mut self) -> Option<Node> {
         let mut text = String::new();
-        while let Some(letters) = self.prefix() {
-            let raw = self.rest[..letters].contains(['r', 'R']);
-            self.rest = &self.rest[letters..];
+        while let Some(prefix_length) = self.prefix() {
+            let raw = self.rest[..prefix_length].contains(['r', 'R']);
+            self.rest = &self.rest[prefix_length..];
             text.push_str(&self.parse_quoted_string(raw)?);
             self.skip_space();
         }
@@ -181,7 +185,7 @@ impl Reader<'_> {
             Some(rest) => (true, rest),
             None => (false, self.rest.strip_prefix('+').unwrap_or(self.rest)),
         };
-        let exponent = |i: usize| {
+        let follows_exponent = |i: usize| {
             i > 0 && matches!(body.as_bytes()[i - 1], b'e' | b'E') && !body.starts_with("0x")
         };
         let end = body
@@ -189,18 +193,18 @@ impl Reader<'_> {
             .find(|(i, c)| {
                 !(c.is_ascii_alphanumeric()
                     || matches!(c, '.' | '_')
-                    || (matches!(c, '+' | '-') && exponent(*i)))
+                    || (matches!(c, '+' | '-') && follows_exponent(*i)))
             })
             .map_or(body.len(), |(i, _)| i);
         let (digits, rest) = body.split_at(end);
         // As in Ansible, values with no YAML equivalent stay strings: `...` and complex numbers.
-        let written = &self.rest[..self.rest.len() - rest.len()];
-        let complex = digits.strip_suffix(['j', 'J']).is_some_and(|d| {
+        let literal = &self.rest[..self.rest.len() - rest.len()];
+        let is_complex = digits.strip_suffix(['j', 'J']).is_some_and(|d| {
             parse_integer(d, negative).is_some() || parse_float(d, negative).is_some()
         });
         self.rest = rest;
-        if complex || digits == "..." {
-            return Some(self.node(Data::Str(written.into())));
+        if is_complex || digits == "..." {
+            return Some(self.node(Data::Str(literal.into())));
         }
         Some(
             self.node(
@@ -254,8 +258,8 @@ fn decode_escape(chars: &mut std::str::Chars<'_>, text: &mut String) -> Option<(
 
 /// Removes underscores, which are only allowed between digits.
 fn strip_underscores(digits: &str) -> Option<String> {
-    let misplaced = digits.starts_with('_') || digits.ends_with('_') || digits.contains("__");
-    (!misplaced && !digits.is_empty()).then(|| digits.replace('_', ""))
+    let is_misplaced = digits.starts_with('_') || digits.ends_with('_') || digits.contains("__");
+    (!is_misplaced && !digits.is_empty()).then(|| digits.replace('_', ""))
 }
 
 /// Parses a Python integer literal without its sign, in decimal, hex, octal or binary.
@@ -280,9 +284,11 @@ fn parse_integer(digits: &str, negative: bool) -> Option<i64> {
 /// Parses a Python float literal without its sign; it must have a point or an exponent.
 fn parse_float(digits: &str, negative: bool) -> Option<f64> {
     let body = strip_underscores(digits)?;
-    let numeric = body.bytes().all(|b| matches!(b, b'0'..=b'9' | b'.' | b'e' | b'E' | b'+' | b'-'));
-    let pointed = body.contains(['.', 'e', 'E']) && body.bytes().any(|b| b.is_ascii_digit());
-    let number: f64 = body.parse().ok().filter(|_| numeric && pointed)?;
+    let is_numeric =
+        body.bytes().all(|b| matches!(b, b'0'..=b'9' | b'.' | b'e' | b'E' | b'+' | b'-'));
+    let has_float_syntax =
+        body.contains(['.', 'e', 'E']) && body.bytes().any(|b| b.is_ascii_digit());
+    let number: f64 = body.parse().ok().filter(|_| is_numeric && has_float_syntax)?;
     Some(if negative { -number } else { number })
 }
 

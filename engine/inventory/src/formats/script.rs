@@ -16,20 +16,23 @@ use std::process::{Command, Stdio};
 /// # Errors
 /// Fails if the script cannot be run, fails, or prints invalid output. The error includes its
 /// stderr.
-pub(crate) fn read(path: &Path, draft: &mut InventoryBuilder) -> Result<()> {
+pub(crate) fn read(path: &Path, builder: &mut InventoryBuilder) -> Result<()> {
     if language::confinement::is_active() {
-        return super::stand_ins::read(path, draft);
+        return super::stand_ins::read(path, builder);
     }
     // A bare file name would be looked up in `PATH`.
     let program = path.canonicalize().unwrap_or_else(|_| path.to_owned());
-    listed(path, &|args| run(path, Command::new(&program).args(args)), draft)
+    load_script_output(path, &|args| run(path, Command::new(&program).args(args)), builder)
 }
 
 /// Runs the inventory plugin named in a file, using an installed ansible-core. Returns `None` if
 /// ansible-core is not installed.
-pub(crate) fn run_ansible_plugin(path: &Path, draft: &mut InventoryBuilder) -> Option<Result<()>> {
+pub(crate) fn run_ansible_plugin(
+    path: &Path,
+    builder: &mut InventoryBuilder,
+) -> Option<Result<()>> {
     let python = &library::installed()?.python;
-    let ask = |args: &[&str]| {
+    let run_script = |args: &[&str]| {
         run(
             path,
             language::python::module(python, "ansible")
@@ -38,17 +41,17 @@ pub(crate) fn run_ansible_plugin(path: &Path, draft: &mut InventoryBuilder) -> O
                 .args(args),
         )
     };
-    Some(listed(path, &ask, draft))
+    Some(load_script_output(path, &run_script, builder))
 }
 
-/// Adds the groups and hosts that `ask` returns for `--list`. Calls `--host` for each host's
+/// Adds the groups and hosts that `run_script` returns for `--list`. Calls `--host` for each host's
 /// variables unless the output contains `_meta.hostvars`.
-fn listed(
+fn load_script_output(
     path: &Path,
-    ask: &dyn Fn(&[&str]) -> Result<Value>,
-    draft: &mut InventoryBuilder,
+    run_script: &dyn Fn(&[&str]) -> Result<Value>,
+    builder: &mut InventoryBuilder,
 ) -> Result<()> {
-    let output = ask(&["--list"])?;
+    let output = run_script(&["--list"])?;
     let place = Place::nowhere(&path.display().to_string());
     let Some(groups) = output.as_map() else {
         return Err(Box::new(
@@ -58,23 +61,23 @@ fn listed(
     for (name, body) in groups {
         let name = name.to_string();
         if name != "_meta" {
-            group(&name, body, &place, draft)?;
+            group(&name, body, &place, builder)?;
         }
     }
     match output.get("_meta").and_then(|m| m.get("hostvars")) {
         Some(hostvars) => {
             for (host, vars) in hostvars.as_map().into_iter().flatten() {
                 // Variables of a host that is in no group are ignored.
-                set_host_variables(&host.to_string(), vars, draft);
+                set_host_variables(&host.to_string(), vars, builder);
             }
         }
         // Query only the hosts that this script listed, because it may not recognise others.
         None => {
             for host in distinct_hosts(groups) {
-                match ask(&["--host", &host]) {
-                    Ok(vars) => set_host_variables(&host, &vars, draft),
+                match run_script(&["--host", &host]) {
+                    Ok(vars) => set_host_variables(&host, &vars, builder),
                     // Only warn, so that the other hosts keep their variables.
-                    Err(error) => draft
+                    Err(error) => builder
                         .warn(error.note(format!("`{host}` gets no variables from this script"))),
                 }
             }
@@ -85,53 +88,53 @@ fn listed(
 
 /// Returns the distinct hosts in the script's output.
 fn distinct_hosts(groups: &Map) -> IndexSet<String> {
-    let listed = |body: &Value| {
+    let group_hosts = |body: &Value| {
         body.as_list().or_else(|| body.get("hosts")?.as_list()).unwrap_or_default().to_vec()
     };
     groups
         .iter()
         .filter(|(name, _)| name.as_str() != Some("_meta"))
-        .flat_map(|(_, body)| listed(body))
+        .flat_map(|(_, body)| group_hosts(body))
         .map(|host| host.to_string())
         .collect()
 }
 
 /// Sets the entries of the dictionary `vars` as host variables that are never rendered.
-fn set_host_variables(host: &str, vars: &Value, draft: &mut InventoryBuilder) {
+fn set_host_variables(host: &str, vars: &Value, builder: &mut InventoryBuilder) {
     for (key, value) in vars.as_map().into_iter().flatten() {
-        draft.host_var(host, &key.to_string(), Var::Data(value.clone()));
+        builder.host_var(host, &key.to_string(), Var::Data(value.clone()));
     }
 }
 
 /// Adds one group of a script's JSON output, with its hosts, children and variables.
-fn group(name: &str, body: &Value, place: &Place, draft: &mut InventoryBuilder) -> Result<()> {
-    draft.group(name);
-    let malformed = |what: &str| {
+fn group(name: &str, body: &Value, place: &Place, builder: &mut InventoryBuilder) -> Result<()> {
+    builder.group(name);
+    let malformed_error = |what: &str| {
         Box::new(
             Diagnostic::input(format!("{what} of group `{name}` in the script's output")).at(place),
         )
     };
     if let Some(hosts) = body.as_list() {
-        return hosts.iter().try_for_each(|host| add_host(host, name, place, draft));
+        return hosts.iter().try_for_each(|host| add_host(host, name, place, builder));
     }
     let map = body
         .as_map()
-        .ok_or_else(|| malformed("expected a list of hosts or a dictionary as the value"))?;
+        .ok_or_else(|| malformed_error("expected a list of hosts or a dictionary as the value"))?;
     let sections = ["hosts", "vars", "children"];
     if !map.is_empty() && !sections.iter().any(|s| map.contains_key(*s)) {
         // The legacy form: a single host with its variables.
-        add_host(&Value::str(name), name, place, draft)?;
-        set_host_variables(name, body, draft);
+        add_host(&Value::str(name), name, place, builder)?;
+        set_host_variables(name, body, builder);
         return Ok(());
     }
-    for host in list(map, "hosts").ok_or_else(|| malformed("`hosts` is not a list"))? {
-        add_host(host, name, place, draft)?;
+    for host in list(map, "hosts").ok_or_else(|| malformed_error("`hosts` is not a list"))? {
+        add_host(host, name, place, builder)?;
     }
-    for child in list(map, "children").ok_or_else(|| malformed("`children` is not a list"))? {
-        draft.child(name, &child.to_string(), place);
+    for child in list(map, "children").ok_or_else(|| malformed_error("`children` is not a list"))? {
+        builder.child(name, &child.to_string(), place);
     }
     for (key, value) in map.get("vars").and_then(Value::as_map).into_iter().flatten() {
-        draft.group_var(name, &key.to_string(), Var::Data(value.clone()));
+        builder.group_var(name, &key.to_string(), Var::Data(value.clone()));
     }
     Ok(())
 }
@@ -145,7 +148,12 @@ fn list<'a>(map: &'a Map, key: &str) -> Option<&'a [Value]> {
     }
 }
 
-fn add_host(host: &Value, group: &str, place: &Place, draft: &mut InventoryBuilder) -> Result<()> {
+fn add_host(
+    host: &Value,
+    group: &str,
+    place: &Place,
+    builder: &mut InventoryBuilder,
+) -> Result<()> {
     let name = host.to_string();
     if let Some(why) = host_names::invalid_name_reason(&name) {
         return Err(Box::new(
@@ -154,29 +162,30 @@ fn add_host(host: &Value, group: &str, place: &Place, draft: &mut InventoryBuild
                 .label(why),
         ));
     }
-    draft.host(&name, group);
+    builder.host(&name, group);
     Ok(())
 }
 
 /// Runs the command of the inventory script `path` and parses its stdout as JSON.
 fn run(path: &Path, command: &mut Command) -> Result<Value> {
     let args: Vec<_> = command.get_args().map(|word| word.to_string_lossy().into_owned()).collect();
-    let call = format!("{} {}", path.display(), args.join(" "));
-    let failed = |summary: String| {
+    let command_line = format!("{} {}", path.display(), args.join(" "));
+    let script_error = |summary: String| {
         Diagnostic::input(summary).at(&Place::nowhere(&path.display().to_string()))
     };
-    let output = language::files::output::of(command.stdin(Stdio::null()), &call).map_err(|e| {
-        Box::new(match e.kind() {
-            std::io::ErrorKind::Other => {
-                failed(format!("the inventory script cannot be used: {e}"))
-            }
-            _ => failed("the inventory script cannot be run".into())
-                .note(e.to_string())
-                .hint("check the interpreter in its first line"),
-        })
-    })?;
+    let output =
+        language::files::output::of(command.stdin(Stdio::null()), &command_line).map_err(|e| {
+            Box::new(match e.kind() {
+                std::io::ErrorKind::Other => {
+                    script_error(format!("the inventory script cannot be used: {e}"))
+                }
+                _ => script_error("the inventory script cannot be run".into())
+                    .note(e.to_string())
+                    .hint("check the interpreter in its first line"),
+            })
+        })?;
     let stderr_text = String::from_utf8_lossy(&output.stderr);
-    let with_words = |error: Diagnostic| {
+    let with_stderr = |error: Diagnostic| {
         if stderr_text.trim().is_empty() {
             error
         } else {
@@ -184,8 +193,8 @@ fn run(path: &Path, command: &mut Command) -> Result<Value> {
         }
     };
     if !output.status.success() {
-        return Err(Box::new(with_words(
-            failed(format!("the inventory script failed: `{call}`"))
+        return Err(Box::new(with_stderr(
+            script_error(format!("the inventory script failed: `{command_line}`"))
                 .note(output.status.to_string()),
         )));
     }
@@ -193,9 +202,10 @@ fn run(path: &Path, command: &mut Command) -> Result<Value> {
         Ok(json) => Ok(Value::from_json(&json)),
         Err(e) => {
             let start: String = String::from_utf8_lossy(&output.stdout).chars().take(200).collect();
-            let error = failed(format!("the inventory script printed no JSON: `{call}`"))
-                .note(e.to_string());
-            Err(Box::new(with_words(error.note(format!("its output starts with: {start:?}")))))
+            let error =
+                script_error(format!("the inventory script printed no JSON: `{command_line}`"))
+                    .note(e.to_string());
+            Err(Box::new(with_stderr(error.note(format!("its output starts with: {start:?}")))))
         }
     }
 }

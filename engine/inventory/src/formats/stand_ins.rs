@@ -29,14 +29,15 @@ impl StandIns {
 
 /// Adds the stand-ins for the dynamic source that the file at `path` defines. The variables that the
 /// source would provide are unknown.
-pub(crate) fn read(path: &Path, draft: &mut InventoryBuilder) -> Result<()> {
+pub(crate) fn read(path: &Path, builder: &mut InventoryBuilder) -> Result<()> {
     let content = inputs::read(path).map_err(|e| unreadable(path, &e))?;
     let description = format!("the dynamic inventory {}", path.display());
     let label = Identity::of_input(&description, &content).label();
     let marker = confinement::marker_variable(path);
     let StandIns { recorded, groups } = STAND_INS.get_or_init(StandIns::default);
-    let source = draft.source.as_deref().and_then(Path::file_name).unwrap_or_default();
-    let recorded = recorded.iter().filter(|(_, own, _)| source == own.as_str());
+    let source = builder.source.as_deref().and_then(Path::file_name).unwrap_or_default();
+    let recorded =
+        recorded.iter().filter(|(_, recorded_source, _)| source == recorded_source.as_str());
     let mut hosts: Vec<(String, Vec<String>)> =
         recorded.map(|(name, _, groups)| (name.clone(), groups.clone())).collect();
     if hosts.is_empty() {
@@ -46,9 +47,9 @@ pub(crate) fn read(path: &Path, draft: &mut InventoryBuilder) -> Result<()> {
         hosts.extend(groups.iter().map(placeholder));
     }
     for (name, groups) in hosts {
-        draft.host(&name, "ungrouped");
-        groups.iter().for_each(|group| draft.host(&name, group));
-        draft.host_var(&name, &marker, Var::Data(label.as_str().into()));
+        builder.host(&name, "ungrouped");
+        groups.iter().for_each(|group| builder.host(&name, group));
+        builder.host_var(&name, &marker, Var::Data(label.as_str().into()));
     }
     Ok(())
 }

@@ -41,19 +41,20 @@ const BUSY_TIMEOUT: Duration = Duration::from_secs(60);
 ///
 /// # Errors
 /// Fails if Vagrant is not installed, has no machines here, or some machines are not running.
-pub(crate) fn read(vagrantfile: &Path, draft: &mut InventoryBuilder) -> Result<()> {
+pub(crate) fn read(vagrantfile: &Path, builder: &mut InventoryBuilder) -> Result<()> {
     if language::confinement::is_active() {
-        return super::stand_ins::read(vagrantfile, draft);
+        return super::stand_ins::read(vagrantfile, builder);
     }
     let folder = vars_dir_of(vagrantfile);
     let place = Place::nowhere(&vagrantfile.display().to_string());
-    let ask = || vagrant(&folder, &["ssh-config"]).map_err(|error| Box::new(error.at(&place)));
-    let (began, mut output) = (Instant::now(), ask()?);
+    let run_ssh_config =
+        || vagrant(&folder, &["ssh-config"]).map_err(|error| Box::new(error.at(&place)));
+    let (started_at, mut output) = (Instant::now(), run_ssh_config()?);
     // `vagrant up` boots machines in parallel, and their configuration is unavailable until they
     // are ready.
-    while !output.status.success() && is_busy(&output) && began.elapsed() < BUSY_TIMEOUT {
+    while !output.status.success() && is_busy(&output) && started_at.elapsed() < BUSY_TIMEOUT {
         std::thread::sleep(Duration::from_secs(1));
-        output = ask()?;
+        output = run_ssh_config()?;
     }
     if !output.status.success() {
         return Err(Box::new(ssh_config_error(&folder, &output).at(&place)));
@@ -73,22 +74,22 @@ pub(crate) fn read(vagrantfile: &Path, draft: &mut InventoryBuilder) -> Result<(
     for (machine, address) in machines.iter().zip(addresses) {
         let group = name_without_number(&machine.name)
             .filter(|group| machines.iter().all(|other| other.name != *group));
-        draft.host(&machine.name, group.unwrap_or("ungrouped"));
+        builder.host(&machine.name, group.unwrap_or("ungrouped"));
         for (name, value) in variables(machine) {
-            draft.host_var(&machine.name, name, Var::Data(value));
+            builder.host_var(&machine.name, name, Var::Data(value));
         }
         match address {
             Ok(Some(address)) => {
-                draft.host_var(&machine.name, "private_ip", Var::Data(Value::from(address)))
+                builder.host_var(&machine.name, "private_ip", Var::Data(Value::from(address)))
             }
             Ok(None) => {}
-            Err(words) => {
+            Err(error_lines) => {
                 let warning = Diagnostic::input(format!(
                     "machine `{}` did not report its private address",
                     machine.name
                 ))
                 .at(&place);
-                draft.warn(words.into_iter().fold(warning, Diagnostic::note));
+                builder.warn(error_lines.into_iter().fold(warning, Diagnostic::note));
             }
         }
     }
@@ -131,19 +132,19 @@ fn is_busy(output: &Output) -> bool {
 fn ssh_config_error(folder: &Path, output: &Output) -> Diagnostic {
     let states = vagrant(folder, &["status", "--machine-readable"])
         .map(|o| String::from_utf8_lossy(&o.stdout).into_owned());
-    let down: Vec<String> = states
+    let stopped: Vec<String> = states
         .iter()
         .flat_map(|text| stopped_machines(text))
         .map(|(name, state)| format!("`{name}` ({state})"))
         .collect();
-    if down.is_empty() {
-        let words = last_lines(&String::from_utf8_lossy(&output.stderr));
-        return words
+    if stopped.is_empty() {
+        let error_lines = last_lines(&String::from_utf8_lossy(&output.stderr));
+        return error_lines
             .into_iter()
             .fold(Diagnostic::input("`vagrant ssh-config` failed"), Diagnostic::note);
     }
-    let (noun, verb) = if down.len() == 1 { ("machine", "does") } else { ("machines", "do") };
-    Diagnostic::input(format!("{noun} {} {verb} not run", down.join(", "))).hint(format!(
+    let (noun, verb) = if stopped.len() == 1 { ("machine", "does") } else { ("machines", "do") };
+    Diagnostic::input(format!("{noun} {} {verb} not run", stopped.join(", "))).hint(format!(
         "start the stopped machines: cd {} && vagrant up",
         quoted(&folder.display().to_string())
     ))
@@ -183,12 +184,12 @@ fn parse_host_blocks(config: &str) -> Result<Vec<Machine>> {
 /// Converts a machine's SSH options to variables. Options without a matching variable become `ssh`
 /// arguments.
 fn variables(machine: &Machine) -> Vec<(&'static str, Value)> {
-    let mut found: Vec<(&'static str, Value)> = Vec::new();
+    let mut vars: Vec<(&'static str, Value)> = Vec::new();
     let mut args = Vec::new();
     for (key, value) in &machine.options {
         match VARIABLES.iter().find(|(option, _)| option == key) {
-            Some((_, name)) if found.iter().all(|(known, _)| known != name) => {
-                found.push((
+            Some((_, name)) if vars.iter().all(|(existing, _)| existing != name) => {
+                vars.push((
                     name,
                     value.parse::<i64>().map_or_else(|_| Value::str(value), Value::from),
                 ));
@@ -200,17 +201,17 @@ fn variables(machine: &Machine) -> Vec<(&'static str, Value)> {
         }
     }
     if !args.is_empty() {
-        found.push(("ansible_ssh_common_args", Value::from(args.join(" "))));
+        vars.push(("ansible_ssh_common_args", Value::from(args.join(" "))));
     }
-    found
+    vars
 }
 
 /// Returns a machine's name without its trailing number, such as `web` for `web-1` and `web2`.
 /// Returns `None` for a name without a number.
 fn name_without_number(name: &str) -> Option<&str> {
-    let family = name.trim_end_matches(|c: char| c.is_ascii_digit());
-    let bare = family.trim_end_matches(['-', '_', '.']);
-    (family.len() < name.len() && !bare.is_empty()).then_some(bare)
+    let without_digits = name.trim_end_matches(|c: char| c.is_ascii_digit());
+    let stem = without_digits.trim_end_matches(['-', '_', '.']);
+    (without_digits.len() < name.len() && !stem.is_empty()).then_some(stem)
 }
 
 /// Queries all machines in parallel for their private addresses. An error contains the messages
@@ -225,7 +226,7 @@ fn private_addresses(
         Ok(file) => file,
         Err(error) => return machines.iter().map(|_| Err(vec![error.to_string()])).collect(),
     };
-    let ask = |machine: &Machine| {
+    let query_address = |machine: &Machine| {
         let mut ssh = Command::new("ssh");
         ssh.args(["-o", "LogLevel=ERROR", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10", "-F"])
             .arg(file.path());
@@ -242,22 +243,26 @@ fn private_addresses(
         }
     };
     std::thread::scope(|scope| {
-        let asked: Vec<_> = machines.iter().map(|machine| scope.spawn(|| ask(machine))).collect();
-        asked.into_iter().map(|thread| thread.join().unwrap_or_else(|_| Err(Vec::new()))).collect()
+        let threads: Vec<_> =
+            machines.iter().map(|machine| scope.spawn(|| query_address(machine))).collect();
+        threads
+            .into_iter()
+            .map(|thread| thread.join().unwrap_or_else(|_| Err(Vec::new())))
+            .collect()
     })
 }
 
 /// Returns the word that follows `word` in a row.
 fn word_after<'a>(row: &[&'a str], word: &str) -> Option<&'a str> {
-    row.iter().position(|w| *w == word).and_then(|at| row.get(at + 1).copied())
+    row.iter().position(|w| *w == word).and_then(|index| row.get(index + 1).copied())
 }
 
 /// Returns the first address in the output of [`NETWORK_PROBE_SCRIPT`] that belongs to neither the default
 /// route's interface nor a bridge.
-fn private_address(answer: &str) -> Option<&str> {
+fn private_address(probe_output: &str) -> Option<&str> {
     let rows: Vec<Vec<&str>> =
-        answer.lines().map(|line| line.split_whitespace().collect()).collect();
-    let others: Vec<&str> = rows
+        probe_output.lines().map(|line| line.split_whitespace().collect()).collect();
+    let excluded_devices: Vec<&str> = rows
         .iter()
         .filter_map(|row| match row[..] {
             ["bridge", name] => Some(name),
@@ -266,7 +271,7 @@ fn private_address(answer: &str) -> Option<&str> {
         })
         .collect();
     rows.iter()
-        .filter(|row| row.get(1).is_some_and(|device| !others.contains(device)))
+        .filter(|row| row.get(1).is_some_and(|device| !excluded_devices.contains(device)))
         .find_map(|row| word_after(row, "inet")?.split('/').next())
 }
 

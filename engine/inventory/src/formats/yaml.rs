@@ -7,37 +7,37 @@ use language::yaml::Node;
 
 const KEYS: [&str; 3] = ["hosts", "vars", "children"];
 
-/// Adds the groups of a YAML inventory to `draft`, or runs the plugin named by its `plugin` key.
-/// Records errors in `draft`.
-pub(crate) fn read(root: &Node, draft: &mut InventoryBuilder) {
+/// Adds the groups of a YAML inventory to `builder`, or runs the plugin named by its `plugin` key.
+/// Records errors in `builder`.
+pub(crate) fn read(root: &Node, builder: &mut InventoryBuilder) {
     let pairs = root.as_map().unwrap_or_default();
     if let Some((key, value)) = pairs.iter().find(|(k, _)| k.as_str() == Some("plugin")) {
         let name = value.raw();
-        let named = name.as_str().unwrap_or_default();
-        let short = playbook::short_name(named);
-        if let Err(error) = draft.check_plugin_enabled(
-            &[named, short, "auto", "ansible.builtin.auto"],
+        let full_name = name.as_str().unwrap_or_default();
+        let short_name = playbook::short_name(full_name);
+        if let Err(error) = builder.check_plugin_enabled(
+            &[full_name, short_name, "auto", "ansible.builtin.auto"],
             root.place().source.path(),
         ) {
-            draft.errors.push(*error);
+            builder.errors.push(*error);
             return;
         }
-        let done = match short {
-            "constructed" => super::constructed::constructed(root, draft),
-            "machines" if named == short => super::machines::read(root, draft),
-            "generator" => super::constructed::generator(root, draft),
+        let result = match short_name {
+            "constructed" => super::constructed::constructed(root, builder),
+            "machines" if full_name == short_name => super::machines::read(root, builder),
+            "generator" => super::constructed::generator(root, builder),
             _ if language::confinement::is_active() => {
-                super::stand_ins::read(root.place().source.path(), draft)
+                super::stand_ins::read(root.place().source.path(), builder)
             }
-            _ => crate::plugins::read(root, named, draft)
-                .or_else(|| super::script::run_ansible_plugin(root.place().source.path(), draft))
+            _ => crate::plugins::read(root, full_name, builder)
+                .or_else(|| super::script::run_ansible_plugin(root.place().source.path(), builder))
                 .unwrap_or_else(|| Err(Box::new(unknown_plugin(&name, key.place())))),
         };
-        draft.errors.extend(done.err().map(|error| *error));
+        builder.errors.extend(result.err().map(|error| *error));
         return;
     }
     for (key, value) in pairs {
-        group(key, value, draft);
+        group(key, value, builder);
     }
 }
 
@@ -49,35 +49,36 @@ fn unknown_plugin(name: &protocol::value::Value, place: &language::source::Place
 
 /// Adds a group with its hosts, variables and children, and returns its name. Warns and returns
 /// `None` if its body is not a dictionary.
-fn group(key: &Node, body: &Node, draft: &mut InventoryBuilder) -> Option<String> {
+fn group(key: &Node, body: &Node, builder: &mut InventoryBuilder) -> Option<String> {
     let name = key.raw().to_string();
     let Some(pairs) = body.as_map().or_else(|| body.is_null().then_some(&[])) else {
         let warning = Diagnostic::input(format!("skipping `{name}`: a group must be a dictionary"))
             .at(body.place());
-        draft.warn(
+        builder.warn(
             warning
                 .label(format!("this is {}", language::diagnostic::with_article(body.type_name())))
                 .hint("a group has `hosts`, `vars` and `children`"),
         );
         return None;
     };
-    draft.group(&name);
+    builder.group(&name);
     for (key, value) in pairs {
         let section = key.raw().to_string();
         if !KEYS.contains(&section.as_str()) {
             let warning =
                 Diagnostic::input(format!("skipping unknown key `{section}` in group `{name}`"))
                     .at(key.place());
-            draft.warn(
+            builder.warn(
                 warning.label("a group has `hosts`, `vars` and `children`").nearest(&section, KEYS),
             );
             continue;
         }
         // `hosts: name` is short for `hosts: {name: }`.
-        let short = [(value.clone(), Node::new(value.place().clone(), language::yaml::Data::Null))];
+        let single_entry =
+            [(value.clone(), Node::new(value.place().clone(), language::yaml::Data::Null))];
         let entries = match value.data() {
             language::yaml::Data::Null => continue,
-            language::yaml::Data::Str(_) if section != "vars" => &short,
+            language::yaml::Data::Str(_) if section != "vars" => &single_entry,
             language::yaml::Data::Map(pairs) => pairs.as_slice(),
             _ => {
                 let error = Diagnostic::input(format!(
@@ -88,7 +89,7 @@ fn group(key: &Node, body: &Node, draft: &mut InventoryBuilder) -> Option<String
                     "this is {}",
                     language::diagnostic::with_article(value.type_name())
                 ));
-                draft.errors.push(if value.as_list().is_some() {
+                builder.errors.push(if value.as_list().is_some() {
                     error.hint("write `name:` instead of `- name`")
                 } else {
                     error
@@ -97,30 +98,30 @@ fn group(key: &Node, body: &Node, draft: &mut InventoryBuilder) -> Option<String
             }
         };
         for (key, value) in entries {
-            entry(&section, &name, key, value, draft);
+            entry(&section, &name, key, value, builder);
         }
     }
     Some(name)
 }
 
 /// Adds one entry of the section `vars`, `children` or `hosts` to the group `owner`.
-fn entry(section: &str, owner: &str, key: &Node, value: &Node, draft: &mut InventoryBuilder) {
+fn entry(section: &str, owner: &str, key: &Node, value: &Node, builder: &mut InventoryBuilder) {
     match section {
-        "vars" => draft.group_var(owner, &key.raw().to_string(), Var::Source(value.clone())),
+        "vars" => builder.group_var(owner, &key.raw().to_string(), Var::Source(value.clone())),
         "children" => {
-            if let Some(child) = group(key, value, draft) {
-                draft.child(owner, &child, key.place());
+            if let Some(child) = group(key, value, builder) {
+                builder.child(owner, &child, key.place());
             }
         }
-        _ => host(owner, key, value, draft),
+        _ => host(owner, key, value, builder),
     }
 }
 
 /// Adds the hosts that `key` expands to, with the variables in `value`, to the group `owner`.
-fn host(owner: &str, key: &Node, value: &Node, draft: &mut InventoryBuilder) {
+fn host(owner: &str, key: &Node, value: &Node, builder: &mut InventoryBuilder) {
     let Some(vars) = value.as_map().or_else(|| value.is_null().then_some(&[])) else {
         let error = Diagnostic::input("variables of a host must be a dictionary").at(value.place());
-        return draft.errors.push(
+        return builder.errors.push(
             error.label(format!(
                 "this is {}",
                 language::diagnostic::with_article(value.type_name())
@@ -132,11 +133,11 @@ fn host(owner: &str, key: &Node, value: &Node, draft: &mut InventoryBuilder) {
             "Host pattern {} must be a string. Enclose integers/floats in quotation marks.",
             key.raw()
         );
-        return draft.errors.push(Diagnostic::input(text).at(key.place()));
+        return builder.errors.push(Diagnostic::input(text).at(key.place()));
     }
-    for name in draft.hosts(&key.raw().to_string(), owner, key.place()) {
+    for name in builder.hosts(&key.raw().to_string(), owner, key.place()) {
         for (key, value) in vars {
-            draft.host_var(&name, &key.raw().to_string(), Var::Source(value.clone()));
+            builder.host_var(&name, &key.raw().to_string(), Var::Source(value.clone()));
         }
     }
 }

@@ -38,8 +38,8 @@ struct CacheFile {
 /// Returns the cached response for this inventory file if it has not expired. Otherwise queries the
 /// service and, if caching is on, stores the response.
 pub(super) fn cached_or_fetch(plugin: &Plugin, options: &Options<'_>) -> Result<Value> {
-    let Some(place) = cache_file(plugin, options)? else { return (plugin.query_service)(options) };
-    if let Some(entry) = place.read().filter(|_| !options.reading.fresh)
+    let Some(cache) = cache_file(plugin, options)? else { return (plugin.query_service)(options) };
+    if let Some(entry) = cache.read().filter(|_| !options.reading.fresh)
         && entry.get("version").and_then(Value::as_int) == Some(VERSION)
         && let Some(response) = entry.get("response")
     {
@@ -57,8 +57,8 @@ pub(super) fn cached_or_fetch(plugin: &Plugin, options: &Options<'_>) -> Result<
         ("response", answer.revealed()),
     ]);
     let text = entry.to_json().to_string();
-    place.write(&text).map_err(|e| {
-        let error = Diagnostic::input(format!("cannot write the cache `{}`", place.file.display()))
+    cache.write(&text).map_err(|e| {
+        let error = Diagnostic::input(format!("cannot write the cache `{}`", cache.file.display()))
             .note(e.to_string());
         Box::new(error.hint("set `cache_connection` to another directory, or disable `cache`"))
     })?;
@@ -90,8 +90,12 @@ fn cache_file(plugin: &Plugin, options: &Options<'_>) -> Result<Option<CacheFile
     })?;
     let seconds: u64 = match text("cache_timeout")? {
         None => 3600,
-        Some(given) => given.parse().map_err(|_| {
-            options.invalid_option_error("cache_timeout", "must be a number", &Value::str(&given))
+        Some(configured) => configured.parse().map_err(|_| {
+            options.invalid_option_error(
+                "cache_timeout",
+                "must be a number",
+                &Value::str(&configured),
+            )
         })?,
     };
     let prefix = options
@@ -141,10 +145,10 @@ fn cache_key(selectors: &Selectors, options: &Options<'_>) -> Result<String> {
 impl CacheFile {
     /// Returns the cached response, or `None` if it is missing, expired or corrupt.
     fn read(&self) -> Option<Value> {
-        let written = std::fs::metadata(&self.file).ok()?.modified().ok()?;
+        let modified = std::fs::metadata(&self.file).ok()?.modified().ok()?;
         if self
             .time_to_live
-            .is_some_and(|time_to_live| written.elapsed().is_ok_and(|age| age > time_to_live))
+            .is_some_and(|time_to_live| modified.elapsed().is_ok_and(|age| age > time_to_live))
         {
             return None;
         }

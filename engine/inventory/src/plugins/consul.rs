@@ -71,8 +71,8 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
         }
     }
     let query = query.trim_start_matches('&');
-    let failed = |failure: Box<Failure>| options.service_error(*failure);
-    let nodes = api.get(&format!("/catalog/nodes?{query}")).map_err(failed)?;
+    let to_diagnostic = |failure: Box<Failure>| options.service_error(*failure);
+    let nodes = api.get(&format!("/catalog/nodes?{query}")).map_err(to_diagnostic)?;
     let names: Vec<String> = nodes
         .as_array()
         .into_iter()
@@ -86,17 +86,17 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
     let response = services::side_by_side(&names, |name| {
         api.get(&format!("/catalog/node-services/{}?{query}", encoded(name)))
     });
-    Ok(Value::from_json(&Json::Array(response.map_err(failed)?)))
+    Ok(Value::from_json(&Json::Array(response.map_err(to_diagnostic)?)))
 }
 
 /// Turns the fetched nodes that pass `filters` into inventory hosts, with a group for each service.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
+fn hosts(responses: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let mut found = Vec::new();
-    for response in answer.as_list().unwrap_or_default() {
+    for response in responses.as_list().unwrap_or_default() {
         let Some(node) = response.get("Node").filter(|node| node.truthy()) else { continue };
         let services = response.get("Services").and_then(Value::as_list).unwrap_or_default();
-        let part = |of: &Value, name: &str| of.get(name).cloned().unwrap_or_default();
-        let one = |service: &Value| {
+        let field = |object: &Value, name: &str| object.get(name).cloned().unwrap_or_default();
+        let service_entry = |service: &Value| {
             let parts = [
                 ("port", "Port"),
                 ("address", "Address"),
@@ -105,23 +105,23 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
                 ("id", "ID"),
             ];
             (
-                part(service, "Service").to_string(),
-                Value::map(parts.map(|(name, own)| (name, part(service, own)))),
+                field(service, "Service").to_string(),
+                Value::map(parts.map(|(name, consul_key)| (name, field(service, consul_key)))),
             )
         };
-        let name = part(node, "Node").to_string();
+        let name = field(node, "Node").to_string();
         let vars = Map::from_iter([
-            (Value::str("ansible_host"), part(node, "Address")),
-            (Value::str("consul_datacenter"), part(node, "Datacenter")),
-            (Value::str("consul_meta"), part(node, "Meta")),
-            (Value::str("consul_addresses"), part(node, "TaggedAddresses")),
-            (Value::str("consul_services"), Value::map(services.iter().map(one))),
+            (Value::str("ansible_host"), field(node, "Address")),
+            (Value::str("consul_datacenter"), field(node, "Datacenter")),
+            (Value::str("consul_meta"), field(node, "Meta")),
+            (Value::str("consul_addresses"), field(node, "TaggedAddresses")),
+            (Value::str("consul_services"), Value::map(services.iter().map(service_entry))),
         ]);
         if options.all_conditions_hold("filters", &vars)? {
             // Add the node to a group for each of its services.
             let groups = services.iter().map(|service| {
                 crate::formats::constructed::sanitize_group_name(
-                    &part(service, "Service").to_string(),
+                    &field(service, "Service").to_string(),
                     false,
                 )
             });

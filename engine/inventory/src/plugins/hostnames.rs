@@ -94,23 +94,23 @@ pub(super) fn ec2_host_names(
     match entries {
         [] => Ok(["dns-name", "private-dns-name"]
             .into_iter()
-            .flat_map(|name| plain(instance, name))
+            .flat_map(|name| attribute_values(instance, name))
             .collect()),
-        entries => resolve_host_names(entries, options, &|name| plain(instance, name)),
+        entries => resolve_host_names(entries, options, &|name| attribute_values(instance, name)),
     }
 }
 
 /// Resolves the entries of `hostnames` into host names. An entry is a string or a dictionary with
-/// `name`, `prefix` and `separator`. `plain` looks up the values of one attribute.
+/// `name`, `prefix` and `separator`. `resolve_attribute` looks up the values of one attribute.
 pub(super) fn resolve_host_names(
     entries: &[Value],
     options: &Options<'_>,
-    plain: &dyn Fn(&str) -> Vec<String>,
+    resolve_attribute: &dyn Fn(&str) -> Vec<String>,
 ) -> Result<Vec<String>> {
     let mut names = Vec::new();
     for entry in entries {
         let Some(parts) = entry.as_map() else {
-            names.extend(resolve_entry(&entry.to_string(), options, plain)?);
+            names.extend(resolve_entry(&entry.to_string(), options, resolve_attribute)?);
             continue;
         };
         let text = |name: &str| {
@@ -124,10 +124,13 @@ pub(super) fn resolve_host_names(
             ));
         };
         let prefix = match text("prefix") {
-            Some(prefix) => resolve_entry(&prefix, options, plain)?.into_iter().next(),
+            Some(prefix) => resolve_entry(&prefix, options, resolve_attribute)?.into_iter().next(),
             None => None,
         };
-        let Some(name) = resolve_entry(&name, options, plain)?.into_iter().next() else { continue };
+        let Some(name) = resolve_entry(&name, options, resolve_attribute)?.into_iter().next()
+        else {
+            continue;
+        };
         names.push(match prefix {
             Some(prefix) => {
                 format!("{prefix}{}{name}", text("separator").unwrap_or_else(|| "_".into()))
@@ -136,22 +139,23 @@ pub(super) fn resolve_host_names(
         });
     }
     // A colon would separate host patterns.
-    let dashes = options.flag("use_contrib_script_compatible_sanitization", false)?;
-    let sanitised =
-        |name: String| if name.contains(':') { sanitize_group_name(&name, dashes) } else { name };
+    let allow_dashes = options.flag("use_contrib_script_compatible_sanitization", false)?;
+    let sanitised = |name: String| {
+        if name.contains(':') { sanitize_group_name(&name, allow_dashes) } else { name }
+    };
     Ok(names.into_iter().map(sanitised).collect())
 }
 
-/// Resolves one entry such as `tag:Name | lower`: looks up its values with `plain` and applies its
-/// Jinja filters.
+/// Resolves one entry such as `tag:Name | lower`: looks up its values with `resolve_attribute` and
+/// applies its Jinja filters.
 fn resolve_entry(
-    written: &str,
+    entry: &str,
     options: &Options<'_>,
-    plain: &dyn Fn(&str) -> Vec<String>,
+    resolve_attribute: &dyn Fn(&str) -> Vec<String>,
 ) -> Result<Vec<String>> {
-    let Some((name, filters)) = written.split_once('|') else { return Ok(plain(written)) };
+    let Some((name, filters)) = entry.split_once('|') else { return Ok(resolve_attribute(entry)) };
     let mut names = Vec::new();
-    for value in plain(name.trim()) {
+    for value in resolve_attribute(name.trim()) {
         // Anyone who can set tags controls this value, so it must never become part of the
         // expression.
         let name = options.apply_filters(&value, filters)?.to_string();
@@ -162,34 +166,35 @@ fn resolve_entry(
 
 /// Returns an instance's values for an EC2 filter name or `tag:…`. An unknown name is returned
 /// unchanged.
-fn plain(instance: &Value, name: &str) -> Vec<String> {
-    if let Some(wanted) = name.strip_prefix("tag:") {
-        return names_from_tags(&tags(instance), wanted);
+fn attribute_values(instance: &Value, name: &str) -> Vec<String> {
+    if let Some(tag_spec) = name.strip_prefix("tag:") {
+        return names_from_tags(&tags(instance), tag_spec);
     }
-    let same = || {
+    let same_name_path = || {
         SAME_NAME_FILTERS
             .split_whitespace()
-            .any(|known| known == name)
+            .any(|filter| filter == name)
             .then(|| name.replace('-', "_"))
     };
-    let elsewhere =
-        FILTER_PATHS.iter().find(|(known, _)| *known == name).map(|(_, path)| (*path).to_owned());
-    let Some(path) = elsewhere.or_else(same) else { return vec![name.to_owned()] };
-    let step = |at: &Value, name: &str| {
-        at.as_list().map_or(Some(at), <[Value]>::first)?.get(name).cloned()
+    let mapped_path =
+        FILTER_PATHS.iter().find(|(filter, _)| *filter == name).map(|(_, path)| (*path).to_owned());
+    let Some(path) = mapped_path.or_else(same_name_path) else { return vec![name.to_owned()] };
+    let step = |current: &Value, name: &str| {
+        current.as_list().map_or(Some(current), <[Value]>::first)?.get(name).cloned()
     };
-    let found = path.split('.').try_fold(instance.clone(), |at, name| step(&at, name));
+    let found = path.split('.').try_fold(instance.clone(), |current, name| step(&current, name));
     found.map(|value| value.to_string()).filter(|text| !text.is_empty()).into_iter().collect()
 }
 
 /// Returns the host names for a comma-separated list of tags: `Name` yields that tag's value, and
 /// `Name=web` yields `Name_web` if the tag has that value.
-pub(super) fn names_from_tags(tags: &Map, wanted: &str) -> Vec<String> {
-    let one = |part: &str| match part.split_once('=') {
-        Some((name, value)) => {
-            tags.get(name).filter(|has| has.to_string() == value).map(|_| format!("{name}_{value}"))
-        }
+pub(super) fn names_from_tags(tags: &Map, tag_spec: &str) -> Vec<String> {
+    let name_for = |part: &str| match part.split_once('=') {
+        Some((name, value)) => tags
+            .get(name)
+            .filter(|actual| actual.to_string() == value)
+            .map(|_| format!("{name}_{value}")),
         None => tags.get(part).map(ToString::to_string),
     };
-    wanted.split(',').filter_map(one).filter(|name| !name.is_empty()).collect()
+    tag_spec.split(',').filter_map(name_for).filter(|name| !name.is_empty()).collect()
 }

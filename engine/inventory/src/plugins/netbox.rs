@@ -123,7 +123,7 @@ fn fetch_if_allowed(
 /// related objects that the options need.
 fn query_service(options: &Options<'_>) -> Result<Value> {
     let api = api(options)?;
-    let failed = |failure: Box<Failure>| options.service_error(*failure);
+    let to_diagnostic = |failure: Box<Failure>| options.service_error(*failure);
     let flag = |name: &str, default: bool| options.flag(name, default);
     let context = if flag("config_context", false)? { "" } else { "&exclude=config_context" };
     let paths = filters::machine_paths(&api, options)?;
@@ -131,37 +131,37 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
         Some(path) => fetch_if_allowed(&api, &format!("{path}{context}"), options),
         None => Ok(None),
     })
-    .map_err(failed)?;
+    .map_err(to_diagnostic)?;
     // NetBox also returns 403 for an invalid token.
     if lists.iter().all(Option::is_none) {
         let failure = Failure::new("NetBox denies access to the devices and virtual machines: 403");
         return Err(options.service_error(failure.hint("check `token` and its permissions")));
     }
     let mut machines: Vec<Vec<Json>> = lists.into_iter().map(Option::unwrap_or_default).collect();
-    let (virtuals, devices) =
+    let (virtual_machines, devices) =
         (machines.pop().unwrap_or_default(), machines.pop().unwrap_or_default());
 
-    let mut wanted: Vec<(&str, String)> =
+    let mut requests: Vec<(&str, String)> =
         RELATED_LISTS.iter().map(|(name, path)| (*name, format!("{path}?limit=0"))).collect();
     let mut add = |name: &'static str, path: &str, query: &str| {
-        wanted.push((name, format!("{path}?limit=0{query}")))
+        requests.push((name, format!("{path}?limit=0{query}")))
     };
     if flag("racks", true)? {
         add("racks", "/dcim/racks/", "");
     }
-    let (network_interfaces, names) = (
+    let (network_interfaces, wants_dns_names) = (
         flag("interfaces", false)?,
         flag("dns_name", false)? || flag("ansible_host_dns_name", false)?,
     );
-    if network_interfaces || names {
+    if network_interfaces || wants_dns_names {
         add("addresses", "/ipam/ip-addresses/", "&assigned_to_interface=true");
     }
     if flag("prefixes", false)? {
         add("prefixes", "/ipam/prefixes/", "");
     }
-    let is_whole = flag("fetch_all", true)?;
-    let longest = usize::try_from(options.number("max_uri_length", 4000)?).unwrap_or(4000);
-    for (name, path, is_asked, of_devices, of_virtuals) in [
+    let fetch_all = flag("fetch_all", true)?;
+    let max_uri_length = usize::try_from(options.number("max_uri_length", 4000)?).unwrap_or(4000);
+    for (name, path, is_enabled, for_devices, for_virtual_machines) in [
         ("services", "/ipam/services/", flag("services", true)?, true, true),
         ("interfaces", "/dcim/interfaces/", network_interfaces, true, false),
         ("virtual_interfaces", "/virtualization/interfaces/", network_interfaces, false, true),
@@ -173,24 +173,30 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
             true,
         ),
     ] {
-        if !is_asked {
+        if !is_enabled {
             continue;
         }
-        if is_whole {
+        if fetch_all {
             add(name, path, "");
             continue;
         }
-        for (machines, key, _) in
-            [(&devices, "device_id", of_devices), (&virtuals, "virtual_machine_id", of_virtuals)]
-                .iter()
-                .filter(|it| it.2)
+        for (machines, key, _) in [
+            (&devices, "device_id", for_devices),
+            (&virtual_machines, "virtual_machine_id", for_virtual_machines),
+        ]
+        .iter()
+        .filter(|it| it.2)
         {
-            id_queries(machines, key, longest.saturating_sub(api.root.len() + path.len() + 20))
-                .iter()
-                .for_each(|query| add(name, path, query));
+            id_queries(
+                machines,
+                key,
+                max_uri_length.saturating_sub(api.root.len() + path.len() + 20),
+            )
+            .iter()
+            .for_each(|query| add(name, path, query));
         }
     }
-    let answers = services::side_by_side(&wanted, |(name, path)| {
+    let responses = services::side_by_side(&requests, |(name, path)| {
         match fetch_if_allowed(&api, path, options) {
             // Older NetBox versions have no site groups or locations.
             Err(failure)
@@ -198,56 +204,58 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
             {
                 Ok(Vec::new())
             }
-            answer => answer.map(Option::unwrap_or_default),
+            response => response.map(Option::unwrap_or_default),
         }
     });
     let list = |items: Vec<Json>| Value::from_json(&Json::Array(items));
-    let mut answer = Map::from_iter([
+    let mut response = Map::from_iter([
         (Value::str("devices"), list(devices)),
-        (Value::str("virtual_machines"), list(virtuals)),
+        (Value::str("virtual_machines"), list(virtual_machines)),
     ]);
-    for ((name, _), found) in wanted.iter().zip(answers.map_err(failed)?) {
-        let known = answer.get(*name).and_then(Value::as_list).unwrap_or_default().to_vec();
-        answer.insert(
+    for ((name, _), found) in requests.iter().zip(responses.map_err(to_diagnostic)?) {
+        let existing = response.get(*name).and_then(Value::as_list).unwrap_or_default().to_vec();
+        response.insert(
             Value::str(name),
             Value::list(
-                known.into_iter().chain(list(found).as_list().unwrap_or_default().iter().cloned()),
+                existing
+                    .into_iter()
+                    .chain(list(found).as_list().unwrap_or_default().iter().cloned()),
             ),
         );
     }
-    Ok(answer.into())
+    Ok(response.into())
 }
 
-/// Splits the IDs of these machines into query strings of `&key=id` parts, each at most `longest`
-/// bytes long.
-fn id_queries(machines: &[Json], key: &str, longest: usize) -> Vec<String> {
-    let mut found: Vec<String> = Vec::new();
+/// Splits the IDs of these machines into query strings of `&key=id` parts, each at most
+/// `max_length` bytes long.
+fn id_queries(machines: &[Json], key: &str, max_length: usize) -> Vec<String> {
+    let mut queries: Vec<String> = Vec::new();
     for id in machines.iter().filter_map(|machine| machine["id"].as_u64()) {
         let part = format!("&{key}={id}");
-        match found.last_mut().filter(|query| query.len() + part.len() <= longest) {
+        match queries.last_mut().filter(|query| query.len() + part.len() <= max_length) {
             Some(query) => *query += &part,
-            None => found.push(part),
+            None => queries.push(part),
         }
     }
-    found
+    queries
 }
 
 /// Returns the value at a dotted path as a string, or `None` if it is missing, null or empty.
-fn text(of: &Value, field_path: &str) -> Option<String> {
-    super::at(of, field_path).map(|value| value.to_string()).filter(|text| !text.is_empty())
+fn text(object: &Value, field_path: &str) -> Option<String> {
+    super::at(object, field_path).map(|value| value.to_string()).filter(|text| !text.is_empty())
 }
 
 /// Turns the fetched devices and virtual machines into inventory hosts, grouped by `group_by`.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
-    let list = |name: &str| answer.get(name).and_then(Value::as_list).unwrap_or_default();
-    let (field, by_chassis) = (
+fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
+    let list = |name: &str| response.get(name).and_then(Value::as_list).unwrap_or_default();
+    let (field, use_chassis_name) = (
         options.text(&["hostname_field"])?.filter(|name| name != "False"),
         options.flag("virtual_chassis_name", false)?,
     );
-    let variable_builder = variables::VariableBuilder::new(answer, options)?;
+    let variable_builder = variables::VariableBuilder::new(response, options)?;
     let grouping = groups::Grouping::new(options)?;
-    let mut findings = DiscoveredInventory {
-        groups: grouping.location_groups(answer),
+    let mut discovered = DiscoveredInventory {
+        groups: grouping.location_groups(response),
         ..DiscoveredInventory::default()
     };
     for (machine, is_virtual) in list("devices")
@@ -261,22 +269,23 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
             continue;
         }
         let chassis_name =
-            text(machine, "virtual_chassis.name").filter(|_| by_chassis && master.is_some());
-        let own = field.as_ref().and_then(|field| text(machine, &format!("custom_fields.{field}")));
-        let name = chassis_name.or(own).or_else(|| text(machine, "name"));
+            text(machine, "virtual_chassis.name").filter(|_| use_chassis_name && master.is_some());
+        let custom_name =
+            field.as_ref().and_then(|field| text(machine, &format!("custom_fields.{field}")));
+        let name = chassis_name.or(custom_name).or_else(|| text(machine, "name"));
         // NetBox devices may be unnamed, so fall back to the ID, which is stable.
         let name =
             name.unwrap_or_else(|| format!("device-{}", text(machine, "id").unwrap_or_default()));
-        let known = variable_builder.of(machine, is_virtual)?;
-        let groups = grouping.of(machine, &known);
+        let host_vars = variable_builder.of(machine, is_virtual)?;
+        let groups = grouping.of(machine, &host_vars);
         let mut facts = machine.as_map().cloned().unwrap_or_default();
         facts.insert(Value::str("is_virtual"), is_virtual.into());
-        findings.hosts.push(FoundHost {
+        discovered.hosts.push(FoundHost {
             names: vec![name],
-            vars: variable_builder.rename_variables(known)?,
+            vars: variable_builder.rename_variables(host_vars)?,
             facts,
             groups,
         });
     }
-    Ok(findings)
+    Ok(discovered)
 }

@@ -46,16 +46,16 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
     let mut found = Hosts::new();
     read(&path, &options.environment, 0, &mut Vec::new(), &mut found)
         .map_err(|failure| options.service_error(*failure))?;
-    Ok(Value::map(found.into_iter().map(|(name, known)| (name, Value::from(known)))))
+    Ok(Value::map(found.into_iter().map(|(name, settings)| (name, Value::from(settings)))))
 }
 
-/// Parses an SSH configuration file into `found`, following `Include`. `block` contains the names
-/// of the current `Host` block.
+/// Parses an SSH configuration file into `found`, following `Include`. `block_hosts` contains the
+/// names of the current `Host` block.
 fn read(
     path: &Path,
     environment: &Environment,
     depth: usize,
-    block: &mut Vec<String>,
+    block_hosts: &mut Vec<String>,
     found: &mut Hosts,
 ) -> services::Result<()> {
     let text = std::fs::read_to_string(path).map_err(|e| {
@@ -75,21 +75,22 @@ fn read(
         match key.to_ascii_lowercase().as_str() {
             "host" => {
                 // Skip wildcard and negated patterns, which do not name a host.
-                *block = words.into_iter().filter(|word| !word.contains(['*', '?', '!'])).collect();
-                for name in block.iter() {
+                *block_hosts =
+                    words.into_iter().filter(|word| !word.contains(['*', '?', '!'])).collect();
+                for name in block_hosts.iter() {
                     found.entry(name.clone()).or_default();
                 }
             }
-            "match" => block.clear(),
+            "match" => block_hosts.clear(),
             "include" if depth < MAX_INCLUDE_DEPTH => {
                 for word in &words {
                     for file in included_files(word, environment) {
-                        read(&file, environment, depth + 1, &mut block.clone(), found)?;
+                        read(&file, environment, depth + 1, &mut block_hosts.clone(), found)?;
                     }
                 }
             }
             key => {
-                for name in block.iter() {
+                for name in block_hosts.iter() {
                     // The first value wins.
                     found
                         .entry(name.clone())
@@ -105,18 +106,18 @@ fn read(
 
 /// Returns the files for an `Include` argument. Relative paths are resolved against `~/.ssh`, and
 /// the last component may contain a wildcard.
-fn included_files(written: &str, environment: &Environment) -> Vec<PathBuf> {
-    let path = environment.path(written);
+fn included_files(include: &str, environment: &Environment) -> Vec<PathBuf> {
+    let path = environment.path(include);
     let path = if path.is_absolute() { path } else { environment.path("~/.ssh").join(path) };
     let pattern =
         path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
-    let Some((before, after)) = pattern.split_once('*') else {
+    let Some((prefix, suffix)) = pattern.split_once('*') else {
         return Some(path).filter(|path| path.exists()).into_iter().collect();
     };
-    let fits = |name: &str| {
-        name.len() >= before.len() + after.len()
-            && name.starts_with(before)
-            && name.ends_with(after)
+    let is_match = |name: &str| {
+        name.len() >= prefix.len() + suffix.len()
+            && name.starts_with(prefix)
+            && name.ends_with(suffix)
             && !name.starts_with('.')
     };
     let entries = path
@@ -126,7 +127,7 @@ fn included_files(written: &str, environment: &Environment) -> Vec<PathBuf> {
         .flatten()
         .flatten();
     let mut files: Vec<PathBuf> = entries
-        .filter(|entry| fits(&entry.file_name().to_string_lossy()))
+        .filter(|entry| is_match(&entry.file_name().to_string_lossy()))
         .map(|entry| entry.path())
         .collect();
     files.sort();
@@ -134,20 +135,20 @@ fn included_files(written: &str, environment: &Environment) -> Vec<PathBuf> {
 }
 
 /// Turns the `Host` entries that pass `filters` into inventory hosts.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
+fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let path = options
         .text(&["path"])?
         .map(|path| options.environment.path(&path))
         .filter(|path| *path != options.environment.path(DEFAULT_PATH));
     let mut found = Vec::new();
-    for (name, known) in answer.as_map().into_iter().flatten() {
+    for (name, settings) in response.as_map().into_iter().flatten() {
         // `ssh` looks up the address, user and port by host name, so only a non-default file needs
         // to be passed to it.
-        let mut vars = Map::from_iter([(Value::str("ssh_config"), known.clone())]);
+        let mut vars = Map::from_iter([(Value::str("ssh_config"), settings.clone())]);
         if let Some(path) = &path {
             let path = std::path::absolute(path).unwrap_or_else(|_| path.clone());
-            let words = format!("-F {}", quoted(&path.display().to_string()));
-            vars.insert(Value::str("ansible_ssh_common_args"), words.into());
+            let ssh_args = format!("-F {}", quoted(&path.display().to_string()));
+            vars.insert(Value::str("ansible_ssh_common_args"), ssh_args.into());
         }
         if options.all_conditions_hold("filters", &vars)? {
             found.push(FoundHost { names: vec![name.to_string()], vars, ..FoundHost::default() });

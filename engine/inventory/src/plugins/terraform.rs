@@ -60,13 +60,13 @@ struct Resource {
 }
 
 /// Returns the resources in a version 4 state file. Resources in child modules are included only if
-/// `children` is true.
-fn resources(state: &Value, children: bool) -> Vec<Resource> {
+/// `search_child_modules` is true.
+fn resources(state: &Value, search_child_modules: bool) -> Vec<Resource> {
     let text =
         |value: &Value, name: &str| value.get(name).map(ToString::to_string).unwrap_or_default();
     let mut found = Vec::new();
     for resource in state.get("resources").and_then(Value::as_list).unwrap_or_default() {
-        if resource.get("module").is_some() && !children {
+        if resource.get("module").is_some() && !search_child_modules {
             continue;
         }
         // The format is `provider["registry.terraform.io/hashicorp/aws"]`, optionally followed by
@@ -108,9 +108,9 @@ fn with_secret_at(value: &Value, path: &[Value]) -> Value {
             .collect::<Map>()
             .into(),
         Value::List(items) => {
-            let place = key.as_int().and_then(|place| usize::try_from(place).ok());
-            Value::list(items.iter().enumerate().map(|(at, inner)| {
-                if Some(at) == place { with_secret_at(inner, rest) } else { inner.clone() }
+            let index = key.as_int().and_then(|index| usize::try_from(index).ok());
+            Value::list(items.iter().enumerate().map(|(position, inner)| {
+                if Some(position) == index { with_secret_at(inner, rest) } else { inner.clone() }
             }))
         }
         other => other.clone(),
@@ -120,65 +120,67 @@ fn with_secret_at(value: &Value, path: &[Value]) -> Value {
 /// Exposes the states' outputs to all hosts as one variable, if the `outputs` option names it.
 /// Ansible's plugin has no such option.
 fn outputs(states: &[Value], options: &Options<'_>) -> Result<Vec<FoundGroup>> {
-    let Some(given) = options.value(&["outputs"])? else { return Ok(Vec::new()) };
+    let Some(configured) = options.value(&["outputs"])? else { return Ok(Vec::new()) };
     let is_name =
         |text: &&str| !text.is_empty() && text.chars().all(|c| c.is_alphanumeric() || c == '_');
-    let name = given.as_str().filter(is_name).ok_or_else(|| {
+    let name = configured.as_str().filter(is_name).ok_or_else(|| {
         options.invalid_option_error(
             "outputs",
             "must be the name of the variable that receives the outputs",
-            &given,
+            &configured,
         )
     })?;
-    let mut known = Map::default();
+    let mut output_values = Map::default();
     for (output, definition) in
         states.iter().filter_map(|state| state.get("outputs")?.as_map()).flatten()
     {
         let value = definition.get("value").cloned().unwrap_or_default();
         let is_secret = definition.get("sensitive").is_some_and(Value::truthy);
-        known.insert(output.clone(), if is_secret { value.into_secret() } else { value });
+        output_values.insert(output.clone(), if is_secret { value.into_secret() } else { value });
     }
-    let vars = Map::from_iter([(Value::str(name), known.into())]);
+    let vars = Map::from_iter([(Value::str(name), output_values.into())]);
     Ok(vec![FoundGroup { name: "all".into(), children: Vec::new(), vars }])
 }
 
 /// Turns the machine resources of a Terraform state into inventory hosts, named by `hostnames` or
 /// else `type_name`.
 fn machines(state: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
-    let mut wanted: Vec<(String, Vec<String>)> = Vec::new();
+    let mut provider_mapping: Vec<(String, Vec<String>)> = Vec::new();
     for entry in options.list("provider_mapping")? {
         let types = entry.get("types").and_then(Value::as_list).unwrap_or_default();
         let name = entry.get("provider_name").ok_or_else(|| {
             options.invalid_option_error("provider_mapping", "needs a `provider_name`", &entry)
         })?;
-        wanted.push((name.to_string(), types.iter().map(ToString::to_string).collect()));
+        provider_mapping.push((name.to_string(), types.iter().map(ToString::to_string).collect()));
     }
     let is_machine = |resource: &Resource| {
         // Ignore the registry, which differs between Terraform and OpenTofu.
-        let short = resource.provider.split_once('/').map_or("", |(_, short)| short);
+        let short_name = resource.provider.split_once('/').map_or("", |(_, short_name)| short_name);
         MACHINE_TYPES
             .iter()
-            .any(|(name, types)| *name == short && types.contains(&resource.kind.as_str()))
-            || wanted.iter().any(|(name, types)| {
-                (*name == resource.provider || name == short) && types.contains(&resource.kind)
+            .any(|(name, types)| *name == short_name && types.contains(&resource.kind.as_str()))
+            || provider_mapping.iter().any(|(name, types)| {
+                (*name == resource.provider || name == short_name) && types.contains(&resource.kind)
             })
     };
     let names = options.list("hostnames")?;
     let mut found: IndexMap<String, Map> = IndexMap::new();
-    let mut twice = IndexSet::new();
+    let mut duplicates = IndexSet::new();
     for resource in resources(state, options.flag("search_child_modules", false)?)
         .into_iter()
         .filter(is_machine)
     {
-        let plain = |name: &str| names_from_attribute(&resource.values, name);
+        let resolve_attribute = |name: &str| names_from_attribute(&resource.values, name);
         let name = match names.as_slice() {
             [] => Some(format!("{}_{}", resource.kind, resource.name)),
-            entries => hostnames::resolve_host_names(entries, options, &plain)?.into_iter().next(),
+            entries => hostnames::resolve_host_names(entries, options, &resolve_attribute)?
+                .into_iter()
+                .next(),
         };
         // Resources with the same name merge into one host, and the last one's values win.
         let Some(name) = name else { continue };
         if found.contains_key(&name) {
-            twice.insert(name.clone());
+            duplicates.insert(name.clone());
         }
         found
             .entry(name)
@@ -201,7 +203,7 @@ fn machines(state: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
     Ok(DiscoveredInventory {
         hosts,
         groups,
-        warnings: twice.into_iter().map(warning).collect(),
+        warnings: duplicates.into_iter().map(warning).collect(),
         ..DiscoveredInventory::default()
     })
 }
@@ -209,10 +211,10 @@ fn machines(state: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
 /// Returns the host names for one entry of `hostnames`: the value of that attribute or `tag:…`, or
 /// the entry itself if there is no such attribute.
 fn names_from_attribute(values: &Value, name: &str) -> Vec<String> {
-    if let Some(wanted) = name.strip_prefix("tag:") {
+    if let Some(tag_spec) = name.strip_prefix("tag:") {
         let tags = values.get("tags").and_then(Value::as_map).cloned().unwrap_or_default();
         // Unlike in `aws_ec2`, the last matching tag is used.
-        return hostnames::names_from_tags(&tags, wanted).pop().into_iter().collect();
+        return hostnames::names_from_tags(&tags, tag_spec).pop().into_iter().collect();
     }
     let text = match values.get(name) {
         Some(Value::Null) => String::new(),
@@ -227,14 +229,17 @@ fn names_from_attribute(values: &Value, name: &str) -> Vec<String> {
 /// and groups.
 fn declared_hosts(states: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     // The original's documentation gives `false` as the default, but its behaviour is `true`.
-    let children = options.flag("search_child_modules", true)?;
+    let search_child_modules = options.flag("search_child_modules", true)?;
     let mut host_names = IndexSet::new();
     let mut found = DiscoveredInventory {
         groups: outputs(states.as_list().unwrap_or_default(), options)?,
         ..DiscoveredInventory::default()
     };
-    for resource in
-        states.as_list().unwrap_or_default().iter().flat_map(|state| resources(state, children))
+    for resource in states
+        .as_list()
+        .unwrap_or_default()
+        .iter()
+        .flat_map(|state| resources(state, search_child_modules))
     {
         let texts = |name: &str| -> Vec<String> {
             resource

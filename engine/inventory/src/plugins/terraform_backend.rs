@@ -81,14 +81,14 @@ pub(super) fn state(options: &Options<'_>) -> Result<Value> {
     flatten_into("", &settings, &mut config);
     let (mut files, mut reason) = (Vec::new(), None);
     for file in options.texts("backend_config_files")? {
-        let failed = |e: std::io::Error| {
+        let read_error = |e: std::io::Error| {
             options.service_error(
                 Failure::new(format!("cannot read the backend's configuration {file}"))
                     .note(e.to_string()),
             )
         };
-        let path = std::path::absolute(options.environment.path(&file)).map_err(failed)?;
-        match parse_assignments(&std::fs::read_to_string(&path).map_err(failed)?) {
+        let path = std::path::absolute(options.environment.path(&file)).map_err(read_error)?;
+        match parse_assignments(&std::fs::read_to_string(&path).map_err(read_error)?) {
             Some(assignments) => config.extend(assignments),
             None => reason = Some(format!("the syntax of {file}")),
         }
@@ -134,15 +134,15 @@ fn parse_assignments(text: &str) -> Option<Config> {
     Some(config)
 }
 
-/// Flattens nested dictionaries into dotted keys that start with `before`: `endpoints: {s3: …}`
+/// Flattens nested dictionaries into dotted keys that start with `prefix`: `endpoints: {s3: …}`
 /// becomes `endpoints.s3`. Skips nulls.
-fn flatten_into(before: &str, value: &Value, into: &mut Config) {
+fn flatten_into(prefix: &str, value: &Value, output: &mut Config) {
     for (name, value) in value.as_map().into_iter().flatten() {
         match value.as_map() {
-            Some(_) => flatten_into(&format!("{before}{name}."), value, into),
+            Some(_) => flatten_into(&format!("{prefix}{name}."), value, output),
             None if matches!(value, Value::Null) => {}
             None => {
-                into.insert(format!("{before}{name}"), value.reveal().to_string());
+                output.insert(format!("{prefix}{name}"), value.reveal().to_string());
             }
         }
     }
@@ -179,31 +179,31 @@ pub(super) fn project(options: &Options<'_>) -> Result<Value> {
 fn project_state(project: &Path, options: &Options<'_>) -> Result<Value> {
     let data = data_directory(project, options);
     // Treating an unreadable file as missing would select the default workspace or a stale state.
-    let failed = |name: &str, why: String| {
+    let read_error = |name: &str, why: String| {
         options.service_error(
             Failure::new(format!("cannot read {}", data.join(name).display())).note(why),
         )
     };
-    let recorded = |name: &str| match std::fs::read_to_string(data.join(name)) {
+    let read_data_file = |name: &str| match std::fs::read_to_string(data.join(name)) {
         Err(e) if e.kind() == std::io::ErrorKind::NotFound => Ok(None),
-        text => text.map(Some).map_err(|e| failed(name, e.to_string())),
+        text => text.map(Some).map_err(|e| read_error(name, e.to_string())),
     };
-    let selected = recorded("environment")?;
+    let selected_workspace = read_data_file("environment")?;
     let workspace = options
         .environment
         .get("TF_WORKSPACE")
-        .or(selected.as_deref().map(str::trim))
+        .or(selected_workspace.as_deref().map(str::trim))
         .filter(|name| !["", "default"].contains(name));
-    let initialised = match recorded("terraform.tfstate")? {
+    let backend_state = match read_data_file("terraform.tfstate")? {
         Some(text) => {
-            Value::parse_json(&text).map_err(|e| failed("terraform.tfstate", e.to_string()))?
+            Value::parse_json(&text).map_err(|e| read_error("terraform.tfstate", e.to_string()))?
         }
         None => Value::Null,
     };
-    let kind = super::at(&initialised, "backend.type")
+    let kind = super::at(&backend_state, "backend.type")
         .map_or_else(|| "local".to_owned(), |kind| kind.to_string());
     let mut config = Config::new();
-    flatten_into("", &super::at(&initialised, "backend.config").unwrap_or_default(), &mut config);
+    flatten_into("", &super::at(&backend_state, "backend.config").unwrap_or_default(), &mut config);
     match reason_for_cli(&kind, &config) {
         Some(reason) => {
             let text = terraform_cli::pull_from_project(project, &reason, options)?;
@@ -223,26 +223,26 @@ fn read(path: &Path, options: &Options<'_>) -> Result<Value> {
     parse_state(&text, &path.display().to_string(), options)
 }
 
-/// Parses a Terraform state, which must be unencrypted and in format version 4. `place` names its
-/// origin in errors.
-fn parse_state(text: &[u8], place: &str, options: &Options<'_>) -> Result<Value> {
-    let failed = |why: String| {
+/// Parses a Terraform state, which must be unencrypted and in format version 4. `location` names
+/// its origin in errors.
+fn parse_state(text: &[u8], location: &str, options: &Options<'_>) -> Result<Value> {
+    let invalid_state_error = |why: String| {
         options.service_error(
-            Failure::new(format!("{place} is not a Terraform or OpenTofu state")).note(why),
+            Failure::new(format!("{location} is not a Terraform or OpenTofu state")).note(why),
         )
     };
-    let state =
-        Value::parse_json(&String::from_utf8_lossy(text)).map_err(|e| failed(e.to_string()))?;
+    let state = Value::parse_json(&String::from_utf8_lossy(text))
+        .map_err(|e| invalid_state_error(e.to_string()))?;
     match state.get("version").and_then(Value::as_int) {
         Some(4) => Ok(state),
-        Some(version) => Err(failed(format!(
+        Some(version) => Err(invalid_state_error(format!(
             "its version is {version}, but only version 4, which newer releases write, is supported"
         ))),
         // OpenTofu can encrypt the state.
-        None if state.get("encrypted_data").is_some() => Err(failed(
+        None if state.get("encrypted_data").is_some() => Err(invalid_state_error(
             "it is encrypted; write it out with `tofu state pull`, and read that file".into(),
         )),
-        None => Err(failed("it has no `version`".into())),
+        None => Err(invalid_state_error("it has no `version`".into())),
     }
 }
 
@@ -308,18 +308,19 @@ fn fetch_from_http(config: &Config, options: &Options<'_>) -> Result<Value> {
             .is_some_and(|flag| flag.eq_ignore_ascii_case("true")),
         ..Request::get(address)
     };
-    let answer = services::ask(&request, &options.environment, |_| false)
+    let response = services::ask(&request, &options.environment, |_| false)
         .map_err(|failure| options.service_error(*failure))?;
-    let place = http::without_password(address);
-    match answer.status.unwrap_or_default() {
-        200 => parse_state(&answer.body, &place, options),
+    let location = http::without_password(address);
+    match response.status.unwrap_or_default() {
+        200 => parse_state(&response.body, &location, options),
         204 | 404 => Err(options.service_error(
-            Failure::new(format!("there is no state at {place}")).hint("apply the project first"),
+            Failure::new(format!("there is no state at {location}"))
+                .hint("apply the project first"),
         )),
         status => {
             let failure = Failure::new(format!(
-                "{place} did not return the state: {status} {}",
-                answer.reason
+                "{location} did not return the state: {status} {}",
+                response.reason
             ));
             Err(options.service_error(if matches!(status, 401 | 403) {
                 failure.hint("check `username` and `password`")
@@ -333,29 +334,29 @@ fn fetch_from_http(config: &Config, options: &Options<'_>) -> Result<Value> {
 /// Downloads and parses the state of a workspace from an `s3` backend.
 fn fetch_from_s3(config: &Config, workspace: Option<&str>, options: &Options<'_>) -> Result<Value> {
     let get = |name: &str| config.get(name).map(String::as_str).filter(|value| !value.is_empty());
-    let needed = |name: &str| {
+    let required = |name: &str| {
         get(name).ok_or_else(|| {
             options.service_error(Failure::new(format!("the backend `s3` needs a `{name}`")))
         })
     };
-    let (bucket, key) = (needed("bucket")?, needed("key")?);
+    let (bucket, key) = (required("bucket")?, required("key")?);
     let region = get("region")
         .or_else(|| options.environment.first(&["AWS_REGION", "AWS_DEFAULT_REGION"]))
         .unwrap_or("us-east-1");
     let url = get("endpoints.s3")
         .or_else(|| get("endpoint"))
         .or_else(|| options.environment.first(&["AWS_ENDPOINT_URL_S3", "AWS_S3_ENDPOINT"]));
-    let named = |name: &str| get(name).map(str::to_owned);
-    let chosen = services::aws::Chosen {
-        key: named("access_key")
-            .zip(named("secret_key"))
-            .map(|(key, secret)| (key, secret, named("token"))),
-        profile: named("profile"),
-        role: named("assume_role.role_arn").or_else(|| named("role_arn")),
+    let owned_setting = |name: &str| get(name).map(str::to_owned);
+    let credential_options = services::aws::Chosen {
+        key: owned_setting("access_key")
+            .zip(owned_setting("secret_key"))
+            .map(|(key, secret)| (key, secret, owned_setting("token"))),
+        profile: owned_setting("profile"),
+        role: owned_setting("assume_role.role_arn").or_else(|| owned_setting("role_arn")),
     };
-    let credentials = aws_ec2::credentials(&chosen, region, None, options)?;
-    let client = aws_ec2::client("s3", region, url, &chosen, &credentials, options);
-    let by_path = client.endpoint.starts_with("http://")
+    let credentials = aws_ec2::credentials(&credential_options, region, None, options)?;
+    let client = aws_ec2::client("s3", region, url, &credential_options, &credentials, options);
+    let path_style = client.endpoint.starts_with("http://")
         || ["use_path_style", "force_path_style"]
             .iter()
             .any(|name| get(name) == Some("true") || get(name) == Some("True"));
@@ -363,14 +364,15 @@ fn fetch_from_s3(config: &Config, workspace: Option<&str>, options: &Options<'_>
         Some(name) => format!("{}/{name}/{key}", get("workspace_key_prefix").unwrap_or("env:")),
         None => key.to_owned(),
     };
-    let found =
-        client.object(bucket, &key, by_path).map_err(|failure| options.service_error(*failure))?;
-    let place = format!("s3://{bucket}/{key}");
-    let found = found.ok_or_else(|| {
+    let object = client
+        .object(bucket, &key, path_style)
+        .map_err(|failure| options.service_error(*failure))?;
+    let location = format!("s3://{bucket}/{key}");
+    let object = object.ok_or_else(|| {
         options.service_error(
-            Failure::new(format!("there is no state at {place}"))
+            Failure::new(format!("there is no state at {location}"))
                 .hint("apply the project first, or check `key`"),
         )
     })?;
-    parse_state(&found, &place, options)
+    parse_state(&object, &location, options)
 }

@@ -36,7 +36,7 @@ pub(super) fn pull_from_backend(
         return Err(options.service_error(failure.hint("move the settings to `backend_config`")));
     }
     let program = program(reason, options)?;
-    let failed = |e: std::io::Error| {
+    let to_diagnostic = |e: std::io::Error| {
         options.service_error(
             Failure::new("cannot create a temporary Terraform project").note(e.to_string()),
         )
@@ -45,7 +45,7 @@ pub(super) fn pull_from_backend(
     let project = tempfile::Builder::new()
         .permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700))
         .tempdir()
-        .map_err(failed)?;
+        .map_err(to_diagnostic)?;
     // JSON keeps the settings' types, and needs no distinction between blocks and attributes.
     let settings = settings.to_json();
     let block = if kind == "cloud" {
@@ -54,7 +54,7 @@ pub(super) fn pull_from_backend(
         json!({"backend": {kind: settings}})
     };
     std::fs::write(project.path().join("main.tf.json"), json!({"terraform": block}).to_string())
-        .map_err(failed)?;
+        .map_err(to_diagnostic)?;
     let command = |arguments: &[&str]| {
         let mut command = Command::new(&program);
         // `init` would overwrite the user's own data directory.
@@ -89,12 +89,12 @@ fn program(reason: &str, options: &Options<'_>) -> Result<PathBuf> {
 
 /// Runs a command and returns its stdout.
 fn run(command: &mut Command, options: &Options<'_>) -> Result<Vec<u8>> {
-    let failed = |why: String| {
+    let to_diagnostic = |why: String| {
         options.service_error(Failure::new("the Terraform state cannot be fetched").note(why))
     };
-    let output = command.stdin(Stdio::null()).output().map_err(|e| failed(e.to_string()))?;
+    let output = command.stdin(Stdio::null()).output().map_err(|e| to_diagnostic(e.to_string()))?;
     if !output.status.success() {
-        return Err(failed(String::from_utf8_lossy(&output.stderr).trim().to_owned()));
+        return Err(to_diagnostic(String::from_utf8_lossy(&output.stderr).trim().to_owned()));
     }
     Ok(output.stdout)
 }

@@ -17,13 +17,13 @@ pub fn home() -> Option<PathBuf> {
 }
 
 /// Returns the candidate directories for a collection (`namespace.name`): the checkout that
-/// contains `near`, then each collection root.
-pub fn collection_folders(collection: &str, near: &Path) -> Vec<PathBuf> {
-    let below: PathBuf = collection.splitn(2, '.').collect();
-    let installed = collection_roots(near)
+/// contains `search_from`, then each collection root.
+pub fn collection_folders(collection: &str, search_from: &Path) -> Vec<PathBuf> {
+    let collection_path: PathBuf = collection.splitn(2, '.').collect();
+    let installed = collection_roots(search_from)
         .into_iter()
-        .map(|root| root.join("ansible_collections").join(&below));
-    let checkout = absolute(near)
+        .map(|root| root.join("ansible_collections").join(&collection_path));
+    let checkout = absolute(search_from)
         .ancestors()
         .take(MAX_ANCESTORS)
         .find(|folder| is_checkout(collection, folder))
@@ -31,39 +31,39 @@ pub fn collection_folders(collection: &str, near: &Path) -> Vec<PathBuf> {
     checkout.into_iter().chain(installed).collect()
 }
 
-/// Returns the first existing directory `beneath` a collection, searching in the order of
-/// `collection_folders` for each file in `near`. A playbook's roles share most of their ancestors,
-/// so each ancestor is checked only once.
+/// Returns the first existing directory `subdirectory` a collection, searching in the order of
+/// `collection_folders` for each file in `search_from`. A playbook's roles share most of their
+/// ancestors, so each ancestor is checked only once.
 pub(crate) fn folder_in_collection(
     collection: &str,
-    near: &[PathBuf],
-    beneath: &Path,
+    search_from: &[PathBuf],
+    subdirectory: &Path,
 ) -> Option<PathBuf> {
-    let below: PathBuf =
+    let collection_path: PathBuf =
         std::iter::once("ansible_collections").chain(collection.splitn(2, '.')).collect();
     let mut seen: HashSet<PathBuf> = HashSet::new();
     let mut defaults = Some(default_roots());
-    near.iter().find_map(|near| {
-        let near = absolute(near);
-        let above: Vec<&Path> = near
+    search_from.iter().find_map(|search_from| {
+        let search_from = absolute(search_from);
+        let ancestor_dirs: Vec<&Path> = search_from
             .ancestors()
             .take(MAX_ANCESTORS)
             .filter(|folder| seen.insert(folder.to_path_buf()))
             .collect();
-        let source = above
+        let checkout = ancestor_dirs
             .iter()
             .find(|folder| is_checkout(collection, folder))
             .map(|folder| folder.to_path_buf());
-        let roots = above
+        let roots = ancestor_dirs
             .iter()
             .map(|folder| folder.join("collections"))
-            .chain(enclosing_root(&near))
+            .chain(enclosing_root(&search_from))
             .chain(defaults.take().into_iter().flatten());
-        let folders = source.into_iter().chain(roots.map(|root| root.join(&below)));
+        let folders = checkout.into_iter().chain(roots.map(|root| root.join(&collection_path)));
         folders
-            .map(
-                |folder| if beneath.as_os_str().is_empty() { folder } else { folder.join(beneath) },
-            )
+            .map(|folder| {
+                if subdirectory.as_os_str().is_empty() { folder } else { folder.join(subdirectory) }
+            })
             .find(|folder| folder.is_dir())
     })
 }
@@ -101,8 +101,8 @@ fn is_checkout(collection: &str, folder: &Path) -> bool {
 
 /// Returns the directories that contain `ansible_collections`, including that of an installed
 /// ansible-core.
-pub fn collections(near: &Path) -> Vec<PathBuf> {
-    let mut roots = collection_roots(near);
+pub fn collections(search_from: &Path) -> Vec<PathBuf> {
+    let mut roots = collection_roots(search_from);
     roots.extend(installed().and_then(|ansible| ansible.package.parent().map(Path::to_path_buf)));
     roots
 }
@@ -115,23 +115,25 @@ pub fn configure(folders: Vec<PathBuf>) {
     *CONFIGURED_PATHS.lock().unwrap_or_else(PoisonError::into_inner) = folders;
 }
 
-/// Returns the collection search path: `collections` directories above `near`, the tree that
-/// contains `near`, then the default roots.
-pub(crate) fn collection_roots(near: &Path) -> Vec<PathBuf> {
-    let near = absolute(near);
-    near.ancestors()
+/// Returns the collection search path: `collections` directories above `search_from`, the tree that
+/// contains `search_from`, then the default roots.
+pub(crate) fn collection_roots(search_from: &Path) -> Vec<PathBuf> {
+    let search_from = absolute(search_from);
+    search_from
+        .ancestors()
         .take(MAX_ANCESTORS)
-        .map(|above| above.join("collections"))
-        .chain(enclosing_root(&near))
+        .map(|ancestor| ancestor.join("collections"))
+        .chain(enclosing_root(&search_from))
         .chain(default_roots())
         .collect()
 }
 
 /// For a file in an installed collection, returns the parent of its `ansible_collections`
 /// directory.
-fn enclosing_root(near: &Path) -> Option<PathBuf> {
-    near.ancestors()
-        .find(|above| above.ends_with("ansible_collections"))
+fn enclosing_root(search_from: &Path) -> Option<PathBuf> {
+    search_from
+        .ancestors()
+        .find(|ancestor| ancestor.ends_with("ansible_collections"))
         .and_then(Path::parent)
         .map(Path::to_path_buf)
 }
@@ -172,8 +174,8 @@ pub struct Installed {
 /// Returns the ansible-core used by the `ansible-…` programs in `PATH`, or else by `python3`. The
 /// result is cached.
 pub fn installed() -> Option<&'static Installed> {
-    static DEFAULT_ROOTS: OnceLock<Option<Installed>> = OnceLock::new();
-    DEFAULT_ROOTS
+    static INSTALLATION: OnceLock<Option<Installed>> = OnceLock::new();
+    INSTALLATION
         .get_or_init(|| {
             let path = std::env::var_os("PATH").unwrap_or_default();
             let programs = ANSIBLE_PROGRAMS
@@ -195,24 +197,28 @@ pub fn installed() -> Option<&'static Installed> {
 pub const FETCHED_PACKAGES: &str = "engine_python";
 
 /// Returns the directory of the Python packages that `engine install` fetched, from the collection
-/// search path of the file `near`.
-pub(crate) fn fetched_packages(near: &Path) -> Option<PathBuf> {
+/// search path of the file `search_from`.
+pub(crate) fn fetched_packages(search_from: &Path) -> Option<PathBuf> {
     // The search path includes directories above the project, such as `/tmp`, where anyone can
     // create files.
-    let project_owner = absolute(near).parent().and_then(|above| above.metadata().ok());
-    let trusted = [0, rustix::process::geteuid().as_raw(), project_owner.map_or(0, |it| it.uid())];
-    collection_roots(near).into_iter().map(|root| root.join(FETCHED_PACKAGES)).find(|packages| {
-        packages.symlink_metadata().is_ok_and(|found| trusted.contains(&found.uid()))
-            && packages.join("ansible/release.py").is_file()
-    })
+    let project_owner =
+        absolute(search_from).parent().and_then(|ancestor| ancestor.metadata().ok());
+    let trusted_uids =
+        [0, rustix::process::geteuid().as_raw(), project_owner.map_or(0, |it| it.uid())];
+    collection_roots(search_from).into_iter().map(|root| root.join(FETCHED_PACKAGES)).find(
+        |packages| {
+            packages.symlink_metadata().is_ok_and(|metadata| trusted_uids.contains(&metadata.uid()))
+                && packages.join("ansible/release.py").is_file()
+        },
+    )
 }
 
 /// Returns the directory of the `ansible` Python package: the installed one, or else the one that
-/// `engine install` fetched for the project of the file `near`.
-pub fn core_package(near: &Path) -> Option<PathBuf> {
+/// `engine install` fetched for the project of the file `search_from`.
+pub fn core_package(search_from: &Path) -> Option<PathBuf> {
     match installed() {
         Some(ansible) => Some(ansible.package.clone()),
-        None => fetched_packages(near).map(|packages| packages.join("ansible")),
+        None => fetched_packages(search_from).map(|packages| packages.join("ansible")),
     }
 }
 
@@ -233,8 +239,8 @@ fn shebang_interpreter(program: &Path) -> Option<PathBuf> {
 /// not installed.
 fn ansible_package_dir(python: &Path) -> Option<PathBuf> {
     // Importing the module library would take ten times as long as starting Python.
-    let print = "import ansible, os; print(os.path.dirname(ansible.__file__))";
-    let output = crate::python::code(python, &[], print)
+    let script = "import ansible, os; print(os.path.dirname(ansible.__file__))";
+    let output = crate::python::code(python, &[], script)
         .stderr(std::process::Stdio::null())
         .output()
         .ok()?;
@@ -250,8 +256,9 @@ mod tests {
     fn a_collection_is_found_near_any_role_and_the_nearest_to_the_first_wins() {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let make = |path: &str| std::fs::create_dir_all(dir.path().join(path)).expect("made");
-        let near = ["roles/a/site.yml", "roles/b/site.yml"].map(|path| dir.path().join(path));
-        let found = || folder_in_collection("my.own", &near, Path::new("plugins"));
+        let search_from =
+            ["roles/a/site.yml", "roles/b/site.yml"].map(|path| dir.path().join(path));
+        let found = || folder_in_collection("my.own", &search_from, Path::new("plugins"));
         assert_eq!(found(), None);
         for path in ["roles/b/collections", "collections", "roles/a/collections"] {
             let folder = format!("{path}/ansible_collections/my/own/plugins");

@@ -191,22 +191,24 @@ const MOVED_OUT_OF_CORE: &[Plugins] = &[
 fn collections_with<'a>(
     table: &'static [Plugins],
     kind: &'a str,
-    short: &'a str,
+    short_name: &'a str,
 ) -> impl Iterator<Item = &'static str> + 'a {
     table
         .iter()
-        .filter(move |(of, _, names)| *of == kind && names.contains(&short))
+        .filter(move |(plugin_kind, _, names)| *plugin_kind == kind && names.contains(&short_name))
         .map(|(_, collection, _)| *collection)
 }
 
-/// Returns true if the built-in plugin named `short` implements `collection.short`.
-pub(crate) fn is_built_in(kind: &str, collection: &str, short: &str) -> bool {
-    is_core(collection) || collections_with(BUILT_IN, kind, short).any(|own| own == collection)
+/// Returns true if the built-in plugin named `short_name` implements `collection.short`.
+pub(crate) fn is_built_in(kind: &str, collection: &str, short_name: &str) -> bool {
+    is_core(collection)
+        || collections_with(BUILT_IN, kind, short_name)
+            .any(|built_in_collection| built_in_collection == collection)
 }
 
 /// Returns true if some plugins of this collection are built in.
 pub(crate) fn is_partly_built_in(collection: &str) -> bool {
-    BUILT_IN.iter().any(|(_, own, _)| *own == collection)
+    BUILT_IN.iter().any(|(_, built_in_collection, _)| *built_in_collection == collection)
 }
 
 fn is_core(collection: &str) -> bool {
@@ -215,12 +217,12 @@ fn is_core(collection: &str) -> bool {
 
 /// Returns the fully qualified name of a plugin that moved from Ansible into a collection.
 pub(crate) fn moved_name(kind: &str, name: &str) -> Option<String> {
-    let short = match name.rsplit_once('.') {
-        Some((collection, short)) if is_core(collection) => short,
+    let short_name = match name.rsplit_once('.') {
+        Some((collection, short_name)) if is_core(collection) => short_name,
         _ => name,
     };
-    let collection = collections_with(MOVED_OUT_OF_CORE, kind, short).next()?;
-    Some(format!("{collection}.{short}"))
+    let collection = collections_with(MOVED_OUT_OF_CORE, kind, short_name).next()?;
+    Some(format!("{collection}.{short_name}"))
 }
 
 /// Returns instructions for installing the collection of a plugin that was not found; `None` if the
@@ -230,10 +232,12 @@ pub(crate) fn install_hint(kind: &str, name: &str, bases: &[impl AsRef<Path>]) -
     let (end, _) = name.match_indices('.').nth(1)?;
     let collection = &name[..end];
     let is_installed_near = |base: &Path| {
-        let near = base.join("site.yml");
-        let below = Path::new("ansible_collections").join(collection.replace('.', "/"));
-        installed::collection_folders(collection, &near).iter().any(|folder| folder.is_dir())
-            || installed::collections(&near).iter().any(|root| root.join(&below).is_dir())
+        let search_from = base.join("site.yml");
+        let collection_path = Path::new("ansible_collections").join(collection.replace('.', "/"));
+        installed::collection_folders(collection, &search_from).iter().any(|folder| folder.is_dir())
+            || installed::collections(&search_from)
+                .iter()
+                .any(|root| root.join(&collection_path).is_dir())
     };
     let is_installed =
         is_core(collection) || bases.iter().any(|base| is_installed_near(base.as_ref()));

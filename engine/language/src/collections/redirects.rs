@@ -21,14 +21,14 @@ pub struct Route {
 
 /// Follows the `plugin_routing` redirects of a fully qualified name, under the first of `keys` that
 /// has it, and collects deprecation warnings. Collections are searched for relative to the files in
-/// `near`.
+/// `search_from`.
 ///
 /// # Errors
 /// The name was removed (a tombstone), or a redirect is circular or not fully qualified.
-pub fn follow(keys: &[&str], name: &str, near: &[PathBuf]) -> Result<Route, String> {
+pub fn follow(keys: &[&str], name: &str, search_from: &[PathBuf]) -> Result<Route, String> {
     let mut route = Route { name: name.to_owned(), warnings: Vec::new() };
-    let mut passed = Vec::new();
-    while let Some(entry) = routing_entry(keys, &route.name, near) {
+    let mut visited = Vec::new();
+    while let Some(entry) = routing_entry(keys, &route.name, search_from) {
         if let Some(notice) = entry.get("tombstone") {
             return Err(format!(
                 "`{}` was removed{}",
@@ -47,18 +47,18 @@ pub fn follow(keys: &[&str], name: &str, near: &[PathBuf]) -> Result<Route, Stri
                 )
             ));
         }
-        let Some(next) = entry.get("redirect").and_then(Node::as_str) else { break };
-        if split_qualified_name(next).is_none() {
+        let Some(redirect) = entry.get("redirect").and_then(Node::as_str) else { break };
+        if split_qualified_name(redirect).is_none() {
             return Err(format!(
-                "`{}` redirects to `{next}`, which is not a fully qualified collection name",
+                "`{}` redirects to `{redirect}`, which is not a fully qualified collection name",
                 route.name
             ));
         }
-        passed.push(std::mem::replace(&mut route.name, next.to_owned()));
-        if passed.contains(&route.name) {
+        visited.push(std::mem::replace(&mut route.name, redirect.to_owned()));
+        if visited.contains(&route.name) {
             return Err(format!(
                 "`{name}` has a redirect loop: {} and back to {}",
-                passed.join(", "),
+                visited.join(", "),
                 route.name
             ));
         }
@@ -67,33 +67,38 @@ pub fn follow(keys: &[&str], name: &str, near: &[PathBuf]) -> Result<Route, Stri
 }
 
 /// Returns true if the name's collection has a `plugin_routing` entry for it under one of `keys`.
-pub fn is_routed(keys: &[&str], name: &str, near: &[PathBuf]) -> bool {
-    routing_entry(keys, name, near).is_some()
+pub fn is_routed(keys: &[&str], name: &str, search_from: &[PathBuf]) -> bool {
+    routing_entry(keys, name, search_from).is_some()
 }
 
 /// Returns the fully qualified name of the action plugin that implements a module, if its
 /// collection declares one.
-pub fn action_plugin(module: &str, near: &[PathBuf]) -> Option<String> {
-    Some(routing_entry(&["modules"], module, near)?.get("action_plugin")?.as_str()?.to_owned())
+pub fn action_plugin(module: &str, search_from: &[PathBuf]) -> Option<String> {
+    Some(
+        routing_entry(&["modules"], module, search_from)?
+            .get("action_plugin")?
+            .as_str()?
+            .to_owned(),
+    )
 }
 
 /// Returns the `plugin_routing` entry of a fully qualified name, under the first of `keys` that has
 /// it.
-fn routing_entry(keys: &[&str], name: &str, near: &[PathBuf]) -> Option<Node> {
-    let (collection, short) = split_qualified_name(name)?;
-    let runtime = load_runtime(collection, near)?;
+fn routing_entry(keys: &[&str], name: &str, search_from: &[PathBuf]) -> Option<Node> {
+    let (collection, short_name) = split_qualified_name(name)?;
+    let runtime = load_runtime(collection, search_from)?;
     let routing = runtime.get("plugin_routing")?;
     keys.iter()
-        .find_map(|key| routing.get(key)?.get(short))
+        .find_map(|key| routing.get(key)?.get(short_name))
         .filter(|entry| entry.as_map().is_some())
         .cloned()
 }
 
 /// Returns the fully qualified name of a module that moved from Ansible into a collection,
 /// according to the installed ansible-core.
-pub fn moved(short: &str) -> Option<&'static str> {
+pub fn moved(short_name: &str) -> Option<&'static str> {
     static MOVED: OnceLock<BTreeMap<String, String>> = OnceLock::new();
-    let read = || {
+    let load_redirects = || {
         let core = super::installed::core_package(std::path::Path::new("site.yml"))?;
         let file = core.join("config/ansible_builtin_runtime.yml");
         let node = yaml::parse(&Source::read(&file).ok()?).ok()?.nodes.into_iter().next()?;
@@ -103,20 +108,20 @@ pub fn moved(short: &str) -> Option<&'static str> {
         };
         Some(modules.iter().filter_map(route).collect())
     };
-    MOVED.get_or_init(|| read().unwrap_or_default()).get(short).map(String::as_str)
+    MOVED.get_or_init(|| load_redirects().unwrap_or_default()).get(short_name).map(String::as_str)
 }
 
 /// Formats the end of a deprecation or tombstone message: the removal version or date, prefixed
-/// with `version` or `date`, then the `warning_text`.
-fn removal_notice(notice: &Node, version: &str, date: &str) -> String {
+/// with `version_prefix` or `date_prefix`, then the `warning_text`.
+fn removal_notice(notice: &Node, version_prefix: &str, date_prefix: &str) -> String {
     let text = |key: &str| {
         notice.get(key).filter(|node| !node.is_null()).map(|node| node.raw().to_string())
     };
-    let when = text("removal_version")
-        .map(|n| format!(" {version} {n}"))
-        .or_else(|| text("removal_date").map(|day| format!(" {date} {day}")));
-    when.unwrap_or_default()
-        + &text("warning_text").map_or_else(String::new, |words| format!(": {words}"))
+    let deadline = text("removal_version")
+        .map(|n| format!(" {version_prefix} {n}"))
+        .or_else(|| text("removal_date").map(|day| format!(" {date_prefix} {day}")));
+    deadline.unwrap_or_default()
+        + &text("warning_text").map_or_else(String::new, |warning_text| format!(": {warning_text}"))
 }
 
 #[cfg(test)]
@@ -133,15 +138,18 @@ mod tests {
             \x20   old: {tombstone: {removal_date: '2025-01-02', warning_text: Use new.}}\n    one: {redirect: its.own.two}\n\
             \x20   two: {redirect: its.own.one}\n    short: {redirect: ping}\n  filter:\n    a: {redirect: its.own.f}\n";
         std::fs::write(folder.join("runtime.yml"), text).expect("written");
-        let near = [dir.path().join("site.yml")];
-        let go = |name| follow(&MODULES, name, &near);
+        let search_from = [dir.path().join("site.yml")];
+        let go = |name| follow(&MODULES, name, &search_from);
         let found = go("its.own.a").expect("leads on");
         assert_eq!(found.name, "ansible.builtin.copy");
         assert_eq!(
             found.warnings,
             ["`its.own.b` is deprecated and will be removed in version 3.0.0: use copy"]
         );
-        assert_eq!(follow(&["filter"], "its.own.a", &near).expect("leads on").name, "its.own.f");
+        assert_eq!(
+            follow(&["filter"], "its.own.a", &search_from).expect("leads on").name,
+            "its.own.f"
+        );
         for same in ["its.own.none", "no.such.one", "copy"] {
             assert_eq!(go(same), Ok(Route { name: same.into(), warnings: Vec::new() }));
         }

@@ -40,27 +40,27 @@ pub fn playbook_file(name: &str, folder: &Path) -> PathBuf {
 /// Returns the file of the playbook `namespace.collection.name`, if that collection has it.
 fn collection_playbook(name: &str, folder: &Path) -> Option<PathBuf> {
     let (collection, rest) = split_qualified_name(name).filter(|_| !name.contains('/'))?;
-    let beneath = rest.replace('.', "/");
-    let near = std::env::current_dir().unwrap_or_default().join(folder).join("site.yaml");
-    let folders = installed::collection_folders(collection, &near)
+    let relative_path = rest.replace('.', "/");
+    let search_from = std::env::current_dir().unwrap_or_default().join(folder).join("site.yaml");
+    let folders = installed::collection_folders(collection, &search_from)
         .into_iter()
         .map(|folder| folder.join("playbooks"));
     let files = folders.flat_map(|folder| {
-        ["yml", "yaml"].map(|ending| folder.join(format!("{beneath}.{ending}")))
+        ["yml", "yaml"].map(|extension| folder.join(format!("{relative_path}.{extension}")))
     });
     files.into_iter().find(|file| file.is_file())
 }
 
 /// Returns the parsed `meta/runtime.yml` of the collection `namespace.name`, cached; `None` if it
 /// is missing or unreadable.
-pub(super) fn load_runtime(collection: &str, near: &[PathBuf]) -> Option<Arc<Node>> {
-    let folder = installed::folder_in_collection(collection, near, Path::new(""))?;
+pub(super) fn load_runtime(collection: &str, search_from: &[PathBuf]) -> Option<Arc<Node>> {
+    let folder = installed::folder_in_collection(collection, search_from, Path::new(""))?;
     let path = folder.join("meta/runtime.yml");
-    let mut read = RUNTIME_CACHE.lock().unwrap_or_else(PoisonError::into_inner);
-    let parsed = |path: &PathBuf| {
+    let mut cache = RUNTIME_CACHE.lock().unwrap_or_else(PoisonError::into_inner);
+    let parse_file = |path: &PathBuf| {
         Some(Arc::new(yaml::parse(&Source::read(path).ok()?).ok()?.nodes.into_iter().next()?))
     };
-    read.entry(path).or_insert_with_key(parsed).clone()
+    cache.entry(path).or_insert_with_key(parse_file).clone()
 }
 
 /// Splits a fully qualified name into `namespace.collection` and the rest; `None` if it has fewer
@@ -73,10 +73,10 @@ pub(super) fn split_qualified_name(name: &str) -> Option<(&str, &str)> {
 /// Returns true if `group/NAME` in `module_defaults` applies to a module. Unqualified group and
 /// module names are looked up in `collections`. A module that is named after the group is assumed
 /// to be in the group's collection.
-pub fn in_group(module: &str, group: &str, near: &Path, collections: &[String]) -> bool {
-    let (own_collection, name) = split_qualified_name(module).unzip();
-    in_group_with(module, group, near, collections, |collection, prefix| {
-        own_collection.is_none_or(|own| own == collection)
+pub fn in_group(module: &str, group: &str, search_from: &Path, collections: &[String]) -> bool {
+    let (module_collection, name) = split_qualified_name(module).unzip();
+    in_group_with(module, group, search_from, collections, |collection, prefix| {
+        module_collection.is_none_or(|candidate| candidate == collection)
             && is_named_after(name.unwrap_or(module), prefix)
     })
 }
@@ -86,15 +86,15 @@ pub fn in_group(module: &str, group: &str, near: &Path, collections: &[String]) 
 pub fn in_group_with(
     module: &str,
     group: &str,
-    near: &Path,
+    search_from: &Path,
     collections: &[String],
     is_native_member: impl Fn(&str, &str) -> bool,
 ) -> bool {
-    let bare = group.strip_prefix("ansible.builtin.").unwrap_or(group);
+    let unprefixed = group.strip_prefix("ansible.builtin.").unwrap_or(group);
     let mut groups: Vec<String> = LEGACY_GROUPS
         .iter()
-        .filter(|(short, _)| *short == bare)
-        .map(|(_, full)| (*full).to_owned())
+        .filter(|(short_name, _)| *short_name == unprefixed)
+        .map(|(_, qualified_name)| (*qualified_name).to_owned())
         .collect();
     if groups.is_empty() {
         groups = match split_qualified_name(group) {
@@ -105,7 +105,7 @@ pub fn in_group_with(
     groups.iter().any(|group| {
         split_qualified_name(group)
             .is_some_and(|(collection, name)| is_native_member(collection, name))
-            || group_contains(group, module, near, collections, MAX_GROUP_DEPTH)
+            || group_contains(group, module, search_from, collections, MAX_GROUP_DEPTH)
     })
 }
 
@@ -115,47 +115,58 @@ pub fn is_named_after(module: &str, group: &str) -> bool {
 }
 
 /// Returns true if an action group in `meta/runtime.yml` lists the module, following `extend_group`
-/// at most `steps` levels deep.
+/// at most `max_depth` levels deep.
 fn group_contains(
     group: &str,
     module: &str,
-    near: &Path,
+    search_from: &Path,
     collections: &[String],
-    steps: usize,
+    max_depth: usize,
 ) -> bool {
-    let Some((collection, short)) = split_qualified_name(group).filter(|_| steps > 0) else {
+    let Some((collection, short_name)) = split_qualified_name(group).filter(|_| max_depth > 0)
+    else {
         return false;
     };
-    let Some(runtime) = load_runtime(collection, &[near.to_path_buf()]) else { return false };
+    let Some(runtime) = load_runtime(collection, &[search_from.to_path_buf()]) else {
+        return false;
+    };
     let members = runtime
         .get("action_groups")
-        .and_then(|groups| groups.get(short))
+        .and_then(|groups| groups.get(short_name))
         .and_then(Node::as_list)
         .unwrap_or_default();
-    let full = |name: &str| {
+    let qualify = |name: &str| {
         if split_qualified_name(name).is_some() {
             name.to_owned()
         } else {
             format!("{collection}.{name}")
         }
     };
-    let same = |name: &str| {
-        let name = full(name);
+    let is_module = |name: &str| {
+        let name = qualify(name);
         name == module
             || split_qualified_name(module).is_none()
-                && collections.iter().any(|used| name == format!("{used}.{module}"))
+                && collections
+                    .iter()
+                    .any(|searched_collection| name == format!("{searched_collection}.{module}"))
     };
     members.iter().any(|member| match member.as_str() {
-        Some(name) => same(name),
+        Some(name) => is_module(name),
         None => {
-            let others = member.get("metadata").and_then(|metadata| metadata.get("extend_group"));
-            let others = others
+            let extended_groups =
+                member.get("metadata").and_then(|metadata| metadata.get("extend_group"));
+            let extended_groups = extended_groups
                 .map(|node| node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec))
                 .unwrap_or_default();
-            others
-                .iter()
-                .filter_map(Node::as_str)
-                .any(|other| group_contains(&full(other), module, near, collections, steps - 1))
+            extended_groups.iter().filter_map(Node::as_str).any(|extended_group| {
+                group_contains(
+                    &qualify(extended_group),
+                    module,
+                    search_from,
+                    collections,
+                    max_depth - 1,
+                )
+            })
         }
     })
 }
@@ -171,7 +182,7 @@ mod tests {
         std::fs::create_dir_all(folder.join("meta")).expect("made");
         std::fs::create_dir_all(folder.join("playbooks")).expect("made");
         std::fs::write(folder.join("playbooks/all.yml"), "").expect("written");
-        let near = dir.path().join("site.yml");
+        let search_from = dir.path().join("site.yml");
         std::fs::write(dir.path().join("a.b.yml"), "").expect("written");
         let found = |name| playbook_file(name, dir.path());
         assert_eq!(found("my.own.all"), folder.join("playbooks/all.yml"));
@@ -193,7 +204,7 @@ mod tests {
             ("docker_container", "ansible.builtin.docker", true),
             ("file", "docker", false),
         ] {
-            assert_eq!(in_group(module, group, &near, &[]), held, "{module} in {group}");
+            assert_eq!(in_group(module, group, &search_from, &[]), held, "{module} in {group}");
         }
     }
 }

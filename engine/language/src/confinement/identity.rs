@@ -106,7 +106,7 @@ pub struct IdentityBuilder {
 
 impl IdentityBuilder {
     /// The tag and the length keep different sequences of parts from having the same bytes.
-    fn part(&mut self, tag: u8, bytes: &[u8]) {
+    fn add_part(&mut self, tag: u8, bytes: &[u8]) {
         self.hasher.update([tag]);
         self.hasher.update((bytes.len() as u64).to_le_bytes());
         self.hasher.update(bytes);
@@ -119,14 +119,14 @@ impl IdentityBuilder {
 
     /// Adds binary content.
     pub fn bytes(&mut self, bytes: &[u8]) {
-        self.part(b's', bytes);
+        self.add_part(b's', bytes);
     }
 
     /// Adds another identity with its unknown inputs.
     pub fn identity(&mut self, identity: &Identity) {
-        self.part(b'?', identity.digest.as_bytes());
-        let room = MAX_CAUSES.saturating_sub(self.causes.len());
-        let causes = identity.causes.iter().take(room);
+        self.add_part(b'?', identity.digest.as_bytes());
+        let remaining_capacity = MAX_CAUSES.saturating_sub(self.causes.len());
+        let causes = identity.causes.iter().take(remaining_capacity);
         self.causes.extend(causes.map(|(digest, text)| (digest.clone(), text.clone())));
     }
 
@@ -136,17 +136,17 @@ impl IdentityBuilder {
             Value::Unknown(label) => self.identity(&Identity::of_label(label)),
             Value::Str(text) => self.text(text),
             Value::List(items) => {
-                self.part(b'[', &items.len().to_le_bytes());
+                self.add_part(b'[', &items.len().to_le_bytes());
                 items.iter().for_each(|item| self.value(item));
             }
             Value::Map(entries) => {
-                self.part(b'{', &entries.len().to_le_bytes());
+                self.add_part(b'{', &entries.len().to_le_bytes());
                 for (key, item) in entries.iter() {
                     self.value(key);
                     self.value(item);
                 }
             }
-            scalar => self.part(b'=', scalar.to_string().as_bytes()),
+            scalar => self.add_part(b'=', scalar.to_string().as_bytes()),
         }
     }
 

@@ -33,13 +33,13 @@ impl Diagnostic {
 
 /// Renders errors separated by blank lines, omitting duplicates.
 pub fn render_all(diagnostics: &[Diagnostic], colour: bool) -> String {
-    let mut shown: Vec<String> = Vec::with_capacity(diagnostics.len());
+    let mut rendered: Vec<String> = Vec::with_capacity(diagnostics.len());
     for text in diagnostics.iter().map(|d| d.render(colour)) {
-        if !shown.contains(&text) {
-            shown.push(text);
+        if !rendered.contains(&text) {
+            rendered.push(text);
         }
     }
-    shown.join("\n")
+    rendered.join("\n")
 }
 
 struct Renderer {

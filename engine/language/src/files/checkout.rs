@@ -17,21 +17,21 @@ static INITIAL_DIR: OnceLock<PathBuf> = OnceLock::new();
 /// Changes the working directory and remembers the original one, against which `typed` resolves the
 /// user's paths. A failure is ignored.
 pub fn change_directory(folder: &Path) {
-    let started = std::env::current_dir().unwrap_or_default();
+    let initial_dir = std::env::current_dir().unwrap_or_default();
     // If this fails, a later error reports the missing files.
     if std::env::set_current_dir(folder).is_ok() {
-        let _ = INITIAL_DIR.set(started);
+        let _ = INITIAL_DIR.set(initial_dir);
     }
 }
 
 /// Resolves a path from the command line against the directory in which the program was started.
 pub fn typed(path: &Path) -> PathBuf {
-    INITIAL_DIR.get().map_or_else(|| path.to_path_buf(), |started| started.join(path))
+    INITIAL_DIR.get().map_or_else(|| path.to_path_buf(), |initial_dir| initial_dir.join(path))
 }
 
 /// Returns the root of the repository that contains a path.
-pub fn repository(of: &Path) -> Option<&Path> {
-    of.ancestors().find(|folder| {
+pub fn repository(path: &Path) -> Option<&Path> {
+    path.ancestors().find(|folder| {
         folder.join(".git").exists() || folder.join(super::project::NAME_FILE).is_file()
     })
 }
@@ -39,8 +39,8 @@ pub fn repository(of: &Path) -> Option<&Path> {
 /// Returns the root of the repository that contains the working directory, or else the working
 /// directory itself.
 pub fn root() -> PathBuf {
-    let here = std::env::current_dir().unwrap_or_default();
-    repository(&here).map_or_else(|| here.clone(), Path::to_path_buf)
+    let current_dir = std::env::current_dir().unwrap_or_default();
+    repository(&current_dir).map_or_else(|| current_dir.clone(), Path::to_path_buf)
 }
 
 /// Makes a path inside this checkout relative to the working directory. Other paths stay absolute.
@@ -48,20 +48,22 @@ pub fn short(path: &Path) -> PathBuf {
     if path.is_relative() {
         return path.strip_prefix(".").unwrap_or(path).to_path_buf();
     }
-    let here = std::env::current_dir().unwrap_or_default();
-    let (root, plain) = (root(), !path.components().any(|part| part == Component::ParentDir));
+    let current_dir = std::env::current_dir().unwrap_or_default();
+    let (root, is_normalised) =
+        (root(), !path.components().any(|part| part == Component::ParentDir));
     // The path may reach the checkout through a symlink.
-    let real = || path.canonicalize().unwrap_or_else(|_| path.to_path_buf());
-    let path = if plain && path.starts_with(&root) { path.to_path_buf() } else { real() };
-    if let Ok(below) = path.strip_prefix(&here) {
-        return if below.as_os_str().is_empty() { ".".into() } else { below.to_path_buf() };
+    let canonicalize = || path.canonicalize().unwrap_or_else(|_| path.to_path_buf());
+    let path =
+        if is_normalised && path.starts_with(&root) { path.to_path_buf() } else { canonicalize() };
+    if let Ok(relative) = path.strip_prefix(&current_dir) {
+        return if relative.as_os_str().is_empty() { ".".into() } else { relative.to_path_buf() };
     }
-    match (path.strip_prefix(&root), here.strip_prefix(&root)) {
-        (Ok(below), Ok(own)) => own
+    match (path.strip_prefix(&root), current_dir.strip_prefix(&root)) {
+        (Ok(relative), Ok(current_relative)) => current_relative
             .components()
             .map(|_| Component::ParentDir.as_os_str())
             .collect::<PathBuf>()
-            .join(below),
+            .join(relative),
         _ => path,
     }
 }
@@ -72,13 +74,13 @@ pub fn moved<'t>(text: &'t str, from: &str, to: &str) -> Cow<'t, str> {
     if from.len() < 2 || from == to || !text.contains(from) {
         return Cow::Borrowed(text);
     }
-    let is_part = |c: char| c.is_alphanumeric() || matches!(c, '_' | '-' | '.');
+    let is_name_char = |c: char| c.is_alphanumeric() || matches!(c, '_' | '-' | '.');
     let (mut out, mut rest, mut last) = (String::with_capacity(text.len()), text, None);
-    while let Some(at) = rest.find(from) {
-        let (before, after) = (&rest[..at], &rest[at + from.len()..]);
+    while let Some(offset) = rest.find(from) {
+        let (before, after) = (&rest[..offset], &rest[offset + from.len()..]);
         let is_whole_path =
-            !before.chars().next_back().or(last).is_some_and(|c| is_part(c) || c == '/')
-                && !after.starts_with(is_part);
+            !before.chars().next_back().or(last).is_some_and(|c| is_name_char(c) || c == '/')
+                && !after.starts_with(is_name_char);
         out += before;
         out += if is_whole_path { to } else { from };
         last = from.chars().next_back();

@@ -23,8 +23,8 @@ pub(super) fn decode_text(bytes: Vec<u8>) -> Result<String, DecodeError> {
         return Err(DecodeError::Marked("UTF-32"));
     }
     let text = match bytes.as_slice() {
-        [0xff, 0xfe, wide @ ..] => decode_utf16(wide, u16::from_le_bytes)?,
-        [0xfe, 0xff, wide @ ..] => decode_utf16(wide, u16::from_be_bytes)?,
+        [0xff, 0xfe, utf16 @ ..] => decode_utf16(utf16, u16::from_le_bytes)?,
+        [0xfe, 0xff, utf16 @ ..] => decode_utf16(utf16, u16::from_be_bytes)?,
         _ => String::from_utf8(bytes).map_err(|error| {
             let valid_len = error.utf8_error().valid_up_to();
             DecodeError::Utf8(error.into_bytes(), valid_len)

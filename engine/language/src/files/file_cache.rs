@@ -17,22 +17,22 @@ impl<T> Default for FileCache<T> {
 }
 
 impl<T: Clone> FileCache<T> {
-    /// Returns the cached value for a file, calling `make` if there is none or the file has
+    /// Returns the cached value for a file, calling `compute` if there is none or the file has
     /// changed. Files with planned content are not cached.
     ///
     /// # Errors
-    /// Propagates errors from `make`.
-    pub fn of(&self, path: &Path, make: impl FnOnce() -> Result<T>) -> Result<T> {
+    /// Propagates errors from `compute`.
+    pub fn of(&self, path: &Path, compute: impl FnOnce() -> Result<T>) -> Result<T> {
         // Stat the file before reading it, so that a change in between is detected on the next
         // call.
         let is_planned = matches!(super::planned::content(path), Ok(Some(_)));
-        let Some(stamp) = Stamp::of_path(path).filter(|_| !is_planned) else { return make() };
-        if let Some((known, computed)) = self.lock().get(path)
-            && *known == stamp
+        let Some(stamp) = Stamp::of_path(path).filter(|_| !is_planned) else { return compute() };
+        if let Some((cached_stamp, computed)) = self.lock().get(path)
+            && *cached_stamp == stamp
         {
             return Ok(computed.clone());
         }
-        let computed = make()?;
+        let computed = compute()?;
         self.lock().insert(path.to_owned(), (stamp, computed.clone()));
         Ok(computed)
     }

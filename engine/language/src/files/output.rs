@@ -31,14 +31,14 @@ pub fn of(command: &mut Command, name: &str) -> io::Result<Output> {
 /// The child prints more than [`LIMIT`] bytes, in which case it is killed.
 pub fn finished(mut child: Child, name: &str) -> io::Result<Output> {
     let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
-    let is_silent = stderr.is_some();
-    let (ended, waiting) = std::sync::mpsc::channel::<()>();
+    let captures_stderr = stderr.is_some();
+    let (exit_sender, exit_receiver) = std::sync::mpsc::channel::<()>();
     std::thread::scope(|scope| {
-        let messages = scope.spawn(|| read_capped_stderr(stderr));
+        let stderr_bytes = scope.spawn(|| read_capped_stderr(stderr));
         scope.spawn(move || {
-            if waiting.recv_timeout(WAIT_NOTICE_DELAY)
+            if exit_receiver.recv_timeout(WAIT_NOTICE_DELAY)
                 == Err(std::sync::mpsc::RecvTimeoutError::Timeout)
-                && is_silent
+                && captures_stderr
             {
                 let _ = writeln!(
                     io::stderr(),
@@ -47,21 +47,21 @@ pub fn finished(mut child: Child, name: &str) -> io::Result<Output> {
                 );
             }
         });
-        let mut printed = Vec::new();
-        let read =
-            stdout.map_or(Ok(0), |stdout| stdout.take(LIMIT as u64 + 1).read_to_end(&mut printed));
-        let exceeds_limit = printed.len() > LIMIT;
-        if exceeds_limit || read.is_err() {
+        let mut stdout_bytes = Vec::new();
+        let read_result = stdout
+            .map_or(Ok(0), |stdout| stdout.take(LIMIT as u64 + 1).read_to_end(&mut stdout_bytes));
+        let exceeds_limit = stdout_bytes.len() > LIMIT;
+        if exceeds_limit || read_result.is_err() {
             // The child may already have exited because its stdout was closed.
             let _ = child.kill();
         }
         let status = child.wait();
-        drop(ended);
-        let messages = messages.join().unwrap_or_default();
-        read?;
+        drop(exit_sender);
+        let stderr_bytes = stderr_bytes.join().unwrap_or_default();
+        read_result?;
         match exceeds_limit {
             true => Err(io::Error::other(format!("it printed more than {} MiB", LIMIT >> 20))),
-            false => Ok(Output { status: status?, stdout: printed, stderr: messages }),
+            false => Ok(Output { status: status?, stdout: stdout_bytes, stderr: stderr_bytes }),
         }
     })
 }
@@ -69,12 +69,12 @@ pub fn finished(mut child: Child, name: &str) -> io::Result<Output> {
 /// Returns the first `MAX_STDERR_BYTES` bytes of a stream, and drains the rest so that the writer
 /// does not block.
 fn read_capped_stderr(stream: Option<impl Read>) -> Vec<u8> {
-    let mut kept = Vec::new();
+    let mut captured = Vec::new();
     if let Some(mut stream) = stream {
-        let _ = stream.by_ref().take(MAX_STDERR_BYTES as u64).read_to_end(&mut kept);
+        let _ = stream.by_ref().take(MAX_STDERR_BYTES as u64).read_to_end(&mut captured);
         let _ = io::copy(&mut stream, &mut io::sink());
     }
-    kept
+    captured
 }
 
 #[cfg(test)]

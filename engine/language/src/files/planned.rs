@@ -30,7 +30,7 @@ enum State {
     },
     Folder,
     /// Removed. Holds the length of `creators` at the time of removal.
-    Gone(usize),
+    Removed(usize),
     /// Unknown until apply. Holds a noun phrase for what the path depends on.
     Open(String),
 }
@@ -40,7 +40,7 @@ struct PossibleCreator {
     /// A noun phrase that describes the task in messages.
     name: String,
     /// The task's arguments, which often mention the files that it creates.
-    words: String,
+    arguments_text: String,
 }
 
 /// The result of looking up a path, or the first of several paths.
@@ -109,30 +109,30 @@ pub fn mark_removed(path: &Path) {
     let (path, mut planned) = (absolute_path(path), write_planned());
     planned.paths.retain(|other, _| !other.starts_with(&path));
     let creators = planned.creators.len();
-    planned.paths.insert(path, State::Gone(creators));
+    planned.paths.insert(path, State::Removed(creators));
 }
 
-/// Records that the content of a path is unknown until apply because it depends on `what`, a noun
-/// phrase.
-pub fn mark_content_unknown(path: &Path, what: &str) {
-    write_planned().paths.insert(absolute_path(path), State::Open(what.to_owned()));
+/// Records that the content of a path is unknown until apply because it depends on `dependency`, a
+/// noun phrase.
+pub fn mark_content_unknown(path: &Path, dependency: &str) {
+    write_planned().paths.insert(absolute_path(path), State::Open(dependency.to_owned()));
 }
 
-/// Records that a task called `name`, with the arguments `words`, would run and may create any
+/// Records that a task called `name`, with the arguments `arguments`, would run and may create any
 /// local file.
-pub fn may_make(name: &str, words: &str) {
+pub fn may_make(name: &str, arguments: &str) {
     write_planned()
         .creators
-        .push(PossibleCreator { name: name.to_owned(), words: words.to_owned() });
+        .push(PossibleCreator { name: name.to_owned(), arguments_text: arguments.to_owned() });
 }
 
 /// Returns the first of the paths that exists once the planned changes are made, or `Open` if only
-/// apply can tell. With `file`, only regular files count.
-pub fn first(paths: impl IntoIterator<Item = PathBuf>, file: bool) -> Found {
+/// apply can tell. With `files_only`, only regular files count.
+pub fn first(paths: impl IntoIterator<Item = PathBuf>, files_only: bool) -> Found {
     let planned = read_planned();
     let mut missing = Vec::new();
     for path in paths {
-        match planned.at(&path, file) {
+        match planned.at(&path, files_only) {
             Found::Missing => missing.push(path),
             found => return found,
         }
@@ -152,10 +152,11 @@ pub fn first(paths: impl IntoIterator<Item = PathBuf>, file: bool) -> Found {
     })
 }
 
-/// Returns whether a path exists once the planned changes are made; with `file`, only a regular
-/// file counts. A missing path is `Open` only if a task recorded by `may_make` mentions its name.
-pub fn at(path: &Path, file: bool) -> Found {
-    read_planned().at(path, file)
+/// Returns whether a path exists once the planned changes are made; with `files_only`, only a
+/// regular file counts. A missing path is `Open` only if a task recorded by `may_make` mentions its
+/// name.
+pub fn at(path: &Path, files_only: bool) -> Found {
+    read_planned().at(path, files_only)
 }
 
 /// Returns true if the plan creates a directory or changes anything in it.
@@ -176,31 +177,32 @@ pub(crate) fn is_affected(path: &Path) -> bool {
     is_below_a_change || is_changed_below(path) || may_be_created()
 }
 
-/// Returns the files that match a pattern: those in `found`, minus those that the plan removes,
+/// Returns the files that match a pattern: those in `on_disk`, minus those that the plan removes,
 /// plus those that it creates.
 ///
 /// # Errors
 /// The result is unknown until apply. The error gives the reason.
 pub fn matching(
     pattern: &Path,
-    found: Vec<PathBuf>,
-    fits: &dyn Fn(&str) -> bool,
+    on_disk: Vec<PathBuf>,
+    is_match: &dyn Fn(&str) -> bool,
 ) -> Result<Vec<PathBuf>, String> {
-    if !confinement::may_read(pattern) || !found.iter().all(|path| confinement::may_read(path)) {
+    if !confinement::may_read(pattern) || !on_disk.iter().all(|path| confinement::may_read(path)) {
         return Err(outside_repository(pattern));
     }
     let planned = read_planned();
     if planned.paths.is_empty() && planned.creators.is_empty() {
-        return Ok(found);
+        return Ok(on_disk);
     }
-    let mut files: Vec<PathBuf> = found
+    let mut files: Vec<PathBuf> = on_disk
         .into_iter()
         .filter(|path| !matches!(planned.at(path, true), Found::Missing))
         .collect();
-    for (path, state) in planned.paths.iter().filter(|(path, _)| fits(&path.to_string_lossy())) {
+    for (path, state) in planned.paths.iter().filter(|(path, _)| is_match(&path.to_string_lossy()))
+    {
         match state {
-            State::Open(what) => {
-                return Err(format!("{}, which depends on {what}", path.display()));
+            State::Open(dependency) => {
+                return Err(format!("{}, which depends on {dependency}", path.display()));
             }
             State::File { .. } if !files.iter().any(|file| absolute_path(file) == *path) => {
                 files.push(path.clone())
@@ -218,7 +220,7 @@ pub fn matching(
     match planned
         .creators
         .iter()
-        .find(|creator| !folder.is_empty() && creator.words.contains(&folder))
+        .find(|creator| !folder.is_empty() && creator.arguments_text.contains(&folder))
     {
         Some(creator) if files.is_empty() => {
             Err(format!("{}, which {} may make", pattern.display(), creator.name))
@@ -239,7 +241,7 @@ pub fn content(path: &Path) -> io::Result<Option<(Vec<u8>, bool)>> {
     }
     match planned.nearest_planned_state(&absolute_path(path)) {
         Some((true, State::File { content, secret })) => Ok(Some((content()?, *secret))),
-        Some((_, State::Gone(_))) => Err(io::ErrorKind::NotFound.into()),
+        Some((_, State::Removed(_))) => Err(io::ErrorKind::NotFound.into()),
         _ => Ok(None),
     }
 }
@@ -248,24 +250,26 @@ impl Planned {
     /// Returns the planned state of a path, or of its nearest ancestor whose state is not `Folder`.
     /// The flag is true if the state is the path's own.
     fn nearest_planned_state(&self, path: &Path) -> Option<(bool, &State)> {
-        path.ancestors().enumerate().find_map(|(depth, at)| match self.paths.get(at)? {
-            State::Folder if depth > 0 => None,
-            state => Some((depth == 0, state)),
+        path.ancestors().enumerate().find_map(|(depth, ancestor)| {
+            match self.paths.get(ancestor)? {
+                State::Folder if depth > 0 => None,
+                state => Some((depth == 0, state)),
+            }
         })
     }
 
     /// Returns true if the plan removes the path and no later task may have created it again.
     fn is_removed(&self, path: &Path) -> bool {
-        matches!(self.nearest_planned_state(&absolute_path(path)), Some((_, State::Gone(creators))) if *creators == self.creators.len())
+        matches!(self.nearest_planned_state(&absolute_path(path)), Some((_, State::Removed(creators))) if *creators == self.creators.len())
     }
 
     /// Returns whether a path exists once the planned changes are made, or `Open` if only apply can
-    /// tell. With `file`, only a regular file counts.
-    fn at(&self, path: &Path, file: bool) -> Found {
+    /// tell. With `files_only`, only a regular file counts.
+    fn at(&self, path: &Path, files_only: bool) -> Found {
         if !confinement::may_read(path) {
             return Found::Open(outside_repository(path));
         }
-        let exists_on_disk = || if file { path.is_file() } else { path.exists() };
+        let exists_on_disk = || if files_only { path.is_file() } else { path.exists() };
         if self.paths.is_empty() && self.creators.is_empty() {
             return if exists_on_disk() {
                 Found::There(path.to_path_buf())
@@ -273,22 +277,25 @@ impl Planned {
                 Found::Missing
             };
         }
-        let full = absolute_path(path);
-        let since = match self.nearest_planned_state(&full) {
+        let absolute = absolute_path(path);
+        let first_creator = match self.nearest_planned_state(&absolute) {
             Some((true, State::File { .. })) => return Found::There(path.to_path_buf()),
             Some((true, State::Folder)) => {
-                return if file { Found::Missing } else { Found::There(path.to_path_buf()) };
+                return if files_only { Found::Missing } else { Found::There(path.to_path_buf()) };
             }
-            Some((_, State::Open(what))) => {
-                return Found::Open(format!("{}, which depends on {what}", path.display()));
+            Some((_, State::Open(dependency))) => {
+                return Found::Open(format!("{}, which depends on {dependency}", path.display()));
             }
-            Some((_, State::Gone(creators))) => *creators,
+            Some((_, State::Removed(creators))) => *creators,
             _ if exists_on_disk() => return Found::There(path.to_path_buf()),
             _ => 0,
         };
-        let name = full.file_name().unwrap_or_default().to_string_lossy();
-        let creator =
-            self.creators.iter().skip(since).find(|creator| creator.words.contains(&*name));
+        let name = absolute.file_name().unwrap_or_default().to_string_lossy();
+        let creator = self
+            .creators
+            .iter()
+            .skip(first_creator)
+            .find(|creator| creator.arguments_text.contains(&*name));
         creator.map_or(Found::Missing, |creator| {
             Found::Open(format!("{}, which {} may make", path.display(), creator.name))
         })

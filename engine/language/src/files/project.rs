@@ -30,33 +30,39 @@ impl Project {
     pub fn of(playbooks: &[PathBuf]) -> Project {
         let locations: Vec<PlaybookLocation> =
             playbooks.iter().map(|playbook| PlaybookLocation::of(playbook)).collect();
-        let named = |name: &dyn Fn(&PlaybookLocation) -> String| {
+        let join_names = |name: &dyn Fn(&PlaybookLocation) -> String| {
             locations.iter().map(name).collect::<Vec<_>>().join(" ")
         };
-        let by_folder = named(&|one| format!("{}{}", one.folder, one.path));
-        if locations.iter().any(|one| one.name.is_none()) {
+        let by_folder = join_names(&|location| format!("{}{}", location.folder, location.path));
+        if locations.iter().any(|location| location.name.is_none()) {
             let roots = locations
                 .iter()
-                .map(|one| one.root.display().to_string())
+                .map(|location| location.root.display().to_string())
                 .collect::<Vec<_>>()
                 .join("\n");
             let text = format!("{}\n{roots}", rustix::system::uname().nodename().to_string_lossy());
-            let clone = host::formats::digest::content(text.as_bytes()).chars().take(16).collect();
-            return Project { name: by_folder, formerly: Vec::new(), clone: Some(clone) };
+            let clone_id =
+                host::formats::digest::content(text.as_bytes()).chars().take(16).collect();
+            return Project { name: by_folder, formerly: Vec::new(), clone: Some(clone_id) };
         }
-        let name =
-            named(&|one| format!("{}/{}", one.name.as_deref().unwrap_or_default(), one.path));
-        let last = |one: &PlaybookLocation| {
-            one.name
+        let name = join_names(&|location| {
+            format!("{}/{}", location.name.as_deref().unwrap_or_default(), location.path)
+        });
+        let repository_basename = |location: &PlaybookLocation| {
+            location
+                .name
                 .as_deref()
                 .and_then(|name| name.rsplit('/').next())
                 .unwrap_or_default()
                 .to_owned()
         };
-        let mut formerly = vec![by_folder, named(&|one| format!("{}/{}", last(one), one.path))];
-        formerly.dedup();
-        formerly.retain(|other| *other != name);
-        Project { name, formerly, clone: None }
+        let mut former_names = vec![
+            by_folder,
+            join_names(&|location| format!("{}/{}", repository_basename(location), location.path)),
+        ];
+        former_names.dedup();
+        former_names.retain(|other| *other != name);
+        Project { name, formerly: former_names, clone: None }
     }
 
     /// Returns the name that version 0.1.0 used for these playbooks but did not record in its
@@ -65,7 +71,7 @@ impl Project {
         playbooks
             .iter()
             .map(|playbook| PlaybookLocation::of(playbook))
-            .map(|one| format!("{}{}", one.folder, one.path))
+            .map(|location| format!("{}{}", location.folder, location.path))
             .collect::<Vec<_>>()
             .join(" ")
     }
@@ -124,15 +130,15 @@ fn remote_url(root: &Path) -> Option<String> {
 
 /// Returns the commit checked out in the repository that contains `folder`.
 pub fn commit(folder: &Path) -> Option<String> {
-    let GitFolders { own, common } = git_folders(super::checkout::repository(folder)?)?;
-    let head = std::fs::read_to_string(own.join("HEAD")).ok()?;
+    let GitFolders { git_dir, common } = git_folders(super::checkout::repository(folder)?)?;
+    let head = std::fs::read_to_string(git_dir.join("HEAD")).ok()?;
     let Some(branch) = head.trim().strip_prefix("ref: ") else {
         return Some(head.trim().to_owned());
     };
     // Git moves inactive branches into `packed-refs`.
-    let packed = || {
-        let all = std::fs::read_to_string(common.join("packed-refs")).ok()?;
-        all.lines().find_map(|line| {
+    let read_packed_ref = || {
+        let packed_refs = std::fs::read_to_string(common.join("packed-refs")).ok()?;
+        packed_refs.lines().find_map(|line| {
             line.split_once(' ')
                 .filter(|(_, name)| *name == branch)
                 .map(|(commit, _)| commit.to_owned())
@@ -141,12 +147,12 @@ pub fn commit(folder: &Path) -> Option<String> {
     std::fs::read_to_string(common.join(branch))
         .ok()
         .map(|commit| commit.trim().to_owned())
-        .or_else(packed)
+        .or_else(read_packed_ref)
 }
 
 /// A checkout's own git directory, and the common directory that it shares with other worktrees.
 struct GitFolders {
-    own: PathBuf,
+    git_dir: PathBuf,
     common: PathBuf,
 }
 
@@ -155,30 +161,30 @@ struct GitFolders {
 fn git_folders(root: &Path) -> Option<GitFolders> {
     let git = root.join(".git");
     if git.is_dir() {
-        return Some(GitFolders { own: git.clone(), common: git });
+        return Some(GitFolders { git_dir: git.clone(), common: git });
     }
     let text = std::fs::read_to_string(&git).ok()?;
-    let own = root.join(text.strip_prefix("gitdir:")?.trim());
-    let common = std::fs::read_to_string(own.join("commondir")).ok();
-    let common = common.map_or_else(|| own.clone(), |common| own.join(common.trim()));
-    Some(GitFolders { own, common })
+    let git_dir = root.join(text.strip_prefix("gitdir:")?.trim());
+    let common = std::fs::read_to_string(git_dir.join("commondir")).ok();
+    let common = common.map_or_else(|| git_dir.clone(), |common| git_dir.join(common.trim()));
+    Some(GitFolders { git_dir, common })
 }
 
 /// Returns the name and URL of each remote in a git configuration file.
 fn parse_remotes(config: &str) -> Vec<(String, String)> {
-    let (mut all, mut section) = (Vec::<(String, String)>::new(), None::<String>);
+    let (mut remotes, mut section) = (Vec::<(String, String)>::new(), None::<String>);
     for line in ini::lines(config) {
         if let Some(head) = line.text.strip_prefix('[') {
             let name = head.strip_prefix("remote \"").and_then(|rest| rest.split_once('"'));
             section = name.map(|(name, _)| name.to_owned());
         } else if let (Some(name), Some((key, url))) = (&section, line.entry(&['='], &[]))
             && key.eq_ignore_ascii_case("url")
-            && all.iter().all(|(known, _)| known != name)
+            && remotes.iter().all(|(existing, _)| existing != name)
         {
-            all.push((name.clone(), url.trim_matches('"').to_owned()));
+            remotes.push((name.clone(), url.trim_matches('"').to_owned()));
         }
     }
-    all
+    remotes
 }
 
 /// Normalises a git URL to `host/path`, dropping the scheme, credentials, port and `.git`; `None`

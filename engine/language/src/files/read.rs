@@ -31,15 +31,15 @@ impl Source {
 /// Formats paths as a comma-separated list without duplicates. The working directory is shown as
 /// `.`.
 pub fn listed(paths: &[PathBuf]) -> String {
-    let mut shown: Vec<String> = Vec::new();
+    let mut displayed: Vec<String> = Vec::new();
     for path in paths {
         let text =
             if path.as_os_str().is_empty() { ".".to_owned() } else { path.display().to_string() };
-        if !shown.contains(&text) {
-            shown.push(text);
+        if !displayed.contains(&text) {
+            displayed.push(text);
         }
     }
-    shown.join(", ")
+    displayed.join(", ")
 }
 
 /// Returns the most similar file name in a missing file's directory, for a "did you mean" hint.
@@ -51,28 +51,33 @@ pub fn near(path: &Path) -> Option<String> {
         .map(|e| e.file_name().to_string_lossy().into_owned())
         .collect();
     let stem = |name: &str| name.rsplit_once('.').map_or(name, |(stem, _)| stem).to_owned();
-    let wrong = stem(&path.file_name()?.to_string_lossy());
+    let missing_stem = stem(&path.file_name()?.to_string_lossy());
     let stems: Vec<String> = names.iter().map(|name| stem(name)).collect();
     // Compare stems only: most files share an extension, which would make them all look similar.
-    let nearest = stems.iter().find(|known| **known == wrong).map(String::as_str);
-    let nearest = nearest
-        .or_else(|| protocol::arguments::nearest(&wrong, stems.iter().map(String::as_str)))?;
-    names.iter().zip(&stems).find(|(_, known)| *known == nearest).map(|(name, _)| name.clone())
+    let nearest = stems.iter().find(|candidate| **candidate == missing_stem).map(String::as_str);
+    let nearest = nearest.or_else(|| {
+        protocol::arguments::nearest(&missing_stem, stems.iter().map(String::as_str))
+    })?;
+    names
+        .iter()
+        .zip(&stems)
+        .find(|(_, candidate)| *candidate == nearest)
+        .map(|(name, _)| name.clone())
 }
 
 /// Returns the error for a file that cannot be read.
 pub fn unreadable(path: &Path, error: &io::Error) -> Box<Diagnostic> {
-    let shown = path.display();
+    let display_path = path.display();
     let diagnostic = match error.kind() {
         io::ErrorKind::NotFound => not_found_error(path),
         io::ErrorKind::IsADirectory => {
-            Diagnostic::input(format!("`{shown}` is a folder, not a file"))
+            Diagnostic::input(format!("`{display_path}` is a folder, not a file"))
         }
         io::ErrorKind::PermissionDenied => {
-            Diagnostic::input(format!("no permission to read `{shown}`"))
+            Diagnostic::input(format!("no permission to read `{display_path}`"))
                 .hint("check its owner and mode, and those of the folders above it")
         }
-        _ => Diagnostic::input(format!("cannot read `{shown}`")).note(error.to_string()),
+        _ => Diagnostic::input(format!("cannot read `{display_path}`")).note(error.to_string()),
     };
     Box::new(diagnostic)
 }
@@ -87,8 +92,9 @@ fn not_found_error(path: &Path) -> Diagnostic {
     };
     let names: Vec<String> =
         entries.flatten().map(|e| e.file_name().to_string_lossy().into_owned()).collect();
-    let wrong = path.file_name().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default();
-    diagnostic.nearest(&wrong, names.iter().map(String::as_str))
+    let missing_name =
+        path.file_name().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default();
+    diagnostic.nearest(&missing_name, names.iter().map(String::as_str))
 }
 
 /// Returns the error for a file that cannot be decoded as text, pointing at the first invalid byte

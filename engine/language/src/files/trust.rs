@@ -10,7 +10,7 @@ pub use crate::compat::files_trust::*;
 /// Returns why a file is untrusted: another user owns it or can write to it. Returns `None` if it
 /// is safe, missing or not a regular file.
 pub fn distrust_reason(path: &Path) -> Option<String> {
-    let shown = path.display();
+    let display_path = path.display();
     let link = std::fs::symlink_metadata(path).ok()?;
     let file = std::fs::metadata(path).ok()?;
     if !file.is_file() {
@@ -18,11 +18,13 @@ pub fn distrust_reason(path: &Path) -> Option<String> {
         return None;
     }
     if let Some(other) = [link.uid(), file.uid()].into_iter().find(|owner| !is_trusted(*owner)) {
-        return Some(format!("`{shown}` belongs to another user ({})", user_name(other)));
+        return Some(format!("`{display_path}` belongs to another user ({})", user_name(other)));
     }
     // Many systems give each user a private primary group, which has no other members.
-    let by_group = file.mode() & 0o020 != 0 && file.gid() != rustix::process::getegid().as_raw();
-    (by_group || file.mode() & 0o002 != 0).then(|| format!("other users may write `{shown}`"))
+    let is_group_writable =
+        file.mode() & 0o020 != 0 && file.gid() != rustix::process::getegid().as_raw();
+    (is_group_writable || file.mode() & 0o002 != 0)
+        .then(|| format!("other users may write `{display_path}`"))
 }
 
 /// Returns true if a directory is world-writable.
@@ -40,18 +42,18 @@ pub fn is_open_to_all(folder: &Path) -> bool {
 pub fn found(path: &Path) -> Result<(), Vec<Diagnostic>> {
     let folder = path.parent().unwrap_or(Path::new("."));
     let owners = [std::fs::symlink_metadata(path), std::fs::metadata(path)];
-    let is_own = owners.iter().flatten().all(|file| is_trusted(file.uid()));
-    if !is_open_to_all(folder) || is_own && !has_sticky_bit(folder) {
+    let has_trusted_owner = owners.iter().flatten().all(|file| is_trusted(file.uid()));
+    if !is_open_to_all(folder) || has_trusted_owner && !has_sticky_bit(folder) {
         return Ok(());
     }
-    let shown = path.display();
+    let display_path = path.display();
     let error = Diagnostic::input(format!(
-        "`{shown}` was not given explicitly and is in a world-writable directory"
+        "`{display_path}` was not given explicitly and is in a world-writable directory"
     ));
     Err(vec![
         error
             .note("another user may have created it, or the roles and variables next to it")
-            .hint(format!("to use it, pass it explicitly: `… {shown}`")),
+            .hint(format!("to use it, pass it explicitly: `… {display_path}`")),
     ])
 }
 
@@ -69,9 +71,9 @@ pub(super) fn is_other_users_link(path: &Path) -> bool {
 
 /// Returns true if the uid is the current user, root, or the user who became root through sudo.
 fn is_trusted(owner: u32) -> bool {
-    let own = rustix::process::geteuid().as_raw();
-    let before = || std::env::var("SUDO_UID").ok().and_then(|id| id.parse().ok());
-    owner == own || owner == 0 || own == 0 && before() == Some(owner)
+    let effective_uid = rustix::process::geteuid().as_raw();
+    let sudo_uid = || std::env::var("SUDO_UID").ok().and_then(|id| id.parse().ok());
+    owner == effective_uid || owner == 0 || effective_uid == 0 && sudo_uid() == Some(owner)
 }
 
 /// Returns the login name of a uid from `/etc/passwd`, or `user UID` if it has none.

@@ -23,24 +23,24 @@ pub enum CallbackOutput<'a> {
 /// The process that runs the callback plugins.
 pub struct Callbacks {
     helper: Helper,
-    near: PathBuf,
+    project_file: PathBuf,
 }
 
 impl Callbacks {
-    /// Starts a Python process and loads the callback plugins that `given` lists under `plugins`,
+    /// Starts a Python process and loads the callback plugins that `config` lists under `plugins`,
     /// each with `name`, `path` and `options`. Their output is passed to `on_output`.
     ///
     /// # Errors
     /// Python cannot be run. A plugin that fails to load is only reported and skipped.
     pub fn start(
-        near: &Path,
-        given: &Json,
+        search_from: &Path,
+        config: &Json,
         on_output: &mut dyn FnMut(CallbackOutput<'_>),
     ) -> Result<Callbacks> {
-        let helper = Helper::start(near)
-            .map_err(|plugin_error| Box::new(callback_error(plugin_error, near)))?;
-        let mut callbacks = Callbacks { helper, near: near.to_path_buf() };
-        callbacks.send(&json!(["plugins", "", given.to_string()]), on_output)?;
+        let helper = Helper::start(search_from)
+            .map_err(|plugin_error| Box::new(callback_error(plugin_error, search_from)))?;
+        let mut callbacks = Callbacks { helper, project_file: search_from.to_path_buf() };
+        callbacks.send(&json!(["plugins", "", config.to_string()]), on_output)?;
         Ok(callbacks)
     }
 
@@ -69,12 +69,11 @@ impl Callbacks {
     ) -> Result<()> {
         self.helper
             .send(message)
-            .map_err(|plugin_error| Box::new(callback_error(plugin_error, &self.near)))?;
+            .map_err(|plugin_error| Box::new(callback_error(plugin_error, &self.project_file)))?;
         loop {
-            let line = self
-                .helper
-                .line()
-                .map_err(|plugin_error| Box::new(callback_error(plugin_error, &self.near)))?;
+            let line = self.helper.line().map_err(|plugin_error| {
+                Box::new(callback_error(plugin_error, &self.project_file))
+            })?;
             let reply: Json = serde_json::from_str(&line).unwrap_or_default();
             let text = reply[1].as_str().unwrap_or_default();
             match reply[0].as_str() {
@@ -85,7 +84,7 @@ impl Callbacks {
                 _ => {
                     return Err(Box::new(callback_error(
                         PluginError::Raised(text.to_owned(), None),
-                        &self.near,
+                        &self.project_file,
                     )));
                 }
             }
@@ -94,11 +93,11 @@ impl Callbacks {
 }
 
 /// Converts a failure of the callback plugins' process to a diagnostic.
-fn callback_error(plugin_error: PluginError, near: &Path) -> Diagnostic {
+fn callback_error(plugin_error: PluginError, path: &Path) -> Diagnostic {
     match plugin_error {
-        PluginError::NoPython(words) => python_missing_error("a callback plugin", &words, near),
-        PluginError::Raised(words, _) => {
-            Diagnostic::new(Kind::System, "callback plugins failed").note(words)
+        PluginError::NoPython(message) => python_missing_error("a callback plugin", &message, path),
+        PluginError::Raised(message, _) => {
+            Diagnostic::new(Kind::System, "callback plugins failed").note(message)
         }
     }
 }

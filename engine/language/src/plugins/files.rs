@@ -17,17 +17,17 @@ struct Registry {
     /// Incremented whenever plugin directories are added.
     generation: usize,
     /// The cached file list for each plugin type, with the generation that it is valid for.
-    listed: BTreeMap<Kind, (usize, Arc<Vec<PathBuf>>)>,
+    file_lists: BTreeMap<Kind, (usize, Arc<Vec<PathBuf>>)>,
     /// Cached file contents.
-    texts: BTreeMap<PathBuf, Arc<str>>,
+    file_contents: BTreeMap<PathBuf, Arc<str>>,
 }
 
 static REGISTRY: Mutex<Registry> = Mutex::new(Registry {
     bases: Vec::new(),
     also: Vec::new(),
     generation: 0,
-    listed: BTreeMap::new(),
-    texts: BTreeMap::new(),
+    file_lists: BTreeMap::new(),
+    file_contents: BTreeMap::new(),
 });
 
 /// Calls `f` with the locked, process-wide registry of plugin directories.
@@ -39,32 +39,32 @@ fn with_registry<T>(f: impl FnOnce(&mut Registry) -> T) -> T {
 /// subdirectories are found.
 pub fn near(base: &Path) {
     let base = std::path::absolute(base).unwrap_or_else(|_| base.to_path_buf());
-    with_registry(|known| {
-        if !known.bases.contains(&base) {
-            known.generation +=
+    with_registry(|registry| {
+        if !registry.bases.contains(&base) {
+            registry.generation +=
                 usize::from(Kind::ALL.iter().any(|kind| base.join(folder(*kind)).is_dir()));
-            known.bases.push(base);
+            registry.bases.push(base);
         }
     });
 }
 
 /// Returns the directories of the loaded playbooks and roles, in load order.
 pub fn bases() -> Vec<PathBuf> {
-    with_registry(|known| known.bases.clone())
+    with_registry(|registry| registry.bases.clone())
 }
 
 /// Adds configured directories to the search path for this plugin type.
 pub fn also(kind: Kind, folders: impl IntoIterator<Item = PathBuf>) {
-    with_registry(|known| {
-        known.also.extend(folders.into_iter().map(|folder| (kind, folder)));
-        known.generation += 1;
+    with_registry(|registry| {
+        registry.also.extend(folders.into_iter().map(|folder| (kind, folder)));
+        registry.generation += 1;
     });
 }
 
 /// Returns a counter that increases whenever plugin directories are added to the search path. Use
 /// it to invalidate caches.
 pub fn generation() -> usize {
-    with_registry(|known| known.generation)
+    with_registry(|registry| registry.generation)
 }
 
 /// Returns the directory name for this plugin type, such as `filter_plugins`.
@@ -74,41 +74,41 @@ fn folder(kind: Kind) -> String {
 
 /// Returns the Python files that may define a plugin, and its short name; `None` for
 /// `ansible.builtin` or a missing collection. If the engine has a built-in with this name
-/// (`native`), the collections bundled with an installed Ansible are not searched.
+/// (`has_builtin`), the collections bundled with an installed Ansible are not searched.
 pub(super) fn candidate_files(
     kind: Kind,
     name: &str,
-    native: bool,
+    has_builtin: bool,
 ) -> Option<(Arc<Vec<PathBuf>>, &str)> {
-    let short = name.strip_prefix("ansible.legacy.").unwrap_or(name);
-    if !short.contains('.') {
-        return Some((files_on_search_path(kind), short));
+    let short_name = name.strip_prefix("ansible.legacy.").unwrap_or(name);
+    if !short_name.contains('.') {
+        return Some((files_on_search_path(kind), short_name));
     }
-    let parts: Vec<&str> = short.split('.').collect();
-    let [namespace, collection, between @ .., last] = parts.as_slice() else { return None };
+    let parts: Vec<&str> = short_name.split('.').collect();
+    let [namespace, collection, subpackages @ .., last] = parts.as_slice() else { return None };
     if (*namespace, *collection) == ("ansible", "builtin") {
         return None;
     }
-    let beneath: PathBuf = ["plugins", kind.word()].iter().chain(between).collect();
+    let subdirectory: PathBuf = ["plugins", kind.word()].iter().chain(subpackages).collect();
     let collection = format!("{namespace}.{collection}");
     let files: Vec<PathBuf> = bases().iter().map(|base| base.join("site.yml")).collect();
-    let near = installed::folder_in_collection(&collection, &files, &beneath);
-    let installed = || {
+    let project_dir = installed::folder_in_collection(&collection, &files, &subdirectory);
+    let find_bundled_dir = || {
         let packages = installed::installed()?.package.parent()?;
         let folder =
-            packages.join("ansible_collections").join(namespace).join(parts[1]).join(&beneath);
+            packages.join("ansible_collections").join(namespace).join(parts[1]).join(&subdirectory);
         folder.is_dir().then_some(folder)
     };
-    let folder = near.or_else(|| if native { None } else { installed() })?;
+    let folder = project_dir.or_else(|| if has_builtin { None } else { find_bundled_dir() })?;
     Some((Arc::new(python_files(&folder)), last))
 }
 
 /// Returns the plugin files of this type outside collections, in search order. The list is cached
 /// until directories are added.
 fn files_on_search_path(kind: Kind) -> Arc<Vec<PathBuf>> {
-    with_registry(|known| {
-        if let Some((generation, files)) = known.listed.get(&kind)
-            && *generation == known.generation
+    with_registry(|registry| {
+        if let Some((generation, files)) = registry.file_lists.get(&kind)
+            && *generation == registry.generation
         {
             return files.clone();
         }
@@ -116,16 +116,20 @@ fn files_on_search_path(kind: Kind) -> Arc<Vec<PathBuf>> {
             .map(|home| PathBuf::from(home).join(".ansible/plugins").join(kind.word()));
         let defaults =
             home.into_iter().chain([Path::new("/usr/share/ansible/plugins").join(kind.word())]);
-        let near = known.bases.iter().map(|base| base.join(folder(kind)));
-        let also =
-            known.also.iter().filter(|(of, _)| *of == kind).map(|(_, folder)| folder.clone());
+        let project_dirs = registry.bases.iter().map(|base| base.join(folder(kind)));
+        let configured_dirs = registry
+            .also
+            .iter()
+            .filter(|(plugin_kind, _)| *plugin_kind == kind)
+            .map(|(_, folder)| folder.clone());
         let files = Arc::new(
-            near.chain(also)
+            project_dirs
+                .chain(configured_dirs)
                 .chain(defaults)
                 .flat_map(|folder| python_files(&folder))
                 .collect::<Vec<_>>(),
         );
-        known.listed.insert(kind, (known.generation, files.clone()));
+        registry.file_lists.insert(kind, (registry.generation, files.clone()));
         files
     })
 }
@@ -146,7 +150,7 @@ fn python_files(folder: &Path) -> Vec<PathBuf> {
         entries(folder).into_iter().partition(|path| path.is_dir());
     let all = files.into_iter().chain(folders.iter().flat_map(|folder| entries(folder)));
     all.filter(|path| {
-        path.extension().is_some_and(|ending| ending == "py")
+        path.extension().is_some_and(|extension| extension == "py")
             && path.file_stem().is_none_or(|stem| stem != "__init__")
     })
     .collect()
@@ -155,15 +159,18 @@ fn python_files(folder: &Path) -> Vec<PathBuf> {
 /// Returns true if a file contains the name as a quoted string or keyword argument, as any file
 /// that defines a filter of this name must.
 pub(super) fn mentions_name(path: &Path, name: &str) -> bool {
-    let text = with_registry(|known| known.texts.get(path).cloned()).unwrap_or_else(|| {
-        let text: Arc<str> =
-            String::from_utf8_lossy(&std::fs::read(path).unwrap_or_default()).into();
-        with_registry(|known| known.texts.insert(path.to_path_buf(), text.clone()));
-        text
-    });
-    text.match_indices(name).any(|(at, _)| {
-        let before = text[..at].chars().next_back();
-        let after = text[at + name.len()..].trim_start_matches(' ').chars().next();
+    let text =
+        with_registry(|registry| registry.file_contents.get(path).cloned()).unwrap_or_else(|| {
+            let text: Arc<str> =
+                String::from_utf8_lossy(&std::fs::read(path).unwrap_or_default()).into();
+            with_registry(|registry| {
+                registry.file_contents.insert(path.to_path_buf(), text.clone())
+            });
+            text
+        });
+    text.match_indices(name).any(|(offset, _)| {
+        let before = text[..offset].chars().next_back();
+        let after = text[offset + name.len()..].trim_start_matches(' ').chars().next();
         matches!(
             (before, after),
             (Some('\''), Some('\'')) | (Some('"'), Some('"')) | (Some('(' | ' '), Some('='))

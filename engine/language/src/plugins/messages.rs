@@ -12,65 +12,70 @@ pub(super) fn names_request(kind: Kind, path: &Path) -> Json {
 }
 
 /// Builds the request that runs a plugin with these arguments.
-pub(super) fn call_request(plugin: &Plugin, args: &[Value], named: &[(String, Value)]) -> Json {
+pub(super) fn call_request(plugin: &Plugin, args: &[Value], kwargs: &[(String, Value)]) -> Json {
     let args: Vec<Json> = args.iter().map(encode_value).collect();
-    let named = encode_value(&Value::map(named.iter().map(|(name, value)| (name, value.clone()))));
-    json!(["call", plugin.kind.word(), plugin.path.to_string_lossy(), plugin.name, args, named])
+    let kwargs =
+        encode_value(&Value::map(kwargs.iter().map(|(name, value)| (name, value.clone()))));
+    json!(["call", plugin.kind.word(), plugin.path.to_string_lossy(), plugin.name, args, kwargs])
 }
 
 /// Encodes the reply to a plugin's request: a value, "missing" or an error.
-pub(super) fn encode_reply(answer: &Result<Option<Value>, String>) -> Json {
-    match answer {
+pub(super) fn encode_reply(reply: &Result<Option<Value>, String>) -> Json {
+    match reply {
         Ok(Some(value)) => json!(["answer", encode_value(value)]),
         Ok(None) => json!(["missing"]),
-        Err(words) => json!(["error", words]),
+        Err(error_text) => json!(["error", error_text]),
     }
 }
 
 /// A message from the Python process.
-pub(super) enum Answer {
+pub(super) enum HelperMessage {
     Value(Value),
     Error {
-        words: String,
+        summary: String,
         line: Option<i64>,
     },
-    Asks(Question),
+    Request(Question),
     /// A request for the file of the module with this name.
-    FindsModule(String),
+    FindModule(String),
 }
 
 /// Parses a line from the Python process; `None` if it is not a valid message.
-pub(super) fn parse_message(line: &str) -> Option<Answer> {
+pub(super) fn parse_message(line: &str) -> Option<HelperMessage> {
     let message: Json = protocol::value::json(line).ok()?;
     let parts: Vec<Value> = message.as_array()?.iter().map(decode_value).collect();
-    let text = |at: usize| parts.get(at).and_then(Value::as_str).map(str::to_owned);
-    let list = |at: usize| parts.get(at).and_then(Value::as_list).unwrap_or_default().to_vec();
+    let text = |index: usize| parts.get(index).and_then(Value::as_str).map(str::to_owned);
+    let list =
+        |index: usize| parts.get(index).and_then(Value::as_list).unwrap_or_default().to_vec();
     Some(match (text(0)?.as_str(), text(1).as_deref()) {
-        ("value", _) => Answer::Value(parts.into_iter().nth(1)?),
-        ("error", words) => {
-            Answer::Error { words: words?.to_owned(), line: parts.get(2).and_then(Value::as_int) }
-        }
-        ("ask", Some("variable")) => Answer::Asks(Question::Variable(list(2))),
-        ("ask", Some("names")) => Answer::Asks(Question::Names(list(2))),
-        ("ask", Some("folders")) => Answer::Asks(Question::Folders(text(2)?)),
-        ("ask", Some("module_file")) => Answer::FindsModule(text(2)?),
-        ("ask", Some("render")) => Answer::Asks(Question::Render(
+        ("value", _) => HelperMessage::Value(parts.into_iter().nth(1)?),
+        ("error", error_text) => HelperMessage::Error {
+            summary: error_text?.to_owned(),
+            line: parts.get(2).and_then(Value::as_int),
+        },
+        ("ask", Some("variable")) => HelperMessage::Request(Question::Variable(list(2))),
+        ("ask", Some("names")) => HelperMessage::Request(Question::Names(list(2))),
+        ("ask", Some("folders")) => HelperMessage::Request(Question::Folders(text(2)?)),
+        ("ask", Some("module_file")) => HelperMessage::FindModule(text(2)?),
+        ("ask", Some("render")) => HelperMessage::Request(Question::Render(
             text(2)?,
             string_keyed_entries(parts.get(3)?)?,
             string_keyed_entries(parts.get(4)?)?,
         )),
-        ("ask", Some("action")) => {
-            Answer::Asks(Question::Work(Work::Action(text(2)?), parts.get(3)?.as_map()?.clone()))
-        }
-        ("ask", Some("module")) => {
-            Answer::Asks(Question::Work(Work::Module(text(2)?), parts.get(3)?.as_map()?.clone()))
-        }
+        ("ask", Some("action")) => HelperMessage::Request(Question::Work(
+            Work::Action(text(2)?),
+            parts.get(3)?.as_map()?.clone(),
+        )),
+        ("ask", Some("module")) => HelperMessage::Request(Question::Work(
+            Work::Module(text(2)?),
+            parts.get(3)?.as_map()?.clone(),
+        )),
         ("ask", Some("line")) => {
-            Answer::Asks(Question::Work(Work::Line, parts.get(2)?.as_map()?.clone()))
+            HelperMessage::Request(Question::Work(Work::Line, parts.get(2)?.as_map()?.clone()))
         }
         ("ask", Some(word)) => {
             let kind = Kind::ALL.into_iter().find(|kind| kind.word() == word)?;
-            Answer::Asks(Question::Call(
+            HelperMessage::Request(Question::Call(
                 kind,
                 text(2)?,
                 list(3),

@@ -7,34 +7,39 @@ use std::path::{Path, PathBuf};
 
 /// Returns the file of the module or action with this name, following redirects.
 pub(super) fn find(name: &str) -> Option<PathBuf> {
-    let mut near: Vec<PathBuf> = bases().iter().map(|base| base.join("site.yml")).collect();
-    let core = near.iter().find_map(|file| installed::core_package(file));
+    let mut search_from: Vec<PathBuf> = bases().iter().map(|base| base.join("site.yml")).collect();
+    let core = search_from.iter().find_map(|file| installed::core_package(file));
     // The `ansible` distribution installs its collections next to ansible-core.
     let packages = core.as_deref().and_then(Path::parent);
-    near.extend(packages.map(|packages| packages.join("ansible_collections/site.yml")));
+    search_from.extend(packages.map(|packages| packages.join("ansible_collections/site.yml")));
     let builtin = name.strip_prefix("ansible.builtin.");
-    let short = builtin.or_else(|| name.strip_prefix("ansible.legacy.")).unwrap_or(name);
-    if short.contains('.') {
-        return find_in_collection(short, &near);
+    let short_name = builtin.or_else(|| name.strip_prefix("ansible.legacy.")).unwrap_or(name);
+    if short_name.contains('.') {
+        return find_in_collection(short_name, &search_from);
     }
-    let own = bases()
+    let project_dirs = bases()
         .into_iter()
         .filter(|_| builtin.is_none())
         .flat_map(|base| [base.join("library"), base.join("action_plugins")]);
-    let of_core = core.iter().flat_map(|core| [core.join("modules"), core.join("plugins/action")]);
-    own.chain(of_core)
-        .find_map(|directory| find_in_directory(&directory, short))
-        .or_else(|| find_in_collection(redirects::moved(short)?, &near))
+    let core_dirs =
+        core.iter().flat_map(|core| [core.join("modules"), core.join("plugins/action")]);
+    project_dirs
+        .chain(core_dirs)
+        .find_map(|directory| find_in_directory(&directory, short_name))
+        .or_else(|| find_in_collection(redirects::moved(short_name)?, &search_from))
 }
 
-fn find_in_collection(name: &str, near: &[PathBuf]) -> Option<PathBuf> {
-    let name = redirects::follow(&redirects::MODULES, name, near).ok()?.name;
+fn find_in_collection(name: &str, search_from: &[PathBuf]) -> Option<PathBuf> {
+    let name = redirects::follow(&redirects::MODULES, name, search_from).ok()?.name;
     let parts: Vec<&str> = name.split('.').collect();
-    let [namespace, collection, between @ .., last] = parts.as_slice() else { return None };
+    let [namespace, collection, subpackages @ .., last] = parts.as_slice() else { return None };
     let collection = format!("{namespace}.{collection}");
     ["plugins/modules", "plugins/action"].iter().find_map(|kind| {
-        let beneath: PathBuf = std::iter::once(kind).chain(between).collect();
-        find_in_directory(&installed::folder_in_collection(&collection, near, &beneath)?, last)
+        let subdirectory: PathBuf = std::iter::once(kind).chain(subpackages).collect();
+        find_in_directory(
+            &installed::folder_in_collection(&collection, search_from, &subdirectory)?,
+            last,
+        )
     })
 }
 

@@ -1,7 +1,7 @@
 //! The Python helper processes: a shared one, started on first use, and one for each concurrently
 //! running action.
 
-use super::messages::{self, Answer};
+use super::messages::{self, HelperMessage};
 use super::stand_ins::{self, is_package};
 use super::{Answers, PluginError, bases, modules};
 use crate::collections::installed;
@@ -20,8 +20,8 @@ const BOOTSTRAP: &str = "import json; script, sources, fetched = json.loads(open
 
 pub(super) struct Helper {
     process: Child,
-    to: ChildStdin,
-    from: BufReader<ChildStdout>,
+    input: ChildStdin,
+    output: BufReader<ChildStdout>,
 }
 
 /// The shared process, while it is idle.
@@ -44,16 +44,16 @@ pub(super) fn send_request(
     // A saved plan is valid only with the plugins that it was made with.
     let _ = crate::files::inputs::read(path);
     if let Some(helper) = WAITING_PROCESS.take() {
-        let (helper, answer) = helper.run_request(request, answers);
+        let (helper, reply) = helper.run_request(request, answers);
         WAITING_PROCESS.set(Some(helper));
-        return answer;
+        return reply;
     }
     let mut idle = IDLE_PROCESS.lock().unwrap_or_else(PoisonError::into_inner);
     let helper = idle.take().map_or_else(|| Helper::start(path), Ok)?;
-    let (helper, answer) = helper.run_request(request, answers);
+    let (helper, reply) = helper.run_request(request, answers);
     // Discard a process that has exited, so that the next call starts a new one.
-    *idle = Some(helper).filter(|_| !matches!(answer, Err(PluginError::NoPython(_))));
-    answer
+    *idle = Some(helper).filter(|_| !matches!(reply, Err(PluginError::NoPython(_))));
+    reply
 }
 
 /// The pool of idle action processes.
@@ -67,19 +67,19 @@ pub(super) fn send_action_request(
     answers: &mut Answers<'_>,
 ) -> Result<Value, PluginError> {
     let _ = crate::files::inputs::read(path);
-    let free = || ACTION_POOL.lock().unwrap_or_else(PoisonError::into_inner);
-    let idle = free().pop();
-    let (helper, answer) =
+    let lock_pool = || ACTION_POOL.lock().unwrap_or_else(PoisonError::into_inner);
+    let idle = lock_pool().pop();
+    let (helper, reply) =
         idle.map_or_else(|| Helper::start(path), Ok)?.run_request(request, answers);
-    if !matches!(answer, Err(PluginError::NoPython(_))) {
-        free().push(helper);
+    if !matches!(reply, Err(PluginError::NoPython(_))) {
+        lock_pool().push(helper);
     }
-    answer
+    reply
 }
 
 impl Helper {
-    /// Starts a Python helper process that can import the collections found from `near`.
-    pub(super) fn start(near: &Path) -> Result<Helper, PluginError> {
+    /// Starts a Python helper process that can import the collections found from `search_from`.
+    pub(super) fn start(search_from: &Path) -> Result<Helper, PluginError> {
         let python = installed::installed()
             .map_or_else(|| "python3".into(), |ansible| ansible.python.clone());
         // `-B` avoids writing bytecode next to the user's files.
@@ -87,31 +87,31 @@ impl Helper {
         let projects: Vec<PathBuf> = bases().iter().map(|base| base.join("site.yml")).collect();
         let roots = projects.iter().flat_map(|file| installed::collection_roots(file));
         let mut roots: Vec<PathBuf> = roots.filter(|root| root.is_dir()).collect();
-        roots.extend(installed::collections(near));
+        roots.extend(installed::collections(search_from));
         let mut seen = std::collections::HashSet::new();
         command.args(roots.iter().filter(|root| seen.insert(*root)));
         let fetched = projects
             .iter()
             .map(PathBuf::as_path)
-            .chain([near])
+            .chain([search_from])
             .filter(|_| installed::installed().is_none())
             .find_map(installed::fetched_packages)
             .map(|packages| packages.to_string_lossy().into_owned());
         // Use a separate process group so that the engine handles Ctrl-C. The helper and its
         // children exit with the engine.
         std::os::unix::process::CommandExt::process_group(&mut command, 0);
-        let failed = |e: std::io::Error| {
+        let start_error = |e: std::io::Error| {
             PluginError::NoPython(format!("cannot start `{}`: {e}", python.display()))
         };
         let mut process =
-            command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().map_err(failed)?;
+            command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().map_err(start_error)?;
         match (process.stdin.take(), process.stdout.take()) {
-            (Some(mut to), Some(from)) => {
+            (Some(mut input), Some(output)) => {
                 let sources: Vec<_> =
                     stand_ins::all().map(|(name, text)| (name, (text, is_package(name)))).collect();
-                writeln!(to, "{}", serde_json::json!([SCRIPT, sources, fetched]))
-                    .map_err(failed)?;
-                Ok(Helper { process, to, from: BufReader::new(from) })
+                writeln!(input, "{}", serde_json::json!([SCRIPT, sources, fetched]))
+                    .map_err(start_error)?;
+                Ok(Helper { process, input, output: BufReader::new(output) })
             }
             _ => Err(PluginError::NoPython("its stdin and stdout are not available".into())),
         }
@@ -124,39 +124,39 @@ impl Helper {
         answers: &mut Answers<'_>,
     ) -> (Helper, Result<Value, PluginError>) {
         let mut received = self.exchange(request);
-        while let Ok(Answer::Asks(question)) = received {
+        while let Ok(HelperMessage::Request(plugin_request)) = received {
             WAITING_PROCESS.set(Some(self));
-            let answer = answers(question);
+            let reply = answers(plugin_request);
             // Any nested call that took the process has put it back.
-            let Some(back) = WAITING_PROCESS.take() else {
+            let Some(restored) = WAITING_PROCESS.take() else {
                 unreachable!("the plugin process is in use by another thread")
             };
-            self = back;
-            received = self.exchange(&messages::encode_reply(&answer));
+            self = restored;
+            received = self.exchange(&messages::encode_reply(&reply));
         }
-        let answer = match received {
-            Ok(Answer::Value(value)) => Ok(value),
-            Ok(Answer::Error { words, line }) => Err(PluginError::Raised(words, line)),
-            Ok(Answer::Asks(_) | Answer::FindsModule(_)) => {
+        let reply = match received {
+            Ok(HelperMessage::Value(value)) => Ok(value),
+            Ok(HelperMessage::Error { summary, line }) => Err(PluginError::Raised(summary, line)),
+            Ok(HelperMessage::Request(_) | HelperMessage::FindModule(_)) => {
                 Err(PluginError::NoPython("its request cannot be answered".into()))
             }
             Err(plugin_error) => Err(plugin_error),
         };
-        (self, answer)
+        (self, reply)
     }
 
     /// Sends a message and reads the response. Requests for a module's file are answered here,
     /// since they do not depend on the task.
-    fn exchange(&mut self, message: &Json) -> Result<Answer, PluginError> {
+    fn exchange(&mut self, message: &Json) -> Result<HelperMessage, PluginError> {
         self.send(message)?;
         loop {
             let line = self.line()?;
             match messages::parse_message(&line) {
-                Some(Answer::FindsModule(name)) => {
+                Some(HelperMessage::FindModule(name)) => {
                     let file = modules::find(&name).map(|file| Value::str(file.to_string_lossy()));
                     self.send(&messages::encode_reply(&Ok(file)))?;
                 }
-                Some(answer) => return Ok(answer),
+                Some(reply) => return Ok(reply),
                 None => {
                     return Err(PluginError::NoPython(format!("it printed `{}`", line.trim_end())));
                 }
@@ -166,13 +166,15 @@ impl Helper {
 
     /// Sends a line.
     pub(super) fn send(&mut self, message: &Json) -> Result<(), PluginError> {
-        writeln!(self.to, "{message}").and_then(|()| self.to.flush()).map_err(|_| self.exit_error())
+        writeln!(self.input, "{message}")
+            .and_then(|()| self.input.flush())
+            .map_err(|_| self.exit_error())
     }
 
     /// Reads a line.
     pub(super) fn line(&mut self) -> Result<String, PluginError> {
         let mut line = String::new();
-        match self.from.read_line(&mut line) {
+        match self.output.read_line(&mut line) {
             Ok(1..) => Ok(line),
             _ => Err(self.exit_error()),
         }
@@ -180,7 +182,8 @@ impl Helper {
 
     /// Waits for the Python process to exit and returns the error with its exit status.
     fn exit_error(&mut self) -> PluginError {
-        let ended = self.process.wait().map_or_else(|e| e.to_string(), |status| status.to_string());
-        PluginError::NoPython(format!("Python ended ({ended})"))
+        let exit_status =
+            self.process.wait().map_or_else(|e| e.to_string(), |status| status.to_string());
+        PluginError::NoPython(format!("Python ended ({exit_status})"))
     }
 }

@@ -49,9 +49,9 @@ pub mod markdown {
     /// the code that splits a report would otherwise treat one as the end of a resource.
     pub fn fenced(language: &str, text: &str) -> String {
         let text = lines(text);
-        let around = "`".repeat(longest_backtick_run(&text).max(2) + 1);
+        let fence = "`".repeat(longest_backtick_run(&text).max(2) + 1);
         let lines: String = text.split_terminator('\n').map(|line| format!("  {line}\n")).collect();
-        format!("  {around}{language}\n{lines}  {around}\n")
+        format!("  {fence}{language}\n{lines}  {fence}\n")
     }
 
     /// Returns true if a forge might turn part of the text into a mention, reference, link or
@@ -79,14 +79,14 @@ pub mod markdown {
             // Two backticks would open a code span that ends somewhere later.
             return "(empty)".into();
         }
-        let around = "`".repeat(longest_backtick_run(text) + 1);
+        let fence = "`".repeat(longest_backtick_run(text) + 1);
         // Markdown strips one space from each end. The padding also separates the text's own
         // backticks from the delimiters.
-        let outer = text.starts_with('`')
+        let needs_padding = text.starts_with('`')
             || text.ends_with('`')
             || text.starts_with(' ') && text.ends_with(' ') && !text.trim().is_empty();
-        let space = if outer { " " } else { "" };
-        format!("{around}{space}{text}{space}{around}")
+        let space = if needs_padding { " " } else { "" };
+        format!("{fence}{space}{text}{space}{fence}")
     }
 
     /// Returns the length of the longest run of backticks. The delimiters must be longer.
@@ -101,7 +101,7 @@ pub mod markdown {
     /// Replaces characters that Markdown or HTML would treat as markup with character references.
     fn escape_markup(text: &str) -> String {
         let mut out = String::with_capacity(text.len());
-        for (at, c) in text.char_indices() {
+        for (offset, c) in text.char_indices() {
             match c {
                 '&' => out.push_str("&amp;"),
                 '<' => out.push_str("&lt;"),
@@ -111,9 +111,11 @@ pub mod markdown {
                 }
                 // At the start of a line, these could begin a list, a heading underline or a code
                 // block.
-                '-' | '+' | '=' | '\t' | ' ' if at == 0 => drop(write!(out, "&#{};", u32::from(c))),
+                '-' | '+' | '=' | '\t' | ' ' if offset == 0 => {
+                    _ = write!(out, "&#{};", u32::from(c));
+                }
                 // `1.` also begins a list.
-                '.' | ')' if text[..at].bytes().all(|b| b.is_ascii_digit()) => {
+                '.' | ')' if text[..offset].bytes().all(|b| b.is_ascii_digit()) => {
                     _ = write!(out, "&#{};", u32::from(c));
                 }
                 c => out.push(c),

@@ -177,22 +177,22 @@ impl Temporal {
 
     /// Returns Python's `repr`, which is how the value prints inside a list or dictionary.
     pub(crate) fn repr(&self) -> String {
-        let of_date = |day: Date| format!("{}, {}, {}", day.year(), day.month(), day.day());
-        let of_time = |time: Time| match (time.second(), microsecond(time)) {
+        let date_arguments = |day: Date| format!("{}, {}, {}", day.year(), day.month(), day.day());
+        let time_arguments = |time: Time| match (time.second(), microsecond(time)) {
             (0, 0) => format!("{}, {}", time.hour(), time.minute()),
             (second, 0) => format!("{}, {}, {second}", time.hour(), time.minute()),
             (second, micros) => format!("{}, {}, {second}, {micros}", time.hour(), time.minute()),
         };
         let arguments = match self {
             Temporal::Zone(zone) => return zone.repr(),
-            Temporal::Date(day) => of_date(*day),
-            Temporal::Time(time) => of_time(*time),
+            Temporal::Date(day) => date_arguments(*day),
+            Temporal::Time(time) => time_arguments(*time),
             Temporal::DateTime(clock, zone) => {
                 let zone = zone
                     .as_ref()
                     .map(|zone| format!(", tzinfo={}", zone.repr()))
                     .unwrap_or_default();
-                format!("{}, {}{zone}", of_date(clock.date()), of_time(clock.time()))
+                format!("{}, {}{zone}", date_arguments(clock.date()), time_arguments(clock.time()))
             }
             Temporal::Delta(0) => "0".into(),
             Temporal::Delta(micros) => {

@@ -82,7 +82,9 @@ impl Object for Temporal {
     fn get_value(self: &Arc<Self>, key: &JinjaValue) -> Option<JinjaValue> {
         let name = key.as_str()?;
         if let Temporal::Delta(micros) = **self {
-            let index = ["days", "seconds", "microseconds"].iter().position(|own| *own == name)?;
+            let index = ["days", "seconds", "microseconds"]
+                .iter()
+                .position(|attribute| *attribute == name)?;
             return i64::try_from(delta_parts(micros)[index]).ok().map(JinjaValue::from);
         }
         let clock = self.clock()?;

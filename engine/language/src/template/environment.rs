@@ -94,34 +94,34 @@ impl Environments {
     }
 
     fn check_text(&self, text: &str, place: &Place) -> crate::diagnostic::Result<()> {
-        let read = Syntax::from_header(text).and_then(|(syntax, body, _)| {
+        let compiled = Syntax::from_header(text).and_then(|(syntax, body, _)| {
             self.for_syntax(&syntax)?
                 .environment
                 .get_template(&template_name::for_text(body))
                 .map(|_| ())
         });
-        read.map_err(|error| Box::new(syntax_diagnostic(&error, place, None)))
+        compiled.map_err(|error| Box::new(syntax_diagnostic(&error, place, None)))
     }
 
     /// Returns the cached environment for a syntax. Creates a new one if there is none, if it has
     /// `MAX_CACHED_TEMPLATES` templates, or if plugins were added.
     fn for_syntax(&self, syntax: &Syntax) -> Result<Arc<LoadedEnvironment>, Error> {
-        let fits = |(of, loaded): &&(Syntax, Arc<LoadedEnvironment>)| {
+        let is_usable = |(cached_syntax, loaded): &&(Syntax, Arc<LoadedEnvironment>)| {
             loaded.templates.load(Ordering::Relaxed) < MAX_CACHED_TEMPLATES
                 && loaded.plugins == crate::plugins::generation()
-                && of == syntax
+                && cached_syntax == syntax
         };
-        if let Some((_, loaded)) = locks::read(&self.by_syntax).iter().find(fits) {
+        if let Some((_, loaded)) = locks::read(&self.by_syntax).iter().find(is_usable) {
             return Ok(loaded.clone());
         }
-        let mut all = locks::write(&self.by_syntax);
+        let mut environments = locks::write(&self.by_syntax);
         // Another thread may have created it in the meantime.
-        if let Some((_, loaded)) = all.iter().find(fits) {
+        if let Some((_, loaded)) = environments.iter().find(is_usable) {
             return Ok(loaded.clone());
         }
         let loaded = Arc::new(LoadedEnvironment::new(syntax)?);
-        all.retain(|(of, _)| of != syntax);
-        all.push((syntax.clone(), loaded.clone()));
+        environments.retain(|(cached_syntax, _)| cached_syntax != syntax);
+        environments.push((syntax.clone(), loaded.clone()));
         Ok(loaded)
     }
 }
@@ -217,12 +217,12 @@ impl LoadedEnvironment {
 
 /// Marks the names of files that are imported without context.
 fn mark_imported(names: JinjaValue) -> JinjaValue {
-    let marked = |name: &JinjaValue| {
+    let mark = |name: &JinjaValue| {
         name.as_str().map(|name| JinjaValue::from(template_name::without_context(name)))
     };
     match names.as_object().and_then(|_| names.try_iter().ok()) {
-        Some(all) => all.map(|name| marked(&name).unwrap_or(name)).collect(),
-        None => marked(&names).unwrap_or(names),
+        Some(all) => all.map(|name| mark(&name).unwrap_or(name)).collect(),
+        None => mark(&names).unwrap_or(names),
     }
 }
 
@@ -231,8 +231,8 @@ fn mark_imported(names: JinjaValue) -> JinjaValue {
 fn gap_aware_operator(
     compute: fn(JinjaValue, JinjaValue) -> Result<JinjaValue, Error>,
 ) -> impl Fn(JinjaValue, JinjaValue) -> Result<JinjaValue, Error> + Send + Sync + 'static {
-    let is_left_out = |value: &JinjaValue| value.downcast_object_ref::<Gap>().is_some();
-    move |left, right| match (is_left_out(&left), is_left_out(&right)) {
+    let is_gap = |value: &JinjaValue| value.downcast_object_ref::<Gap>().is_some();
+    move |left, right| match (is_gap(&left), is_gap(&right)) {
         (true, _) => Ok(left),
         (_, true) => Ok(right),
         _ => compute(left, right),
@@ -242,7 +242,7 @@ fn gap_aware_operator(
 /// Registers all filters, tests and globals, and the internal functions that rewritten templates
 /// call.
 fn add_functions(environment: &mut Environment<'static>) {
-    environment.add_function(rewrite::FRESH, containers::into_mutable);
+    environment.add_function(rewrite::MAKE_MUTABLE, containers::into_mutable);
     environment.add_function(rewrite::ADD, gap_aware_operator(operators::add));
     environment.add_function(rewrite::SUBTRACT, gap_aware_operator(operators::subtract));
     environment.add_function(rewrite::MULTIPLY, gap_aware_operator(operators::multiply));
@@ -256,9 +256,9 @@ fn add_functions(environment: &mut Environment<'static>) {
     environment.add_function(rewrite::COMPARE, operators::compare_in_chain);
     environment.add_function(rewrite::PREVIOUS_OPERAND, operators::previous_operand);
     environment.add_function(rewrite::SEARCHABLE, sequences::searchable);
-    let ordering = |holds: fn(std::cmp::Ordering) -> bool| {
+    let ordering = |predicate: fn(std::cmp::Ordering) -> bool| {
         move |left: JinjaValue, right: JinjaValue| {
-            comparison::order(&left, &right).map(|order| order.is_some_and(holds))
+            comparison::order(&left, &right).map(|order| order.is_some_and(predicate))
         }
     };
     environment.add_function(rewrite::LESS, ordering(std::cmp::Ordering::is_lt));
@@ -273,8 +273,8 @@ fn add_functions(environment: &mut Environment<'static>) {
     environment.add_filter(rewrite::NONE_AS_EMPTY, |value: JinjaValue| {
         if value.is_none() { JinjaValue::from("") } else { value }
     });
-    environment.add_function(rewrite::IMPORTED, mark_imported);
-    environment.add_global(rewrite::FOREIGN, JinjaValue::from_object(ForeignNames));
+    environment.add_function(rewrite::MARK_IMPORTED, mark_imported);
+    environment.add_global(rewrite::FOREIGN_NAMES, JinjaValue::from_object(ForeignNames));
     environment.add_global(rewrite::MISSING_ELSE, JinjaValue::from_object(MissingElse));
     environment.add_function(rewrite::CHAIN, ChainableUndefined::begin);
     environment.add_function(rewrite::UNCHAIN, ChainableUndefined::end);
@@ -288,8 +288,8 @@ fn add_functions(environment: &mut Environment<'static>) {
         taint::keep_encrypted(false);
         value
     });
-    environment.add_function(rewrite::ALONE, printed::record_single_expression);
-    environment.add_function(rewrite::RENDERED, evaluate::render_nested);
+    environment.add_function(rewrite::SINGLE_EXPRESSION, printed::record_single_expression);
+    environment.add_function(rewrite::RENDER_NESTED, evaluate::render_nested);
     filters::register_filters(environment);
     jinja_tests::add(environment);
     plugins::register_dispatchers(environment);

@@ -91,8 +91,8 @@ fn takes_as_string(filter: &str, input: &JinjaValue) -> bool {
 
 /// Returns the names of all filters.
 pub(crate) fn filter_names() -> impl Iterator<Item = &'static str> {
-    let on_data = DATA_FILTERS.iter().flat_map(|t| t.iter().map(|(n, _)| *n));
-    on_data.chain(VALUE_FILTERS.iter().flat_map(|t| t.iter().map(|(n, _)| *n)))
+    let data_filters = DATA_FILTERS.iter().flat_map(|t| t.iter().map(|(n, _)| *n));
+    data_filters.chain(VALUE_FILTERS.iter().flat_map(|t| t.iter().map(|(n, _)| *n)))
 }
 
 /// Attributes an error to a filter. A short name is reported as `ansible.builtin.NAME`.
@@ -143,14 +143,18 @@ pub(crate) fn register_filters(environment: &mut Environment<'static>) {
     }
     for (name, filter) in VALUE_FILTERS.iter().flat_map(|t| t.iter()) {
         let filter = *filter;
-        let defines = matches!(*name, "default" | "d" | "mandatory");
+        let accepts_undefined = matches!(*name, "default" | "d" | "mandatory");
         environment.add_filter(
             *name,
             move |state: &mut State<'_, '_>,
                   args: Rest<ValueOrKwargs>|
                   -> Result<JinjaValue, Error> {
-                let call = if defines { Call::filter(args)? } else { Call::filter_defined(args)? };
-                if call.is_undefined() && !defines {
+                let call = if accepts_undefined {
+                    Call::filter(args)?
+                } else {
+                    Call::filter_defined(args)?
+                };
+                if call.is_undefined() && !accepts_undefined {
                     return Ok(ChainableUndefined::plain(call.value));
                 }
                 if let Some(gap) = first_gap(&call) {

@@ -62,8 +62,8 @@ const TESTS: &[(&str, Test)] = &[
     (">", |c| is_ordered(c, Ordering::is_gt)),
     ("ge", |c| is_ordered(c, Ordering::is_ge)),
     (">=", |c| is_ordered(c, Ordering::is_ge)),
-    ("in", |c| holds(c.required(0, "seq")?, &c.value)),
-    ("contains", |c| holds(&c.value, c.required(0, "value")?)),
+    ("in", |c| contains_item(c.required(0, "seq")?, &c.value)),
+    ("contains", |c| contains_item(&c.value, c.required(0, "value")?)),
     ("subset", |c| subset(&argument(&c.value)?, &c.required_data(0, "b")?)),
     ("issubset", |c| subset(&argument(&c.value)?, &c.required_data(0, "b")?)),
     ("superset", |c| subset(&c.required_data(0, "b")?, &argument(&c.value)?)),
@@ -165,7 +165,7 @@ pub(crate) fn add(environment: &mut Environment<'static>) {
 fn is_plugin(kind: Kind, name: &JinjaValue) -> bool {
     let native = plugins::native_names(kind);
     let exists = |name: &str| {
-        !plugins::is_of_user(kind, name, native)
+        !plugins::is_user_plugin(kind, name, native)
             || matches!(plugins::find(kind, name, native), Ok(Some(_)))
     };
     name.as_str().is_some_and(exists)
@@ -223,20 +223,20 @@ fn equal(call: &Call) -> Result<bool, Error> {
     comparison::equal(&call.value, call.required(0, "other")?)
 }
 
-fn is_ordered(call: &Call, holds: fn(Ordering) -> bool) -> Result<bool, Error> {
-    Ok(comparison::order(&call.value, call.required(0, "other")?)?.is_some_and(holds))
+fn is_ordered(call: &Call, predicate: fn(Ordering) -> bool) -> Result<bool, Error> {
+    Ok(comparison::order(&call.value, call.required(0, "other")?)?.is_some_and(predicate))
 }
 
 /// Returns true if the item is in a list, a key of a dictionary, or a substring of a string, as
 /// Python's `in` does.
-fn holds(container: &JinjaValue, item: &JinjaValue) -> Result<bool, Error> {
-    let wanted = argument(item)?;
+fn contains_item(container: &JinjaValue, item: &JinjaValue) -> Result<bool, Error> {
+    let needle = argument(item)?;
     if matches!(container.kind(), ValueKind::Seq | ValueKind::Iterable) {
         return Ok(comparison::position(&sequences::items(container)?, item)?.is_some());
     }
     Ok(match argument(container)? {
-        Value::Map(m) => m.contains_key(&wanted),
-        Value::Str(s) => s.contains(wanted.to_string().as_str()),
+        Value::Map(m) => m.contains_key(&needle),
+        Value::Str(s) => s.contains(needle.to_string().as_str()),
         other => {
             return Err(template_error(format!(
                 "a value of type {} holds nothing",
@@ -283,9 +283,9 @@ fn result_flag(call: &Call, flag: &str) -> Result<bool, Error> {
 /// Returns the `started` or `finished` flag of an async task's result; true if the result has no
 /// such flag.
 fn async_flag(call: &Call, flag: &str) -> Result<bool, Error> {
-    let known = call.value.kind() != ValueKind::Map
+    let has_flag = call.value.kind() != ValueKind::Map
         || !call.value.get_item(&JinjaValue::from(flag))?.is_undefined();
-    if known { result_flag(call, flag) } else { Ok(true) }
+    if has_flag { result_flag(call, flag) } else { Ok(true) }
 }
 
 /// Implements `ansible._protomatter.tagged_with`, which Ansible's test suites use to check whether
@@ -316,7 +316,7 @@ fn path_exists(call: &Call, file: bool) -> Result<bool, Error> {
     match at(&path(call)?, file) {
         Found::There(_) => Ok(true),
         Found::Missing => Ok(false),
-        Found::Open(why) => Err(taint::unknown(&why)),
+        Found::Open(reason) => Err(taint::unknown(&reason)),
     }
 }
 
@@ -349,7 +349,7 @@ fn url(call: &Call) -> Result<bool, Error> {
 /// Returns true if a path is a mount point.
 fn is_mount(path: &std::path::Path) -> bool {
     use std::os::unix::fs::MetadataExt;
-    let Ok(own) = path.symlink_metadata() else { return false };
-    let Ok(above) = path.join("..").symlink_metadata() else { return false };
-    !own.is_symlink() && (own.dev() != above.dev() || own.ino() == above.ino())
+    let Ok(metadata) = path.symlink_metadata() else { return false };
+    let Ok(parent) = path.join("..").symlink_metadata() else { return false };
+    !metadata.is_symlink() && (metadata.dev() != parent.dev() || metadata.ino() == parent.ino())
 }

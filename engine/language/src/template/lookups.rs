@@ -72,15 +72,15 @@ impl Request<'_> {
     fn text(&self, name: &str) -> std::result::Result<Option<String>, Error> {
         self.options.text(usize::MAX, name)
     }
-    /// Returns a boolean keyword option of the lookup, or `other` if it is absent.
-    fn flag(&self, name: &str, other: bool) -> std::result::Result<bool, Error> {
-        Ok(self.options.flag_or_none(usize::MAX, name)?.unwrap_or(other))
+    /// Returns a boolean keyword option of the lookup, or `default` if it is absent.
+    fn flag(&self, name: &str, default: bool) -> std::result::Result<bool, Error> {
+        Ok(self.options.flag_or_none(usize::MAX, name)?.unwrap_or(default))
     }
 }
 
 /// The implementation of a lookup: built in, or a user's plugin.
 enum Implementation {
-    Own(Lookup),
+    BuiltIn(Lookup),
     User(Plugin),
 }
 
@@ -88,49 +88,53 @@ impl Implementation {
     /// Runs the lookup and returns its results.
     fn run(&self, name: &str, request: &Request<'_>) -> std::result::Result<Vec<Value>, Error> {
         match self {
-            Implementation::Own(lookup) => {
+            Implementation::BuiltIn(lookup) => {
                 lookup(request).map_err(|e| plugin_error("lookup", name, e))
             }
             Implementation::User(plugin) => {
-                let found = plugins::run(plugin, name, &request.terms, request.options)?;
-                if name.rsplit('.').next().is_some_and(|short| short.starts_with("random"))
+                let results = plugins::run(plugin, name, &request.terms, request.options)?;
+                if name
+                    .rsplit('.')
+                    .next()
+                    .is_some_and(|short_name| short_name.starts_with("random"))
                     && request.options.by_name("seed").is_none()
                 {
                     frame::use_volatile("a random value");
                 }
-                Ok(found.as_list().unwrap_or_default().to_vec())
+                Ok(results.as_list().unwrap_or_default().to_vec())
             }
         }
     }
 
     /// Returns true if the lookup depends only on its terms, variables and the project's files. Only
     /// such lookups run in a confined process.
-    fn reads_only_project(&self, short: &str) -> bool {
+    fn reads_only_project(&self, short_name: &str) -> bool {
         let tables = [lists::LOOKUPS, sequence::LOOKUPS, files::LOOKUPS, tables::LOOKUPS];
         let mut names = tables.into_iter().flatten().map(|(name, _)| *name);
-        matches!(self, Implementation::Own(_))
-            && (matches!(short, "varnames" | "inventory_hostnames")
-                || names.any(|name| name == short))
+        matches!(self, Implementation::BuiltIn(_))
+            && (matches!(short_name, "varnames" | "inventory_hostnames")
+                || names.any(|name| name == short_name))
     }
 
     /// Fails if the lookup accesses external state (a user's plugin, or one of `EXTERNAL_LOOKUPS`)
     /// while earlier tasks have not finished. Speculative rendering may only use lookups that
     /// depend solely on their terms and on variables.
     fn require_task_started(&self, name: &str, frame: &Frame) -> std::result::Result<(), Error> {
-        let short = name.rsplit('.').next().unwrap_or(name);
+        let short_name = name.rsplit('.').next().unwrap_or(name);
         match self {
-            Implementation::Own(_)
-                if short == "vars" || lists::LOOKUPS.iter().any(|(own, _)| *own == short) =>
+            Implementation::BuiltIn(_)
+                if short_name == "vars"
+                    || lists::LOOKUPS.iter().any(|(builtin, _)| *builtin == short_name) =>
             {
                 Ok(())
             }
-            _ if confinement::is_active() && !self.reads_only_project(short) => {
-                Err(taint::unknown(&format!("the lookup `{short}`")))
+            _ if confinement::is_active() && !self.reads_only_project(short_name) => {
+                Err(taint::unknown(&format!("the lookup `{short_name}`")))
             }
             _ if guess::is_guess() => Err(template_error("its task has not started")),
-            Implementation::Own(_) if !EXTERNAL_LOOKUPS.contains(&short) => Ok(()),
+            Implementation::BuiltIn(_) if !EXTERNAL_LOOKUPS.contains(&short_name) => Ok(()),
             // In a plan, `password` only reads files.
-            _ if short != "password" && !frame.may_execute() => {
+            _ if short_name != "password" && !frame.may_execute() => {
                 Err(taint::unknown(&format!("the lookup `{name}`")))
             }
             _ => frame::require_task_started(Some(frame)),
@@ -151,17 +155,18 @@ pub(crate) fn lookup_names() -> impl Iterator<Item = &'static str> {
 /// Finds a lookup by name, preferring a user's plugin to a built-in. Fails if there is none.
 fn find(name: &str) -> std::result::Result<Implementation, Error> {
     let native: Vec<&str> = lookup_names().collect();
-    let own = plugins::builtin_name(PluginKind::Lookup, name, &native)
-        .and_then(|short| builtin_lookups().find(|(n, _)| short == *n).map(|(_, lookup)| *lookup));
+    let builtin = plugins::builtin_name(PluginKind::Lookup, name, &native).and_then(|short_name| {
+        builtin_lookups().find(|(n, _)| short_name == *n).map(|(_, lookup)| *lookup)
+    });
     if let Some(plugin) = plugins::find(PluginKind::Lookup, name, &native)? {
         return Ok(Implementation::User(plugin));
     }
-    let wrong = || {
+    let not_found = || {
         let error = Diagnostic::new(Kind::Template, format!("there is no lookup `{name}`"))
             .with_ansible_message(format!("The lookup plugin '{name}' was not found."));
         with_plugin_hint(error, PluginKind::Lookup, name, &native)
     };
-    own.map(Implementation::Own).ok_or_else(|| from_diagnostic(wrong()))
+    builtin.map(Implementation::BuiltIn).ok_or_else(|| from_diagnostic(not_found()))
 }
 
 /// Implements `lookup('name', …)`, and `query('name', …)`, which always returns a list.
@@ -179,9 +184,9 @@ pub(crate) fn lookup_function(
     let wants_list = call.flag_or_none(usize::MAX, "wantlist")?.unwrap_or(wants_list);
     let errors = call.text(usize::MAX, "errors")?;
     // The `default` argument may itself be undefined.
-    let may_miss = call.by_name("default").is_some_and(call_arguments::is_undefined);
+    let default_is_undefined = call.by_name("default").is_some_and(call_arguments::is_undefined);
     call.named.retain(|(option, _)| !matches!(option.as_str(), "wantlist" | "errors"));
-    let found = find(&name).and_then(|lookup| {
+    let results = find(&name).and_then(|lookup| {
         let terms = call.all()?;
         taint::require_known("the lookup")?;
         lookup.require_task_started(&name, &frame)?;
@@ -195,20 +200,20 @@ pub(crate) fn lookup_function(
             },
         ))
     });
-    let found = match found {
-        Ok(Err(e)) if may_miss && e.kind() == minijinja::ErrorKind::UndefinedError => {
+    let results = match results {
+        Ok(Err(e)) if default_is_undefined && e.kind() == minijinja::ErrorKind::UndefinedError => {
             return Ok(JinjaValue::UNDEFINED);
         }
-        found => found.flatten(),
+        results => results.flatten(),
     };
-    let found = match (found, errors.as_deref()) {
+    let results = match (results, errors.as_deref()) {
         (Err(_), Some("ignore" | "warn")) if !taint::is_unknown() => {
             return Ok(to_jinja(if wants_list { Value::list([]) } else { Value::Null }));
         }
         // A placeholder lets partial rendering show the rest of the template.
         (Err(_), _) if confinement::is_active() && taint::is_unknown() => {
-            let short = name.rsplit('.').next().unwrap_or(&name);
-            return Ok(taint::unknown_value(&format!("the lookup `{short}`")));
+            let short_name = name.rsplit('.').next().unwrap_or(&name);
+            return Ok(taint::unknown_value(&format!("the lookup `{short_name}`")));
         }
         // The result is undefined as the variable itself would be, so that `default` applies to it.
         (Err(e), _)
@@ -219,18 +224,18 @@ pub(crate) fn lookup_function(
             record_missing_variable("lookup", Some(cause));
             return Ok(JinjaValue::UNDEFINED);
         }
-        (found, _) => found?,
+        (results, _) => results?,
     };
     if wants_list {
-        return Ok(to_jinja(Value::list(found)));
+        return Ok(to_jinja(Value::list(results)));
     }
-    Ok(to_jinja(match found.len() {
-        1 => found.into_iter().next().unwrap_or_default(),
+    Ok(to_jinja(match results.len() {
+        1 => results.into_iter().next().unwrap_or_default(),
         0 => Value::list([]),
-        _ if found.iter().all(|v| matches!(v, Value::Str(_))) => {
-            Value::from(found.iter().filter_map(Value::as_str).collect::<Vec<_>>().join(","))
+        _ if results.iter().all(|v| matches!(v, Value::Str(_))) => {
+            Value::from(results.iter().filter_map(Value::as_str).collect::<Vec<_>>().join(","))
         }
-        _ => Value::list(found),
+        _ => Value::list(results),
     }))
 }
 
@@ -251,8 +256,8 @@ pub(crate) fn with_lookup(
     module: &str,
     frame: &Arc<Frame>,
 ) -> Result<Value> {
-    let found = run_for_loop(name, terms, module, frame)?;
-    match found.reveal() {
+    let results = run_for_loop(name, terms, module, frame)?;
+    match results.reveal() {
         Value::Unknown(label) if confinement::is_active() => {
             let mut builder = IdentityBuilder::default();
             builder.text(name.rsplit('.').next().unwrap_or(name));
@@ -260,7 +265,7 @@ pub(crate) fn with_lookup(
             identify_terms(terms, frame, &mut builder);
             Ok(Value::unknown(builder.finish().label()))
         }
-        _ => Ok(found),
+        _ => Ok(results),
     }
 }
 
@@ -281,8 +286,8 @@ fn identify_terms(terms: &Node, frame: &Arc<Frame>, builder: &mut IdentityBuilde
 /// Renders the terms of `with_NAME` and runs the lookup.
 fn run_for_loop(name: &str, terms: &Node, module: &str, frame: &Arc<Frame>) -> Result<Value> {
     let lookup = find(name).map_err(|e| Box::new(diagnose(&e, terms.place(), None, frame)))?;
-    let short = name.rsplit('.').next().unwrap_or(name);
-    let value = match (short, terms.as_list()) {
+    let short_name = name.rsplit('.').next().unwrap_or(name);
+    let value = match (short_name, terms.as_list()) {
         ("first_found", Some(items)) => Value::list(render_defined_terms(items, frame)?),
         ("first_found", None) => render_defined_terms(std::slice::from_ref(terms), frame)?
             .pop()
@@ -290,37 +295,39 @@ fn run_for_loop(name: &str, terms: &Node, module: &str, frame: &Arc<Frame>) -> R
         _ => node_value(terms, frame)?,
     };
     let secret = matches!(value, Value::Secret(_));
-    let terms_value = match value.reveal() {
+    let term_values = match value.reveal() {
         Value::Unknown(_) => return Ok(value),
-        Value::List(l) if !matches!(short, "dict" | "subelements") => l.to_vec(),
+        Value::List(l) if !matches!(short_name, "dict" | "subelements") => l.to_vec(),
         Value::List(l) => l.to_vec(),
-        Value::Null if short == "items" => Vec::new(),
+        Value::Null if short_name == "items" => Vec::new(),
         other => vec![other.clone()],
     };
-    if let Some(unknown) = terms_value.iter().find(|v| matches!(v, Value::Unknown(_))) {
+    if let Some(unknown) = term_values.iter().find(|v| matches!(v, Value::Unknown(_))) {
         return Ok(unknown.clone());
     }
     let options = Call::default();
     let run = || {
         let request = Request {
             frame,
-            terms: terms_value,
+            terms: term_values,
             options: &options,
             folder: role_subdirectory(module),
         };
-        let found = frame
+        let results = frame
             .run(|| {
                 lookup.require_task_started(name, frame).and_then(|()| lookup.run(name, &request))
             })
-            .map(|found| {
-                containers::List::new(found.into_iter().map(lazy_value::LazyValue::Data).collect())
+            .map(|results| {
+                containers::List::new(
+                    results.into_iter().map(lazy_value::LazyValue::Data).collect(),
+                )
             });
-        found
+        results
             .map(JinjaValue::from_object)
             .map_err(|e| Box::new(diagnose(&e, terms.place(), None, frame)))
     };
-    let found = compute_as_data(terms.place(), frame, run)?;
-    Ok(if secret { found.into_secret() } else { found })
+    let results = compute_as_data(terms.place(), frame, run)?;
+    Ok(if secret { results.into_secret() } else { results })
 }
 
 /// Renders the terms of `with_first_found`, dropping undefined ones. A file with an undefined name
@@ -329,18 +336,18 @@ fn render_defined_terms(items: &[Node], frame: &Arc<Frame>) -> Result<Vec<Value>
     use super::values::containers::List;
     use super::values::lazy_value::LazyValue;
     let slots = items.iter().map(|item| frame::lazy_node(item, frame).resolve(None)).collect();
-    let live = JinjaValue::from_object(List::new(slots));
+    let lazy_list = JinjaValue::from_object(List::new(slots));
     let place =
         items.first().map_or_else(|| crate::source::Place::nowhere("terms"), |i| i.place().clone());
-    let kept = evaluate::compute_as_data(&place, frame, || {
-        let kept = frame
-            .run(|| convert::to_data_skipping_undefined(&live))
+    let defined = evaluate::compute_as_data(&place, frame, || {
+        let defined = frame
+            .run(|| convert::to_data_skipping_undefined(&lazy_list))
             .map_err(|e| Box::new(diagnose(&e, &place, None, frame)))?;
         Ok(JinjaValue::from_object(List::new(
-            kept.as_list().unwrap_or_default().iter().cloned().map(LazyValue::Data).collect(),
+            defined.as_list().unwrap_or_default().iter().cloned().map(LazyValue::Data).collect(),
         )))
     })?;
-    Ok(match kept {
+    Ok(match defined {
         Value::List(items) => items.to_vec(),
         other => vec![other],
     })

@@ -1,7 +1,7 @@
 //! Resolves filter, test and lookup names to built-ins or users' plugins.
 
 use super::rendering::plugins as user_plugins;
-use super::syntax::rewrite::{BY_NAME, PluginResolver};
+use super::syntax::rewrite::{DISPATCH_PLUGIN, PluginResolver};
 use super::values::call_arguments::Call;
 use super::values::errors::with_plugin_hint;
 use super::{filters, jinja_tests, lookups};
@@ -53,8 +53,8 @@ pub fn missing(kind: Kind, name: &str) -> Option<Diagnostic> {
 pub(super) struct Resolver;
 
 impl PluginResolver for Resolver {
-    fn is_of_user(&self, kind: Kind, name: &str) -> bool {
-        user_plugins::is_of_user(kind, name, native_names(kind))
+    fn is_user_plugin(&self, kind: Kind, name: &str) -> bool {
+        user_plugins::is_user_plugin(kind, name, native_names(kind))
     }
 
     fn builtin_name<'n>(&self, kind: Kind, name: &'n str) -> Option<Cow<'n, str>> {
@@ -62,13 +62,13 @@ impl PluginResolver for Resolver {
     }
 }
 
-/// Registers the filter and the test `BY_NAME`, which dispatch to the user's plugin named by their
-/// first argument.
+/// Registers the filter and the test `DISPATCH_PLUGIN`, which dispatch to the user's plugin named
+/// by their first argument.
 pub(super) fn register_dispatchers(environment: &mut Environment<'static>) {
-    environment.add_filter(BY_NAME, |args: Rest<ValueOrKwargs>| {
+    environment.add_filter(DISPATCH_PLUGIN, |args: Rest<ValueOrKwargs>| {
         call(Kind::Filter, Call::filter_defined(args)?)
     });
-    environment.add_test(BY_NAME, |args: Rest<ValueOrKwargs>| {
+    environment.add_test(DISPATCH_PLUGIN, |args: Rest<ValueOrKwargs>| {
         call(Kind::Test, Call::filter_defined(args)?).map(|v| v.is_true())
     });
 }

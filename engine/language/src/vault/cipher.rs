@@ -26,24 +26,24 @@ pub(super) enum DecryptError {
 struct Keys {
     cipher: [u8; 32],
     digest: [u8; 64],
-    start: [u8; BLOCK_BYTES],
+    iv: [u8; BLOCK_BYTES],
 }
 
 impl Keys {
     fn new(password: &[u8], salt: &[u8]) -> Keys {
         let mut derived = [0; 80];
         pbkdf2::derive(PBKDF2_HMAC_SHA256, PBKDF2_ROUNDS, salt, password, &mut derived);
-        let mut keys = Keys { cipher: [0; 32], digest: [0; 64], start: [0; BLOCK_BYTES] };
+        let mut keys = Keys { cipher: [0; 32], digest: [0; 64], iv: [0; BLOCK_BYTES] };
         keys.cipher.copy_from_slice(&derived[..32]);
         // HMAC pads its key with zeros.
         keys.digest[..32].copy_from_slice(&derived[32..64]);
-        keys.start.copy_from_slice(&derived[64..]);
+        keys.iv.copy_from_slice(&derived[64..]);
         keys
     }
 
     /// Applies the AES-256-CTR keystream in place, which both encrypts and decrypts.
     fn apply(&self, bytes: &mut [u8]) {
-        Ctr128BE::<Aes256>::new(&self.cipher.into(), &self.start.into()).apply_keystream(bytes);
+        Ctr128BE::<Aes256>::new(&self.cipher.into(), &self.iv.into()).apply_keystream(bytes);
     }
 
     fn mac(&self, bytes: &[u8]) -> Hmac<Sha256> {
@@ -59,37 +59,37 @@ pub(super) fn random_salt() -> io::Result<[u8; 32]> {
 }
 
 /// Returns the encrypted bytes and their HMAC.
-pub(super) fn encrypt(plain: &[u8], password: &[u8], salt: &[u8]) -> (Vec<u8>, Vec<u8>) {
+pub(super) fn encrypt(plaintext: &[u8], password: &[u8], salt: &[u8]) -> (Vec<u8>, Vec<u8>) {
     let keys = Keys::new(password, salt);
     // PKCS #7: pad to a whole block, with each padding byte equal to the padding length.
-    let missing = BLOCK_BYTES - plain.len() % BLOCK_BYTES;
-    let mut text = plain.to_vec();
-    text.resize(plain.len() + missing, missing as u8);
+    let padding_len = BLOCK_BYTES - plaintext.len() % BLOCK_BYTES;
+    let mut text = plaintext.to_vec();
+    text.resize(plaintext.len() + padding_len, padding_len as u8);
     keys.apply(&mut text);
-    let digest = keys.mac(&text).finalize().into_bytes().to_vec();
-    (text, digest)
+    let hmac = keys.mac(&text).finalize().into_bytes().to_vec();
+    (text, hmac)
 }
 
 /// Verifies the HMAC, decrypts, and removes the PKCS #7 padding.
 pub(super) fn decrypt(
     text: &[u8],
-    digest: &[u8],
+    expected_mac: &[u8],
     password: &[u8],
     salt: &[u8],
 ) -> Result<Vec<u8>, DecryptError> {
     let keys = Keys::new(password, salt);
-    keys.mac(text).verify_slice(digest).map_err(|_| DecryptError::Password)?;
-    let mut plain = text.to_vec();
-    keys.apply(&mut plain);
-    let missing = plain.last().copied().map_or(0, usize::from);
-    let length = plain
+    keys.mac(text).verify_slice(expected_mac).map_err(|_| DecryptError::Password)?;
+    let mut plaintext = text.to_vec();
+    keys.apply(&mut plaintext);
+    let padding_len = plaintext.last().copied().map_or(0, usize::from);
+    let length = plaintext
         .len()
-        .checked_sub(missing)
-        .filter(|_| (1..=BLOCK_BYTES).contains(&missing))
+        .checked_sub(padding_len)
+        .filter(|_| (1..=BLOCK_BYTES).contains(&padding_len))
         .ok_or(DecryptError::Padding)?;
-    if plain[length..].iter().any(|b| usize::from(*b) != missing) {
+    if plaintext[length..].iter().any(|b| usize::from(*b) != padding_len) {
         return Err(DecryptError::Padding);
     }
-    plain.truncate(length);
-    Ok(plain)
+    plaintext.truncate(length);
+    Ok(plaintext)
 }

@@ -28,9 +28,9 @@ pub(super) struct Envelope {
 pub(super) struct Malformed(pub(super) &'static str);
 
 /// Returns the error for corrupt ciphertext, which no password can decrypt.
-pub(super) fn corrupt_error(why: Malformed) -> Diagnostic {
+pub(super) fn corrupt_error(reason: Malformed) -> Diagnostic {
     Diagnostic::input("this encrypted text is damaged")
-        .label(why.0)
+        .label(reason.0)
         .hint("restore it from a backup, or encrypt it again")
 }
 

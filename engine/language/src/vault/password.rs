@@ -20,8 +20,8 @@ pub struct Wanted {
 
 impl Wanted {
     /// Parses `[ID@]SOURCE`.
-    pub fn parse(written: &str) -> Wanted {
-        let (id, source) = written.split_once('@').unwrap_or((DEFAULT_ID, written));
+    pub fn parse(spec: &str) -> Wanted {
+        let (id, source) = spec.split_once('@').unwrap_or((DEFAULT_ID, spec));
         let id = if id.is_empty() { DEFAULT_ID } else { id };
         Wanted { id: id.to_owned(), source: source.to_owned() }
     }
@@ -36,19 +36,19 @@ impl Wanted {
         matches!(self.source.as_str(), "prompt" | "prompt_ask_vault_pass")
     }
 
-    /// Obtains the password by prompt, file or script; `known` passwords decrypt an encrypted
-    /// password file. An empty password is an error.
-    fn read_secret(&self, known: &[Secret], ask: Ask<'_>) -> Result<Secret> {
+    /// Obtains the password by prompt, file or script; `known_secrets` passwords decrypt an
+    /// encrypted password file. An empty password is an error.
+    fn read_secret(&self, known_secrets: &[Secret], ask: Ask<'_>) -> Result<Secret> {
         let password = match self.source.as_str() {
             _ if self.is_prompt() => {
-                let words = if self.id == DEFAULT_ID {
+                let prompt_text = if self.id == DEFAULT_ID {
                     "Vault password: ".to_owned()
                 } else {
                     format!("Vault password ({}): ", self.id)
                 };
-                ask(&words)?.into_bytes()
+                ask(&prompt_text)?.into_bytes()
             }
-            path => from_file(&expand_home(path), &self.id, known)?,
+            path => from_file(&expand_home(path), &self.id, known_secrets)?,
         };
         if password.is_empty() {
             return Err(Box::new(
@@ -66,17 +66,17 @@ impl Wanted {
 /// # Errors
 /// No password could be obtained.
 pub fn collect(
-    wanted: &[Wanted],
+    sources: &[Wanted],
     ask: Ask<'_>,
 ) -> Result<(Vec<Secret>, Vec<Diagnostic>), Vec<Diagnostic>> {
-    let (mut secrets, mut missing) = (Vec::new(), Vec::new());
-    for one in wanted {
-        match one.read_secret(&secrets, ask) {
+    let (mut secrets, mut errors) = (Vec::new(), Vec::new());
+    for password_source in sources {
+        match password_source.read_secret(&secrets, ask) {
             Ok(secret) => secrets.push(secret),
-            Err(error) => missing.push(*error),
+            Err(error) => errors.push(*error),
         }
     }
-    if secrets.is_empty() && !missing.is_empty() { Err(missing) } else { Ok((secrets, missing)) }
+    if secrets.is_empty() && !errors.is_empty() { Err(errors) } else { Ok((secrets, errors)) }
 }
 
 /// Expands a leading `~/` to the home directory.
@@ -87,53 +87,57 @@ fn expand_home(path: &str) -> PathBuf {
     }
 }
 
-/// Reads a password file, trimmed and decrypted with `known` if it is vaulted. An executable file
-/// is run instead.
-fn from_file(path: &Path, id: &str, known: &[Secret]) -> Result<Vec<u8>> {
-    let cannot = |e: std::io::Error| {
+/// Reads a password file, trimmed and decrypted with `known_secrets` if it is vaulted. An
+/// executable file is run instead.
+fn from_file(path: &Path, id: &str, known_secrets: &[Secret]) -> Result<Vec<u8>> {
+    let read_error = |e: std::io::Error| {
         Box::new(
             Diagnostic::input(format!("cannot read the vault password file `{}`", path.display()))
                 .note(e.to_string()),
         )
     };
-    let metadata = std::fs::metadata(path).map_err(cannot)?;
+    let metadata = std::fs::metadata(path).map_err(read_error)?;
     if metadata.is_file() && metadata.permissions().mode() & 0o111 != 0 {
         return from_script(path, id);
     }
-    let bytes = std::fs::read(path).map_err(cannot)?;
-    let plain = Vault::new(known.to_vec()).content(path, &bytes)?;
-    Ok(plain.as_deref().unwrap_or(&bytes).trim_ascii().to_vec())
+    let bytes = std::fs::read(path).map_err(read_error)?;
+    let plaintext = Vault::new(known_secrets.to_vec()).content(path, &bytes)?;
+    Ok(plaintext.as_deref().unwrap_or(&bytes).trim_ascii().to_vec())
 }
 
 /// Runs a password script and returns its stdout without trailing newlines. A script whose name
 /// ends in `-client` is passed `--vault-id`.
 fn from_script(path: &Path, id: &str) -> Result<Vec<u8>> {
-    let client = path.file_stem().is_some_and(|name| name.to_string_lossy().ends_with("-client"));
+    let is_client_script =
+        path.file_stem().is_some_and(|name| name.to_string_lossy().ends_with("-client"));
     // A name without a slash would be searched for in `$PATH`.
     let program = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     let mut command = Command::new(program);
-    if client {
+    if is_client_script {
         command.args(["--vault-id", id]);
     }
-    let failed = |summary: String| Diagnostic::new(Kind::System, summary);
-    let started =
+    let system_error = |summary: String| Diagnostic::new(Kind::System, summary);
+    let spawned =
         command.stdin(Stdio::inherit()).stdout(Stdio::piped()).stderr(Stdio::inherit()).spawn();
-    let output =
-        started
-            .and_then(|child| crate::files::output::finished(child, &path.display().to_string()))
-            .map_err(|e| {
-                let error =
-                    failed(format!("cannot run the vault password script `{}`", path.display()))
-                        .note(e.to_string());
-                Box::new(error.hint(
+    let output = spawned
+        .and_then(|child| crate::files::output::finished(child, &path.display().to_string()))
+        .map_err(|e| {
+            let error =
+                system_error(format!("cannot run the vault password script `{}`", path.display()))
+                    .note(e.to_string());
+            Box::new(
+                error.hint(
                     "if it is a plain password file, remove its execute permission: chmod -x",
-                ))
-            })?;
+                ),
+            )
+        })?;
     if !output.status.success() {
-        let error = failed(format!("the vault password script `{}` failed", path.display()))
+        let error = system_error(format!("the vault password script `{}` failed", path.display()))
             .note(output.status.to_string());
         return Err(Box::new(match output.status.code() {
-            Some(2) if client => error.note(format!("it has no password for the vault id `{id}`")),
+            Some(2) if is_client_script => {
+                error.note(format!("it has no password for the vault id `{id}`"))
+            }
             _ => error,
         }));
     }

@@ -103,11 +103,11 @@ impl Redaction {
             return error;
         }
         let texts = |texts: Vec<String>| texts.iter().map(|text| self.text(text)).collect();
-        let one = |text: Option<String>| text.map(|text| self.text(&text));
+        let redact_optional = |text: Option<String>| text.map(|text| self.text(&text));
         Diagnostic {
             summary: self.text(&error.summary),
-            said: one(error.said),
-            label: one(error.label),
+            said: redact_optional(error.said),
+            label: redact_optional(error.label),
             notes: texts(error.notes),
             hints: texts(error.hints),
             ..error
@@ -118,30 +118,32 @@ impl Redaction {
 /// Returns the Rust, Python, JSON and shell escaped forms of a string that differ from the
 /// original.
 fn escaped_forms(text: &str) -> impl Iterator<Item = String> {
-    let between = |quoted: String| quoted[1..quoted.len() - 1].to_owned();
+    let strip_quotes = |quoted: String| quoted[1..quoted.len() - 1].to_owned();
     let json = serde_json::Value::from(text).to_string();
     let forms = [
-        between(format!("{text:?}")),
-        between(python_quoted(text)),
-        between(json),
+        strip_quotes(format!("{text:?}")),
+        strip_quotes(python_quoted(text)),
+        strip_quotes(json),
         text.replace('\'', r"'\''"),
     ];
     let text = text.to_owned();
     forms.into_iter().filter(move |form| *form != text)
 }
 
-/// Appends the strings and numbers inside secret values to `texts`. `within` is true inside a
+/// Appends the strings and numbers inside secret values to `texts`. `in_secret` is true inside a
 /// secret.
-fn collect_secret_texts(value: &Value, within: bool, texts: &mut Vec<String>) {
+fn collect_secret_texts(value: &Value, in_secret: bool, texts: &mut Vec<String>) {
     match value {
         Value::Secret(inner) => collect_secret_texts(inner, true, texts),
-        Value::List(items) => items.iter().for_each(|v| collect_secret_texts(v, within, texts)),
+        Value::List(items) => items.iter().for_each(|v| collect_secret_texts(v, in_secret, texts)),
         Value::Map(map) => map.iter().for_each(|(key, value)| {
             collect_secret_texts(key, false, texts);
-            collect_secret_texts(value, within, texts);
+            collect_secret_texts(value, in_secret, texts);
         }),
-        Value::Str(text) if within && !text.trim().is_empty() => texts.push(text.trim().to_owned()),
-        Value::Int(_) | Value::Float(_) if within => texts.push(value.to_string()),
+        Value::Str(text) if in_secret && !text.trim().is_empty() => {
+            texts.push(text.trim().to_owned())
+        }
+        Value::Int(_) | Value::Float(_) if in_secret => texts.push(value.to_string()),
         _ => {}
     }
 }
@@ -152,26 +154,26 @@ mod tests {
 
     #[test]
     fn short_secrets_are_redacted_only_as_whole_values() {
-        let cover = Redaction::of([&Value::str("abc").into_secret()], &Vault::default());
-        assert!(cover.repeats("abc") && !cover.repeats("abcd"));
-        assert_eq!(cover.text("abc"), "abc");
+        let redaction = Redaction::of([&Value::str("abc").into_secret()], &Vault::default());
+        assert!(redaction.repeats("abc") && !redaction.repeats("abcd"));
+        assert_eq!(redaction.text("abc"), "abc");
         assert!(Redaction::of([&Value::str("plain")], &Vault::default()).is_empty());
     }
 
     #[test]
     fn secret_is_redacted_in_any_quoting() {
         let secret = "it's \"so\" \\ é";
-        let cover = Redaction::of([&Value::str(secret).into_secret()], &Vault::default());
-        for said in [
+        let redaction = Redaction::of([&Value::str(secret).into_secret()], &Vault::default());
+        for message in [
             format!("not {secret:?}"),
             format!("not {}", python_quoted(secret)),
             format!("not {}", serde_json::json!(secret)),
         ] {
             let quotes = ['"', '\''];
             assert_eq!(
-                cover.text(&said).replace(REDACTED, "").trim_end_matches(quotes),
+                redaction.text(&message).replace(REDACTED, "").trim_end_matches(quotes),
                 "not ",
-                "{said}"
+                "{message}"
             );
         }
     }

@@ -124,14 +124,14 @@ pub(crate) fn decrypt_file(
     selection: &Selection,
     options: &Options,
 ) -> services::Result<String> {
-    let named = |failure: Box<Failure>| {
+    let add_path = |failure: Box<Failure>| {
         Box::new(Failure {
             summary: format!("{}: {}", path.display(), failure.summary),
             ..*failure
         })
     };
-    let source =
-        Source::read(path).map_err(|error| named(Box::new(Failure::new(error.summary.clone()))))?;
+    let source = Source::read(path)
+        .map_err(|error| add_path(Box::new(Failure::new(error.summary.clone()))))?;
     let input = selection.input.unwrap_or_else(|| Format::of_file(path));
     let output = selection.output.unwrap_or(input);
     let extract = selection.extract.as_deref();
@@ -139,7 +139,7 @@ pub(crate) fn decrypt_file(
         || format_documents(&decrypt_built_in(&source, input, options)?, output, extract);
     let installed = || program::decrypt(source.text(), (input, output), extract, options);
     // The text may be copied to a host, and only `sops` restores the comments and layout of YAML.
-    first_success(built_in, installed, output == Format::Yaml, options).map_err(named)
+    first_success(built_in, installed, output == Format::Yaml, options).map_err(add_path)
 }
 
 /// Tries the built-in decryption and an installed `sops`, and returns the first result. If both
@@ -153,11 +153,13 @@ fn first_success(
     let is_required = options.needs_program.is_some();
     let early_failure = match (prefers_program || is_required).then(&installed) {
         Some(Some(result)) if result.is_ok() || is_required => return result,
-        early => early,
+        early_result => early_result,
     };
-    built_in().or_else(|own| match early_failure.unwrap_or_else(installed) {
-        Some(result) => result.map_err(|other| Box::new(own.note(other.to_string()))),
-        None => Err(own),
+    built_in().or_else(|built_in_failure| match early_failure.unwrap_or_else(installed) {
+        Some(result) => result.map_err(|program_failure| {
+            Box::new(built_in_failure.note(program_failure.to_string()))
+        }),
+        None => Err(built_in_failure),
     })
 }
 
@@ -175,7 +177,7 @@ fn decrypt_built_in(
         ],
         Format::Dotenv | Format::Ini => return Err(format.unsupported()),
     };
-    Ok(decrypt_documents(&documents, &options.around)?.iter().map(Value::revealed).collect())
+    Ok(decrypt_documents(&documents, &options.environment)?.iter().map(Value::revealed).collect())
 }
 
 /// Formats decrypted documents, or the part of the first at the path `extract`, as SOPS prints them.
@@ -222,11 +224,11 @@ fn json_text(value: &Value) -> services::Result<String> {
 fn value_at(value: &Value, key_path: &str) -> Option<Value> {
     key_path.split(']').map(str::trim).filter(|step| !step.is_empty()).try_fold(
         value.clone(),
-        |at, step| {
+        |parent, step| {
             let step = step.trim_start_matches('[').trim();
             match step.parse::<usize>() {
-                Ok(number) => at.as_list()?.get(number).cloned(),
-                Err(_) => at.get(step.trim_matches(['"', '\''])).cloned(),
+                Ok(number) => parent.as_list()?.get(number).cloned(),
+                Err(_) => parent.get(step.trim_matches(['"', '\''])).cloned(),
             }
         },
     )

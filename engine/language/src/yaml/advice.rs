@@ -25,8 +25,8 @@ pub(super) fn syntax_error(source: &Source, error: &Error) -> Diagnostic {
     {
         diagnostic = diagnostic.note(format!("{context} that starts at line {}", start.line + 1));
     }
-    let above = place.line.checked_sub(1).and_then(|n| source.line(n)).unwrap_or_default();
-    match hint_for_error(error, line, above) {
+    let previous_line = place.line.checked_sub(1).and_then(|n| source.line(n)).unwrap_or_default();
+    match hint_for_error(error, line, previous_line) {
         Some(hint) => diagnostic.hint(hint),
         None => diagnostic,
     }
@@ -83,12 +83,12 @@ fn reword_problem(problem: &str) -> String {
 }
 
 /// Returns a hint for a parser error, judging by its line and the line above.
-fn hint_for_error(error: &Error, line: &str, above: &str) -> Option<String> {
+fn hint_for_error(error: &Error, line: &str, previous_line: &str) -> Option<String> {
     let indentation = &line[..line.len() - line.trim_start().len()];
     if indentation.contains('\t') || error.problem().contains("tab") {
         return Some("YAML is indented with spaces; replace the tab".into());
     }
-    if let Some(hint) = template_hint(line).or_else(|| template_hint(above)) {
+    if let Some(hint) = template_hint(line).or_else(|| template_hint(previous_line)) {
         return Some(hint);
     }
     let value = line.split_once(": ").map_or("", |(_, v)| v.trim());

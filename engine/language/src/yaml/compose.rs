@@ -26,7 +26,7 @@ struct SizedNode {
 }
 
 /// The node that an anchor refers to.
-enum Anchored {
+enum AnchorState {
     /// A node still being read: an alias to it would make it contain itself.
     Open,
     Done(SizedNode),
@@ -35,7 +35,7 @@ enum Anchored {
 struct Composer<'a, 'r, 'b> {
     source: &'a Source,
     parser: Parser<&'b mut &'r [u8]>,
-    anchors: HashMap<String, Anchored>,
+    anchors: HashMap<String, AnchorState>,
     warnings: Vec<Diagnostic>,
     depth: usize,
     size: u64,
@@ -49,12 +49,12 @@ pub(super) fn compose(source: &Source) -> Result<Documents> {
         return Err(Box::new(advice::encrypted_text_error(source)));
     }
     let text = super::json::join_surrogate_pairs(source.text());
-    let complete = text.is_empty() || text.ends_with('\n');
+    let ends_with_newline = text.is_empty() || text.ends_with('\n');
     // The parser panics if a file ends in a block scalar without a newline.
-    let text = if complete { text } else { Cow::Owned(format!("{text}\n")) };
+    let text = if ends_with_newline { text } else { Cow::Owned(format!("{text}\n")) };
     let mut bytes = text.as_bytes();
     super::tags::check(source, &text)?;
-    let last_line = (!complete).then(|| text.lines().count() as u64);
+    let last_line = (!ends_with_newline).then(|| text.lines().count() as u64);
     let mut parser = Parser::new();
     parser.set_input_string(&mut bytes);
     let mut composer = Composer {
@@ -144,21 +144,21 @@ impl Composer<'_, '_, '_> {
         if self.depth > DEPTH_LIMIT {
             return Err(Box::new(advice::too_deep_error(place, DEPTH_LIMIT)));
         }
-        let built = read(self)?;
+        let sized = read(self)?;
         self.depth -= 1;
-        Ok(self.close_anchor(anchor, built))
+        Ok(self.close_anchor(anchor, sized))
     }
 
     /// Registers an anchor whose node is still being read; fails if the name is used twice.
     fn open_anchor(&mut self, anchor: Option<&str>, place: &Place) -> Result<()> {
         let Some(anchor) = anchor else { return Ok(()) };
-        match self.anchors.insert(anchor.to_owned(), Anchored::Open) {
+        match self.anchors.insert(anchor.to_owned(), AnchorState::Open) {
             None => Ok(()),
             Some(first) => {
                 let mut error = Diagnostic::input(format!("the anchor `&{anchor}` is used twice"))
                     .at(place)
                     .label("second use of this name");
-                if let Anchored::Done(first) = first {
+                if let AnchorState::Done(first) = first {
                     error = error.note(format!("first use: {}", first.node.place()));
                 }
                 Err(Box::new(error))
@@ -167,11 +167,11 @@ impl Composer<'_, '_, '_> {
     }
 
     /// Stores a finished node under its anchor, if it has one, and returns it.
-    fn close_anchor(&mut self, anchor: Option<String>, built: SizedNode) -> SizedNode {
+    fn close_anchor(&mut self, anchor: Option<String>, sized: SizedNode) -> SizedNode {
         if let Some(anchor) = anchor {
-            self.anchors.insert(anchor, Anchored::Done(built.clone()));
+            self.anchors.insert(anchor, AnchorState::Done(sized.clone()));
         }
-        built
+        sized
     }
 
     /// Adds `size` to the count of nodes, in which an alias counts at each use, and fails above
@@ -186,15 +186,15 @@ impl Composer<'_, '_, '_> {
 
     fn alias(&mut self, anchor: &str, place: Place) -> Result<SizedNode> {
         match self.anchors.get(anchor) {
-            Some(Anchored::Done(built)) => {
-                let built = built.clone();
-                if self.depth + built.height > DEPTH_LIMIT {
+            Some(AnchorState::Done(sized)) => {
+                let sized = sized.clone();
+                if self.depth + sized.height > DEPTH_LIMIT {
                     return Err(Box::new(advice::too_deep_error(&place, DEPTH_LIMIT)));
                 }
-                self.count_nodes(built.size, &place)?;
-                Ok(built)
+                self.count_nodes(sized.size, &place)?;
+                Ok(sized)
             }
-            Some(Anchored::Open) => Err(Box::new(
+            Some(AnchorState::Open) => Err(Box::new(
                 Diagnostic::input(format!("`*{anchor}` is inside the value it refers to"))
                     .at(&place)
                     .label("would contain itself"),
@@ -228,13 +228,13 @@ impl Composer<'_, '_, '_> {
     }
 
     fn map(&mut self, place: Place, tag: Option<&str>) -> Result<SizedNode> {
-        let (mut own, mut merged, mut size, mut height) = (Vec::new(), Vec::new(), 1, 0);
+        let (mut explicit, mut merged, mut size, mut height) = (Vec::new(), Vec::new(), 1, 0);
         loop {
             let event = self.next()?;
             if matches!(event.data, EventData::MappingEnd) {
                 break;
             }
-            let merges = match &event.data {
+            let is_merge_key = match &event.data {
                 EventData::Scalar { tag: Some(tag), .. } => standard_tag_name(tag) == Some("merge"),
                 EventData::Scalar { value, style: ScalarStyle::Plain, .. } => value == "<<",
                 _ => false,
@@ -244,15 +244,15 @@ impl Composer<'_, '_, '_> {
             let value = self.node(event)?;
             size += key.size + value.size;
             height = height.max(key.height).max(value.height);
-            if merges {
+            if is_merge_key {
                 merge_pairs(&value.node, &mut merged)?;
             } else {
-                own.push((key.node, value.node));
+                explicit.push((key.node, value.node));
             }
         }
         // Merged pairs are copied into this dictionary, so they count again.
         self.count_nodes(merged.len() as u64, &place)?;
-        let node = Node::new(place.clone(), Data::Map(self.pairs(merged, own)?));
+        let node = Node::new(place.clone(), Data::Map(self.pairs(merged, explicit)?));
         if tag.and_then(standard_tag_name) == Some("set") {
             let keys = node.as_map().unwrap_or_default().iter().map(|(k, _)| k.clone()).collect();
             return Ok(SizedNode {
@@ -269,16 +269,16 @@ impl Composer<'_, '_, '_> {
     fn pairs(
         &mut self,
         merged: Vec<(Node, Node)>,
-        own: Vec<(Node, Node)>,
+        explicit: Vec<(Node, Node)>,
     ) -> Result<Vec<(Node, Node)>> {
         let mut pairs: IndexMap<String, (Node, Node)> =
-            IndexMap::with_capacity(merged.len() + own.len());
+            IndexMap::with_capacity(merged.len() + explicit.len());
         for (key, value) in merged {
             pairs.insert(key_identity(&key)?, (key, value));
         }
         let inherited = pairs.len();
         let mut overridden = std::collections::HashSet::new();
-        for (key, value) in own {
+        for (key, value) in explicit {
             let id = key_identity(&key)?;
             let (index, previous) = pairs.insert_full(id, (key.clone(), value));
             if let Some((first, _)) = previous
@@ -360,19 +360,19 @@ fn parse_tagged_scalar(kind: &str, text: &str, place: &Place) -> Result<Data> {
 fn decode_binary(text: &str, place: &Place) -> Result<String> {
     use base64::Engine;
     let compact: String = text.split_whitespace().collect();
-    let refuse = |why: String| {
-        Box::new(Diagnostic::input("cannot read this `!!binary` value").at(place).label(why))
+    let invalid = |reason: String| {
+        Box::new(Diagnostic::input("cannot read this `!!binary` value").at(place).label(reason))
     };
     let bytes = base64::engine::general_purpose::STANDARD
         .decode(compact)
-        .map_err(|e| refuse(e.to_string()))?;
+        .map_err(|e| invalid(e.to_string()))?;
     Ok(byte_text::lossless(&bytes))
 }
 
 /// Prepends the pairs from `<<: value`. Later pairs take precedence, so the first merged dictionary
 /// wins.
-fn merge_pairs(value: &Node, into: &mut Vec<(Node, Node)>) -> Result<()> {
-    let refuse = |node: &Node| {
+fn merge_pairs(value: &Node, target: &mut Vec<(Node, Node)>) -> Result<()> {
+    let invalid = |node: &Node| {
         Box::new(
             Diagnostic::input("`<<` merges dictionaries only")
                 .at(node.place())
@@ -384,12 +384,12 @@ fn merge_pairs(value: &Node, into: &mut Vec<(Node, Node)>) -> Result<()> {
         Data::Map(pairs) => added.extend(pairs.iter().cloned()),
         Data::List(items) => {
             for item in items.iter().rev() {
-                added.extend(item.as_map().ok_or_else(|| refuse(item))?.iter().cloned());
+                added.extend(item.as_map().ok_or_else(|| invalid(item))?.iter().cloned());
             }
         }
-        _ => return Err(refuse(value)),
+        _ => return Err(invalid(value)),
     }
-    into.splice(0..0, added);
+    target.splice(0..0, added);
     Ok(())
 }
 

@@ -7,20 +7,20 @@ use std::borrow::Cow;
 /// Rewrites the UTF-16 surrogate pair escapes in JSON as YAML's `\U…` escapes. Other text is
 /// unchanged. Python's `json.dumps` writes all emoji this way (RFC 8259, section 7).
 pub(super) fn join_surrogate_pairs(text: &str) -> Cow<'_, str> {
-    let has_halves = text.contains("\\ud") || text.contains("\\uD");
+    let has_surrogates = text.contains("\\ud") || text.contains("\\uD");
     // Backslashes are literal in YAML block and plain scalars, so only text that is entirely JSON
     // can be rewritten.
-    if !has_halves
+    if !has_surrogates
         || !text.trim_start().starts_with(['{', '['])
         || serde_json::from_str::<IgnoredAny>(text).is_err()
     {
         return Cow::Borrowed(text);
     }
     let (mut out, mut rest) = (String::with_capacity(text.len()), text);
-    while let Some(at) = rest.find('\\') {
-        let (before, escape) = rest.split_at(at);
+    while let Some(offset) = rest.find('\\') {
+        let (before, escape) = rest.split_at(offset);
         out.push_str(before);
-        let taken = match decode_surrogate_pair(escape) {
+        let consumed = match decode_surrogate_pair(escape) {
             Some(character) => {
                 out.push_str(&format!("\\U{:08X}", u32::from(character)));
                 12
@@ -30,7 +30,7 @@ pub(super) fn join_surrogate_pairs(text: &str) -> Cow<'_, str> {
                 2
             }
         };
-        rest = &escape[taken..];
+        rest = &escape[consumed..];
     }
     out.push_str(rest);
     Cow::Owned(out)
@@ -38,10 +38,10 @@ pub(super) fn join_surrogate_pairs(text: &str) -> Cow<'_, str> {
 
 /// Decodes a surrogate pair escape such as `\uD83D\uDE00` at the start of the text.
 fn decode_surrogate_pair(text: &str) -> Option<char> {
-    let half = |from: usize| u16::from_str_radix(text.get(from..from + 4)?, 16).ok();
+    let code_unit = |from: usize| u16::from_str_radix(text.get(from..from + 4)?, 16).ok();
     let units = [
-        half(2).filter(|_| text.starts_with("\\u"))?,
-        half(8).filter(|_| text[6..].starts_with("\\u"))?,
+        code_unit(2).filter(|_| text.starts_with("\\u"))?,
+        code_unit(8).filter(|_| text[6..].starts_with("\\u"))?,
     ];
     let character = char::decode_utf16(units).next()?.ok()?;
     (character.len_utf16() == 2).then_some(character)

@@ -202,8 +202,8 @@ impl Writer<'_> {
     }
 
     fn scalar(&mut self, value: &Value) -> libyaml_safer::Result<()> {
-        if let Value::Secret(hidden) = value
-            && let Some(ciphertext) = hidden.sealed()
+        if let Value::Secret(secret) = value
+            && let Some(ciphertext) = secret.sealed()
         {
             let text = format!("{}\n", ciphertext.trim_end());
             return self.emitter.emit(Event::scalar(
@@ -267,8 +267,8 @@ fn tag_and_text(value: &Value) -> (&'static str, String) {
 /// the line is indented. It then adds or loses a line break, unless both tests agree.
 fn folds_correctly(text: &str) -> bool {
     let is_blank = |c: Option<char>| matches!(c, None | Some(' ' | '\t'));
-    let agrees = |line: &str| is_blank(line.chars().next()) == is_blank(line.chars().nth(1));
-    text.split(['\n', '\u{85}', '\u{2028}', '\u{2029}']).skip(1).all(agrees)
+    let tests_agree = |line: &str| is_blank(line.chars().next()) == is_blank(line.chars().nth(1));
+    text.split(['\n', '\u{85}', '\u{2028}', '\u{2029}']).skip(1).all(tests_agree)
 }
 
 fn expand_tabs(line: &str) -> String {

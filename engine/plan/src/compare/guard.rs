@@ -30,7 +30,7 @@ pub struct Guard {
     by_path: bool,
     /// Unreported actions by host and task path. `None` if the plan does not list them.
     unreported: Option<HashMap<(String, String), Vec<UnreportedAction>>>,
-    checks_ahead: bool,
+    checks_before_change: bool,
     confirm: Option<Confirm>,
     /// The name of the current play.
     play: Mutex<String>,
@@ -46,9 +46,9 @@ struct HostState {
     /// Path prefixes of the tasks of includes that the plan shows as known after apply.
     unknown_includes: Vec<String>,
     /// Planned changes of tasks that failed and were ignored or rescued.
-    not_made: Vec<PlannedChange>,
+    unapplied_changes: Vec<PlannedChange>,
     /// Handler runs that have happened. Each reviewed run may happen once.
-    used: HashSet<Position>,
+    completed_handler_runs: HashSet<Position>,
     /// The reviews of running tasks by step ID. All items of a loop share one review.
     running: HashMap<u32, Arc<TaskReview>>,
 }
@@ -74,10 +74,10 @@ impl Guard {
     pub fn new(saved: Plan) -> Guard {
         let by_path = has_paths(&saved);
         let mut tasks: HashMap<Arc<str>, Vec<Position>> = HashMap::new();
-        for (number, play) in saved.plays.iter().enumerate() {
-            for (at, task) in play.tasks.iter().enumerate() {
+        for (play_index, play) in saved.plays.iter().enumerate() {
+            for (task_index, task) in play.tasks.iter().enumerate() {
                 let name = if by_path { task.path.clone() } else { task.place.as_str().into() };
-                tasks.entry(name).or_default().push((number, at));
+                tasks.entry(name).or_default().push((play_index, task_index));
             }
         }
         Guard {
@@ -85,7 +85,7 @@ impl Guard {
             tasks,
             by_path,
             unreported: None,
-            checks_ahead: false,
+            checks_before_change: false,
             confirm: None,
             play: Mutex::default(),
             on_deviation: OnceLock::new(),
@@ -112,7 +112,7 @@ impl Guard {
         };
         Guard {
             unreported: unreported.map(by_host_and_task),
-            checks_ahead: true,
+            checks_before_change: true,
             confirm,
             ..Guard::new(saved)
         }
@@ -152,7 +152,7 @@ impl Guard {
             } else {
                 let rows = self
                     .rows(task, host)
-                    .filter(|(position, _)| !state.used.contains(position))
+                    .filter(|(position, _)| !state.completed_handler_runs.contains(position))
                     .map(|(_, row)| row);
                 let unreported = self
                     .unreported
@@ -161,7 +161,7 @@ impl Guard {
                 TaskReview::new(
                     rows,
                     unreported.map_or(&[], Vec::as_slice),
-                    &state.not_made,
+                    &state.unapplied_changes,
                     self.unreported.is_none(),
                 )
             },
@@ -186,9 +186,9 @@ impl Guard {
             "changes are not in the reviewed plan"
         );
         if let Some(confirm) = self.confirm.clone() {
-            let question =
+            let unreviewed_task =
                 PlannedTask { hosts: [(host.to_owned(), found)].into(), ..PlannedTask::of(task) };
-            if tokio::task::spawn_blocking(move || confirm(&question))
+            if tokio::task::spawn_blocking(move || confirm(&unreviewed_task))
                 .await
                 .is_ok_and(|is_confirmed| is_confirmed)
             {
@@ -241,20 +241,20 @@ impl Guard {
             .get(if self.by_path { &*task.path } else { task.place.as_str() })
             .into_iter()
             .flatten();
-        positions.filter_map(move |&(play, at)| {
+        positions.filter_map(move |&(play, task_index)| {
             let planned = &self.saved.plays[play];
-            let row = planned.tasks[at]
+            let row = planned.tasks[task_index]
                 .hosts
                 .get(host)
                 .filter(|_| current_play.as_ref().is_none_or(|name| *name == planned.name))?;
-            Some(((play, at), row))
+            Some(((play, task_index), row))
         })
     }
 
     /// Updates what later tasks may do on a host after one of its tasks has finished.
     fn finish_task(&self, task: &TaskName, host: &str, result: &TaskResult) {
         let rows: Vec<(Position, &Row)> = self.rows(task, host).collect();
-        if !self.checks_ahead
+        if !self.checks_before_change
             && !result.is_failure()
             && !rows.iter().any(|(_, row)| row.is_unknown())
         {
@@ -279,10 +279,9 @@ impl Guard {
         let mut hosts = lock(&self.hosts);
         let state = hosts.entry(host.to_owned()).or_default();
         state.running.remove(&task.id);
-        if rows
-            .iter()
-            .any(|&((play, at), row)| is_unknown_include(&self.saved.plays[play].tasks[at], row))
-        {
+        if rows.iter().any(|&((play, index), row)| {
+            is_unknown_include(&self.saved.plays[play].tasks[index], row)
+        }) {
             state.unknown_includes.push(format!("{}[", task.path));
         }
         if result.status == Status::Failed && !result.is_failure() {
@@ -290,19 +289,22 @@ impl Guard {
                 .iter()
                 .filter(|(_, row)| !row.is_unknown() && !row.is_tolerated_failure())
                 .flat_map(|(_, row)| &row.changes);
-            state.not_made.extend(
+            state.unapplied_changes.extend(
                 planned.filter(|change| change.action != protocol::change::Action::Run).cloned(),
             );
             // Later tasks may already have been prepared speculatively.
             state.running.clear();
         }
         if task.handler && !result.changes.is_empty() {
-            let unused: Vec<_> = rows
+            let remaining_runs: Vec<_> = rows
                 .iter()
-                .filter(|(position, row)| !state.used.contains(position) && row.is_worth_showing())
+                .filter(|(position, row)| {
+                    !state.completed_handler_runs.contains(position) && row.is_worth_showing()
+                })
                 .collect();
-            let this_run = find_matching_row(unused.iter().map(|(_, row)| *row), &Row::of(result));
-            state.used.extend(this_run.map(|(at, _)| unused[at].0));
+            let this_run =
+                find_matching_row(remaining_runs.iter().map(|(_, row)| *row), &Row::of(result));
+            state.completed_handler_runs.extend(this_run.map(|(index, _)| remaining_runs[index].0));
         }
     }
 }

@@ -1,9 +1,9 @@
 //! What a reviewed plan permits one task to do on one host.
 
 use super::{
-    Rules, covers_action, creates_planned_parent, describe_change, fields,
+    Rules, covers_action, creates_planned_parent, describe_change, field_differences,
     has_unknown_before_state, has_unknown_version, is_package_install_or_update, is_path,
-    only_sets_attributes_below, resource,
+    only_sets_attributes_below, resource_label,
 };
 use crate::event::Status;
 use crate::unreported::UnreportedAction;
@@ -40,7 +40,7 @@ pub struct TaskReview {
     /// subject matches anything.
     unknown_subjects: Vec<String>,
     /// True if a package's version is unknown, and so are its dependencies.
-    has_open_package: bool,
+    has_unknown_package_version: bool,
     is_legacy: bool,
 }
 
@@ -77,7 +77,8 @@ impl TaskReview {
                 review.unreported.insert((action.kind.clone(), action.name.clone()));
             }
         }
-        review.has_open_package = changes.iter().any(|change| has_unknown_version(change));
+        review.has_unknown_package_version =
+            changes.iter().any(|change| has_unknown_version(change));
         (review.patterns, review.changes) =
             changes.into_iter().cloned().partition(|change| is_pattern(&change.name));
         review.changes.sort_by(|a, b| a.name.cmp(&b.name));
@@ -93,9 +94,9 @@ impl TaskReview {
     /// Returns true if the plan shows the task as known after apply for this subject: a path, a
     /// name or a command line.
     pub fn allows_subject(&self, subject: &str) -> bool {
-        self.unknown_subjects
-            .iter()
-            .any(|shown| shown.is_empty() || part::matches_pattern(shown.trim(), subject.trim()))
+        self.unknown_subjects.iter().any(|pattern| {
+            pattern.is_empty() || part::matches_pattern(pattern.trim(), subject.trim())
+        })
     }
 
     /// Returns true if the plan comes from a release that did not list unreported actions.
@@ -114,7 +115,7 @@ impl TaskReview {
         };
         let has_same_arguments =
             |planned: &PlannedChange| match arguments(planned).zip(arguments(call)) {
-                Some((planned, now)) => planned.has_same_new_value(&now),
+                Some((planned, current)) => planned.has_same_new_value(&current),
                 None => self.is_legacy,
             };
         let is_unreported = self
@@ -136,13 +137,17 @@ impl TaskReview {
         if self.permits_implicitly(found) {
             return Vec::new();
         }
-        let rules =
-            Rules { all_needed: false, shown: false, is_part: false, is_legacy: self.is_legacy };
+        let rules = Rules {
+            requires_all_changes: false,
+            checks_displayed_text: false,
+            is_partly_known: false,
+            is_legacy: self.is_legacy,
+        };
         let patterns = self
             .patterns
             .iter()
             .filter(|planned| part::matches_pattern(&planned.name, &found.name));
-        let mut closest: Option<Vec<Difference>> = None;
+        let mut closest_match: Option<Vec<Difference>> = None;
         for planned in self.changes_named(&found.name).iter().chain(patterns) {
             // The type of a file to be removed may be unknown at plan time.
             let removes = planned.action == Action::Delete
@@ -154,18 +159,20 @@ impl TaskReview {
                 continue;
             }
             let differences = if covers_action(planned, found) {
-                fields(planned, found, rules)
+                field_differences(planned, found, rules)
             } else {
-                vec![(resource(planned), describe_change(planned), describe_change(found))]
+                vec![(resource_label(planned), describe_change(planned), describe_change(found))]
             };
             if differences.is_empty() {
                 return differences;
             }
-            closest =
-                closest.filter(|closest| closest.len() <= differences.len()).or(Some(differences));
+            closest_match = closest_match
+                .filter(|closest_match| closest_match.len() <= differences.len())
+                .or(Some(differences));
         }
-        closest
-            .unwrap_or_else(|| vec![(resource(found), "no change".into(), describe_change(found))])
+        closest_match.unwrap_or_else(|| {
+            vec![(resource_label(found), "no change".into(), describe_change(found))]
+        })
     }
 
     /// Returns true if a change is not listed itself but is implied by a listed one.
@@ -179,10 +186,10 @@ impl TaskReview {
             .flat_map(|name| self.changes_named(name));
         self.unreported.contains(&(found.kind.clone(), found.name.clone()))
             || self.unreported.iter().any(is_unreported)
-            || self.has_open_package && is_package_install_or_update(found) && self.changes_named(&found.name).is_empty()
+            || self.has_unknown_package_version && is_package_install_or_update(found) && self.changes_named(&found.name).is_empty()
             // The task's changes are still checked when it records them.
             || found.kind == UNPREDICTABLE_TASK && !(self.changes.is_empty() && self.patterns.is_empty())
-            || is_path(&found.kind) && self.below(&found.name).iter().any(|planned| creates_planned_parent(planned, found))
+            || is_path(&found.kind) && self.changes_below(&found.name).iter().any(|planned| creates_planned_parent(planned, found))
             || is_path(&found.kind) && ancestors.into_iter().any(|planned| only_sets_attributes_below(planned, found))
     }
 
@@ -192,17 +199,17 @@ impl TaskReview {
     }
 
     /// Returns the changes to paths below a directory.
-    fn below(&self, directory: &str) -> &[PlannedChange] {
+    fn changes_below(&self, directory: &str) -> &[PlannedChange] {
         let prefix = format!("{}/", directory.trim_end_matches('/'));
         self.range(&prefix, |other| other.starts_with(&prefix))
     }
 
     /// Returns the changes starting at the name `first`, for as long as their names satisfy
-    /// `belongs`.
-    fn range(&self, first: &str, belongs: impl Fn(&str) -> bool) -> &[PlannedChange] {
+    /// `is_in_range`.
+    fn range(&self, first: &str, is_in_range: impl Fn(&str) -> bool) -> &[PlannedChange] {
         let rest =
             &self.changes[self.changes.partition_point(|change| change.name.as_str() < first)..];
-        &rest[..rest.partition_point(|change| belongs(&change.name))]
+        &rest[..rest.partition_point(|change| is_in_range(&change.name))]
     }
 
     /// Returns the changes that the agent can check by itself. For a loop item, `subject` selects
@@ -214,13 +221,17 @@ impl TaskReview {
             let unreported = self.unreported.iter().map(|(kind, name)| run(kind, name));
             return self.changes.iter().map(for_agent).chain(unreported).collect();
         };
-        let own = Path::new(subject)
+        let ancestor_changes = Path::new(subject)
             .ancestors()
             .filter_map(Path::to_str)
             .flat_map(|name| self.changes_named(name).iter().take(MAX_SENT_PER_NAME));
         let command = ("command".to_owned(), subject.to_owned());
         let unreported = self.unreported.get(&command).map(|(kind, name)| run(kind, name));
-        own.chain(self.below(subject)).map(for_agent).chain(unreported).collect()
+        ancestor_changes
+            .chain(self.changes_below(subject))
+            .map(for_agent)
+            .chain(unreported)
+            .collect()
     }
 
     /// Returns the reviewed packages, which the agent uses to decide whether the task may join an
@@ -239,7 +250,7 @@ impl TaskReview {
                 .map(|change| (change.name.clone(), version(change)))
                 .collect(),
             go: removals.into_iter().map(|change| change.name.clone()).collect(),
-            open: self.has_open_package,
+            open: self.has_unknown_package_version,
         }
     }
 }
@@ -257,8 +268,8 @@ fn run(kind: &str, name: &str) -> ReviewedChange {
 /// controller can compare it.
 fn for_agent(change: &PlannedChange) -> ReviewedChange {
     let field = |field: &PlannedField| {
-        let seal = field.seal.clone().filter(|_| field.partial.is_none())?;
-        Some(ReviewedField::new(field.name.clone(), seal.before, seal.after))
+        let fingerprint = field.seal.clone().filter(|_| field.partial.is_none())?;
+        Some(ReviewedField::new(field.name.clone(), fingerprint.before, fingerprint.after))
     };
     let action = Some(change.action)
         .filter(|action| !has_unknown_before_state(change) || *action == Action::Delete);

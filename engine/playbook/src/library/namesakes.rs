@@ -8,22 +8,28 @@ use std::path::{Path, PathBuf};
 
 /// Returns the fully qualified name of a module that one of `collections` has under the same short
 /// name as a built-in module.
-pub(super) fn module_name(short: &str, near: &Path, collections: &[String]) -> Option<String> {
+pub(super) fn module_name(
+    short_name: &str,
+    search_from: &Path,
+    collections: &[String],
+) -> Option<String> {
     if collections.is_empty()
-        || short.contains('.')
-        || NON_OVERRIDABLE_ACTIONS.contains(&short)
-        || !known_module(short)
+        || short_name.contains('.')
+        || NON_OVERRIDABLE_ACTIONS.contains(&short_name)
+        || !known_module(short_name)
     {
         return None;
     }
-    let own = registry::find(short).map_or("ansible.builtin", |module| module.collection);
-    for collection in collections.iter().take_while(|collection| *collection != own) {
-        let name = format!("{collection}.{short}");
+    let builtin_collection =
+        registry::find(short_name).map_or("ansible.builtin", |module| module.collection);
+    for collection in collections.iter().take_while(|collection| *collection != builtin_collection)
+    {
+        let name = format!("{collection}.{short_name}");
         let has_file =
-            |folder: &PathBuf| folder.join(format!("plugins/modules/{short}.py")).is_file();
+            |folder: &PathBuf| folder.join(format!("plugins/modules/{short_name}.py")).is_file();
         match registry::find(&name) {
             Some(module) if module.collection == collection.as_str() => return Some(name),
-            None if listed_collection_dirs(collection, near).iter().any(has_file) => {
+            None if listed_collection_dirs(collection, search_from).iter().any(has_file) => {
                 return Some(name);
             }
             _ => {}
@@ -33,8 +39,8 @@ pub(super) fn module_name(short: &str, near: &Path, collections: &[String]) -> O
 }
 
 /// Returns the directories of a collection that a `collections` keyword lists.
-pub(crate) fn listed_collection_dirs(collection: &str, near: &Path) -> Vec<PathBuf> {
-    let mut folders = collection_folders(collection, near);
+pub(crate) fn listed_collection_dirs(collection: &str, search_from: &Path) -> Vec<PathBuf> {
+    let mut folders = collection_folders(collection, search_from);
     folders.retain(|folder| folder.is_dir());
     // Locating Ansible starts Python. That is not worthwhile for the collections of built-in
     // modules, which have neither roles nor namesakes.

@@ -31,36 +31,39 @@ pub(super) fn fallback_name(task: &Task) -> Option<String> {
     let action = &task.action;
     let module = registry::find(&action.module)?;
     let declared = (module.arguments)();
-    let gaps: Vec<&(String, Node)> = action
+    let rejected: Vec<&(String, Node)> = action
         .args
         .iter()
-        .filter(|(name, value)| is_gap(module.name, declared, name, value))
+        .filter(|(name, value)| is_rejected(module.name, declared, name, value))
         .collect();
     // These originals depend on an action plugin.
     let needs_action = registry::traits(module.name).runs_partly_on_controller
         || controller_action(short_name(&action.module)).is_some();
-    if gaps.is_empty() || needs_action || action.free_form.is_some() {
+    if rejected.is_empty() || needs_action || action.free_form.is_some() {
         return None;
     }
-    let short = action.module.rsplit('.').next()?;
-    let name = format!("{}.{short}", module.collection);
+    let short_module = action.module.rsplit('.').next()?;
+    let name = format!("{}.{short_module}", module.collection);
     let documentation = documentation(&find(&name, &task.path)?)?;
     let options = documentation.get("options")?.as_map()?;
-    let is_documented = gaps.iter().all(|(name, value)| documents(options, name, value));
+    let is_documented =
+        rejected.iter().all(|(name, value)| documents_argument(options, name, value));
     is_documented.then(|| format!("{PREFIX}{name}"))
 }
 
 /// Finds the file of the original with this fully qualified name.
-pub(super) fn find(name: &str, near: &Path) -> Option<PathBuf> {
+pub(super) fn find(name: &str, task_file: &Path) -> Option<PathBuf> {
     match name.strip_prefix("ansible.builtin.") {
-        Some(short) => Some(core_package(near)?.join(format!("modules/{short}.py")))
-            .filter(|file| file.is_file()),
-        None => find_among(name, &[], near, &[]),
+        Some(short_module) => {
+            Some(core_package(task_file)?.join(format!("modules/{short_module}.py")))
+                .filter(|file| file.is_file())
+        }
+        None => find_among(name, &[], task_file, &[]),
     }
 }
 
 /// Returns true if the built-in module certainly rejects this argument or its value.
-fn is_gap(module: &str, declared: &[Argument], name: &str, value: &Node) -> bool {
+fn is_rejected(module: &str, declared: &[Argument], name: &str, value: &Node) -> bool {
     let has_name = |argument: &&Argument| argument.name == name || argument.aliases.contains(&name);
     let template = value.as_str().filter(|text| text.contains("{{"));
     match declared.iter().find(has_name) {
@@ -68,8 +71,8 @@ fn is_gap(module: &str, declared: &[Argument], name: &str, value: &Node) -> bool
         None => !name.contains("{{") && !template.is_some_and(|text| text.contains("omit")),
         Some(argument) if argument.choices.is_empty() || template.is_some() => false,
         Some(argument) => {
-            let given: Map = [(Value::str(name), value.raw())].into_iter().collect();
-            check_choices(module, &given, std::slice::from_ref(argument)).is_err()
+            let supplied: Map = [(Value::str(name), value.raw())].into_iter().collect();
+            check_choices(module, &supplied, std::slice::from_ref(argument)).is_err()
         }
     }
 }
@@ -89,19 +92,19 @@ fn documentation(path: &Path) -> Option<Node> {
 }
 
 /// Returns true if the documented `options` have this argument and allow its value.
-fn documents(options: &[(Node, Node)], name: &str, value: &Node) -> bool {
+fn documents_argument(options: &[(Node, Node)], name: &str, value: &Node) -> bool {
     let is_template = value.as_str().is_some_and(|text| text.contains("{{"));
     options.iter().any(|(key, option)| {
         let aliases = option.get("aliases").and_then(Node::as_list).unwrap_or_default();
         let has_name = std::iter::once(key).chain(aliases).any(|key| key.as_str() == Some(name));
         let Some(choices) = option.get("choices") else { return has_name };
         // Choices are a list, or a dictionary with a description of each.
-        let described = choices.as_map().unwrap_or_default().iter().map(|(choice, _)| choice);
-        let mut choices = choices.as_list().unwrap_or_default().iter().chain(described);
-        let given = value.raw().to_string();
+        let mapping_choices = choices.as_map().unwrap_or_default().iter().map(|(choice, _)| choice);
+        let mut choices = choices.as_list().unwrap_or_default().iter().chain(mapping_choices);
+        let supplied = value.raw().to_string();
         has_name
             && (is_template
                 || value.as_list().is_some()
-                || choices.any(|choice| choice.raw().to_string() == given))
+                || choices.any(|choice| choice.raw().to_string() == supplied))
     })
 }

@@ -22,46 +22,51 @@ pub(crate) struct Resolution {
 ///
 /// # Errors
 /// Returns a message if a redirect cannot be followed.
-pub(crate) fn resolve_name(name: &str, near: &Path) -> Result<Resolution, String> {
-    let near = [near.to_path_buf()];
-    let sent = redirects::follow(&ACTION, name, &near)?;
-    if sent.name != name && known_module(&sent.name) {
-        return Ok(Resolution { module: sent, action: None });
+pub(crate) fn resolve_name(name: &str, search_from: &Path) -> Result<Resolution, String> {
+    let search_from = [search_from.to_path_buf()];
+    let action_route = redirects::follow(&ACTION, name, &search_from)?;
+    if action_route.name != name && known_module(&action_route.name) {
+        return Ok(Resolution { module: action_route, action: None });
     }
-    if sent.name != name && python_action(&sent.name).is_some() {
+    if action_route.name != name && python_action(&action_route.name).is_some() {
         // The action calls the module by the task's original name, which may be redirected
         // elsewhere.
         return Ok(Resolution {
-            module: Route { name: name.to_owned(), ..sent.clone() },
-            action: Some(sent.name),
+            module: Route { name: name.to_owned(), ..action_route.clone() },
+            action: Some(action_route.name),
         });
     }
-    Ok(Resolution { module: redirects::follow(&MODULE, name, &near)?, action: None })
+    Ok(Resolution { module: redirects::follow(&MODULE, name, &search_from)?, action: None })
 }
 
 /// Returns true if the `module_defaults` entry `name` applies to `module`: both resolve to the same
 /// module or action after redirects.
-pub fn is_same(name: &str, module: &str, near: &Path) -> bool {
-    let end = |name: &str| {
-        let full = name.split('.').count() > 2 && !known_module(name);
-        let meaning = full.then(|| resolve_name(name, near).ok()).flatten();
-        meaning.map_or_else(
+pub fn is_same(name: &str, module: &str, search_from: &Path) -> bool {
+    let resolve_target = |name: &str| {
+        let is_external = name.split('.').count() > 2 && !known_module(name);
+        let resolution = is_external.then(|| resolve_name(name, search_from).ok()).flatten();
+        resolution.map_or_else(
             || name.to_owned(),
-            |meaning| meaning.action.unwrap_or(meaning.module.name),
+            |resolution| resolution.action.unwrap_or(resolution.module.name),
         )
     };
-    let (one, other) = (end(name), end(module));
-    one == other
-        || known_module(&one)
-            && known_module(&other)
-            && super::super::short_name(&one) == super::super::short_name(&other)
+    let (left, right) = (resolve_target(name), resolve_target(module));
+    left == right
+        || known_module(&left)
+            && known_module(&right)
+            && super::super::short_name(&left) == super::super::short_name(&right)
 }
 
 /// Returns the Python action plugin that implements a fully qualified module name.
 pub(super) fn action(name: &str) -> Option<Plugin> {
-    let near: Vec<PathBuf> = plugins::bases().iter().map(|base| base.join("site.yml")).collect();
-    let chosen = redirects::action_plugin(name, &near);
-    python_action(&redirects::follow(&ACTION, chosen.as_deref().unwrap_or(name), &near).ok()?.name)
+    let search_from: Vec<PathBuf> =
+        plugins::bases().iter().map(|base| base.join("site.yml")).collect();
+    let declared_action = redirects::action_plugin(name, &search_from);
+    python_action(
+        &redirects::follow(&ACTION, declared_action.as_deref().unwrap_or(name), &search_from)
+            .ok()?
+            .name,
+    )
 }
 
 /// Returns the Python action plugin of this name, if there is one.

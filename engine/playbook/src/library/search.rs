@@ -18,10 +18,10 @@ pub fn folders<'a>(
 /// Returns the search path for task files. The directories of the enclosing files come first, so
 /// that a name resolves to a sibling file. The role's directories follow, then the playbook's.
 pub fn task_folders(role: Option<&Path>, dirs: &[PathBuf], play: &Path) -> Vec<PathBuf> {
-    let near = dirs.iter().rev().filter(|dir| role.is_none() || *dir != play).cloned();
-    let whole =
+    let enclosing_dirs = dirs.iter().rev().filter(|dir| role.is_none() || *dir != play).cloned();
+    let base_dirs =
         role.into_iter().chain([play]).flat_map(|dir| [dir.join("tasks"), dir.to_path_buf()]);
-    distinct(near.chain(whole))
+    distinct(enclosing_dirs.chain(base_dirs))
 }
 
 fn distinct(paths: impl Iterator<Item = PathBuf>) -> Vec<PathBuf> {

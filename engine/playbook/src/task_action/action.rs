@@ -21,8 +21,8 @@ const LOOKALIKE_MODULES: [&str; 2] = ["dnf5", "pip3"];
 fn is_definite_typo(name: &str) -> bool {
     let short = short_name(name);
     // A fully qualified collection name is not a typo.
-    let foreign = name.split('.').count() > 2 && !name.starts_with("ansible.");
-    !foreign
+    let is_collection_name = name.split('.').count() > 2 && !name.starts_with("ansible.");
+    !is_collection_name
         && !LOOKALIKE_MODULES.contains(&short)
         && known_names().any(|known| protocol::arguments::is_slip(short, known))
 }
@@ -32,9 +32,10 @@ pub fn unknown_module(name: &str, place: &Place) -> Diagnostic {
     let error = Diagnostic::input(format!("unknown module `{name}`"))
         .at(place)
         .nearest(short_name(name), known_names());
-    let why = "This often indicates a misspelling, missing collection, or incorrect module path.";
+    let reason =
+        "This often indicates a misspelling, missing collection, or incorrect module path.";
     let error =
-        error.with_ansible_message(format!("couldn't resolve module/action '{name}'. {why}"));
+        error.with_ansible_message(format!("couldn't resolve module/action '{name}'. {reason}"));
     if is_definite_typo(name) {
         return error;
     }
@@ -61,15 +62,15 @@ impl Reader<'_> {
     ) -> Option<Action> {
         let place = key.place().clone();
         let mut action = match key.as_str()? {
-            word @ ("action" | "local_action") => {
-                let called = self.parse_action_keyword(word, value)?;
-                if !known_module(&called.module)
-                    && !is_template(&called.module)
-                    && !self.files.may_have_external_module(&called.module, self.path)
+            keyword @ ("action" | "local_action") => {
+                let parsed = self.parse_action_keyword(keyword, value)?;
+                if !known_module(&parsed.module)
+                    && !is_template(&parsed.module)
+                    && !self.files.may_have_external_module(&parsed.module, self.path)
                 {
-                    self.unknown_module(&called.module, &called.place, true);
+                    self.unknown_module(&parsed.module, &parsed.place, true);
                 }
-                Action { local: word == "local_action", ..called }
+                Action { local: keyword == "local_action", ..parsed }
             }
             module => {
                 let module = self.follow_redirects(module, &place);
@@ -89,7 +90,7 @@ impl Reader<'_> {
         if known_module(name) || is_template(name) {
             return name.to_owned();
         }
-        match library::routes::resolve_name(name, self.path).map(|meaning| meaning.module) {
+        match library::routes::resolve_name(name, self.path).map(|resolution| resolution.module) {
             Ok(route) => {
                 route
                     .warnings
@@ -97,56 +98,58 @@ impl Reader<'_> {
                     .for_each(|warning| self.files.warn(Diagnostic::input(warning).at(place)));
                 route.name
             }
-            Err(why) => {
-                self.error(Diagnostic::input(why).at(place));
+            Err(reason) => {
+                self.error(Diagnostic::input(reason).at(place));
                 name.to_owned()
             }
         }
     }
 
-    /// Records the error for an unknown module. With `may_wait`, only if the name is clearly a
+    /// Records the error for an unknown module. With `can_defer`, only if the name is clearly a
     /// typo: the task may never run, so other names are checked when the play is expanded or the
     /// task is reached.
-    pub(crate) fn unknown_module(&mut self, name: &str, place: &Place, may_wait: bool) {
+    pub(crate) fn unknown_module(&mut self, name: &str, place: &Place, can_defer: bool) {
         let error = unknown_module(name, place);
-        if !may_wait || is_definite_typo(name) {
+        if !can_defer || is_definite_typo(name) {
             self.error(error);
         }
     }
 
-    /// Parses the value of the keyword `word`, which is `action` or `local_action`: `module k=v`,
-    /// `{module: name, …}` or `{module: name, args: …}`.
-    fn parse_action_keyword(&mut self, word: &str, value: &Node) -> Option<Action> {
+    /// Parses the value of the keyword `keyword`, which is `action` or `local_action`: `module
+    /// k=v`, `{module: name, …}` or `{module: name, args: …}`.
+    fn parse_action_keyword(&mut self, keyword: &str, value: &Node) -> Option<Action> {
         if value.as_map().is_none() {
             let Some(text) = value.as_str() else {
                 self.error(
                     Diagnostic::input(format!(
-                        "`{word}` must name a module, not be {}",
+                        "`{keyword}` must name a module, not be {}",
                         kind(value)
                     ))
                     .at(value.place()),
                 );
                 return None;
             };
-            return self.parse_module_and_arguments(word, text, value.place());
+            return self.parse_module_and_arguments(keyword, text, value.place());
         }
         let Some(module) = value.get("module") else {
             self.error(
-                Diagnostic::input(format!("`{word}` needs the key `module`")).at(value.place()),
+                Diagnostic::input(format!("`{keyword}` needs the key `module`")).at(value.place()),
             );
             return None;
         };
         let text = module.as_str().unwrap_or_default();
-        let mut action = self.parse_module_and_arguments(word, text, module.place())?;
-        let own = value
+        let mut action = self.parse_module_and_arguments(keyword, text, module.place())?;
+        let sibling_args = value
             .as_map()
             .unwrap_or_default()
             .iter()
             .filter(|(key, _)| !matches!(key.as_str(), Some("module" | "args")));
         // Arguments after the module name override sibling keys, and `args` overrides both.
-        let named = std::mem::take(&mut action.args);
-        self.add_dictionary_arguments(&mut action, own);
-        named.into_iter().for_each(|(name, value)| set_argument(&mut action.args, &name, value));
+        let inline_args = std::mem::take(&mut action.args);
+        self.add_dictionary_arguments(&mut action, sibling_args);
+        inline_args
+            .into_iter()
+            .for_each(|(name, value)| set_argument(&mut action.args, &name, value));
         if let Some(args) = value.get("args") {
             self.parse_arguments(&mut action, args);
         }
@@ -172,13 +175,17 @@ impl Reader<'_> {
             self.error(Diagnostic::input(format!("`{word}` names no module")).at(place));
             return None;
         };
-        let mut finder = WordLocator::new(place, text);
-        let place = finder.place(module);
+        let mut locator = WordLocator::new(place, text);
+        let place = locator.place(module);
         let mut action = bare_action(place.clone(), self.follow_redirects(module, &place));
         let rest = text.trim_start()[module.len()..].trim_start();
         if !rest.is_empty() {
-            let at = finder.place(rest);
-            self.parse_string_arguments(&mut action, &Node::new(at, Data::Str(rest.into())), rest);
+            let arguments_place = locator.place(rest);
+            self.parse_string_arguments(
+                &mut action,
+                &Node::new(arguments_place, Data::Str(rest.into())),
+                rest,
+            );
         }
         Some(action)
     }
@@ -193,12 +200,12 @@ impl Reader<'_> {
                 action.free_form = Some(value.clone())
             }
             _ => {
-                let what = format!(
+                let summary = format!(
                     "the arguments of `{}` must be a dictionary or text, not {}",
                     action.module,
                     kind(value)
                 );
-                let mut error = Diagnostic::input(what).at(value.place());
+                let mut error = Diagnostic::input(summary).at(value.place());
                 if is_command(&action.module) && value.as_list().is_some() {
                     error = error.hint("a list of words goes under `argv`");
                 }
@@ -242,48 +249,56 @@ impl Reader<'_> {
             Err(error) => return self.report_unbalanced(&error, &action.module, value.place()),
         };
         let command = is_command(&action.module);
-        let dictionary =
+        let arguments_are_data =
             controller_actions::has(short_name(&action.module), Trait::ArgumentsAreData);
-        if is_lone_template(text) && words.len() == 1 && (dictionary || !takes_text(&action.module))
+        if is_lone_template(text)
+            && words.len() == 1
+            && (arguments_are_data || !takes_text(&action.module))
         {
             action.templates.push(value.clone());
             return;
         }
-        let option = |word: &key_value::Word<'_>| {
+        let parse_option = |word: &key_value::Word<'_>| {
             key_value::key_value(word.text).filter(|(key, _)| !command || is_command_option(key))
         };
-        let is_stray = |word: &key_value::Word<'_>| option(word).is_none() && word.text != "\\";
+        let is_stray =
+            |word: &key_value::Word<'_>| parse_option(word).is_none() && word.text != "\\";
         // Do not report stray words before the task runs. A template may supply the remaining
         // arguments, and the task may never run.
-        let mut strays = words.iter().filter(|word| !takes_text(&action.module) && is_stray(word));
-        let templated = strays
+        let mut stray_words =
+            words.iter().filter(|word| !takes_text(&action.module) && is_stray(word));
+        let argument_template = stray_words
             .next()
-            .filter(|word| strays.next().is_none() && is_lone_template(word.text))
+            .filter(|word| stray_words.next().is_none() && is_lone_template(word.text))
             .map(|word| word.text);
         let is_known =
             known_module(&action.module) || words.iter().any(|word| is_template(word.text));
         action.stray |= is_known
-            && templated.is_none()
+            && argument_template.is_none()
             && !takes_text(&action.module)
             && words.iter().any(is_stray);
-        let mut finder = WordLocator::new(value.place(), text);
+        let mut locator = WordLocator::new(value.place(), text);
         for word in &words {
-            let place = finder.place(word.text);
-            if let Some((key, given)) = option(word) {
-                set_argument(&mut action.args, &key, Node::new(place, Data::Str(given.into())));
-            } else if templated == Some(word.text) {
+            let place = locator.place(word.text);
+            if let Some((key, argument_value)) = parse_option(word) {
+                set_argument(
+                    &mut action.args,
+                    &key,
+                    Node::new(place, Data::Str(argument_value.into())),
+                );
+            } else if argument_template == Some(word.text) {
                 action.templates.push(Node::new(place, Data::Str(word.text.into())));
             }
         }
-        if let Some(free) = key_value::join_free_form(leading_space, &words, |word| {
-            option(word).is_some() || templated == Some(word.text)
+        if let Some(free_form) = key_value::join_free_form(leading_space, &words, |word| {
+            parse_option(word).is_some() || argument_template == Some(word.text)
         }) {
-            let place = if free == text {
+            let place = if free_form == text {
                 value.place().clone()
             } else {
-                WordLocator::new(value.place(), text).place(&free)
+                WordLocator::new(value.place(), text).place(&free_form)
             };
-            action.free_form = Some(Node::new(place, Data::Str(free.into())));
+            action.free_form = Some(Node::new(place, Data::Str(free_form.into())));
         }
     }
 
@@ -293,11 +308,11 @@ impl Reader<'_> {
         match args.data() {
             Data::Null => {}
             Data::Map(pairs) => {
-                let own = std::mem::take(&mut action.args);
-                let free = action.free_form.take();
+                let module_args = std::mem::take(&mut action.args);
+                let free_form = action.free_form.take();
                 self.add_dictionary_arguments(action, pairs.iter());
-                action.free_form = free.or(action.free_form.take());
-                for (name, value) in own {
+                action.free_form = free_form.or(action.free_form.take());
+                for (name, value) in module_args {
                     set_argument(&mut action.args, &name, value);
                 }
             }
@@ -332,13 +347,15 @@ impl Reader<'_> {
 /// If a quote or template is not closed, or a word is not `key=value`.
 pub fn key_values(text: &str, source: &Source) -> Result<Vars> {
     let start = Place { source: source.clone(), line: 1, column: 1, length: 0 };
-    let (_, words) = key_value::split(text).map_err(|open| {
-        Diagnostic::input(format!("`{}` is never closed", open.0)).at(&start).hint("quote the text")
+    let (_, words) = key_value::split(text).map_err(|unbalanced| {
+        Diagnostic::input(format!("`{}` is never closed", unbalanced.0))
+            .at(&start)
+            .hint("quote the text")
     })?;
-    let mut finder = WordLocator::new(&start, text);
+    let mut locator = WordLocator::new(&start, text);
     let mut vars = Vars::new();
     for word in words {
-        let place = finder.place(word.text);
+        let place = locator.place(word.text);
         let Some((key, value)) = key_value::key_value(word.text) else {
             return Err(Box::new(
                 Diagnostic::input(format!("`{}` is not `name=value`", word.text)).at(&place),
@@ -366,13 +383,14 @@ fn bare_action(place: Place, module: String) -> Action {
 /// key of a `key=value` word.
 fn is_lone_template(text: &str) -> bool {
     let text = text.trim();
-    let names_argument = text.match_indices("}}=").any(|(at, _)| !text[at + 3..].starts_with('='));
-    text.starts_with("{{") && text.ends_with("}}") && !names_argument
+    let has_templated_key =
+        text.match_indices("}}=").any(|(at, _)| !text[at + 3..].starts_with('='));
+    text.starts_with("{{") && text.ends_with("}}") && !has_templated_key
 }
 
 /// Sets an argument. The last value wins.
 fn set_argument(args: &mut Vars, name: &str, value: Node) {
-    match args.iter_mut().find(|(known, _)| known == name) {
+    match args.iter_mut().find(|(existing, _)| existing == name) {
         Some((_, old)) => *old = value,
         None => args.push((name.to_string(), value)),
     }

@@ -303,13 +303,18 @@ const ARGUMENTS: &[(&str, &[ArgumentDoc])] = &[
 /// Returns an action's arguments for the reference. The file options that `template` shares with
 /// `copy` use the descriptions from `copy`.
 pub fn described(action: &Action) -> Vec<Argument> {
-    let own =
-        ARGUMENTS.iter().find(|(name, _)| *name == action.name).map_or(&[][..], |(_, own)| own);
-    let shared = registry::find("copy").map_or(&[][..], |copy| (copy.arguments)());
-    let describe = |name: &&'static str| match own.iter().find(|(known, ..)| known == name) {
+    let documented = ARGUMENTS
+        .iter()
+        .find(|(name, _)| *name == action.name)
+        .map_or(&[][..], |(_, documented)| documented);
+    let copy_arguments = registry::find("copy").map_or(&[][..], |copy| (copy.arguments)());
+    let describe = |name: &&'static str| match documented
+        .iter()
+        .find(|(documented_name, ..)| documented_name == name)
+    {
         Some(&(name, kind, default, doc)) => {
-            let is_list = kind.strip_prefix("list of ");
-            let kind = is_list.map_or(Kind::of(kind), |kind| Kind::of(kind).listed());
+            let item_kind = kind.strip_prefix("list of ");
+            let kind = item_kind.map_or(Kind::of(kind), |kind| Kind::of(kind).listed());
             let required = action.needed.iter().any(|names| names.first() == Some(&name));
             Argument {
                 name,
@@ -321,7 +326,7 @@ pub fn described(action: &Action) -> Vec<Argument> {
                 doc,
             }
         }
-        None => match shared.iter().find(|argument| argument.name == *name) {
+        None => match copy_arguments.iter().find(|argument| argument.name == *name) {
             Some(argument) => Argument { aliases: &[], ..*argument },
             None => Argument {
                 name,

@@ -37,11 +37,15 @@ pub fn short_name(name: &str) -> &str {
     // A module from another collection, or a user's action plugin, is distinct from the built-in
     // module of the same name.
     let collection = |name: &str| registry::find(name).map(|module| module.collection);
-    let is_namesake = match collection(short) {
-        Some(own) => collection(name) != Some(own),
+    let shares_builtin_name = match collection(short) {
+        Some(builtin_collection) => collection(name) != Some(builtin_collection),
         None => CONTROLLER_ACTIONS.contains(&short) && controller_action(name).is_none(),
     };
-    if is_namesake || name.starts_with(library::ACTION_OVERRIDE_PREFIX) { name } else { short }
+    if shares_builtin_name || name.starts_with(library::ACTION_OVERRIDE_PREFIX) {
+        name
+    } else {
+        short
+    }
 }
 
 /// Returns the controller action with this name, which may be short or prefixed with

@@ -10,7 +10,7 @@ pub(crate) struct Word<'a> {
     /// The word as written, quotes included.
     pub(crate) text: &'a str,
     /// The spaces and newlines before the next word.
-    pub(crate) gap: &'a str,
+    pub(crate) trailing_space: &'a str,
 }
 
 /// The quote or template delimiter that is still open at the end of the string.
@@ -29,14 +29,14 @@ fn split_with(
     text: &str,
     word_length: impl Fn(&str) -> Result<usize, Unbalanced>,
 ) -> Result<(&str, Vec<Word<'_>>), Unbalanced> {
-    let blank = |c: char| c == ' ' || c == '\n';
-    let start = text.len() - text.trim_start_matches(blank).len();
-    let (mut words, mut at) = (Vec::new(), start);
-    while at < text.len() {
-        let end = at + word_length(&text[at..])?;
-        let next = text.len() - text[end..].trim_start_matches(blank).len();
-        words.push(Word { text: &text[at..end], gap: &text[end..next] });
-        at = next;
+    let is_blank = |c: char| c == ' ' || c == '\n';
+    let start = text.len() - text.trim_start_matches(is_blank).len();
+    let (mut words, mut offset) = (Vec::new(), start);
+    while offset < text.len() {
+        let end = offset + word_length(&text[offset..])?;
+        let next = text.len() - text[end..].trim_start_matches(is_blank).len();
+        words.push(Word { text: &text[offset..end], trailing_space: &text[end..next] });
+        offset = next;
     }
     Ok((&text[..start], words))
 }
@@ -45,26 +45,26 @@ fn split_with(
 fn word_length(text: &str) -> Result<usize, Unbalanced> {
     let mut quote = None;
     let mut previous = ' ';
-    let mut at = 0;
-    while let Some(c) = text[at..].chars().next() {
-        if let Some(close) = closing_delimiter(&text[at..]) {
-            at += template_length(&text[at..], close)?;
+    let mut offset = 0;
+    while let Some(c) = text[offset..].chars().next() {
+        if let Some(close) = closing_delimiter(&text[offset..]) {
+            offset += template_length(&text[offset..], close)?;
             previous = '}';
             continue;
         }
         match (quote, c) {
-            (None, ' ' | '\n') => return Ok(at),
+            (None, ' ' | '\n') => return Ok(offset),
             (None, '"' | '\'') if previous != '\\' => quote = Some(c),
             (Some(q), _) if q == c && previous != '\\' => quote = None,
             _ => {}
         }
         previous = c;
-        at += c.len_utf8();
+        offset += c.len_utf8();
     }
     match quote {
         Some('"') => Err(Unbalanced("\"")),
         Some(_) => Err(Unbalanced("'")),
-        None => Ok(at),
+        None => Ok(offset),
     }
 }
 
@@ -76,7 +76,7 @@ fn ansible_word_length(text: &str) -> Option<usize> {
     for piece in text.split([' ', '\n']) {
         for (_, c) in piece
             .char_indices()
-            .filter(|(at, c)| matches!(c, '"' | '\'') && !piece[..*at].ends_with('\\'))
+            .filter(|(offset, c)| matches!(c, '"' | '\'') && !piece[..*offset].ends_with('\\'))
         {
             quote = if quote == Some(c) { None } else { quote.or(Some(c)) };
         }
@@ -101,24 +101,25 @@ fn closing_delimiter(text: &str) -> Option<&'static str> {
 /// Quotes inside it may be escaped because of the quotes around the word.
 fn template_length(text: &str, close: &'static str) -> Result<usize, Unbalanced> {
     let (mut depth, mut quote, mut escaped) = (0usize, None, false);
-    let escaped_quote = |at: usize| text[at..].starts_with("\\\"") || text[at..].starts_with("\\'");
+    let escaped_quote =
+        |offset: usize| text[offset..].starts_with("\\\"") || text[offset..].starts_with("\\'");
     let comment = close == "#}";
-    for (at, c) in text.char_indices().skip(2) {
-        if depth == 0 && quote.is_none() && text[at..].starts_with(close) {
-            return Ok(at + 2);
+    for (offset, c) in text.char_indices().skip(2) {
+        if depth == 0 && quote.is_none() && text[offset..].starts_with(close) {
+            return Ok(offset + 2);
         }
         match (quote, c) {
             _ if comment || std::mem::take(&mut escaped) => {}
-            (None, '\\') if escaped_quote(at) => {
-                quote = Some(&text[at..at + 2]);
+            (None, '\\') if escaped_quote(offset) => {
+                quote = Some(&text[offset..offset + 2]);
                 escaped = true;
             }
-            (Some(q), _) if text[at..].starts_with(q) => {
+            (Some(q), _) if text[offset..].starts_with(q) => {
                 quote = None;
                 escaped = q.len() > 1;
             }
             (Some(_), '\\') => escaped = true,
-            (None, '"' | '\'') => quote = Some(&text[at..=at]),
+            (None, '"' | '\'') => quote = Some(&text[offset..=offset]),
             (None, '{') => depth += 1,
             (None, '}') => depth = depth.saturating_sub(1),
             _ => {}
@@ -134,17 +135,18 @@ fn template_length(text: &str, close: &'static str) -> Result<usize, Unbalanced>
 /// Returns the key and value of a `key=value` word, or `None` if it has no key. `\=` is not a
 /// separator.
 pub(crate) fn key_value(word: &str) -> Option<(String, String)> {
-    let outside = |i: &usize| word[..*i].matches("{{").count() == word[..*i].matches("}}").count();
-    let at = word
+    let is_outside_template =
+        |i: &usize| word[..*i].matches("{{").count() == word[..*i].matches("}}").count();
+    let offset = word
         .match_indices('=')
         .map(|(i, _)| i)
-        .filter(outside)
+        .filter(is_outside_template)
         .find(|i| !word[..*i].ends_with('\\'))?;
-    let key = word[..at].trim();
+    let key = word[..offset].trim();
     if key.is_empty() {
         return None;
     }
-    Some((key.to_string(), unquote(unescape(&word[at + 1..]).trim()).to_string()))
+    Some((key.to_string(), unquote(unescape(&word[offset + 1..]).trim()).to_string()))
 }
 
 /// Rejoins the non-option words into free-form text, keeping their spacing. Returns `None` if
@@ -165,13 +167,13 @@ pub(crate) fn join_free_form(
         let plain = key_value(word.text).is_none();
         text.push_str(&if plain { word.text.replace("\\=", "=") } else { word.text.to_string() });
         let last = i + 1 == words.len();
-        match word.gap.strip_suffix(' ') {
+        match word.trailing_space.strip_suffix(' ') {
             Some(rest) if !last => {
                 text.push_str(rest);
                 separator = " ";
             }
             _ => {
-                text.push_str(word.gap);
+                text.push_str(word.trailing_space);
                 separator = "";
             }
         }
@@ -193,12 +195,12 @@ fn unquote(text: &str) -> &str {
 fn unescape(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     let mut rest = text;
-    while let Some(at) = rest.find('\\') {
-        out.push_str(&rest[..at]);
-        rest = &rest[at..];
-        let (c, used) = decode_escape(rest).unwrap_or(('\\', 1));
+    while let Some(offset) = rest.find('\\') {
+        out.push_str(&rest[..offset]);
+        rest = &rest[offset..];
+        let (c, consumed) = decode_escape(rest).unwrap_or(('\\', 1));
         out.push(c);
-        rest = &rest[used..];
+        rest = &rest[consumed..];
     }
     out.push_str(rest);
     out
@@ -209,8 +211,8 @@ fn decode_escape(text: &str) -> Option<(char, usize)> {
     let code = |digits: usize| {
         let hex = text.get(2..2 + digits)?;
         // `from_str_radix` would accept a sign.
-        let all = hex.chars().all(|c| c.is_ascii_hexdigit());
-        Some((char::from_u32(u32::from_str_radix(hex, 16).ok().filter(|_| all)?)?, 2 + digits))
+        let is_hex = hex.chars().all(|c| c.is_ascii_hexdigit());
+        Some((char::from_u32(u32::from_str_radix(hex, 16).ok().filter(|_| is_hex)?)?, 2 + digits))
     };
     let plain = match text[1..].chars().next()? {
         'x' => return code(2),
@@ -254,17 +256,17 @@ impl WordLocator {
     /// Returns the location of the next occurrence of `word`, or that of the scalar if escapes
     /// prevent a match.
     pub(crate) fn place(&mut self, word: &str) -> Place {
-        let wanted = word.lines().next().unwrap_or_default();
-        if self.scalar.line == 0 || wanted.is_empty() {
+        let needle = word.lines().next().unwrap_or_default();
+        if self.scalar.line == 0 || needle.is_empty() {
             return self.scalar.clone();
         }
         let mut skip = self.column;
         for number in self.line..=self.last {
             let Some(line) = self.scalar.source.line(number) else { break };
             let from = line.char_indices().nth(skip).map_or(line.len(), |(i, _)| i);
-            if let Some(found) = line[from..].find(wanted) {
+            if let Some(found) = line[from..].find(needle) {
                 let column = line[..from + found].chars().count();
-                let length = wanted.chars().count();
+                let length = needle.chars().count();
                 (self.line, self.column) = (number, column + length);
                 return Place {
                     source: self.scalar.source.clone(),

@@ -19,26 +19,26 @@ impl LaterPackages {
     pub fn offer(
         self: &Arc<Self>,
         id: u64,
-        guess: impl Fn() -> Vec<String> + Send + Sync + 'static,
+        names_fn: impl Fn() -> Vec<String> + Send + Sync + 'static,
     ) -> CallbackGuard {
-        self.all().insert(id, Arc::new(guess));
+        self.lock_callbacks().insert(id, Arc::new(names_fn));
         CallbackGuard(self.clone(), id)
     }
 
     /// Returns the packages for the agent that runs request `id`; empty if no callback is
     /// registered.
     pub(super) fn names(&self, id: Option<u64>) -> Vec<String> {
-        let guess = id.and_then(|id| self.all().get(&id).cloned());
+        let guess = id.and_then(|id| self.lock_callbacks().get(&id).cloned());
         guess.map(|guess| guess()).unwrap_or_default()
     }
 
-    fn all(&self) -> MutexGuard<'_, HashMap<u64, PackageNamesFn>> {
+    fn lock_callbacks(&self) -> MutexGuard<'_, HashMap<u64, PackageNamesFn>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Drop for CallbackGuard {
     fn drop(&mut self) {
-        self.0.all().remove(&self.1);
+        self.0.lock_callbacks().remove(&self.1);
     }
 }

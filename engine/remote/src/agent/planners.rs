@@ -20,10 +20,11 @@ impl Planners {
     /// one. No other can take over while the returned lock guard is held.
     pub(crate) async fn make_planner(&self, agent: &Arc<Agent>) -> Result<MutexGuard<'_, ByTree>> {
         let mut planners = self.0.lock().await;
-        if let Some(before) = planners.get(&agent.tree).filter(|before| !Arc::ptr_eq(before, agent))
+        if let Some(previous) =
+            planners.get(&agent.tree).filter(|previous| !Arc::ptr_eq(previous, agent))
         {
-            match before.alive() {
-                true => agent.put_overlay(before.take_overlay().await?).await?,
+            match previous.alive() {
+                true => agent.put_overlay(previous.take_overlay().await?).await?,
                 // The previous agent's overlay was lost when it exited.
                 false => {
                     agent
@@ -39,21 +40,25 @@ impl Planners {
         Ok(planners)
     }
 
-    /// Returns the live agent that holds the overlay for the machine of any of `own`, or else one
-    /// for any machine but the controller.
-    pub(crate) async fn overlay_holder_for(&self, own: &[Arc<Agent>]) -> Option<Arc<Agent>> {
+    /// Returns the live agent that holds the overlay for the machine of any of `host_agents`, or
+    /// else one for any machine but the controller.
+    pub(crate) async fn overlay_holder_for(
+        &self,
+        host_agents: &[Arc<Agent>],
+    ) -> Option<Arc<Agent>> {
         let planners = self.0.lock().await;
-        let mut alive = planners.values().filter(|planner| planner.alive());
-        let found =
-            alive.clone().find(|planner| own.iter().any(|agent| agent.tree == planner.tree));
-        found.or_else(|| alive.find(|planner| !planner.is_local())).cloned()
+        let mut live_planners = planners.values().filter(|planner| planner.alive());
+        let same_tree = live_planners
+            .clone()
+            .find(|planner| host_agents.iter().any(|agent| agent.tree == planner.tree));
+        same_tree.or_else(|| live_planners.find(|planner| !planner.is_local())).cloned()
     }
 
     /// Removes agents that are about to be stopped.
-    pub(crate) async fn forget(&self, stopping: &[Arc<Agent>]) {
+    pub(crate) async fn forget(&self, stopping_agents: &[Arc<Agent>]) {
         self.0
             .lock()
             .await
-            .retain(|_, planner| !stopping.iter().any(|agent| Arc::ptr_eq(agent, planner)));
+            .retain(|_, planner| !stopping_agents.iter().any(|agent| Arc::ptr_eq(agent, planner)));
     }
 }

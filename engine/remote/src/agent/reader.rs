@@ -23,7 +23,7 @@ pub(super) struct Reader {
     pub(super) link: Arc<Link>,
     // Weak, so that the agent exits when the last `Agent` is dropped.
     pub(super) frames: mpsc::WeakSender<Vec<u8>>,
-    pub(super) waiting: Arc<Mutex<PendingRequests>>,
+    pub(super) pending: Arc<Mutex<PendingRequests>>,
     pub(super) contents: Arc<Contents>,
     pub(super) packages: Arc<PackageLists>,
     pub(super) callbacks: Callbacks,
@@ -38,7 +38,7 @@ impl Reader {
         self,
         mut stdout: impl AsyncRead + Unpin,
         stderr_tail: Tail,
-        ending: Ending,
+        exit_code: Ending,
     ) {
         let error = loop {
             match frame(&mut stdout).await {
@@ -47,16 +47,18 @@ impl Reader {
                 Err(e) => break Some(e),
             }
         };
-        let error = Box::new(exit_error(&self.host, &stderr_tail, ending, error.as_ref()).await);
-        let waiting = &mut *lock(&self.waiting);
+        let error = Box::new(exit_error(&self.host, &stderr_tail, exit_code, error.as_ref()).await);
+        let pending = &mut *lock(&self.pending);
         // If the agent announced its exit, it has not started any of these requests.
-        let not_begun = waiting.end.is_some();
-        waiting.end = Some(error.clone());
-        for (_, PendingRequest { id, reply, .. }) in waiting.runs.drain() {
-            let refused = || Response { id, status: Status::Refused, ..Response::default() };
-            let _ = reply.send(if not_begun { Ok(refused()) } else { Err(error.clone()) });
+        let none_started = pending.end.is_some();
+        pending.end = Some(error.clone());
+        for (_, PendingRequest { id, reply, .. }) in pending.runs.drain() {
+            let refused_response =
+                || Response { id, status: Status::Refused, ..Response::default() };
+            let _ =
+                reply.send(if none_started { Ok(refused_response()) } else { Err(error.clone()) });
         }
-        for reply in waiting.asked.drain(..).chain(waiting.asked_at_once.drain(..)) {
+        for reply in pending.queries.drain(..).chain(pending.immediate_queries.drain(..)) {
             let _ = reply.send(Err(error.clone()));
         }
     }
@@ -72,23 +74,23 @@ impl Reader {
                     status = status_name(&response.status),
                     "received a response"
                 );
-                let run = lock(&self.waiting).runs.remove(&response.id);
-                if let Some(PendingRequest { id, reply, mut early }) = run {
+                let run = lock(&self.pending).runs.remove(&response.id);
+                if let Some(PendingRequest { id, reply, mut partial_changes }) = run {
                     response.id = id;
-                    if !early.is_empty() {
-                        early.append(&mut response.changes);
-                        response.changes = early;
+                    if !partial_changes.is_empty() {
+                        partial_changes.append(&mut response.changes);
+                        response.changes = partial_changes;
                     }
                     let _ = reply.send(Ok(response));
                 }
             }
             FromAgent::Changes { id, after, changes } => {
-                if let Some(run) = lock(&self.waiting).runs.get_mut(&id) {
-                    run.early.truncate(after);
-                    run.early.extend(changes);
+                if let Some(run) = lock(&self.pending).runs.get_mut(&id) {
+                    run.partial_changes.truncate(after);
+                    run.partial_changes.extend(changes);
                 }
             }
-            FromAgent::BreaksOff => lock(&self.waiting).end = Some(agent_exited_error()),
+            FromAgent::BreaksOff => lock(&self.pending).end = Some(agent_exited_error()),
             answer @ (FromAgent::Overlay(_)
             | FromAgent::Closed(_)
             | FromAgent::Broken(_)
@@ -101,24 +103,24 @@ impl Reader {
             | FromAgent::PlanFound(_)
             | FromAgent::ProjectRenamed(_)
             | FromAgent::Ledger { .. }) => {
-                let reply = lock(&self.waiting).asked.pop_front();
+                let reply = lock(&self.pending).queries.pop_front();
                 if let Some(reply) = reply {
                     let _ = reply.send(Ok(answer));
                 }
             }
-            FromAgent::PackageFiles(found) => {
-                let reply = lock(&self.waiting).asked_at_once.pop_front();
+            FromAgent::PackageFiles(files) => {
+                let reply = lock(&self.pending).immediate_queries.pop_front();
                 if let Some(reply) = reply {
-                    let _ = reply.send(Ok(FromAgent::PackageFiles(found)));
+                    let _ = reply.send(Ok(FromAgent::PackageFiles(files)));
                 }
             }
             FromAgent::NeedPackageFiles(names) => {
                 let (frames, packages) = (self.frames.clone(), self.packages.clone());
                 tokio::spawn(async move {
-                    let found = packages.find(names).await;
+                    let files = packages.find(names).await;
                     if let Some((frames, answer)) = frames
                         .upgrade()
-                        .zip(messages::encode(&ToAgent::PackageFiles(found.to_vec())).ok())
+                        .zip(messages::encode(&ToAgent::PackageFiles(files.to_vec())).ok())
                     {
                         // If the agent has exited, it no longer needs a reply.
                         let _ = frames.send(answer).await;
@@ -132,14 +134,15 @@ impl Reader {
             }
             FromAgent::NeedBlob { hash, .. } if hash == messages::LATER_PACKAGES => {
                 // An agent runs requests in order, so the oldest is the current request.
-                let id = lock(&self.waiting)
+                let id = lock(&self.pending)
                     .runs
                     .iter()
                     .min_by_key(|(number, _)| **number)
                     .map(|(_, run)| run.id);
-                let (frames, later) = (self.frames.clone(), self.callbacks.later_packages.clone());
+                let (frames, later_packages) =
+                    (self.frames.clone(), self.callbacks.later_packages.clone());
                 tokio::spawn(async move {
-                    let names = tokio::task::spawn_blocking(move || later.names(id))
+                    let names = tokio::task::spawn_blocking(move || later_packages.names(id))
                         .await
                         .unwrap_or_default();
                     let answer = messages::encode(&ToAgent::Blob {
@@ -153,12 +156,13 @@ impl Reader {
                 });
             }
             FromAgent::NeedBlob { hash, .. } if hash == APPROVAL => {
-                let mut waiting = lock(&self.waiting);
-                let oldest = waiting.runs.iter_mut().min_by_key(|(number, _)| **number);
-                let asking = oldest.map(|(_, run)| (run.id, std::mem::take(&mut run.early)));
+                let mut pending = lock(&self.pending);
+                let oldest = pending.runs.iter_mut().min_by_key(|(number, _)| **number);
+                let approval_request =
+                    oldest.map(|(_, run)| (run.id, std::mem::take(&mut run.partial_changes)));
                 let (frames, approvals) = (self.frames.clone(), self.callbacks.approvals.clone());
                 tokio::spawn(async move {
-                    let is_approved = match asking {
+                    let is_approved = match approval_request {
                         Some((id, changes)) if !changes.is_empty() => {
                             approvals.decide(id, changes).await
                         }
@@ -190,10 +194,10 @@ impl Reader {
                         (self.contents.clone(), Compression::new(self.link.clone()));
                     tokio::task::spawn_blocking(move || {
                         // The agent never requests more than fits in one message.
-                        let small = messages::encode(&ToAgent::SmallBlobs(
+                        let encoded = messages::encode(&ToAgent::SmallBlobs(
                             contents.read_small_contents(hashes),
                         ));
-                        let _ = small.map(|frame| frames.blocking_send(compression.frame(frame)));
+                        let _ = encoded.map(|frame| frames.blocking_send(compression.frame(frame)));
                     });
                 }
             }
@@ -218,11 +222,11 @@ fn status_name(status: &Status) -> &'static str {
 pub(super) async fn exit_error(
     host: &str,
     stderr_tail: &Tail,
-    ending: Ending,
+    exit_code: Ending,
     error: Option<&io::Error>,
 ) -> Diagnostic {
     stderr_tail.end().await;
-    let code = tokio::time::timeout(Duration::from_secs(2), ending).await.unwrap_or(255);
+    let code = tokio::time::timeout(Duration::from_secs(2), exit_code).await.unwrap_or(255);
     tracing::debug!(host, code, "the agent exited");
     let diagnostic = match code {
         255 | 0 => lost(host),

@@ -98,8 +98,8 @@ async fn responses_are_matched_to_requests() {
     late.warnings.push("first".into());
     far.say(&FromAgent::Done(response(numbers[1]))).await;
     far.say(&FromAgent::Done(late)).await;
-    assert_eq!(answered(second).await.unwrap().id, 7);
-    assert_eq!(answered(first).await.unwrap().warnings, ["first"]);
+    assert_eq!(await_response(second).await.unwrap().id, 7);
+    assert_eq!(await_response(first).await.unwrap().warnings, ["first"]);
 }
 
 #[tokio::test]
@@ -117,8 +117,13 @@ async fn streamed_changes_come_first() {
         .await;
     far.say(&FromAgent::Changes { id: request.id, after: 1, changes: changes(&["b"]) }).await;
     far.say(&FromAgent::Done(Response { changes: changes(&["c"]), ..response(request.id) })).await;
-    let names: Vec<String> =
-        answered(answer).await.unwrap().changes.into_iter().map(|change| change.name).collect();
+    let names: Vec<String> = await_response(answer)
+        .await
+        .unwrap()
+        .changes
+        .into_iter()
+        .map(|change| change.name)
+        .collect();
     assert_eq!(names, ["a", "b", "c"]);
 }
 
@@ -176,8 +181,8 @@ async fn lost_connection_fails_all_waiters() {
             (agent.ask(request(1)).await.unwrap(), agent.ask(request(2)).await.unwrap());
         far.errors.write_all(b"last words\n").await.unwrap();
         drop(far);
-        for waiting in [one, two] {
-            let error = answered(waiting).await.unwrap_err();
+        for pending in [one, two] {
+            let error = await_response(pending).await.unwrap_err();
             assert_eq!((error.summary.as_str(), error.kind), (summary, Kind::Unreachable));
             assert_eq!(error.notes[0], "last words");
         }
@@ -193,10 +198,10 @@ async fn unstarted_requests_of_a_dead_agent_can_be_retried() {
     let ToAgent::Run(at_work) = far.hear().await else { panic!("no request") };
     far.say(&FromAgent::BreaksOff).await;
     far.say(&FromAgent::Done(Response { status: Status::Skipped, ..response(at_work.id) })).await;
-    assert!(matches!(answered(one).await.unwrap().status, Status::Skipped));
+    assert!(matches!(await_response(one).await.unwrap().status, Status::Skipped));
     assert!(!agent.alive(), "nobody asks it for what comes next");
     drop(far);
-    let again = answered(two).await.unwrap();
+    let again = await_response(two).await.unwrap();
     assert!(again.id == 8 && matches!(again.status, Status::Refused), "{again:?}");
 }
 

@@ -28,9 +28,9 @@ impl Agent {
     /// Takes the reply to `ask_names`; `None` if there is none.
     pub(crate) async fn take_ledger_names(&self) -> Option<Vec<Name>> {
         let reply = lock(&self.names).take()?;
-        let FromAgent::Undeclared(undeclared_reply) = reply.awaited().await.ok()? else {
+        let FromAgent::Undeclared(undeclared_reply) = reply.receive().await.ok()? else {
             return None;
         };
-        Some(undeclared_reply.names.into_iter().map(|known| known.name).collect())
+        Some(undeclared_reply.names.into_iter().map(|entry| entry.name).collect())
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{Host, PendingResponse};
 use crate::Shared;
-use crate::agent::answered;
+use crate::agent::await_response;
 use host::overlay::Overlay;
 use language::diagnostic::{Diagnostic, Result};
 use protocol::change::Action;
@@ -21,7 +21,7 @@ impl Host {
         user: &str,
         request: Box<Request>,
     ) -> Option<Result<Response>> {
-        let planner = self.planners.overlay_holder_for(&self.present()).await?;
+        let planner = self.planners.overlay_holder_for(&self.started_agents()).await?;
         let overlay = match planner.take_overlay().await {
             Ok(bytes) => Overlay::parse(&bytes).ok()?,
             Err(error) => return Some(Err(error)),
@@ -36,7 +36,7 @@ impl Host {
         let mut request = request;
         request.environment.extend(home.clone().map(|home| ("HOME".to_owned(), home)));
         let answer = match planner.ask(request).await {
-            Ok(answer) => answered(answer).await,
+            Ok(answer) => await_response(answer).await,
             Err(error) => Err(error),
         };
         Some(answer.map(|mut response| {
@@ -58,7 +58,7 @@ impl Host {
         error: &Diagnostic,
     ) -> Option<Result<PendingResponse>> {
         let login = match &self.connection.kind {
-            ConnectionKind::Bus(outward) => Some(outward.user.clone()),
+            ConnectionKind::Bus(bus_host) => Some(bus_host.user.clone()),
             kind => kind.ssh()?.user.clone(),
         };
         let live_alternative = self.live_alternative(shared)?;
@@ -78,12 +78,12 @@ impl Host {
                     .emit_warning(format!("{}: planning continues over another open connection, because earlier tasks of the apply may enable this one", error.summary));
             }
         }
-        let own = login.map(|user| {
+        let become_login = login.map(|user| {
             // Root does not need sudo, which minimal systems lack.
             let method = if planner.user == "root" { "su" } else { "sudo" };
             Become { method: method.into(), user, exe: None, flags: None, password: None }
         });
-        Some(live_alternative.ask(shared, user.or(own.as_ref()), request).await)
+        Some(live_alternative.ask(shared, user.or(become_login.as_ref()), request).await)
     }
 
     /// Returns the same host over another SSH or bus connection that has a live agent.
@@ -124,11 +124,11 @@ fn adjust_for_planned_user(user: &str, mut response: Response, is_home_known: bo
 /// Rewrites the user facts that another user gathered so that they describe `user`, who does not
 /// exist yet; ids, GECOS and shell become unknown.
 fn rewrite_user_facts(user: &str, home: Option<&str>, facts: &mut Map) {
-    let later = || Value::unknown(format!("an account of {user}, to be made first"));
+    let unknown_value = || Value::unknown(format!("an account of {user}, to be made first"));
     for (name, value) in facts.iter_mut() {
         match name.as_str() {
             Some("ansible_user_id") => *value = Value::str(user),
-            Some("ansible_user_dir") => *value = home.map_or_else(later, Value::str),
+            Some("ansible_user_dir") => *value = home.map_or_else(unknown_value, Value::str),
             Some(
                 "ansible_user_uid"
                 | "ansible_user_gid"
@@ -138,7 +138,7 @@ fn rewrite_user_facts(user: &str, home: Option<&str>, facts: &mut Map) {
                 | "ansible_effective_user_id"
                 | "ansible_real_group_id"
                 | "ansible_effective_group_id",
-            ) => *value = later(),
+            ) => *value = unknown_value(),
             _ => {}
         }
     }

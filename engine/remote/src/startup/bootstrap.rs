@@ -10,7 +10,7 @@ use crate::program::Program;
 use crate::startup::executable::{Executable, Form};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use protocol::messages::RunIdentity;
-use script::{Place, arguments, script};
+use script::{AgentLocation, arguments, script};
 use std::path::Path;
 use std::pin::pin;
 use std::sync::Arc;
@@ -67,7 +67,7 @@ pub(crate) async fn start(
     if let (Transport::Socket(path), None) = (transport, user) {
         return Ok(connect_to_socket(host, path).await?);
     }
-    start_from(Place::Home, host, transport, program, user, claim).await
+    start_from(AgentLocation::Home, host, transport, program, user, claim).await
 }
 
 /// Installs the agent where every user on the host can run it. `root` specifies how to become root,
@@ -79,28 +79,28 @@ pub(crate) async fn share(
     root: Option<&Become>,
 ) -> Result<(), StartError> {
     // The agent has no work to do and exits as soon as it is dropped.
-    start_from(Place::Shared, host, transport, program, root, None).await.map(drop)
+    start_from(AgentLocation::Shared, host, transport, program, root, None).await.map(drop)
 }
 
 /// Runs the bootstrap script, which finds or uploads the agent at `place`, and returns the running
 /// agent. Retries with a terminal, or with another compression, agent or directory, if that may
 /// help.
 async fn start_from(
-    mut place: Place,
+    mut place: AgentLocation,
     host: &str,
     transport: &Transport,
     program: &Program,
     user: Option<&Become>,
     claim: Option<String>,
 ) -> Result<Started, StartError> {
-    let all = if matches!(transport, Transport::Ssh(_) | Transport::Bus(_)) {
+    let all_forms = if matches!(transport, Transport::Ssh(_) | Transport::Bus(_)) {
         Form::ALL.to_vec()
     } else {
         Vec::new()
     };
-    let (mut forms, mut terminal, mut foreign) = (all.clone(), false, false);
+    let (mut forms, mut terminal, mut tried_other_platform) = (all_forms.clone(), false, false);
     loop {
-        let boot = script(
+        let bootstrap_script = script(
             &program.agents().await?,
             &forms,
             claim.as_deref(),
@@ -111,8 +111,8 @@ async fn start_from(
         let escalation = escalation
             .map(|escalation| if terminal { escalation.with_terminal() } else { escalation });
         let line = escalation.as_ref().map_or_else(
-            || boot.clone(),
-            |escalation| escalation.wrap_with_user_check(&boot, MARK),
+            || bootstrap_script.clone(),
+            |escalation| escalation.wrap_with_user_check(&bootstrap_script, MARK),
         );
         let line = format!("echo; echo \"{MARK}{STARTED_MESSAGE}\"; {line}");
         let wants_terminal = |error: &Diagnostic| {
@@ -136,16 +136,18 @@ async fn start_from(
         {
             Err(error) if wants_terminal(&error) => terminal = true,
             // Retry once with the agent that was found for this platform.
-            Ok(StartOutcome::Foreign(uname)) if !foreign => {
+            Ok(StartOutcome::OtherPlatform(uname)) if !tried_other_platform => {
                 program.find(host, &uname)?;
-                foreign = true;
+                tried_other_platform = true;
             }
             Ok(StartOutcome::NoDirectory(error)) => return Err(StartError::NoDirectory(error)),
             received => match received?.started_or_drop_compression(&mut forms) {
                 Ok(Some(started)) => return Ok(started),
                 Ok(None) => {}
                 // The user may have no room in the home directory, even if the disk has free space.
-                Err(_) if place == Place::Home => (forms, place) = (all.clone(), Place::Elsewhere),
+                Err(_) if place == AgentLocation::Home => {
+                    (forms, place) = (all_forms.clone(), AgentLocation::TempDir)
+                }
                 Err(error) => return Err(error.into()),
             },
         }
@@ -156,9 +158,9 @@ async fn start_from(
 enum StartOutcome {
     Started(Started),
     /// The agent arrived corrupted in this compression format.
-    Broken(Form, Box<Diagnostic>),
+    UploadCorrupt(Form, Box<Diagnostic>),
     /// No loaded agent matches the host. Holds the output of `uname -sm`.
-    Foreign(String),
+    OtherPlatform(String),
     /// The user has no directory from which programs can run.
     NoDirectory(Box<Diagnostic>),
 }
@@ -169,12 +171,12 @@ impl StartOutcome {
     fn started_or_drop_compression(self, forms: &mut Vec<Form>) -> Result<Option<Started>> {
         match self {
             StartOutcome::Started(started) => Ok(Some(started)),
-            StartOutcome::Broken(form, _) if forms.contains(&form) => {
+            StartOutcome::UploadCorrupt(form, _) if forms.contains(&form) => {
                 forms.retain(|other| *other != form);
                 Ok(None)
             }
-            StartOutcome::Broken(_, error) | StartOutcome::NoDirectory(error) => Err(error),
-            StartOutcome::Foreign(uname) => Err(Box::new(Diagnostic::new(
+            StartOutcome::UploadCorrupt(_, error) | StartOutcome::NoDirectory(error) => Err(error),
+            StartOutcome::OtherPlatform(uname) => Err(Box::new(Diagnostic::new(
                 Kind::Unreachable,
                 format!("no agent supports the platform `{uname}`"),
             ))),
@@ -221,16 +223,16 @@ async fn receive(
         host,
         stdout,
         stderr_tail,
-        noise: Vec::new(),
+        unexpected_lines: Vec::new(),
         escalation,
         ending: Some(ending),
-        begun: false,
+        shell_started: false,
     };
-    let first = tokio::select! {
-        first = start.answer(&mut stdin) => first?,
+    let first_answer = tokio::select! {
+        first_answer = start.answer(&mut stdin) => first_answer?,
         () = silence => return Err(Box::new(lost(host).note("the host stopped responding"))),
     };
-    let (mut answer, mut sent) = (first, None);
+    let (mut answer, mut uploaded_form) = (first_answer, None);
     let agents = program.agents().await?;
     let agent_for = |machine: &str| {
         agents.iter().map(|(agent, _)| agent).find(|agent| agent.machine.name == machine)
@@ -238,14 +240,15 @@ async fn receive(
     if let ["need", form, machine, part] = answer.split(' ').collect::<Vec<_>>()[..]
         && let Some(agent) = agent_for(machine)
     {
-        let form = Form::ALL.into_iter().find(|known| known.word() == form).unwrap_or(Form::Raw);
+        let form =
+            Form::ALL.into_iter().find(|candidate| candidate.word() == form).unwrap_or(Form::Raw);
         let agent = agent.core.as_deref().filter(|_| part == "core").unwrap_or(agent);
         tracing::debug!(host, machine, part, compression = form.word(), "uploading the agent");
-        answer = start.send(&mut stdin, agent.packed(form).await?).await?;
-        sent = Some(form);
+        answer = start.send(&mut stdin, agent.compressed(form).await?).await?;
+        uploaded_form = Some(form);
     }
     if let Some(uname) = answer.strip_prefix("machine ") {
-        return Ok(StartOutcome::Foreign(uname.to_owned()));
+        return Ok(StartOutcome::OtherPlatform(uname.to_owned()));
     }
     if answer == escalation::NO_SUCH_USER
         && let Some(escalation) = &start.escalation
@@ -255,20 +258,20 @@ async fn receive(
     let Some(machine) = answer.strip_prefix("have ") else {
         start.stderr_tail.end().await;
         let error = Box::new(script_error(host, &answer, &start.stderr_tail));
-        return match sent {
-            Some(form) if answer == "broken" => Ok(StartOutcome::Broken(form, error)),
+        return match uploaded_form {
+            Some(form) if answer == "broken" => Ok(StartOutcome::UploadCorrupt(form, error)),
             _ if answer == "nowhere" => Ok(StartOutcome::NoDirectory(error)),
             _ => Err(error),
         };
     };
-    let full = agent_for(machine).cloned();
+    let full_agent = agent_for(machine).cloned();
     let ending = start.ending.take().unwrap_or_else(|| Box::pin(async { 255 }));
     Ok(StartOutcome::Started(Started {
         stdin,
         stdout: Box::new(start.stdout),
         stderr_tail: start.stderr_tail,
         ending,
-        full,
+        full: full_agent,
     }))
 }
 
@@ -277,11 +280,11 @@ struct BootstrapSession<'a> {
     host: &'a str,
     stdout: BufReader<Box<dyn AsyncRead + Send + Unpin>>,
     stderr_tail: Tail,
-    noise: Vec<String>,
+    unexpected_lines: Vec<String>,
     escalation: Option<Escalation>,
     ending: Option<Ending>,
     /// True once the login shell has started running the script.
-    begun: bool,
+    shell_started: bool,
 }
 
 impl BootstrapSession<'_> {
@@ -293,8 +296,8 @@ impl BootstrapSession<'_> {
         stdin: &mut (impl AsyncWrite + Unpin),
         bytes: &[u8],
     ) -> Result<String> {
-        for piece in bytes.chunks(UPLOAD_CHUNK_BYTES).chain([&[][..]]) {
-            write_chunk(stdin, piece).await;
+        for chunk in bytes.chunks(UPLOAD_CHUNK_BYTES).chain([&[][..]]) {
+            write_chunk(stdin, chunk).await;
             let answer = self.answer(stdin).await?;
             if answer != "more" {
                 return Ok(answer);
@@ -313,7 +316,7 @@ impl BootstrapSession<'_> {
             .stderr_tail
             .last_lines()
             .into_iter()
-            .chain(self.noise.drain(..))
+            .chain(self.unexpected_lines.drain(..))
             .fold(error, Diagnostic::note);
         error.note(format!("waited for {} seconds", LOGIN_SHELL_TIMEOUT.as_secs())).hint(
             "something in ~/.bashrc, ~/.profile, ~/.ssh/rc or another startup file of the user waits for input or never finishes: \
@@ -325,7 +328,7 @@ impl BootstrapSession<'_> {
     async fn answer(&mut self, stdin: &mut (impl AsyncWrite + Unpin)) -> Result<String> {
         loop {
             match self.next(stdin).await? {
-                Some(answer) if answer == STARTED_MESSAGE => self.begun = true,
+                Some(answer) if answer == STARTED_MESSAGE => self.shell_started = true,
                 Some(answer) => return Ok(answer),
                 None => return Err(Box::new(self.early_exit_error().await)),
             }
@@ -336,9 +339,9 @@ impl BootstrapSession<'_> {
     /// output. Fails on a timeout.
     async fn next(&mut self, stdin: &mut (impl AsyncWrite + Unpin)) -> Result<Option<String>> {
         let stderr_tail = self.stderr_tail.clone();
-        let timeout = if self.begun { START_TIMEOUT } else { LOGIN_SHELL_TIMEOUT };
+        let timeout = if self.shell_started { START_TIMEOUT } else { LOGIN_SHELL_TIMEOUT };
         {
-            let mut marked = pin!(read_marked_line(&mut self.stdout, &mut self.noise));
+            let mut marked = pin!(read_marked_line(&mut self.stdout, &mut self.unexpected_lines));
             let mut deadline = pin!(tokio::time::sleep(timeout));
             loop {
                 tokio::select! {
@@ -348,7 +351,7 @@ impl BootstrapSession<'_> {
                 }
             }
         }
-        if !self.begun {
+        if !self.shell_started {
             return Err(Box::new(self.shell_not_started_error()));
         }
         let error = Diagnostic::new(
@@ -374,7 +377,11 @@ impl BootstrapSession<'_> {
         };
         let text = self.stderr_tail.text();
         if let Some(escalation) = &self.escalation {
-            return escalation.escalation_error(&text, std::mem::take(&mut self.noise), code);
+            return escalation.escalation_error(
+                &text,
+                std::mem::take(&mut self.unexpected_lines),
+                code,
+            );
         }
         let mut error = if code == 255 {
             lost(self.host)
@@ -383,7 +390,8 @@ impl BootstrapSession<'_> {
                 .note(format!("`sh` ended with exit code {code}"))
                 .hint("check that the user has a real login shell, and that its startup files do not interfere with `ssh host sh`")
         };
-        for line in self.stderr_tail.last_lines().into_iter().chain(self.noise.drain(..)) {
+        for line in self.stderr_tail.last_lines().into_iter().chain(self.unexpected_lines.drain(..))
+        {
             error = error.note(line);
         }
         error
@@ -391,34 +399,34 @@ impl BootstrapSession<'_> {
 }
 
 /// Writes a chunk after a line with its length. Ignores errors, as the host's output then ends.
-async fn write_chunk(stdin: &mut (impl AsyncWrite + Unpin), piece: &[u8]) {
-    let length = format!("{}\n", piece.len());
+async fn write_chunk(stdin: &mut (impl AsyncWrite + Unpin), chunk: &[u8]) {
+    let length = format!("{}\n", chunk.len());
     let _ = async {
         stdin.write_all(length.as_bytes()).await?;
-        stdin.write_all(piece).await?;
+        stdin.write_all(chunk).await?;
         stdin.flush().await
     }
     .await;
 }
 
 /// Returns the next line that starts with `MARK`, without that prefix; `None` at end of input.
-/// Collects up to five other lines in `noise`.
+/// Collects up to five other lines in `unexpected_lines`.
 async fn read_marked_line(
-    from: &mut BufReader<impl AsyncRead + Unpin>,
-    noise: &mut Vec<String>,
+    reader: &mut BufReader<impl AsyncRead + Unpin>,
+    unexpected_lines: &mut Vec<String>,
 ) -> Option<String> {
     loop {
         let mut line = Vec::new();
         // Limit the line length, so that a host cannot exhaust the controller's memory.
-        let length = from.take(64 << 10).read_until(b'\n', &mut line).await.ok()?;
+        let length = reader.take(64 << 10).read_until(b'\n', &mut line).await.ok()?;
         if length == 0 {
             return None;
         }
         let line = String::from_utf8_lossy(&line);
         match line.strip_prefix(MARK) {
             Some(rest) => return Some(rest.trim().to_owned()),
-            None if noise.len() < 5 && !line.trim().is_empty() => {
-                noise.push(line.trim().to_owned())
+            None if unexpected_lines.len() < 5 && !line.trim().is_empty() => {
+                unexpected_lines.push(line.trim().to_owned())
             }
             None => {}
         }

@@ -22,9 +22,9 @@ pub struct Escalation {
     user: String,
     words: Vec<String>,
     password: Option<String>,
-    given: usize,
+    passwords_sent: usize,
     /// True if a login shell parses the command line a second time.
-    read_again: bool,
+    reparsed_by_shell: bool,
     /// True if the command gets a pseudo-terminal, which sudo may require without using it.
     terminal: bool,
 }
@@ -64,7 +64,8 @@ impl Escalation {
         }))?;
         let password =
             user.password.clone().filter(|_| matches!(method, Method::Sudo | Method::Su));
-        let read_again = method == Method::Sudo && flags.iter().any(|flag| starts_shell(flag));
+        let reparsed_by_shell =
+            method == Method::Sudo && flags.iter().any(|flag| starts_shell(flag));
         match method {
             Method::Sudo => {
                 words.extend(
@@ -100,8 +101,8 @@ impl Escalation {
             user: user.user.clone(),
             words,
             password,
-            given: 0,
-            read_again,
+            passwords_sent: 0,
+            reparsed_by_shell,
             terminal: false,
         })
     }
@@ -109,31 +110,32 @@ impl Escalation {
     /// Returns a copy that runs the escalation command in a pseudo-terminal, with no password given
     /// yet.
     pub(crate) fn with_terminal(&self) -> Escalation {
-        Escalation { terminal: true, given: 0, ..self.clone() }
+        Escalation { terminal: true, passwords_sent: 0, ..self.clone() }
     }
 
     /// Returns true if sudo failed with a message that mentions a `tty`, in whatever language, so
     /// that a retry with a terminal may succeed.
     pub(crate) fn wants_terminal(&self, error: &Diagnostic) -> bool {
-        let names_terminal = |line: &String| line.to_lowercase().contains("tty");
+        let mentions_tty = |line: &String| line.to_lowercase().contains("tty");
         self.method == Method::Sudo
             && !self.terminal
-            && self.given == 0
-            && error.notes.iter().any(names_terminal)
+            && self.passwords_sent == 0
+            && error.notes.iter().any(mentions_tty)
     }
 
     /// Returns the shell line of `wrap`, after a check that the user exists; if not, it prints
-    /// `mark` followed by `NO_SUCH_USER` and exits.
-    pub(crate) fn wrap_with_user_check(&self, script: &str, mark: &str) -> String {
+    /// `marker` followed by `NO_SUCH_USER` and exits.
+    pub(crate) fn wrap_with_user_check(&self, script: &str, marker: &str) -> String {
         // sudo accepts `#UID`, which is not a user name.
         if self.user.starts_with('#') {
             return self.wrap(script);
         }
         let user = quote(&self.user);
-        let known = format!("id -u {user} >/dev/null 2>&1 || id -u -- {user} >/dev/null 2>&1");
+        let user_exists_test =
+            format!("id -u {user} >/dev/null 2>&1 || id -u -- {user} >/dev/null 2>&1");
         format!(
-            "if {known}; then :; else echo; echo {}; exit 0; fi; {}",
-            quote(&format!("{mark}{NO_SUCH_USER}")),
+            "if {user_exists_test}; then :; else echo; echo {}; exit 0; fi; {}",
+            quote(&format!("{marker}{NO_SUCH_USER}")),
             self.wrap(script)
         )
     }
@@ -146,17 +148,17 @@ impl Escalation {
             Method::Su => format!("sh -c {}", quote(script)),
             // systemd may expand `$` in the command line of a unit.
             Method::Run0 => octal_escaped_eval(script),
-            _ if self.read_again => octal_escaped_eval(script),
+            _ if self.reparsed_by_shell => octal_escaped_eval(script),
             _ => script.to_owned(),
         };
         let words: Vec<String> = self.words.iter().map(|word| quote(word)).collect();
         // su's prompt is matched as text, so it must be in English.
-        let english =
+        let locale_prefix =
             if self.method == Method::Su && self.password.is_some() { "env LC_ALL=C " } else { "" };
         let user = quote(&self.user);
         let line = match self.method {
             Method::Machinectl => machinectl::line(&words.join(" ")),
-            _ => format!("exec {english}{} \"$b\"", words.join(" ")),
+            _ => format!("exec {locale_prefix}{} \"$b\"", words.join(" ")),
         };
         let line = if self.terminal { wrap_in_terminal(&line) } else { line };
         format!(
@@ -181,55 +183,70 @@ impl Escalation {
     }
 
     /// Returns stderr without the password prompt that was answered.
-    pub(crate) fn without_prompt(&self, said: Vec<u8>) -> Vec<u8> {
+    pub(crate) fn without_prompt(&self, stderr: Vec<u8>) -> Vec<u8> {
         let prompt = if self.method == Method::Sudo { PROMPT } else { "Password: " };
-        if self.given == 0 {
-            return said;
+        if self.passwords_sent == 0 {
+            return stderr;
         }
-        match said.windows(prompt.len()).position(|part| part == prompt.as_bytes()) {
-            Some(at) => [&said[..at], &said[at + prompt.len()..]].concat(),
-            None => said,
+        match stderr.windows(prompt.len()).position(|part| part == prompt.as_bytes()) {
+            Some(at) => [&stderr[..at], &stderr[at + prompt.len()..]].concat(),
+            None => stderr,
         }
     }
 
-    /// Returns the error that explains a failed escalation, from its stderr `said`, the host's
-    /// other output `noise` and the exit code.
-    pub(crate) fn escalation_error(&self, said: &str, noise: Vec<String>, code: i32) -> Diagnostic {
+    /// Returns the error that explains a failed escalation, from its stderr `stderr`, the host's
+    /// other output `unexpected_lines` and the exit code.
+    pub(crate) fn escalation_error(
+        &self,
+        stderr: &str,
+        unexpected_lines: Vec<String>,
+        code: i32,
+    ) -> Diagnostic {
         let (name, user, host) = (self.method.name(), &self.user, &self.host);
-        let any = |words: &[&str]| words.iter().any(|word| said.contains(word));
+        let stderr_contains_any = |words: &[&str]| words.iter().any(|word| stderr.contains(word));
         let failure = |summary: String| Diagnostic::new(Kind::Failed, summary);
-        let closed = noise.iter().any(|line| line.contains("account is currently not available"));
-        let error = if closed {
+        let has_no_shell =
+            unexpected_lines.iter().any(|line| line.contains("account is currently not available"));
+        let error = if has_no_shell {
             failure(format!(
                 "{name} to `{user}` failed on {host}: an account there has no login shell"
             ))
-        } else if any(&["not in the sudoers", "not allowed to", "Operation not permitted"]) {
+        } else if stderr_contains_any(&[
+            "not in the sudoers",
+            "not allowed to",
+            "Operation not permitted",
+        ]) {
             failure(format!("the login user may not become `{user}` on {host}"))
                 .hint(format!("the host's {name} configuration must allow it"))
-        } else if any(&["unknown user", "does not exist", "no passwd entry", "unknown user:"]) {
+        } else if stderr_contains_any(&[
+            "unknown user",
+            "does not exist",
+            "no passwd entry",
+            "unknown user:",
+        ]) {
             self.unknown_user_error()
-        } else if code == 127 || any(&["command not found", ": not found"]) {
+        } else if code == 127 || stderr_contains_any(&["command not found", ": not found"]) {
             failure(format!("{name} is not installed on {host}"))
                 .hint("set `become_method`, or log in as the user with `ansible_user`")
-        } else if self.given > 0 {
-            self.wrong_password()
+        } else if self.passwords_sent > 0 {
+            self.wrong_password_error()
         } else if self.method == Method::Doas
             || matches!(self.method, Method::Run0 | Method::Machinectl)
-                && any(&["nteractive authentication", "Access denied"])
-            || any(&[
+                && stderr_contains_any(&["nteractive authentication", "Access denied"])
+            || stderr_contains_any(&[
                 "password is required",
                 "uthentication fail",
                 "uthentication token",
                 "a terminal is required",
             ])
         {
-            self.needs_password()
+            self.missing_password_error()
         } else {
             failure(format!("{name} to `{user}` failed on {host}"))
         };
-        let error = transport::last_lines(&said.replace(PROMPT, ""))
+        let error = transport::last_lines(&stderr.replace(PROMPT, ""))
             .into_iter()
-            .chain(noise)
+            .chain(unexpected_lines)
             .fold(error, Diagnostic::note);
         error.note(format!("{name} ended with exit code {code}"))
     }
@@ -243,7 +260,7 @@ impl Escalation {
         .hint("if a task creates the user, that task must run first")
     }
 
-    fn wrong_password(&self) -> Diagnostic {
+    fn wrong_password_error(&self) -> Diagnostic {
         Diagnostic::new(
             Kind::Failed,
             format!("wrong {} password for `{}` on {}", self.method.name(), self.user, self.host),
@@ -252,7 +269,7 @@ impl Escalation {
         .hint("enter it with `-K`, or set `ansible_become_password`")
     }
 
-    fn needs_password(&self) -> Diagnostic {
+    fn missing_password_error(&self) -> Diagnostic {
         let error = Diagnostic::new(
             Kind::Failed,
             format!("{} needs a password for `{}` on {}", self.method.name(), self.user, self.host),
@@ -282,8 +299,8 @@ fn starts_shell(flag: &str) -> bool {
 /// survives the extra shell of `sudo -i` or `-s`: sudo escapes every character for that but the
 /// dollar.
 fn octal_escaped_eval(script: &str) -> String {
-    let escaped_chars = script.chars().map(|sign| match sign {
-        '$' | '"' | '`' | '\\' | '\'' | '\n' => format!("\\0{:03o}", sign as u32),
+    let escaped_chars = script.chars().map(|c| match c {
+        '$' | '"' | '`' | '\\' | '\'' | '\n' => format!("\\0{:03o}", c as u32),
         other => other.to_string(),
     });
     format!("eval \"`printf %b '{}'`\"", escaped_chars.collect::<String>())
@@ -292,10 +309,10 @@ fn octal_escaped_eval(script: &str) -> String {
 /// Wraps a shell line in `script`, so that it gets a pseudo-terminal while stdin, stdout and stderr
 /// stay what they are.
 fn wrap_in_terminal(line: &str) -> String {
-    let inside = format!("{line} <&3 >&4 2>&5 3<&- 4>&- 5>&-");
+    let inner_command = format!("{line} <&3 >&4 2>&5 3<&- 4>&- 5>&-");
     format!(
         "export b; SHELL=/bin/sh exec script -qec {} /dev/null 3<&0 4>&1 5>&2 </dev/null >/dev/null",
-        quote(&inside)
+        quote(&inner_command)
     )
 }
 
@@ -330,15 +347,17 @@ impl PasswordReply {
 /// No password is configured, or the prompt appears a second time.
 pub(crate) async fn wait_for_prompt(
     escalation: Option<&mut Escalation>,
-    said: &Tail,
+    stderr: &Tail,
 ) -> Result<PasswordReply> {
     let Some(escalation) = escalation else { return std::future::pending().await };
-    said.wait_for_text(escalation.prompt(), escalation.given + 1).await;
+    stderr.wait_for_text(escalation.prompt(), escalation.passwords_sent + 1).await;
     match &escalation.password {
-        None => Err(Box::new(escalation.needs_password())),
-        Some(_) if escalation.given > 0 => Err(Box::new(escalation.wrong_password())),
+        None => Err(Box::new(escalation.missing_password_error())),
+        Some(_) if escalation.passwords_sent > 0 => {
+            Err(Box::new(escalation.wrong_password_error()))
+        }
         Some(password) => {
-            escalation.given += 1;
+            escalation.passwords_sent += 1;
             Ok(PasswordReply(password.clone()))
         }
     }
@@ -386,10 +405,10 @@ mod tests {
             .unwrap()
         };
         assert!(
-            flagged("-i").read_again
-                && flagged("-Hs").read_again
-                && flagged("--login").read_again
-                && !flagged("-H -S -n").read_again
+            flagged("-i").reparsed_by_shell
+                && flagged("-Hs").reparsed_by_shell
+                && flagged("--login").reparsed_by_shell
+                && !flagged("-H -S -n").reparsed_by_shell
         );
         let script = "v='it is'; echo \"$v $(echo `echo 5`) a\\\\b\" \n echo more";
         let out = |line: &str| {
@@ -452,10 +471,10 @@ mod tests {
             ("me is not in the sudoers file.\n", 1, "the login user may not become `app` on web"),
             ("odd\n", 1, "sudo to `app` failed on web"),
         ];
-        for (said, code, summary) in table {
+        for (stderr, code, summary) in table {
             let error = Escalation::new("web", &become_user("sudo", None))
                 .unwrap()
-                .escalation_error(said, vec![], code);
+                .escalation_error(stderr, vec![], code);
             // The host is reachable, so only its tasks fail, and `rescue` and `ignore_errors`
             // apply.
             let kind = if summary.starts_with("user") { Kind::NoUser } else { Kind::Failed };

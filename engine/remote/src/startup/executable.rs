@@ -44,7 +44,7 @@ pub(crate) struct Executable {
     pub(crate) core: Option<Box<Executable>>,
     identity: OnceCell<Identity>,
     /// The compressed bytes, indexed by position in `Form::ALL`.
-    packed: [OnceCell<Vec<u8>>; Form::ALL.len()],
+    compressed: [OnceCell<Vec<u8>>; Form::ALL.len()],
 }
 
 /// A compression format for uploading the agent.
@@ -97,7 +97,7 @@ impl Executable {
             source,
             core: None,
             identity: OnceCell::new(),
-            packed: Default::default(),
+            compressed: Default::default(),
         }
     }
 
@@ -144,14 +144,14 @@ impl Executable {
 
     /// The agent's hash and size.
     pub(crate) async fn identity(&self) -> Result<&Identity> {
-        let make = || async {
+        let compute = || async {
             let core = match &self.core {
                 Some(core) => Some(Box::new(core.identity_without_core().await?)),
                 None => None,
             };
             Ok(Identity { core, ..self.identity_without_core().await? })
         };
-        self.identity.get_or_try_init(make).await
+        self.identity.get_or_try_init(compute).await
     }
 
     /// Returns the hash and size of this agent, without those of its core agent.
@@ -165,7 +165,7 @@ impl Executable {
             Source::File { file, .. } => {
                 let file = file.clone();
                 let (hash, size) =
-                    self.blocking(move || digest_cache::hash_and_size(&file)).await?;
+                    self.run_blocking(move || digest_cache::hash_and_size(&file)).await?;
                 Ok(Identity { hash, size, core: None })
             }
         }
@@ -179,15 +179,15 @@ impl Executable {
 
     /// Returns the agent's bytes in this compression, compressing them on first use and caching the
     /// result.
-    pub(crate) async fn packed(&self, form: Form) -> Result<&[u8]> {
-        let cached = &self.packed[form as usize];
-        let packed = match (&self.source, form) {
+    pub(crate) async fn compressed(&self, form: Form) -> Result<&[u8]> {
+        let cached = &self.compressed[form as usize];
+        let compressed = match (&self.source, form) {
             (Source::Embedded(embedded_agent), Form::Zstd) => return Ok(embedded_agent.zstd),
             (Source::Embedded(embedded_agent), Form::Xz) => return Ok(embedded_agent.xz),
             (&Source::Embedded(EmbeddedAgent { zstd, .. }), _) => {
                 cached
                     .get_or_try_init(|| {
-                        self.blocking(move || {
+                        self.run_blocking(move || {
                             compress(zstd::stream::read::Decoder::new(zstd)?, form)
                         })
                     })
@@ -196,21 +196,23 @@ impl Executable {
             (Source::File { file, .. }, _) => {
                 let file = file.clone();
                 cached
-                    .get_or_try_init(|| self.blocking(move || compress(File::open(file)?, form)))
+                    .get_or_try_init(|| {
+                        self.run_blocking(move || compress(File::open(file)?, form))
+                    })
                     .await
             }
         };
-        packed.map(Vec::as_slice)
+        compressed.map(Vec::as_slice)
     }
 
     /// Runs `read` on a thread that may block, and names this agent in its error.
-    async fn blocking<T: Send + 'static>(
+    async fn run_blocking<T: Send + 'static>(
         &self,
         read: impl FnOnce() -> io::Result<T> + Send + 'static,
     ) -> Result<T> {
-        let done =
+        let result =
             tokio::task::spawn_blocking(read).await.unwrap_or_else(|e| Err(io::Error::other(e)));
-        done.map_err(|e| {
+        result.map_err(|e| {
             Box::new(
                 Diagnostic::new(Kind::System, format!("cannot read `{}`", self.path().display()))
                     .note(e.to_string()),
@@ -221,18 +223,18 @@ impl Executable {
 
 /// Compresses the agent into `form` at the fastest level, because a host waits for it.
 fn compress(mut agent: impl Read, form: Form) -> io::Result<Vec<u8>> {
-    let mut packed = Vec::new();
+    let mut compressed = Vec::new();
     match form {
         Form::Zstd => {
-            zstd::stream::copy_encode(agent, &mut packed, 1)?;
-            packed.len()
+            zstd::stream::copy_encode(agent, &mut compressed, 1)?;
+            compressed.len()
         }
-        Form::Xz => XzEncoder::new(agent, 0).read_to_end(&mut packed)?,
+        Form::Xz => XzEncoder::new(agent, 0).read_to_end(&mut compressed)?,
         Form::Gzip => flate2::read::GzEncoder::new(agent, flate2::Compression::fast())
-            .read_to_end(&mut packed)?,
-        Form::Raw => agent.read_to_end(&mut packed)?,
+            .read_to_end(&mut compressed)?,
+        Form::Raw => agent.read_to_end(&mut compressed)?,
     };
-    Ok(packed)
+    Ok(compressed)
 }
 
 #[cfg(test)]
@@ -248,7 +250,7 @@ mod tests {
         let path = dir.path().join("program");
         std::fs::write(&path, "one").unwrap();
         let embedded = EmbeddedAgent {
-            machine: Machine::own().name,
+            machine: Machine::local().name,
             hash: hex(&Sha256::digest("two")).leak(),
             size: 3,
             zstd: compress(&b"two"[..], Form::Zstd).unwrap().leak(),
@@ -256,26 +258,28 @@ mod tests {
             core: None,
         };
         let samples = [
-            Executable::from_embedded(&embedded, Machine::own()),
-            Executable::at(&path, &path, Machine::own()),
+            Executable::from_embedded(&embedded, Machine::local()),
+            Executable::at(&path, &path, Machine::local()),
         ];
         let cores =
             Executable::all_embedded().into_iter().filter_map(|agent| agent.core.map(|core| *core));
         for agent in Executable::all_embedded().into_iter().chain(cores).chain(samples) {
-            let bytes = agent.packed(Form::Raw).await.unwrap();
+            let bytes = agent.compressed(Form::Raw).await.unwrap();
             let identity = agent.identity().await.unwrap();
             assert_eq!(
                 (identity.size, &identity.hash),
                 (bytes.len() as u64, &hex(&Sha256::digest(bytes)))
             );
             for form in Form::ALL.into_iter().filter(|form| agent.is_available_as(*form)) {
-                let (packed, mut unpacked) = (agent.packed(form).await.unwrap(), Vec::new());
+                let (compressed, mut unpacked) =
+                    (agent.compressed(form).await.unwrap(), Vec::new());
                 let read = match form {
-                    Form::Zstd => {
-                        zstd::stream::copy_decode(packed, &mut unpacked).map(|()| unpacked.len())
+                    Form::Zstd => zstd::stream::copy_decode(compressed, &mut unpacked)
+                        .map(|()| unpacked.len()),
+                    Form::Xz => XzDecoder::new(compressed).read_to_end(&mut unpacked),
+                    Form::Gzip => {
+                        flate2::read::GzDecoder::new(compressed).read_to_end(&mut unpacked)
                     }
-                    Form::Xz => XzDecoder::new(packed).read_to_end(&mut unpacked),
-                    Form::Gzip => flate2::read::GzDecoder::new(packed).read_to_end(&mut unpacked),
                     Form::Raw => continue,
                 };
                 assert!(read.is_ok() && unpacked == bytes, "{form:?}");

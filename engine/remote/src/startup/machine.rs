@@ -54,7 +54,7 @@ static OTHER: Machine = Machine {
 
 impl Machine {
     /// Returns the platform that this program runs on.
-    pub(crate) fn own() -> &'static Machine {
+    pub(crate) fn local() -> &'static Machine {
         let name = match ARCH {
             "x86" => "i686",
             "arm" => "armv7",
@@ -84,7 +84,7 @@ mod tests {
         let uname = rustix::system::uname();
         let name =
             format!("{} {}", uname.sysname().to_string_lossy(), uname.machine().to_string_lossy());
-        assert!(Machine::own().names().any(|own| own == name), "{name}");
+        assert!(Machine::local().names().any(|own| own == name), "{name}");
         assert_eq!(Machine::of("Linux armv8l").map(|machine| machine.name), Some("armv7"));
         assert_eq!(Machine::of("Darwin arm64"), None);
     }

@@ -27,29 +27,29 @@ pub(crate) struct Program {
     /// The directories to search for other agents.
     folders: Vec<PathBuf>,
     /// Each host's fallback directory for the agent, if its home directory is unusable.
-    places: Mutex<HashMap<String, String>>,
+    fallback_dirs: Mutex<HashMap<String, String>>,
 }
 
 impl Program {
     /// The running program.
-    pub(crate) fn own() -> Program {
+    pub(crate) fn current() -> Program {
         let path = std::env::current_exe().unwrap_or_else(|_| PathBuf::from("engine"));
         let file =
             if cfg!(target_os = "linux") { PathBuf::from("/proc/self/exe") } else { path.clone() };
-        let named = std::env::var_os(AGENTS_DIR_VARIABLE)
+        let configured_dir = std::env::var_os(AGENTS_DIR_VARIABLE)
             .filter(|folder| !folder.is_empty())
             .map(PathBuf::from);
         let folders: Vec<PathBuf> =
-            named.into_iter().chain(path.parent().map(Path::to_owned)).collect();
+            configured_dir.into_iter().chain(path.parent().map(Path::to_owned)).collect();
         let agents = Executable::all_embedded().into_iter().map(Arc::new).collect();
-        Program { path, file, agents: Mutex::new(agents), folders, places: Mutex::default() }
+        Program { path, file, agents: Mutex::new(agents), folders, fallback_dirs: Mutex::default() }
     }
 
     /// Locks the list of agents. On first use, adds the agent for this machine's architecture
     /// unless one is embedded.
-    fn loaded(&self) -> MutexGuard<'_, Vec<Arc<Executable>>> {
+    fn lock_agents(&self) -> MutexGuard<'_, Vec<Arc<Executable>>> {
         let mut agents = self.agents.lock().unwrap_or_else(PoisonError::into_inner);
-        if !agents.iter().any(|agent| agent.machine == Machine::own()) {
+        if !agents.iter().any(|agent| agent.machine == Machine::local()) {
             let agent = Program::choose_external_agent(&self.path, &self.file, &self.folders);
             tracing::debug!(
                 "hosts with this machine's architecture receive {}",
@@ -67,50 +67,56 @@ impl Program {
     /// 2. `engine-agent` beside the program, if it was built from the same sources;
     /// 3. the program itself, which is several times larger.
     fn choose_external_agent(path: &Path, file: &Path, folders: &[PathBuf]) -> Executable {
-        let own = Machine::own();
-        let changed = |path: &Path| path.metadata().and_then(|data| data.modified()).ok();
-        let name = format!("engine-agent-{}", own.name);
-        let is_current = |agent: &Path| changed(agent).is_some_and(|at| Some(at) >= changed(file));
+        let local_machine = Machine::local();
+        let modified_at = |path: &Path| path.metadata().and_then(|data| data.modified()).ok();
+        let name = format!("engine-agent-{}", local_machine.name);
+        let is_current = |agent: &Path| {
+            modified_at(agent).is_some_and(|modified| Some(modified) >= modified_at(file))
+        };
         if let Some(agent) =
             folders.iter().map(|folder| folder.join(&name)).find(|agent| is_current(agent))
         {
-            return Executable::in_folder(&agent, &core_name(own), own, is_current);
+            return Executable::in_folder(
+                &agent,
+                &core_name(local_machine),
+                local_machine,
+                is_current,
+            );
         }
         let sibling_agent = path.with_file_name("engine-agent");
         if is_same_build(&sibling_agent) {
-            Executable::in_folder(&sibling_agent, "engine-core-agent", own, is_same_build)
+            Executable::in_folder(&sibling_agent, "engine-core-agent", local_machine, is_same_build)
         } else {
-            Executable::at(path, file, own)
+            Executable::at(path, file, local_machine)
         }
     }
 
     /// Describes the executable at `path`, rather than the running one. It serves as its own agent.
     pub(crate) fn at(path: &Path) -> Program {
-        let agent = Executable::at(path, path, Machine::own());
+        let agent = Executable::at(path, path, Machine::local());
         let folders = path.parent().map(Path::to_owned).into_iter().collect();
         Program {
             path: path.to_owned(),
             file: path.to_owned(),
             agents: Mutex::new(vec![Arc::new(agent)]),
             folders,
-            places: Mutex::default(),
+            fallback_dirs: Mutex::default(),
         }
     }
 
     /// Sets the directory (`ansible_remote_tmp`) in which a host stores the agent if its user's
     /// home is unusable. The path becomes part of a shell command, so it is ignored unless it
     /// starts with `/`, `~/` or `$HOME/` and has no other special characters.
-    pub(crate) fn place(&self, host: &str, folder: &str) {
+    pub(crate) fn set_fallback_dir(&self, host: &str, folder: &str) {
         let folder = folder
             .strip_prefix("~/")
-            .map_or_else(|| folder.to_owned(), |inner| format!("$HOME/{inner}"));
-        let plain = |path: &str| {
-            path.chars().all(|sign| sign.is_alphanumeric() || "/._-+@%,: ".contains(sign))
-        };
+            .map_or_else(|| folder.to_owned(), |relative| format!("$HOME/{relative}"));
+        let is_shell_safe =
+            |path: &str| path.chars().all(|c| c.is_alphanumeric() || "/._-+@%,: ".contains(c));
         if folder.strip_prefix("$HOME").unwrap_or(&folder).starts_with('/')
-            && plain(folder.strip_prefix("$HOME").unwrap_or(&folder))
+            && is_shell_safe(folder.strip_prefix("$HOME").unwrap_or(&folder))
         {
-            self.places
+            self.fallback_dirs
                 .lock()
                 .unwrap_or_else(PoisonError::into_inner)
                 .insert(host.to_owned(), folder);
@@ -119,18 +125,18 @@ impl Program {
 
     /// Returns the fallback directory that `place` set for a host, if any.
     pub(crate) fn fallback_dir_of(&self, host: &str) -> Option<String> {
-        self.places.lock().unwrap_or_else(PoisonError::into_inner).get(host).cloned()
+        self.fallback_dirs.lock().unwrap_or_else(PoisonError::into_inner).get(host).cloned()
     }
 
     /// Returns the loaded agents with their identities.
     pub(crate) async fn agents(&self) -> Result<Vec<(Arc<Executable>, Identity)>> {
-        let agents = self.loaded().clone();
-        let mut known = Vec::new();
+        let agents = self.lock_agents().clone();
+        let mut identified = Vec::new();
         for agent in agents {
             let identity = agent.identity().await?.clone();
-            known.push((agent, identity));
+            identified.push((agent, identity));
         }
-        Ok(known)
+        Ok(identified)
     }
 
     /// Finds and loads the agent file for a host whose `uname -sm` matches no loaded agent. Fails
@@ -149,7 +155,7 @@ impl Program {
         let Some(path) = found else {
             return Err(Box::new(self.missing_agent_error(host, uname, machine, &name)));
         };
-        let mut agents = self.loaded();
+        let mut agents = self.lock_agents();
         // Another host may have loaded it concurrently.
         if !agents.iter().any(|agent| agent.machine == machine) {
             agents.push(Arc::new(Executable::in_folder(
@@ -186,9 +192,9 @@ impl Program {
 
     /// Lists the directories that are searched for agents, for an error message.
     fn describe_search_dirs(&self) -> String {
-        let places: Vec<String> =
+        let dirs: Vec<String> =
             self.folders.iter().map(|folder| folder.display().to_string()).collect();
-        places.join(" and ")
+        dirs.join(" and ")
     }
 }
 
@@ -222,7 +228,7 @@ mod tests {
             ("/a$(b)", None),
             ("tmp", None),
         ] {
-            program.place(given, given);
+            program.set_fallback_dir(given, given);
             assert_eq!(program.fallback_dir_of(given).as_deref(), kept);
         }
     }
@@ -232,7 +238,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let (program, agent) = (
             dir.path().join("engine"),
-            dir.path().join(format!("engine-agent-{}", Machine::own().name)),
+            dir.path().join(format!("engine-agent-{}", Machine::local().name)),
         );
         let sent = || {
             Program::choose_external_agent(&program, &program, &[dir.path().to_owned()])
@@ -305,7 +311,7 @@ mod tests {
         let known = program.agents().await.unwrap();
         let sizes: Vec<_> =
             known.iter().map(|(agent, identity)| (agent.machine.name, identity.size)).collect();
-        assert_eq!(sizes, [(Machine::own().name, 3), ("armv7", 5)]);
+        assert_eq!(sizes, [(Machine::local().name, 3), ("armv7", 5)]);
         assert!(
             program.find("vax", "NetBSD vax").unwrap_err().summary.contains("there is no agent")
         );

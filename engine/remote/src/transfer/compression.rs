@@ -16,9 +16,9 @@ const MIN_MEASURED_BYTES: usize = MAX_CONTENT_CHUNK_BYTES / 4;
 #[derive(Debug)]
 pub(crate) struct Link {
     /// True if the host is the controller.
-    pub(crate) here: bool,
-    sending: MovingAverage,
-    compressing: MovingAverage,
+    pub(crate) is_local: bool,
+    send_time: MovingAverage,
+    compress_time: MovingAverage,
 }
 
 /// A moving average of nanoseconds per chunk; 0 until the first measurement.
@@ -27,12 +27,12 @@ struct MovingAverage(AtomicU64);
 
 impl MovingAverage {
     /// Adds a measurement to the moving average.
-    fn note(&self, bytes: usize, took: Duration) {
-        let piece =
-            (took.as_nanos() as u64).saturating_mul(MAX_CONTENT_CHUNK_BYTES as u64) / bytes as u64;
-        let before = self.0.load(Ordering::Relaxed);
+    fn record(&self, bytes: usize, elapsed: Duration) {
+        let sample = (elapsed.as_nanos() as u64).saturating_mul(MAX_CONTENT_CHUNK_BYTES as u64)
+            / bytes as u64;
+        let previous = self.0.load(Ordering::Relaxed);
         // Smooth out slow outliers caused by concurrent work.
-        let smoothed = if before == 0 { piece } else { before - before / 4 + piece / 4 };
+        let smoothed = if previous == 0 { sample } else { previous - previous / 4 + sample / 4 };
         self.0.store(smoothed.max(1), Ordering::Relaxed);
     }
 
@@ -43,23 +43,28 @@ impl MovingAverage {
 }
 
 impl Link {
-    pub(crate) fn new(here: bool) -> Link {
-        Link { here, sending: MovingAverage::default(), compressing: MovingAverage::default() }
+    pub(crate) fn new(is_local: bool) -> Link {
+        Link {
+            is_local,
+            send_time: MovingAverage::default(),
+            compress_time: MovingAverage::default(),
+        }
     }
 
     /// Records that sending `bytes` took this long, to estimate the link's speed. Small writes are
     /// ignored.
-    pub(crate) fn sent(&self, bytes: usize, took: Duration) {
+    pub(crate) fn sent(&self, bytes: usize, elapsed: Duration) {
         if bytes >= MIN_MEASURED_BYTES {
-            self.sending.note(bytes, took);
+            self.send_time.record(bytes, elapsed);
         }
     }
 
     /// Returns true if compressing takes at most half as long as sending. The margin leaves CPU
     /// time for ssh.
     fn is_slow(&self) -> bool {
-        let known = self.sending.nanos_per_chunk().zip(self.compressing.nanos_per_chunk());
-        !self.here && known.is_none_or(|(sending, compressing)| compressing * 2 <= sending)
+        let averages = self.send_time.nanos_per_chunk().zip(self.compress_time.nanos_per_chunk());
+        !self.is_local
+            && averages.is_none_or(|(send_time, compress_time)| compress_time * 2 <= send_time)
     }
 }
 
@@ -95,12 +100,12 @@ impl Compression {
         if !self.link.is_slow() {
             return frame;
         }
-        let (size, begun) = (frame.len(), Instant::now());
+        let (size, started_at) = (frame.len(), Instant::now());
         let compressed = messages::compressed(frame);
         if compressed.len() == size {
             self.chunks_to_skip = CHUNKS_TO_SKIP;
         } else {
-            self.link.compressing.note(size, begun.elapsed());
+            self.link.compress_time.record(size, started_at.elapsed());
         }
         compressed
     }

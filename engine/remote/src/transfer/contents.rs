@@ -14,7 +14,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 /// File content that agents can request by its hex digest. Shared by the whole run.
 #[derive(Default)]
 pub struct Contents {
-    kept: Mutex<HashMap<String, Storage>>,
+    storage: Mutex<HashMap<String, Storage>>,
     /// Cached hashes of files and strings, so that content sent to many hosts is hashed once.
     files: FileCache<String>,
     texts: Mutex<VecDeque<(Arc<str>, String)>>,
@@ -43,7 +43,7 @@ impl Contents {
     /// receive the same one.
     pub fn keep_text(&self, text: &Arc<str>) -> String {
         let texts = || self.texts.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, hash)) = texts().iter().find(|(known, _)| Arc::ptr_eq(known, text)) {
+        if let Some((_, hash)) = texts().iter().find(|(cached, _)| Arc::ptr_eq(cached, text)) {
             return hash.clone();
         }
         let hash = self.keep(byte_text::restored(text));
@@ -58,25 +58,25 @@ impl Contents {
     /// Kind `Input` if the file cannot be read.
     pub fn keep_file(&self, path: &Path) -> Result<String> {
         let hash = self.files.of(path, || {
-            let mut naming = ContentHasher::default();
+            let mut hasher = ContentHasher::default();
             // Most files are small, and allocating a large buffer would take longer than reading
             // them.
-            let room = |file: &File| {
-                file.metadata().map_or(HASH_BUFFER_BYTES, |found| {
-                    (found.len() as usize + 1).clamp(1 << 10, HASH_BUFFER_BYTES)
+            let buffer_size = |file: &File| {
+                file.metadata().map_or(HASH_BUFFER_BYTES, |metadata| {
+                    (metadata.len() as usize + 1).clamp(1 << 10, HASH_BUFFER_BYTES)
                 })
             };
-            let named = File::open(path).and_then(|file| {
-                io::copy(&mut io::BufReader::with_capacity(room(&file), file), &mut naming)
+            let copied = File::open(path).and_then(|file| {
+                io::copy(&mut io::BufReader::with_capacity(buffer_size(&file), file), &mut hasher)
             });
-            named.map_err(|e| language::files::unreadable(path, &e))?;
-            Ok(naming.name())
+            copied.map_err(|e| language::files::unreadable(path, &e))?;
+            Ok(hasher.name())
         })?;
         language::files::inputs::note(path, hash.clone());
         // The most recently seen file is the most likely to still exist.
-        let mut kept = self.lock();
-        if !matches!(kept.get(&hash), Some(Storage::Memory(_))) {
-            kept.insert(hash.clone(), Storage::File(path.to_owned()));
+        let mut storage = self.lock();
+        if !matches!(storage.get(&hash), Some(Storage::Memory(_))) {
+            storage.insert(hash.clone(), Storage::File(path.to_owned()));
         }
         Ok(hash)
     }
@@ -105,12 +105,12 @@ impl Contents {
     /// Returns the size of the content under a hash and a reader for it. A file may have changed
     /// since, which the agent detects by its hash.
     pub(crate) fn reader(&self, hash: &str) -> Result<(u64, Box<dyn io::Read + Send>), String> {
-        let kept = self
+        let storage = self
             .lock()
             .get(hash)
             .cloned()
             .ok_or_else(|| format!("no content is stored under {hash}"))?;
-        match kept {
+        match storage {
             Storage::Memory(bytes) => Ok((bytes.len() as u64, Box::new(Memory { bytes, read: 0 }))),
             Storage::File(path) => {
                 match File::open(&path).and_then(|file| Ok((file.metadata()?.len(), file))) {
@@ -132,7 +132,7 @@ impl Contents {
         hashes.into_iter().filter_map(read).collect()
     }
     fn lock(&self) -> std::sync::MutexGuard<'_, HashMap<String, Storage>> {
-        self.kept.lock().unwrap_or_else(PoisonError::into_inner)
+        self.storage.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -143,8 +143,8 @@ struct Memory {
 }
 
 impl io::Read for Memory {
-    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        let length = io::Read::read(&mut &self.bytes[self.read..], into)?;
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let length = io::Read::read(&mut &self.bytes[self.read..], buffer)?;
         self.read += length;
         Ok(length)
     }

@@ -20,12 +20,12 @@ impl<T> Default for SharedOnce<T> {
 }
 
 impl<T: Clone + Send + Sync + 'static> SharedOnce<T> {
-    /// Returns the cached value if `alive` accepts it. Otherwise waits for the creation in
-    /// progress, or starts one with `make`.
+    /// Returns the cached value if `is_alive` accepts it. Otherwise waits for the creation in
+    /// progress, or starts one with `create`.
     pub(crate) async fn get_or_create<F>(
         &self,
-        alive: impl Fn(&T) -> bool,
-        make: impl FnOnce() -> F,
+        is_alive: impl Fn(&T) -> bool,
+        create: impl FnOnce() -> F,
     ) -> Result<T>
     where
         F: Future<Output = Result<T>> + Send + 'static,
@@ -35,7 +35,7 @@ impl<T: Clone + Send + Sync + 'static> SharedOnce<T> {
             match &*slot {
                 Some(creation)
                     if let Some(Ok(created)) =
-                        creation.peek().filter(|created| created.as_ref().is_ok_and(&alive)) =>
+                        creation.peek().filter(|created| created.as_ref().is_ok_and(&is_alive)) =>
                 {
                     return Ok(created.clone());
                 }
@@ -43,9 +43,9 @@ impl<T: Clone + Send + Sync + 'static> SharedOnce<T> {
                 _ => {
                     // Spawn a task, because the first caller may be cancelled while others are
                     // still waiting.
-                    let task = tokio::spawn(make());
-                    let created = task.map(|ended| {
-                        ended.unwrap_or_else(|e| {
+                    let task = tokio::spawn(create());
+                    let created = task.map(|joined| {
+                        joined.unwrap_or_else(|e| {
                             Err(Box::new(
                                 Diagnostic::new(
                                     Kind::System,
@@ -64,13 +64,13 @@ impl<T: Clone + Send + Sync + 'static> SharedOnce<T> {
 
     /// Returns the value, waiting if it is being created. Returns `None` if creation was never
     /// started or failed.
-    pub(crate) async fn awaited(&self) -> Option<T> {
+    pub(crate) async fn wait(&self) -> Option<T> {
         let creation = self.lock().clone();
         creation?.await.ok()
     }
 
     /// Returns the value if it is ready.
-    pub(crate) fn present(&self) -> Option<T> {
+    pub(crate) fn get(&self) -> Option<T> {
         self.lock().as_ref()?.peek()?.as_ref().ok().cloned()
     }
 
@@ -113,7 +113,7 @@ mod tests {
             "a dead value is replaced"
         );
         slot.clear();
-        assert_eq!(slot.present(), None);
-        assert_eq!(slot.awaited().await, None, "nobody makes it");
+        assert_eq!(slot.get(), None);
+        assert_eq!(slot.wait().await, None, "nobody makes it");
     }
 }

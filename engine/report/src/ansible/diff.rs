@@ -26,14 +26,14 @@ pub(crate) fn render_result_diffs(
 /// Renders one `diff` entry in colour: its `prepared` text, else a unified diff. Returns `None` if
 /// `before` equals `after`.
 fn render_diff_entry(entry: &Value, paint: Paint, context_lines: usize) -> Option<String> {
-    let painted = |text: &str| {
+    let colourise = |text: &str| {
         lines(text)
             .split_terminator('\n')
             .map(|line| paint_line(line, paint) + "\n")
             .collect::<String>()
     };
     if let Some(prepared) = entry.get("prepared").and_then(Value::as_str) {
-        return Some(painted(prepared));
+        return Some(colourise(prepared));
     }
     let text = |name: &str| match entry.get(name) {
         Some(Value::Str(text)) => text.to_string(),
@@ -44,7 +44,7 @@ fn render_diff_entry(entry: &Value, paint: Paint, context_lines: usize) -> Optio
     if before == after {
         return None;
     }
-    let head = |word: &str| match entry
+    let file_header = |word: &str| match entry
         .get(&format!("{word}_header"))
         .and_then(Value::as_str)
         .filter(|header| !header.is_empty())
@@ -52,10 +52,10 @@ fn render_diff_entry(entry: &Value, paint: Paint, context_lines: usize) -> Optio
         Some(header) => format!("{word}: {header}"),
         None => word.to_owned(),
     };
-    Some(painted(&format!(
+    Some(colourise(&format!(
         "--- {}\n+++ {}\n{}",
-        head("before"),
-        head("after"),
+        file_header("before"),
+        file_header("after"),
         unified_diff::unified_with_context(&before, &after, context_lines)
     )))
 }

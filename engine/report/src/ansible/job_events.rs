@@ -116,9 +116,11 @@ impl JobEvents {
     /// Emits an event to all listeners, adding the playbook's and play's fields and a UUID. `print_output`
     /// prints the event's output and runs at most once.
     fn emit_event(&self, event: &str, data: Json, print_output: impl FnOnce()) {
-        let Json::Object(own) = data else { return };
-        let uuid =
-            own.get("uuid").and_then(Json::as_str).map_or_else(|| self.new_uuid(), str::to_owned);
+        let Json::Object(event_fields) = data else { return };
+        let uuid = event_fields
+            .get("uuid")
+            .and_then(Json::as_str)
+            .map_or_else(|| self.new_uuid(), str::to_owned);
         let mut data = Map::from_iter([
             ("playbook".to_owned(), json!(self.playbook)),
             ("playbook_uuid".into(), json!(lock(&self.state).playbook)),
@@ -126,7 +128,7 @@ impl JobEvents {
         if event != "playbook_on_stats" {
             data.extend(lock(&self.state).play.clone());
         }
-        data.extend(own);
+        data.extend(event_fields);
         data.insert("uuid".into(), json!(uuid));
         let mut print_output = Some(print_output);
         let mut print_once = || {
@@ -150,17 +152,17 @@ impl JobEvents {
             lock(&self.state).tasks.insert(task.id, uuid.clone());
             uuid
         });
-        let (role, own) = task
+        let (role, task_name) = task
             .name
             .split_once(" : ")
-            .map_or((None, task.name.as_str()), |(role, own)| (Some(role), own));
+            .map_or((None, task.name.as_str()), |(role, task_name)| (Some(role), task_name));
         let place = task.at.as_ref().map(|at| {
             let path = std::path::absolute(at.source.path())
                 .unwrap_or_else(|_| at.source.path().to_path_buf());
             format!("{}:{}", path.display(), at.line)
         });
         let mut data = Map::from_iter([
-            ("task".to_owned(), json!(own)),
+            ("task".to_owned(), json!(task_name)),
             ("task_uuid".into(), json!(uuid)),
             ("task_action".into(), json!(task.module)),
             ("resolved_action".into(), json!(task.module)),
@@ -347,9 +349,9 @@ impl JobEvents {
     ) {
         let _output_guard = lock(&self.output_lock);
         let counts_by_host = |count: fn(&Counts) -> usize| -> Json {
-            let counted = counts.iter().filter(|(_, counts)| count(counts) > 0);
+            let nonzero_counts = counts.iter().filter(|(_, counts)| count(counts) > 0);
             Json::Object(
-                counted.map(|(host, counts)| (host.clone(), json!(count(counts)))).collect(),
+                nonzero_counts.map(|(host, counts)| (host.clone(), json!(count(counts)))).collect(),
             )
         };
         let data = json!({

@@ -42,10 +42,10 @@ impl JobFiles {
     /// as soon as it has read the marker. Ignores errors.
     fn write(&self, uuid: &str, event: &Json) {
         let path = self.folder.join(format!("{uuid}-partial.json"));
-        let staged = path.with_extension("json.tmp");
+        let temp_path = path.with_extension("json.tmp");
         // On failure, the event is lost but the run continues.
-        let _ = language::files::write::private(&staged, event.to_string().as_bytes())
-            .and_then(|()| std::fs::rename(&staged, &path));
+        let _ = language::files::write::private(&temp_path, event.to_string().as_bytes())
+            .and_then(|()| std::fs::rename(&temp_path, &path));
     }
 }
 

@@ -23,9 +23,9 @@ pub(super) fn task_path_line(task: &TaskName) -> String {
 /// Formats an error as Ansible's `[ERROR]` block, with source excerpt, notes and hints.
 pub fn error_block(error: &Diagnostic) -> String {
     let place = error.place.as_ref().map(|place| source_excerpt(place, true)).unwrap_or_default();
-    let more: String =
-        error.notes.iter().chain(&error.hints).map(|more| format!("{}\n", lines(more))).collect();
-    format!("[ERROR]: {}\n{place}{more}", lines(error.ansible_message()))
+    let notes: String =
+        error.notes.iter().chain(&error.hints).map(|note| format!("{}\n", lines(note))).collect();
+    format!("[ERROR]: {}\n{place}{notes}", lines(error.ansible_message()))
 }
 
 /// Formats `Origin: <file>:<line>:<column>`, followed by that source line and the two before it if

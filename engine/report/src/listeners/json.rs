@@ -48,18 +48,18 @@ fn build_document(plays: Vec<Json>, data: &Map<String, Json>) -> Json {
     let hosts =
         data.get("processed").and_then(Json::as_object).into_iter().flatten().map(|(host, _)| host);
     let count = |name: &str, host: &str| {
-        data.get(name).and_then(|of| of.get(host)).cloned().unwrap_or_else(|| json!(0))
+        data.get(name).and_then(|by_host| by_host.get(host)).cloned().unwrap_or_else(|| json!(0))
     };
     let host_stats = |host: &String| {
-        let words = ["ok", "changed", "failures", "skipped", "rescued", "ignored"];
+        let counter_names = ["ok", "changed", "failures", "skipped", "rescued", "ignored"];
         let mut all: Map<String, Json> =
-            words.iter().map(|word| ((*word).to_owned(), count(word, host))).collect();
+            counter_names.iter().map(|word| ((*word).to_owned(), count(word, host))).collect();
         all.insert("unreachable".into(), count("dark", host));
         (host.clone(), Json::Object(all))
     };
     let stats: Map<String, Json> = hosts.map(host_stats).collect();
-    let custom = data.get("artifact_data").cloned().unwrap_or_else(|| json!({}));
-    json!({"plays": plays, "stats": stats, "custom_stats": {}, "global_custom_stats": custom})
+    let custom_stats = data.get("artifact_data").cloned().unwrap_or_else(|| json!({}));
+    json!({"plays": plays, "stats": stats, "custom_stats": {}, "global_custom_stats": custom_stats})
 }
 
 impl Listener for JsonOutput {

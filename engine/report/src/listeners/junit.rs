@@ -85,18 +85,20 @@ impl Junit {
     /// Returns `path` relative to `base`. A file outside `base` goes under
     /// `replace_out_of_tree_path`, if that is set.
     fn relative_path(&self, path: &Path, base: &Path) -> PathBuf {
-        let shared = path
+        let common_depth = path
             .components()
             .zip(base.components())
             .take_while(|(one, other)| one == other)
             .count();
-        let up = base.components().count() - shared;
-        let rest: PathBuf = path.components().skip(shared).collect();
+        let levels_up = base.components().count() - common_depth;
+        let rest: PathBuf = path.components().skip(common_depth).collect();
         match &self.options.replace_out_of_tree_path {
-            Some(replacement) if up > 0 => {
+            Some(replacement) if levels_up > 0 => {
                 Path::new(replacement).join(path.file_name().unwrap_or_default())
             }
-            _ => std::iter::repeat_n(Component::ParentDir, up).collect::<PathBuf>().join(rest),
+            _ => {
+                std::iter::repeat_n(Component::ParentDir, levels_up).collect::<PathBuf>().join(rest)
+            }
         }
     }
 
@@ -122,13 +124,13 @@ impl Junit {
             string_field(data, "host"),
             string_field(data, "play")
         );
-        let why = if outcome == Outcome::Skipped { "skip_reason" } else { "msg" };
+        let message_key = if outcome == Outcome::Skipped { "skip_reason" } else { "msg" };
         lock(&self.cases).push(TestCase {
             class: self.class_name(string_field(data, "task_path")),
             name: name.trim_end().to_owned(),
             seconds: data.get("duration").and_then(Json::as_f64).unwrap_or_default(),
             outcome,
-            message: result[why].as_str().unwrap_or_default().to_owned(),
+            message: result[message_key].as_str().unwrap_or_default().to_owned(),
             output: ansible_json(&result).trim_end().to_owned(),
         });
     }
@@ -154,11 +156,14 @@ fn render(name: &str, cases: &[TestCase]) -> String {
     let (errors, failures, skipped) =
         (count(Outcome::Error), count(Outcome::Failure), count(Outcome::Skipped));
     let seconds: f64 = cases.iter().map(|case| case.seconds).sum();
-    let sums = format!("disabled=\"0\" errors=\"{errors}\" failures=\"{failures}\"");
+    let count_attributes = format!("disabled=\"0\" errors=\"{errors}\" failures=\"{failures}\"");
     let tests = format!("tests=\"{}\" time=\"{seconds:.6}\"", cases.len());
-    let mut out = format!("<?xml version=\"1.0\" ?>\n<testsuites {sums} {tests}>\n");
-    let _ =
-        writeln!(out, "\t<testsuite {sums} name=\"{}\" skipped=\"{skipped}\" {tests}>", xml(name));
+    let mut out = format!("<?xml version=\"1.0\" ?>\n<testsuites {count_attributes} {tests}>\n");
+    let _ = writeln!(
+        out,
+        "\t<testsuite {count_attributes} name=\"{}\" skipped=\"{skipped}\" {tests}>",
+        xml(name)
+    );
     for case in cases {
         let _ = writeln!(
             out,
@@ -189,7 +194,7 @@ impl Listener for Junit {
     fn hear(&self, event: &JobEvent, print_output: &mut dyn FnMut()) {
         print_output();
         let data = &event.data;
-        let is = |name: &str| data.get(name).is_some_and(|value| *value == Json::Bool(true));
+        let is_true = |name: &str| data.get(name).is_some_and(|value| *value == Json::Bool(true));
         match event.name.as_str() {
             "runner_on_ok"
                 if self.options.fail_on_change && data["res"]["changed"] == Json::Bool(true) =>
@@ -198,7 +203,7 @@ impl Listener for Junit {
             }
             "runner_on_ok" => self.add_case(data, Outcome::Passed),
             "runner_on_skipped" => self.add_case(data, Outcome::Skipped),
-            "runner_on_failed" if is("ignore_errors") && !self.options.fail_on_ignore => {
+            "runner_on_failed" if is_true("ignore_errors") && !self.options.fail_on_ignore => {
                 self.add_case(data, Outcome::Passed)
             }
             "runner_on_failed" | "runner_on_unreachable" => self.add_case(data, Outcome::Error),

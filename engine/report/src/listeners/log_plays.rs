@@ -36,7 +36,7 @@ fn format_log_line(event: &JobEvent, category: &str) -> String {
     let playbook = string_field(&event.data, "playbook");
     let playbook = playbook.rsplit('/').next().unwrap_or(playbook);
     let result = event.data.get("res").cloned().unwrap_or(Json::Null);
-    let words = [
+    let fields = [
         &now,
         playbook,
         string_field(&event.data, "task"),
@@ -45,7 +45,7 @@ fn format_log_line(event: &JobEvent, category: &str) -> String {
         &to_one_line_json(&result),
     ]
     .join(" - ");
-    format!("{}\n\n", terminal::legible::line(&words))
+    format!("{}\n\n", terminal::legible::line(&fields))
 }
 
 impl Listener for LogPlays {

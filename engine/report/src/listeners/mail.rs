@@ -48,26 +48,29 @@ pub(super) fn extract_address(written: &str) -> &str {
 fn is_unsafe_address(address: &str) -> bool {
     address.is_empty()
         || address.starts_with('-')
-        || address
-            .contains(|letter: char| letter.is_whitespace() || letter.is_control() || letter == '>')
+        || address.contains(|character: char| {
+            character.is_whitespace() || character.is_control() || character == '>'
+        })
 }
 
 /// Formats a header value without control characters, encoding non-ASCII text (RFC 2047).
 fn encode_header(text: &str) -> String {
-    let line: String =
-        text.chars().map(|letter| if letter.is_control() { ' ' } else { letter }).collect();
+    let line: String = text
+        .chars()
+        .map(|character| if character.is_control() { ' ' } else { character })
+        .collect();
     if line.is_ascii() {
         return line;
     }
     // An encoded word is at most 75 characters, which holds 45 bytes of text, and must not split a
     // character.
     let mut words = vec![String::new()];
-    for letter in line.chars() {
-        if words.last().is_some_and(|word| word.len() + letter.len_utf8() > 45) {
+    for character in line.chars() {
+        if words.last().is_some_and(|word| word.len() + character.len_utf8() > 45) {
             words.push(String::new());
         }
         if let Some(word) = words.last_mut() {
-            word.push(letter);
+            word.push(character);
         }
     }
     words
@@ -98,18 +101,18 @@ impl MailEnvelope {
     /// Builds the whole message (RFC 5322). The body is base64-encoded, so that no line of it has a
     /// special meaning.
     fn build_message(&self, subject: &str, body: &str) -> String {
-        let mut head = format!(
+        let mut headers = format!(
             "From: {}\r\nTo: {}\r\n",
             format_addresses(std::slice::from_ref(&self.from)),
             format_addresses(&self.to)
         );
         if !self.cc.is_empty() {
-            head.push_str(&format!("Cc: {}\r\n", format_addresses(&self.cc)));
+            headers.push_str(&format!("Cc: {}\r\n", format_addresses(&self.cc)));
         }
         let now = Timestamp::now();
-        let machine = || rustix::system::uname().nodename().to_string_lossy().into_owned();
-        let domain = encode_header(&self.message_id_domain.clone().unwrap_or_else(machine));
-        head.push_str(&format!(
+        let hostname = || rustix::system::uname().nodename().to_string_lossy().into_owned();
+        let domain = encode_header(&self.message_id_domain.clone().unwrap_or_else(hostname));
+        headers.push_str(&format!(
             "Message-ID: <{}.{}@{domain}>\r\n",
             now.as_nanosecond(),
             std::process::id()
@@ -122,7 +125,7 @@ impl MailEnvelope {
             .map(|line| std::str::from_utf8(line).unwrap_or_default())
             .collect();
         format!(
-            "{head}Subject: {}\r\nDate: {date}\r\nAuto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n\
+            "{headers}Subject: {}\r\nDate: {date}\r\nAuto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n\
              Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: base64\r\n\r\n{}\r\n",
             encode_header(subject),
             lines.join("\r\n")
@@ -212,8 +215,8 @@ impl Listener for Mail {
             string_field(data, "host"),
             to_indented_json(&result)
         );
-        if let Err(why) = self.0.send(&subject, &body) {
-            warn_failure("the email about a failed task could not be sent", &why);
+        if let Err(reason) = self.0.send(&subject, &body) {
+            warn_failure("the email about a failed task could not be sent", &reason);
         }
     }
 }
@@ -224,7 +227,7 @@ mod tests {
 
     #[test]
     fn text_stays_text() {
-        let letter = MailEnvelope {
+        let envelope = MailEnvelope {
             way: MailDelivery::Sendmail,
             from: "Jürgen <a@example.org>".into(),
             to: vec!["b@example.org".into()],
@@ -232,7 +235,7 @@ mod tests {
             bcc: Vec::new(),
             message_id_domain: Some("ids.example.org".into()),
         };
-        let text = letter.build_message("Failed: x\r\nBcc: c@example.org", ".\r\nQUIT\r\n");
+        let text = envelope.build_message("Failed: x\r\nBcc: c@example.org", ".\r\nQUIT\r\n");
         assert!(
             text.contains("\r\nSubject: Failed: x  Bcc: c@example.org\r\n")
                 && !text.contains("\r\nBcc:"),
@@ -246,7 +249,7 @@ mod tests {
         );
         assert!(text.ends_with("\r\n\r\nLg0KUVVJVA0K\r\n"), "{text}");
         assert!(text.contains("@ids.example.org>\r\nSubject: "), "{text}");
-        let invalid = MailEnvelope { to: vec!["b@example.org\r\nRCPT TO: c".into()], ..letter };
+        let invalid = MailEnvelope { to: vec!["b@example.org\r\nRCPT TO: c".into()], ..envelope };
         assert!(
             invalid.send("s", "b").is_err_and(|why| why.contains("is not a valid email address"))
         );

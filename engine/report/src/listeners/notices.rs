@@ -77,7 +77,7 @@ impl Notices {
     /// the first failures.
     fn build_summary(&self, data: &Map<String, Json>) -> Json {
         let hosts = data.get("processed").and_then(Json::as_object).into_iter().flatten().map(|(host, _)| {
-            let count = |name: &str| data.get(name).and_then(|of| of.get(host)).cloned().unwrap_or_else(|| json!(0));
+            let count = |name: &str| data.get(name).and_then(|by_host| by_host.get(host)).cloned().unwrap_or_else(|| json!(0));
             let counts = json!({
                 "ok": count("ok"), "changed": count("changed"), "unreachable": count("dark"), "failed": count("failures"),
                 "skipped": count("skipped"), "rescued": count("rescued"), "ignored": count("ignored"),
@@ -122,24 +122,24 @@ impl Notices {
                     + "\n"
             })
             .collect();
-        if let Some(Err(why)) =
+        if let Some(Err(error)) =
             self.webhook.as_ref().map(|url| post_json(url, &document, agent, true))
         {
-            warn_failure("the webhook notification could not be sent", &why);
+            warn_failure("the webhook notification could not be sent", &error);
         }
         let message = || json!({"text": slack_text(&title, &failures, data)});
-        if let Some(Err(why)) =
+        if let Some(Err(error)) =
             self.slack.as_ref().map(|url| post_json(url, &message(), agent, true))
         {
-            warn_failure("the chat notification could not be sent", &why);
+            warn_failure("the chat notification could not be sent", &error);
         }
-        if let Some(Err(why)) = self.mail.as_ref().map(|letter| {
-            letter.send(
+        if let Some(Err(error)) = self.mail.as_ref().map(|envelope| {
+            envelope.send(
                 &title,
                 format!("{}\n{}", failures.concat(), format_stats_table(data)).trim_start(),
             )
         }) {
-            warn_failure("the email notification could not be sent", &why);
+            warn_failure("the email notification could not be sent", &error);
         }
     }
 }
@@ -164,12 +164,12 @@ impl Listener for Notices {
                 );
             }
             "playbook_on_stats" => {
-                let is_due = match self.when {
+                let should_notify = match self.when {
                     When::Always => true,
                     When::Change => run_status(data) != "ok",
                     When::Failure => run_status(data) == "failed",
                 };
-                if is_due {
+                if should_notify {
                     self.send(data);
                 }
             }

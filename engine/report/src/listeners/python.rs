@@ -33,16 +33,16 @@ impl PythonCallbacks {
     pub fn start(
         callbacks: &[Callback],
         has_stdout_callback: bool,
-        about: &Json,
+        run_info: &Json,
     ) -> Option<PythonCallbacks> {
         let first_plugin_path = &callbacks.first()?.path;
         let all: Vec<Json> = callbacks
             .iter()
-            .map(|one| json!({"name": one.name, "path": one.path, "options": one.options}))
+            .map(|callback| json!({"name": callback.name, "path": callback.path, "options": callback.options}))
             .collect();
-        let mut given = about.clone();
-        given["plugins"] = all.into();
-        match Callbacks::start(first_plugin_path, &given, &mut print_plugin_output) {
+        let mut init_message = run_info.clone();
+        init_message["plugins"] = all.into();
+        match Callbacks::start(first_plugin_path, &init_message, &mut print_plugin_output) {
             Ok(process) => {
                 Some(PythonCallbacks { process: Mutex::new(Some(process)), has_stdout_callback })
             }

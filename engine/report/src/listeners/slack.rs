@@ -43,12 +43,14 @@ enum Outcome {
 /// Returns the hosts of a `playbook_on_stats` event, sorted by their outcome.
 fn hosts_by_outcome(data: &Map<String, Json>) -> Vec<(Outcome, &String)> {
     let outcome = |host: &String| {
-        let has = |name: &str| {
-            data.get(name).and_then(|of| of.get(host)?.as_u64()).is_some_and(|count| count > 0)
+        let has_count = |name: &str| {
+            data.get(name)
+                .and_then(|by_host| by_host.get(host)?.as_u64())
+                .is_some_and(|count| count > 0)
         };
-        if has("failures") || has("dark") {
+        if has_count("failures") || has_count("dark") {
             Outcome::Failed
-        } else if has("changed") {
+        } else if has_count("changed") {
             Outcome::Changed
         } else {
             Outcome::Unchanged
@@ -72,10 +74,13 @@ pub(super) fn format_short_stats_table(data: &Map<String, Json>) -> String {
     if hosts.len() <= MAX_TABLE_ROWS {
         return format_rows(data, &hosts);
     }
-    let with_news = hosts.partition_point(|(outcome, _)| *outcome != Outcome::Unchanged);
-    let (listed, others) = hosts.split_at(with_news.min(MAX_TABLE_ROWS));
-    let [failed, changed, unchanged] = [Outcome::Failed, Outcome::Changed, Outcome::Unchanged]
-        .map(|wanted| others.iter().filter(|(outcome, _)| *outcome == wanted).count());
+    let failed_or_changed_count =
+        hosts.partition_point(|(outcome, _)| *outcome != Outcome::Unchanged);
+    let (listed, omitted) = hosts.split_at(failed_or_changed_count.min(MAX_TABLE_ROWS));
+    let [failed, changed, unchanged] =
+        [Outcome::Failed, Outcome::Changed, Outcome::Unchanged].map(|counted_outcome| {
+            omitted.iter().filter(|(outcome, _)| *outcome == counted_outcome).count()
+        });
     format!(
         "{}not listed: {failed} failed, {changed} changed, {unchanged} unchanged\n",
         format_rows(data, listed)
@@ -89,13 +94,16 @@ fn format_rows(data: &Map<String, Json>, hosts: &[(Outcome, &String)]) -> String
         format!("{:width$}  ok  changed  unreachable  failed  rescued  ignored\n", "host");
     for host in hosts {
         let count = |name: &str| {
-            data.get(name).and_then(|of| of.get(host)).and_then(Json::as_u64).unwrap_or_default()
+            data.get(name)
+                .and_then(|by_host| by_host.get(host))
+                .and_then(Json::as_u64)
+                .unwrap_or_default()
         };
-        let [ok, changed, dark, failed, rescued, ignored] =
+        let [ok, changed, unreachable, failed, rescued, ignored] =
             ["ok", "changed", "dark", "failures", "rescued", "ignored"].map(count);
         let _ = writeln!(
             out,
-            "{host:width$}  {ok:2}  {changed:7}  {dark:11}  {failed:6}  {rescued:7}  {ignored:7}"
+            "{host:width$}  {ok:2}  {changed:7}  {unreachable:11}  {failed:6}  {rescued:7}  {ignored:7}"
         );
     }
     out
@@ -114,8 +122,8 @@ impl Slack {
             "channel": self.channel, "username": self.username, "parse": "none",
             "attachments": [{"fallback": message, "text": message, "color": colour, "mrkdwn_in": ["text", "fallback"]}],
         });
-        if let Err(why) = post_json(&self.url, &message, &self.agent, self.validate_certs) {
-            warn_failure("Could not submit message to Slack", &why);
+        if let Err(error) = post_json(&self.url, &message, &self.agent, self.validate_certs) {
+            warn_failure("Could not submit message to Slack", &error);
         }
     }
 }

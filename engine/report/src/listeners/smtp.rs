@@ -54,11 +54,11 @@ pub(super) fn send(
 /// servers make their own, and the alternative is no encryption at all (RFC 7435).
 fn connect_opportunistically(server: &str, port: u16) -> Result<SmtpConnection, Box<dyn Error>> {
     let (tls, client) = (unverified_tls(server)?, client_id());
-    let open =
+    let connect_plaintext =
         || SmtpConnection::connect((server, port), Some(DELIVERY_TIMEOUT), &client, None, None);
-    let mut connection = open()?;
+    let mut connection = connect_plaintext()?;
     if connection.can_starttls() && connection.starttls(&tls, &client).is_err() {
-        connection = open()?;
+        connection = connect_plaintext()?;
     }
     Ok(connection)
 }

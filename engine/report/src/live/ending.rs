@@ -87,10 +87,10 @@ fn with_all_addresses<'a>(text: &str, all: impl Iterator<Item = &'a str>) -> Str
         return text.to_owned();
     }
     let one = addresses[0];
-    let every = addresses.into_iter().collect::<Vec<_>>().join(" ");
+    let address_list = addresses.into_iter().collect::<Vec<_>>().join(" ");
     text.replacen(
         &format!("{KEYSCAN_HINT_PREFIX}{one} "),
-        &format!("{KEYSCAN_HINT_PREFIX}{every} "),
+        &format!("{KEYSCAN_HINT_PREFIX}{address_list} "),
         1,
     )
 }
@@ -138,7 +138,7 @@ pub(super) fn totals(counts: &[(String, Counts)], elapsed: Duration, p: Paint) -
         let range = changed()
             .min()
             .zip(changed().max())
-            .map(|(least, most)| format!("{least} to {most} changed"));
+            .map(|(min, max)| format!("{min} to {max} changed"));
         groups = range.map(|range| (range, successful)).into_iter().chain(others).collect();
     }
     let label = |hosts: &[(&str, &Counts)]| {
@@ -149,10 +149,10 @@ pub(super) fn totals(counts: &[(String, Counts)], elapsed: Duration, p: Paint) -
             names
         }
     };
-    let each = |hosts: &[(&str, &Counts)]| if hosts.len() > 1 { " each" } else { "" };
+    let each_suffix = |hosts: &[(&str, &Counts)]| if hosts.len() > 1 { " each" } else { "" };
     let rows: Vec<(String, String)> = groups
         .iter()
-        .map(|(counts_text, hosts)| (label(hosts), format!("{counts_text}{}", each(hosts))))
+        .map(|(counts_text, hosts)| (label(hosts), format!("{counts_text}{}", each_suffix(hosts))))
         .collect();
     let width = rows.iter().map(|(hosts, _)| hosts.chars().count()).max().unwrap_or(0);
     let mut out = String::new();

@@ -33,7 +33,7 @@ pub(super) struct Progress {
 
 struct ActiveHost {
     task: String,
-    began: Instant,
+    started_at: Instant,
     bar: Option<ProgressBar>,
 }
 
@@ -78,24 +78,24 @@ impl Progress {
 
     /// Marks a host as running a task, and updates its spinner or the shared progress line.
     pub(super) fn begin(&mut self, host: &str, task: &str, tally: &Tally) {
-        let many = self.hosts > MAX_HOST_SPINNERS;
+        let has_many_hosts = self.hosts > MAX_HOST_SPINNERS;
         let bars = &self.bars;
-        let has_own_spinner = self.terminal && !many;
+        let has_own_spinner = self.terminal && !has_many_hosts;
         let active = self.active.entry(host.to_owned()).or_insert_with(|| ActiveHost {
             task: String::new(),
-            began: Instant::now(),
+            started_at: Instant::now(),
             bar: has_own_spinner.then(|| {
                 let bar = spinner(bars);
                 bar.set_prefix(host.to_owned());
                 bar
             }),
         });
-        (active.task, active.began) = (task.to_owned(), Instant::now());
+        (active.task, active.started_at) = (task.to_owned(), Instant::now());
         if let Some(bar) = &active.bar {
             bar.reset_elapsed();
             bar.set_message(task.to_owned());
         }
-        if self.terminal && many {
+        if self.terminal && has_many_hosts {
             self.refresh(tally);
         }
     }
@@ -122,7 +122,7 @@ impl Progress {
     /// Updates the shared progress line: how many hosts have finished the oldest open task, and
     /// which have not.
     fn refresh(&mut self, tally: &Tally) {
-        let Some((task, finished_count, hosts, behind)) =
+        let Some((task, finished_count, hosts, pending_hosts)) =
             tally.progress().or_else(|| self.initial_progress())
         else {
             return;
@@ -130,16 +130,16 @@ impl Progress {
         let left = hosts - finished_count;
         // Never throttle the update that names the last remaining hosts.
         if self.shared_bar.is_some()
-            && left > behind.len()
+            && left > pending_hosts.len()
             && self.refreshed.elapsed() < REFRESH_INTERVAL
         {
             return;
         }
-        let more = if left > behind.len() { ", …" } else { "" };
-        let waiting = if behind.is_empty() {
+        let ellipsis = if left > pending_hosts.len() { ", …" } else { "" };
+        let waiting = if pending_hosts.is_empty() {
             String::new()
         } else {
-            format!(", waiting for {}{more}", behind.join(", "))
+            format!(", waiting for {}{ellipsis}", pending_hosts.join(", "))
         };
         let text = format!("{task}  {finished_count} of {hosts} hosts{waiting}");
         let bar = self.shared_bar.get_or_insert_with(|| spinner(&self.bars));
@@ -157,20 +157,23 @@ impl Progress {
     /// Returns a `running` line for logs that names the hosts and the task being waited for, after
     /// a long silence, else `None`. Each such line doubles the silence needed for the next.
     pub(super) fn waiting_line(&mut self, tally: &Tally, p: Paint) -> Option<String> {
-        let silent = self.last_output.elapsed();
-        if silent < self.silence_limit || self.active.is_empty() {
+        let silence_duration = self.last_output.elapsed();
+        if silence_duration < self.silence_limit || self.active.is_empty() {
             return None;
         }
         self.silence_limit *= 2;
         let text = match tally.progress() {
-            Some((task, finished_count, hosts, behind)) if finished_count > 0 => {
+            Some((task, finished_count, hosts, pending_hosts)) if finished_count > 0 => {
                 let left = hosts - finished_count;
-                let behind =
-                    if left > behind.len() { format!("{left} hosts") } else { behind.join(", ") };
-                format!("{behind}  {task}")
+                let pending_hosts = if left > pending_hosts.len() {
+                    format!("{left} hosts")
+                } else {
+                    pending_hosts.join(", ")
+                };
+                format!("{pending_hosts}  {task}")
             }
             _ => {
-                let slowest = self.active.values().min_by_key(|active| active.began)?;
+                let slowest = self.active.values().min_by_key(|active| active.started_at)?;
                 let on_same_task =
                     self.active.iter().filter(|(_, active)| active.task == slowest.task);
                 let mut hosts: Vec<&str> = on_same_task.map(|(host, _)| host.as_str()).collect();
@@ -186,7 +189,7 @@ impl Progress {
         Some(format!(
             "{}  {text}  {}",
             p.cyan(&format!("{:>11}", "running")),
-            p.dim(&format!("{}s so far", silent.as_secs()))
+            p.dim(&format!("{}s so far", silence_duration.as_secs()))
         ))
     }
 }

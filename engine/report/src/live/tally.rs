@@ -54,7 +54,7 @@ pub(super) struct Tally {
     unprinted_tasks: VecDeque<(String, HostGroups)>,
     printed_count: usize,
     /// The hosts that have not finished the first unprinted task.
-    behind: HashSet<String>,
+    pending_hosts: HashSet<String>,
 }
 
 impl Tally {
@@ -72,7 +72,7 @@ impl Tally {
     /// Drains and returns all pending result lines, without waiting for the remaining hosts.
     pub(super) fn end(&mut self) -> Vec<String> {
         self.printed_count += self.unprinted_tasks.len();
-        self.behind.clear();
+        self.pending_hosts.clear();
         self.unprinted_tasks.drain(..).flat_map(|(_, lines)| render_lines(lines)).collect()
     }
 
@@ -86,22 +86,24 @@ impl Tally {
         result: Option<ResultLine>,
         host_leaves: bool,
     ) -> Vec<String> {
-        let next = self.printed_count + self.unprinted_tasks.len();
-        let number = *self.task_numbers.entry(task).or_insert(next);
-        if number == next {
+        let next_number = self.printed_count + self.unprinted_tasks.len();
+        let number = *self.task_numbers.entry(task).or_insert(next_number);
+        if number == next_number {
             self.unprinted_tasks.push_back((name.to_owned(), HostGroups::new()));
             if self.unprinted_tasks.len() == 1 {
-                self.update_behind();
+                self.update_pending_hosts();
             }
         }
         let mut lines = Vec::new();
         match (result, number.checked_sub(self.printed_count)) {
-            (Some(result), Some(at)) => add_result(&mut self.unprinted_tasks[at].1, host, result),
+            (Some(result), Some(index)) => {
+                add_result(&mut self.unprinted_tasks[index].1, host, result)
+            }
             // The task was already printed without this host.
             (Some(result), None) => {
-                let mut alone = HostGroups::new();
-                add_result(&mut alone, host, result);
-                lines = render_lines(alone);
+                let mut late_groups = HostGroups::new();
+                add_result(&mut late_groups, host, result);
+                lines = render_lines(late_groups);
             }
             (None, _) => {}
         }
@@ -110,9 +112,9 @@ impl Tally {
             false => drop(self.hosts.get_mut(host).map(|last| *last = (*last).max(number + 1))),
         }
         if host_leaves || number >= self.printed_count {
-            self.behind.remove(host);
+            self.pending_hosts.remove(host);
         }
-        while self.behind.is_empty() && !self.unprinted_tasks.is_empty() {
+        while self.pending_hosts.is_empty() && !self.unprinted_tasks.is_empty() {
             lines.extend(
                 self.unprinted_tasks
                     .pop_front()
@@ -120,15 +122,15 @@ impl Tally {
                     .flat_map(|(_, lines)| render_lines(lines)),
             );
             self.printed_count += 1;
-            self.update_behind();
+            self.update_pending_hosts();
         }
         lines
     }
 
-    /// Recomputes `behind`: the hosts that have not finished the oldest unprinted task.
-    fn update_behind(&mut self) {
+    /// Recomputes `pending_hosts`: the hosts that have not finished the oldest unprinted task.
+    fn update_pending_hosts(&mut self) {
         let printed_count = self.printed_count;
-        self.behind = match self.unprinted_tasks.is_empty() {
+        self.pending_hosts = match self.unprinted_tasks.is_empty() {
             true => HashSet::new(),
             false => self
                 .hosts
@@ -143,10 +145,10 @@ impl Tally {
     /// hosts, and a few that have not finished it. Returns `None` if no task is pending.
     pub(super) fn progress(&self) -> Option<(&str, usize, usize, Vec<&str>)> {
         let (name, _) = self.unprinted_tasks.front()?;
-        let mut behind: Vec<&str> =
-            self.behind.iter().map(String::as_str).take(MAX_NAMED_HOSTS).collect();
-        behind.sort_unstable();
-        Some((name, self.hosts.len() - self.behind.len(), self.hosts.len(), behind))
+        let mut pending_hosts: Vec<&str> =
+            self.pending_hosts.iter().map(String::as_str).take(MAX_NAMED_HOSTS).collect();
+        pending_hosts.sort_unstable();
+        Some((name, self.hosts.len() - self.pending_hosts.len(), self.hosts.len(), pending_hosts))
     }
 }
 

@@ -32,22 +32,22 @@ impl<'a> Certainty<'a> {
         let mut counts: IndexMap<TaskLabel<'a>, usize> = IndexMap::new();
         let mut cause_by_row = HashMap::new();
         for host in plan.hosts() {
-            let mut earlier = EarlierEffects::default();
+            let mut earlier_effects = EarlierEffects::default();
             for (task, row) in plan.of_host(host) {
-                let own = TaskLabel::of(task, folder);
+                let task_label = TaskLabel::of(task, folder);
                 let source = if row.is_unknown() {
                     row.reason
                         .as_deref()
-                        .and_then(|why| earlier.cause_mentioned_in(why))
-                        .unwrap_or(own)
+                        .and_then(|reason| earlier_effects.cause_mentioned_in(reason))
+                        .unwrap_or(task_label)
                 } else {
-                    own
+                    task_label
                 };
                 if row.is_unknown() {
                     *counts.entry(source).or_default() += 1;
                     cause_by_row.insert(std::ptr::from_ref(row), source);
                 }
-                earlier.add(task, row, source);
+                earlier_effects.add(task, row, source);
             }
         }
         let mut causes: Vec<_> = counts.into_iter().collect();
@@ -78,13 +78,13 @@ impl<'a> Certainty<'a> {
             format!("{} decides {count} of {unknown}", source(*task))
         };
         let mut lines: Vec<String> = causes.iter().take(MAX_LISTED_CAUSES).map(line).collect();
-        let others = causes.get(MAX_LISTED_CAUSES..).unwrap_or_default();
-        if !others.is_empty() {
-            let count: usize = others.iter().map(|(_, count)| count).sum();
+        let omitted_causes = causes.get(MAX_LISTED_CAUSES..).unwrap_or_default();
+        if !omitted_causes.is_empty() {
+            let count: usize = omitted_causes.iter().map(|(_, count)| count).sum();
             lines.push(format!(
                 "{} more task{} {count} of {unknown}",
-                others.len(),
-                if others.len() == 1 { " decides" } else { "s decide" }
+                omitted_causes.len(),
+                if omitted_causes.len() == 1 { " decides" } else { "s decide" }
             ));
         }
         let may_be_done = if *tentative > 0 {
@@ -141,18 +141,19 @@ impl<'a> EarlierEffects<'a> {
         }
     }
 
-    /// Returns the task behind the registered variable, package or command that the reason `why`
+    /// Returns the task behind the registered variable, package or command that the reason `reason`
     /// mentions, if any.
-    fn cause_mentioned_in(&self, why: &str) -> Option<TaskLabel<'a>> {
-        let after = |word: &str| why.rsplit_once(word).map(|(_, rest)| rest);
+    fn cause_mentioned_in(&self, reason: &str) -> Option<TaskLabel<'a>> {
+        let after = |word: &str| reason.rsplit_once(word).map(|(_, rest)| rest);
         let result = after("depends on ").or_else(|| after("depend on ")).map(|rest| {
             rest.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap_or_default()
         });
         let package = after("package ").and_then(|rest| rest.split_whitespace().next());
         let command =
             after(" by `").and_then(|rest| rest.rsplit_once('`')).map(|(command, _)| command);
-        let found = [(result, &self.results), (package, &self.packages), (command, &self.commands)];
-        found.into_iter().find_map(|(name, of)| of.get(name?).copied())
+        let candidates =
+            [(result, &self.results), (package, &self.packages), (command, &self.commands)];
+        candidates.into_iter().find_map(|(name, task_by_name)| task_by_name.get(name?).copied())
     }
 }
 

@@ -96,12 +96,12 @@ impl<'a> Resource<'a> {
     }
 
     fn size(&self) -> Option<String> {
-        let more = if self.is_count_incomplete { " or more" } else { "" };
+        let suffix = if self.is_count_incomplete { " or more" } else { "" };
         match self.files {
             (_, 0) => None,
-            (1, 1) => Some(format!("with 1 file{more}")),
-            (least, most) if least == most => Some(format!("with {most} files{more}")),
-            (least, most) => Some(format!("with {least} to {most} files{more}")),
+            (1, 1) => Some(format!("with 1 file{suffix}")),
+            (min, max) if min == max => Some(format!("with {max} files{suffix}")),
+            (min, max) => Some(format!("with {min} to {max} files{suffix}")),
         }
     }
 }
@@ -120,8 +120,9 @@ pub(crate) fn collect<'a>(overview: &Overview<'a>, outline: &Outline<'a>) -> Vec
                 destruction,
                 is_unknown: row.is_unknown(),
             };
-            let general = |text: &str| replace_host_name(text, host).unwrap_or_else(|| text.into());
-            let key = (action, general(&change.name), change.removed_home().map(general));
+            let generalize =
+                |text: &str| replace_host_name(text, host).unwrap_or_else(|| text.into());
+            let key = (action, generalize(&change.name), change.removed_home().map(generalize));
             resources.entry(key).or_insert_with(|| Resource::new(change)).add(host, change);
         }
     }

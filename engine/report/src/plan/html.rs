@@ -48,15 +48,15 @@ impl Page<'_> {
             Some(_) => to_past_tense(&overview.title()),
         };
         let outline = Outline::of(overview.plan);
-        let certain = outline
+        let certainty_summary = outline
             .certainty
             .summarize(|task| format!("{} ({})", task.name, task.place))
-            .map(|(certain, causes)| {
+            .map(|(certainty_summary, causes)| {
                 let items: String =
                     causes.iter().map(|line| format!("<li>{}</li>", html(line))).collect();
                 format!(
                     "<details id=\"certain\" open><summary>{}</summary><ul>{items}</ul></details>",
-                    html(&certain)
+                    html(&certainty_summary)
                 )
             });
         let mut environment = Environment::empty();
@@ -70,7 +70,7 @@ impl Page<'_> {
                 summary => html(&summary),
                 about => html(&self.about),
                 head => head::render(overview, &outline),
-                certain => certain.unwrap_or_default(),
+                certain => certainty_summary.unwrap_or_default(),
                 waves => rolling_update::find_rollouts(overview.plan).iter().map(render_rollout).collect::<String>(),
                 graph => graph.unwrap_or_default(),
                 data => data::to_embedded_json(overview, &outline, self.timeline.as_ref()),
@@ -98,14 +98,16 @@ fn render_rollout(rollout: &Rollout) -> String {
 /// Rewrites a plan's summary for a finished apply: `Plan:` becomes `Applied:`, `to create` becomes
 /// `created`, and so on.
 fn to_past_tense(summary: &str) -> String {
-    let words = [
+    let replacements = [
         ("Plan:", "Applied:"),
         ("to create", "created"),
         ("to change", "changed"),
         ("to remove", "removed"),
         ("to run", "run"),
     ];
-    words.iter().fold(summary.to_string(), |text, (planned, done)| text.replace(planned, done))
+    replacements
+        .iter()
+        .fold(summary.to_string(), |text, (present, past)| text.replace(present, past))
 }
 
 /// Returns the SHA-256 of `text` in base64, for the page's Content Security Policy.

@@ -14,10 +14,10 @@ pub fn undeclared_message(left: &[UndeclaredResources]) -> Option<String> {
         left.iter().map(|left| left.resources.iter().collect::<IndexSet<_>>().len()).sum();
     let names: IndexSet<&str> =
         left.iter().flat_map(|left| &left.resources).map(String::as_str).collect();
-    let more = names.len().saturating_sub(MAX_LISTED_RESOURCES);
+    let omitted_count = names.len().saturating_sub(MAX_LISTED_RESOURCES);
     let mut named = names.into_iter().take(MAX_LISTED_RESOURCES).collect::<Vec<_>>().join(", ");
-    if more > 0 {
-        named += &format!(" and {more} more");
+    if omitted_count > 0 {
+        named += &format!(" and {omitted_count} more");
     }
     let hosts = if left.len() > 1 { format!(" on {} hosts", left.len()) } else { String::new() };
     match count {

@@ -35,16 +35,17 @@ pub fn render_overview(overview: &Overview<'_>, max_bytes: usize) -> String {
 
     let mut notes = Vec::new();
     let placeholders = [HOSTNAME_PLACEHOLDER.to_owned(), words(HOSTNAME_PLACEHOLDER)];
-    let has_placeholder = |text: &str| placeholders.iter().any(|own| text.contains(own.as_str()));
+    let has_placeholder =
+        |text: &str| placeholders.iter().any(|placeholder| text.contains(placeholder.as_str()));
     if has_placeholder(&out) || sections.iter().any(|section| has_placeholder(&section.body)) {
         notes.push(format!("\n{} stands for the name of each host\n", code(HOSTNAME_PLACEHOLDER)));
     }
     notes.extend(outline.footnotes().map(|note| format!("\n{}\n", words(&note))));
-    let share = max_bytes / 10;
+    let block_budget = max_bytes / 10;
     let blocks = [
-        fit::items(&notes, share),
-        render_unchanged(&overview.without_undeclared(unchanged_hosts), share),
-        unreported::markdown(overview.unreported(), overview.plan.hosts().len(), share),
+        fit::items(&notes, block_budget),
+        render_unchanged(&overview.without_undeclared(unchanged_hosts), block_budget),
+        unreported::markdown(overview.unreported(), overview.plan.hosts().len(), block_budget),
     ];
     let mut tail = String::new();
     for block in blocks {
@@ -109,11 +110,15 @@ fn render_group(at: usize, group: Group<'_>, summaries: &[&TaskSummary<'_>]) -> 
         Group::Role(role) => format!("**role {}**", words(role)),
         Group::Undeclared => "**No longer declared:**".to_owned(),
         Group::KnownAfterApply("", _) => "**Known after apply:**".to_owned(),
-        Group::KnownAfterApply(why, None) => {
-            format!("**Known after apply:** {}", format_message(why))
+        Group::KnownAfterApply(unknown_reason, None) => {
+            format!("**Known after apply:** {}", format_message(unknown_reason))
         }
-        Group::KnownAfterApply(why, Some(task)) => {
-            format!("**Known after apply:** {} — {}", format_message(why), format_task_label(task))
+        Group::KnownAfterApply(unknown_reason, Some(task)) => {
+            format!(
+                "**Known after apply:** {} — {}",
+                format_message(unknown_reason),
+                format_task_label(task)
+            )
         }
     };
     if matches!(group, Group::KnownAfterApply(..)) {
@@ -185,24 +190,25 @@ fn render_task(
         String::new()
     };
     if row.is_unknown() && row.changes.is_empty() {
-        let about = outline::split_reason(reason).0;
-        let about = if about.is_empty() { String::new() } else { format!(" {}", code(about)) };
-        let _ = writeln!(out, "- {}{about}{suffix}", words(&task.module));
+        let subject = outline::split_reason(reason).0;
+        let subject =
+            if subject.is_empty() { String::new() } else { format!(" {}", code(subject)) };
+        let _ = writeln!(out, "- {}{subject}{suffix}", words(&task.module));
     }
     for entry in outline::display_entries(&row.changes, false) {
         match entry {
             Entry::Change(change) => write_resource(&mut out, outline, change, row, &suffix),
-            Entry::Packages(action, packages, needed) => {
+            Entry::Packages(action, packages, dependency_count) => {
                 let names: Vec<String> = packages
                     .iter()
                     .map(|package| code(&outline::format_package(package)))
                     .collect();
-                let needed = outline::dependency_note(packages.len(), needed)
-                    .map(|needed| format!(", {needed}"))
+                let dependency_note = outline::dependency_note(packages.len(), dependency_count)
+                    .map(|note| format!(", {note}"))
                     .unwrap_or_default();
                 let _ = writeln!(
                     out,
-                    "- {}package {}{needed}{suffix}",
+                    "- {}package {}{dependency_note}{suffix}",
                     action_verb(action, row),
                     names.join(", ")
                 );
@@ -281,10 +287,10 @@ fn write_resource(
 pub(crate) fn format_host_ranges(hosts: &[&str]) -> String {
     let mut parts: Vec<String> = Vec::new();
     let mut rest = hosts;
-    while let Some((first, more)) = rest.split_first() {
+    while let Some((first, remaining)) = rest.split_first() {
         let mut last = *first;
         let mut count = 1;
-        for next in more {
+        for next in remaining {
             if is_successor(last, next).is_none() {
                 break;
             }
@@ -298,7 +304,7 @@ pub(crate) fn format_host_ranges(hosts: &[&str]) -> String {
             }
             None => {
                 parts.push((*first).to_string());
-                rest = more;
+                rest = remaining;
             }
         }
     }

@@ -89,22 +89,22 @@ impl<'a, T: Hash + Eq> Sections<'a, T> {
     /// Hosts without entries go to `unchanged_hosts`.
     pub(crate) fn of(hosts: impl IntoIterator<Item = (&'a str, Vec<T>)>) -> Sections<'a, T> {
         let (mut unique_entries, mut unchanged_hosts) = (IndexSet::new(), Vec::new());
-        let mut shared: IndexMap<(usize, usize), Vec<&str>> = IndexMap::new();
+        let mut hosts_by_entry: IndexMap<(usize, usize), Vec<&str>> = IndexMap::new();
         for (host, all) in hosts {
             if all.is_empty() {
                 unchanged_hosts.push(host);
             }
             // An entry that occurs twice on a host is listed twice.
-            let mut times: HashMap<usize, usize> = HashMap::new();
+            let mut occurrence_counts: HashMap<usize, usize> = HashMap::new();
             for one in all {
                 let (number, _) = unique_entries.insert_full(one);
-                let time = times.entry(number).or_default();
-                shared.entry((number, *time)).or_default().push(host);
-                *time += 1;
+                let occurrence = occurrence_counts.entry(number).or_default();
+                hosts_by_entry.entry((number, *occurrence)).or_default().push(host);
+                *occurrence += 1;
             }
         }
         let mut sections: IndexMap<Vec<&str>, Vec<usize>> = IndexMap::new();
-        shared
+        hosts_by_entry
             .into_iter()
             .for_each(|((number, _), hosts)| sections.entry(hosts).or_default().push(number));
         Sections {
@@ -172,9 +172,9 @@ impl<'a> Outline<'a> {
 
     /// Returns the footnotes that the marks of `footnote_mark` refer to.
     pub(crate) fn footnotes(&self) -> impl Iterator<Item = String> {
-        let note = |(number, by): (usize, &&str)| {
+        let note = |(number, source): (usize, &&str)| {
             format!(
-                "[{}] {by} may do this already; apply then changes only what differs",
+                "[{}] {source} may do this already; apply then changes only what differs",
                 number + 1
             )
         };
@@ -268,9 +268,9 @@ fn generalize_host_names<'a>(
     all: impl Iterator<Item = (&'a str, Vec<TaskSummary<'a>>)>,
 ) -> impl Iterator<Item = (&'a str, Vec<TaskSummary<'a>>)> {
     // Store each summary once with its host count, since there may be thousands of hosts.
-    let mut texts: IndexMap<TaskSummary<'a>, usize> = IndexMap::new();
-    let mut keep = |summary: TaskSummary<'a>| {
-        let entry = texts.entry(summary);
+    let mut summary_counts: IndexMap<TaskSummary<'a>, usize> = IndexMap::new();
+    let mut intern = |summary: TaskSummary<'a>| {
+        let entry = summary_counts.entry(summary);
         let number = entry.index();
         *entry.or_default() += 1;
         number
@@ -282,8 +282,8 @@ fn generalize_host_names<'a>(
         } else {
             replace_host_name(&summary.rendered, host)
         };
-        let named = rendered.map(|rendered| keep(TaskSummary { rendered, ..summary }));
-        (keep(summary), named)
+        let generalized = rendered.map(|rendered| intern(TaskSummary { rendered, ..summary }));
+        (intern(summary), generalized)
     };
     let hosts: Vec<(&str, Vec<SummaryIndices>)> = all
         .map(|(host, tasks)| {
@@ -291,15 +291,17 @@ fn generalize_host_names<'a>(
         })
         .collect();
     hosts.into_iter().map(move |(host, tasks)| {
-        let chosen = |(own, named): SummaryIndices| {
-            named.filter(|named| texts[*named] > texts[own]).unwrap_or(own)
+        let choose_index = |(original, generalized): SummaryIndices| {
+            generalized
+                .filter(|generalized| summary_counts[*generalized] > summary_counts[original])
+                .unwrap_or(original)
         };
         (
             host,
             tasks
                 .into_iter()
                 .filter_map(|task| {
-                    texts.get_index(chosen(task)).map(|(summary, _)| summary.clone())
+                    summary_counts.get_index(choose_index(task)).map(|(summary, _)| summary.clone())
                 })
                 .collect(),
         )
@@ -345,13 +347,16 @@ fn common_directory(plan: &Plan) -> &str {
         return "";
     }
     // For a role's file, use the directory above `roles`, even if the plan contains no other files.
-    let project = |place| -> &str {
+    let project_directory = |place| -> &str {
         let place: &str = place;
         &place[..place.find("/roles/").or_else(|| place.rfind('/')).map_or(0, |at| at + 1)]
     };
-    let common = places().map(project).reduce(|one, other| {
-        let same = one.bytes().zip(other.bytes()).take_while(|(a, b)| a == b).count();
-        &one[..one.as_bytes()[..same].iter().rposition(|byte| *byte == b'/').map_or(0, |at| at + 1)]
+    let common = places().map(project_directory).reduce(|one, other| {
+        let common_len = one.bytes().zip(other.bytes()).take_while(|(a, b)| a == b).count();
+        &one[..one.as_bytes()[..common_len]
+            .iter()
+            .rposition(|byte| *byte == b'/')
+            .map_or(0, |at| at + 1)]
     });
     common.filter(|folder| folder.len() > 1).unwrap_or_default()
 }
@@ -378,8 +383,8 @@ pub(crate) enum Entry<'a> {
 }
 
 /// Arranges a task's changes on a host for display, with packages merged into one entry per action.
-/// Unless `all` is set, dependencies and very long lists of new resources are only counted.
-pub(crate) fn display_entries(changes: &[PlannedChange], all: bool) -> Vec<Entry<'_>> {
+/// Unless `show_all` is set, dependencies and very long lists of new resources are only counted.
+pub(crate) fn display_entries(changes: &[PlannedChange], show_all: bool) -> Vec<Entry<'_>> {
     let mut entries: Vec<Entry<'_>> = Vec::new();
     // Always show removals, updates and text content. A digest does not count as text.
     let is_digest = |field: &PlannedField| {
@@ -389,38 +394,40 @@ pub(crate) fn display_entries(changes: &[PlannedChange], all: bool) -> Vec<Entry
     let is_truncatable = |change: &PlannedChange| {
         change.action == Action::Create && !change.fields.iter().any(is_text)
     };
-    let (mut shown_creations, mut left) = (0, IndexMap::<&str, usize>::new());
+    let (mut shown_creations, mut omitted_by_kind) = (0, IndexMap::<&str, usize>::new());
     for change in changes {
         if is_package_version_change(change) {
-            let same = entries.iter().position(
+            let existing_index = entries.iter().position(
                 |entry| matches!(entry, Entry::Packages(action, ..) if *action == change.action),
             );
-            let at = same.unwrap_or(entries.len());
-            if same.is_none() {
+            let at = existing_index.unwrap_or(entries.len());
+            if existing_index.is_none() {
                 entries.push(Entry::Packages(change.action, Vec::new(), 0));
             }
             match &mut entries[at] {
-                Entry::Packages(_, _, needed) if change.needed && !all => *needed += 1,
+                Entry::Packages(_, _, dependency_count) if change.needed && !show_all => {
+                    *dependency_count += 1
+                }
                 Entry::Packages(_, packages, _) => packages.push(change),
                 Entry::Change(_) | Entry::More(_) => {}
             }
-        } else if !all
+        } else if !show_all
             && changes.len() > TRUNCATE_ABOVE
             && is_truncatable(change)
             && shown_creations >= SHOWN_WHEN_TRUNCATED
         {
-            *left.entry(&change.kind).or_default() += 1;
+            *omitted_by_kind.entry(&change.kind).or_default() += 1;
         } else {
             shown_creations += usize::from(is_truncatable(change));
             entries.push(Entry::Change(change));
         }
     }
-    if !left.is_empty() {
+    if !omitted_by_kind.is_empty() {
         let kinds: Vec<String> =
-            left.iter().map(|(kind, count)| format!("+{count} {kind}")).collect();
+            omitted_by_kind.iter().map(|(kind, count)| format!("+{count} {kind}")).collect();
         entries.push(Entry::More(format!(
             "… and {} more: {}",
-            left.values().sum::<usize>(),
+            omitted_by_kind.values().sum::<usize>(),
             kinds.join(", ")
         )));
     }
@@ -456,9 +463,10 @@ pub(crate) fn format_package(change: &PlannedChange) -> String {
 
 /// Returns `with N it needs` (or `they need`) for the dependencies of a package entry, or `None` if
 /// there are none.
-pub(crate) fn dependency_note(packages: usize, needed: usize) -> Option<String> {
-    (needed > 0)
-        .then(|| format!("with {needed} {}", if packages > 1 { "they need" } else { "it needs" }))
+pub(crate) fn dependency_note(packages: usize, dependency_count: usize) -> Option<String> {
+    (dependency_count > 0).then(|| {
+        format!("with {dependency_count} {}", if packages > 1 { "they need" } else { "it needs" })
+    })
 }
 
 /// Formats a field as (before, after). The first is `Some` only for an update with a known old
@@ -518,9 +526,9 @@ pub(crate) fn field_diff(field: &PlannedField) -> Option<Cow<'_, str>> {
 /// values.
 pub(crate) fn changed_lines(field: &PlannedField) -> Option<String> {
     if let Some(diff) = field_diff(field) {
-        let (head, lines) = diff.split_once('\n').unwrap_or(("", &diff));
+        let (header, lines) = diff.split_once('\n').unwrap_or(("", &diff));
         let is_whole =
-            head.starts_with("@@ -0,0 ") || field.diff.is_none() && head.ends_with(" +0,0 @@");
+            header.starts_with("@@ -0,0 ") || field.diff.is_none() && header.ends_with(" +0,0 @@");
         return Some(if is_whole { lines } else { &*diff }.to_owned());
     }
     let line = |sign: char, value: &Value| match value {

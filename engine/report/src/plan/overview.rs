@@ -155,8 +155,9 @@ impl<'a> Overview<'a> {
             return None;
         }
         let counts = counts_by_host(self.plan);
-        let columns: Vec<usize> =
-            (0..COLUMNS.len()).filter(|at| counts.values().any(|own| own[*at] > 0)).collect();
+        let columns: Vec<usize> = (0..COLUMNS.len())
+            .filter(|index| counts.values().any(|host_counts| host_counts[*index] > 0))
+            .collect();
         let mut names_by_hosts: IndexMap<&[String], Vec<&str>> = IndexMap::new();
         for (name, hosts) in groups {
             names_by_hosts.entry(hosts.as_slice()).or_default().push(name);
@@ -165,7 +166,9 @@ impl<'a> Overview<'a> {
         for (hosts, names) in names_by_hosts {
             let affected: Vec<&Counts> =
                 hosts.iter().filter_map(|host| counts.get(host.as_str())).collect();
-            let sum = |at: &usize| affected.iter().map(|own| own[*at]).sum::<usize>();
+            let sum = |index: &usize| {
+                affected.iter().map(|host_counts| host_counts[*index]).sum::<usize>()
+            };
             rows.push(GroupRow {
                 names: names.join(", "),
                 hosts: format!("{}/{}", affected.len(), hosts.len()),
@@ -173,7 +176,7 @@ impl<'a> Overview<'a> {
             });
         }
         rows.sort_by_key(|row| row.counts.iter().all(|count| *count == 0));
-        let columns: Vec<&str> = columns.into_iter().map(|at| COLUMNS[at]).collect();
+        let columns: Vec<&str> = columns.into_iter().map(|index| COLUMNS[index]).collect();
         (!columns.is_empty()).then_some(GroupTable { columns, rows })
     }
 
@@ -233,8 +236,8 @@ fn counts_by_host(plan: &Plan) -> HashMap<&str, Counts> {
         let Totals { update, delete, run, unknown, failed, unreachable, .. } = totals;
         let counts = [failed + unreachable, delete, create, update, run, unknown];
         if counts.iter().any(|count| *count > 0) {
-            let sums = all.entry(host).or_default();
-            sums.iter_mut().zip(counts).for_each(|(sum, count)| *sum += count);
+            let host_counts = all.entry(host).or_default();
+            host_counts.iter_mut().zip(counts).for_each(|(sum, count)| *sum += count);
         }
     }
     all

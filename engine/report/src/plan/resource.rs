@@ -125,22 +125,22 @@ fn shorten_content_diff(
     }
     let hunks = split_into_hunks(text);
     let lines = || hunks.iter().flat_map(|(_, lines)| lines).copied();
-    if let [(number, own)] = hunks.as_slice() {
+    if let [(number, hunk_lines)] = hunks.as_slice() {
         let place = number.map(|number| format!("line {number}"));
-        return Some(match own.as_slice() {
+        return Some(match hunk_lines.as_slice() {
             [line]
                 if line.chars().count() <= outline::MAX_INLINE_CHARS
                     && !line[1..].trim().is_empty() =>
             {
-                let (sign, words) = line.split_at(1);
-                let words = format!("\"{}\"", legible::line(words));
+                let (sign, line_text) = line.split_at(1);
+                let line_text = format!("\"{}\"", legible::line(line_text));
                 let verb = match (action, sign) {
                     (Action::Update, "+") => "adds",
                     (Action::Update, _) => "removes",
                     _ => "content",
                 };
                 let place = place.map(|place| format!(" {place}")).unwrap_or_default();
-                (Some(format!("{verb}{place} {words}")), String::new())
+                (Some(format!("{verb}{place} {line_text}")), String::new())
             }
             _ => (place, lines().map(|line| format!("{line}\n")).collect()),
         });

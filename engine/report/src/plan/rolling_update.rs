@@ -19,10 +19,10 @@ pub(crate) struct Rollout {
 }
 
 impl Rollout {
-    /// Returns the heading `<play> goes in N waves`.
+    /// Returns the heading `<play> runs in N waves`.
     pub(crate) fn title(&self) -> String {
         let count = self.waves.len();
-        format!("{} goes in {count} wave{}", self.play, if count == 1 { "" } else { "s" })
+        format!("{} runs in {count} wave{}", self.play, if count == 1 { "" } else { "s" })
     }
 }
 
@@ -30,9 +30,9 @@ impl Rollout {
 pub(crate) fn find_rollouts(plan: &Plan) -> Vec<Rollout> {
     let mut found = Vec::new();
     let mut rest = plan.plays.as_slice();
-    while let Some((first, more)) = rest.split_first() {
+    while let Some((first, remaining)) = rest.split_first() {
         let Some(wave) = &first.wave else {
-            rest = more;
+            rest = remaining;
             continue;
         };
         let count = wave.of.min(rest.len());

@@ -11,13 +11,13 @@ const MAX_LISTED_TASKS: usize = 5;
 
 /// Returns a line naming the tasks whose tentatively planned changes proved unnecessary in the
 /// apply, as when a package starts its own service. Returns `None` if there are none.
-pub fn summary_line(planned: &Plan, done: &Plan) -> Option<String> {
+pub fn summary_line(planned: &Plan, applied: &Plan) -> Option<String> {
     fn tasks(plan: &Plan) -> impl Iterator<Item = &PlannedTask> {
         plan.plays.iter().flat_map(|play| &play.tasks)
     }
     // By task path: whether every host was already in the declared state.
     let mut unchanged_by_path: HashMap<&str, bool> = HashMap::default();
-    for task in tasks(done) {
+    for task in tasks(applied) {
         let is_unchanged =
             task.hosts.values().all(|row| row.status == Status::Ok && row.changes.is_empty());
         *unchanged_by_path.entry(&task.path).or_insert(true) &= is_unchanged;
@@ -32,11 +32,12 @@ pub fn summary_line(planned: &Plan, done: &Plan) -> Option<String> {
     });
     let names: IndexSet<String> =
         unnecessary.map(|task| legible::line(&task.name).to_string()).collect();
-    let more = names.len().saturating_sub(MAX_LISTED_TASKS);
-    let more = if more > 0 { format!(" and {more} more") } else { String::new() };
+    let omitted_count = names.len().saturating_sub(MAX_LISTED_TASKS);
+    let suffix =
+        if omitted_count > 0 { format!(" and {omitted_count} more") } else { String::new() };
     let named: Vec<&str> = names.iter().take(MAX_LISTED_TASKS).map(String::as_str).collect();
     (!named.is_empty())
-        .then(|| format!("Already as declared when their turn came: {}{more}", named.join(", ")))
+        .then(|| format!("Already as declared when their turn came: {}{suffix}", named.join(", ")))
 }
 
 #[cfg(test)]

@@ -76,14 +76,14 @@ pub fn render_overview(overview: &Overview<'_>, style: Style) -> String {
     {
         write_prose(&mut out, &legible::line(&left));
     }
-    if let Some((certain, causes)) =
+    if let Some((certainty_summary, causes)) =
         outline.certainty.summarize(|task| format!("`{}` ({})", task.name, task.place))
     {
-        write_prose(&mut out, &certain);
+        write_prose(&mut out, &certainty_summary);
         for line in causes {
-            let mut flow = WrappedLine::new(2, "", str::to_owned, 4, style.width);
-            flow.add_sentence("", &legible::line(&line), str::to_owned);
-            out.push_str(&flow.end());
+            let mut wrapped_line = WrappedLine::new(2, "", str::to_owned, 4, style.width);
+            wrapped_line.add_sentence("", &legible::line(&line), str::to_owned);
+            out.push_str(&wrapped_line.end());
         }
     }
     for (label, value) in overview.comparison() {
@@ -127,8 +127,8 @@ fn render_changes(overview: &Overview<'_>, outline: &Outline<'_>, style: Style) 
     let mut out = String::new();
     for (part, all) in &parts {
         if let Some(heading) = part.heading {
-            let none = if all.sections.is_empty() { " none" } else { "" };
-            let _ = writeln!(out, "{}{none}\n", style.paint.bold(&format!("{heading}:")));
+            let none_suffix = if all.sections.is_empty() { " none" } else { "" };
+            let _ = writeln!(out, "{}{none_suffix}\n", style.paint.bold(&format!("{heading}:")));
         }
         for section in &all.sections {
             write_prose(&mut out, &style.paint.bold(&names(&section.hosts)));
@@ -184,11 +184,13 @@ fn write_group(out: &mut String, group: Group<'_>, summaries: &[&TaskSummary<'_>
     };
     let mut line =
         WrappedLine::new(2, heading, |text| paint.bold(text), 2 + DETAIL_INDENT, style.width);
-    if let Group::KnownAfterApply(why, by) = group {
-        if !why.is_empty() {
-            line.add_sentence(" ", &format!("({})", legible::line(why)), |text| paint.bold(text));
+    if let Group::KnownAfterApply(reason, cause) = group {
+        if !reason.is_empty() {
+            line.add_sentence(" ", &format!("({})", legible::line(reason)), |text| {
+                paint.bold(text)
+            });
         }
-        if let Some(task) = by {
+        if let Some(task) = cause {
             line.add_sentence("  ", &task_comment(task), |text| paint.dim(text));
         }
     }
@@ -244,17 +246,21 @@ pub fn summary(plan: &Plan) -> String {
         .flat_map(|play| &play.tasks)
         .flat_map(|task| task.hosts.values())
         .filter(|row| !row.is_unknown());
-    let needed = changes
+    let dependency_count = changes
         .flat_map(|row| &row.changes)
         .filter(|change| change.needed && change.action == Action::Create)
         .count();
     let hosts = plan.hosts().len();
     let hosts = format!("{hosts} host{}", if hosts == 1 { "" } else { "s" });
     let parts = [
-        (totals.create - needed, "to create"),
+        (totals.create - dependency_count, "to create"),
         (
-            needed,
-            if needed == 1 { "package that others need" } else { "packages that others need" },
+            dependency_count,
+            if dependency_count == 1 {
+                "package that others need"
+            } else {
+                "packages that others need"
+            },
         ),
         (totals.update, "to change"),
         (totals.delete, "to remove"),
@@ -307,8 +313,8 @@ fn render_task<'a>(
         return writer.out;
     }
     if row.is_unknown() && row.changes.is_empty() {
-        let about = outline::split_reason(row.reason.as_deref().unwrap_or_default()).0;
-        let line = writer.begin_line(Action::Run, &format!("{} {}", task.module, about));
+        let subject = outline::split_reason(row.reason.as_deref().unwrap_or_default()).0;
+        let line = writer.begin_line(Action::Run, &format!("{} {}", task.module, subject));
         writer.end_line(line);
     }
     let mut lines = Vec::new();
@@ -319,8 +325,8 @@ fn render_task<'a>(
         }
         lines.drain(..).for_each(|line| writer.write_resource(line));
         match entry {
-            Entry::Packages(action, packages, needed) => {
-                writer.write_packages(action, &packages, needed)
+            Entry::Packages(action, packages, dependency_count) => {
+                writer.write_packages(action, &packages, dependency_count)
             }
             Entry::More(rest) => {
                 let margin = writer.margin + DETAIL_INDENT;
@@ -353,9 +359,9 @@ impl Writer<'_> {
         );
         line.add(" ", &legible::line(module));
         self.end_line(line);
-        let below = self.margin + DETAIL_INDENT;
+        let detail_indent = self.margin + DETAIL_INDENT;
         for text in legible::lines(self.row.reason.as_deref().unwrap_or_default()).lines() {
-            write_prose(&mut self.out, &format!("{:below$}{}", "", colour(paint, text)));
+            write_prose(&mut self.out, &format!("{:detail_indent$}{}", "", colour(paint, text)));
         }
     }
 
@@ -390,7 +396,12 @@ impl Writer<'_> {
     }
 
     /// Writes the packages that are installed or changed together.
-    fn write_packages(&mut self, action: Action, packages: &[&PlannedChange], needed: usize) {
+    fn write_packages(
+        &mut self,
+        action: Action,
+        packages: &[&PlannedChange],
+        dependency_count: usize,
+    ) {
         let mut line = self.begin_line(action, "package");
         for (at, package) in packages.iter().enumerate() {
             line.add(
@@ -398,19 +409,20 @@ impl Writer<'_> {
                 &legible::line(&outline::format_package(package)),
             );
         }
-        if let Some(needed) = outline::dependency_note(packages.len(), needed) {
-            line.add(", ", &needed);
+        if let Some(note) = outline::dependency_note(packages.len(), dependency_count) {
+            line.add(", ", &note);
         }
         self.end_line(line);
     }
 
     /// Returns the remarks that follow a change's name: `(will run)`, a doubt, and a footnote mark.
     fn notes(&self, change: &PlannedChange) -> Vec<String> {
-        let runs = change.action == Action::Run
+        let will_run = change.action == Action::Run
             && matches!(change.kind.as_str(), "command" | "module")
             && !self.row.is_unknown();
         let caveat = change.uncertainty_note().map(|caveat| format!("({caveat})"));
-        runs.then(|| "(will run)".to_owned())
+        will_run
+            .then(|| "(will run)".to_owned())
             .into_iter()
             .chain(caveat)
             .chain(self.outline.footnote_mark(change))
@@ -433,14 +445,18 @@ impl Writer<'_> {
             line.add(if at == 0 { "  " } else { ", " }, attribute);
         }
         self.end_line(line);
-        let below = self.margin + DETAIL_INDENT;
+        let detail_indent = self.margin + DETAIL_INDENT;
         for text in legible::lines(resource_line.script.unwrap_or_default())
             .split_terminator('\n')
             .chain(resource_line.attributes.long.iter().map(String::as_str))
         {
-            let _ = writeln!(self.out, "{:below$}{text}", "");
+            let _ = writeln!(self.out, "{:detail_indent$}{text}", "");
         }
-        self.out.push_str(&painted_diff(&resource_line.attributes.texts, self.style.paint, below));
+        self.out.push_str(&painted_diff(
+            &resource_line.attributes.texts,
+            self.style.paint,
+            detail_indent,
+        ));
     }
 }
 

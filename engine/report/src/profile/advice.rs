@@ -18,61 +18,67 @@ const MIN_REPEATED_CALLS: usize = 5;
 pub(super) struct Advice {
     /// The maximum saving on any one host.
     max_saving: Duration,
-    what: String,
+    suggestion: String,
 }
 
 impl Profile {
     /// Returns the possible savings, largest first.
     pub(super) fn advice(&self) -> Vec<Advice> {
         let mut all: IndexMap<String, Advice> = IndexMap::new();
-        let mut add = |key: String, max_saving: Duration, what: String| {
-            let known = all.get(&key).map_or(Duration::ZERO, |advice| advice.max_saving);
-            if max_saving >= MIN_SAVING && max_saving > known {
-                all.insert(key, Advice { max_saving, what });
+        let mut add = |key: String, max_saving: Duration, suggestion: String| {
+            let previous_saving = all.get(&key).map_or(Duration::ZERO, |advice| advice.max_saving);
+            if max_saving >= MIN_SAVING && max_saving > previous_saving {
+                all.insert(key, Advice { max_saving, suggestion });
             }
         };
         for spans in group_by_host(&self.tasks).values() {
             let spans: Vec<&Span> = spans.iter().copied().filter(|span| !span.is_skipped).collect();
-            let used: IndexSet<&str> = spans.iter().map(|span| span.module()).collect();
-            for module in used {
+            let used_modules: IndexSet<&str> = spans.iter().map(|span| span.module()).collect();
+            for module in used_modules {
                 let traits = modules::registry::traits(module);
                 // Loop items and adjacent tasks are already batched if the result is the same.
                 let is_batched = traits.installs_packages;
                 if !is_batched && !traits.name_accepts_list {
                     continue;
                 }
-                let own: Vec<&Span> =
+                let module_spans: Vec<&Span> =
                     spans.iter().copied().filter(|span| span.module() == module).collect();
-                let calls: usize =
-                    own.iter().map(|span| if is_batched { 1 } else { span.items.max(1) }).sum();
+                let calls: usize = module_spans
+                    .iter()
+                    .map(|span| if is_batched { 1 } else { span.items.max(1) })
+                    .sum();
                 if calls >= MIN_REPEATED_CALLS {
-                    let place = own
+                    let place = module_spans
                         .iter()
                         .max_by_key(|span| span.items)
                         .and_then(|span| span.place.as_deref())
                         .unwrap_or_default();
-                    let what = format!(
+                    let suggestion = format!(
                         "`{module}` runs {calls} times, as in {place}: pass a list as its `name` to make a single call"
                     );
                     let max_saving = if is_batched {
-                        total_without_longest(&own)
+                        total_without_longest(&module_spans)
                     } else {
-                        total_without_one_call(&own, calls)
+                        total_without_one_call(&module_spans, calls)
                     };
-                    add(module.to_owned(), max_saving, what);
+                    add(module.to_owned(), max_saving, suggestion);
                 }
             }
-            let facts: Vec<&Span> = spans
+            let fact_spans: Vec<&Span> = spans
                 .iter()
                 .copied()
                 .filter(|span| modules::registry::traits(span.module()).gathers_standard_facts)
                 .collect();
-            if let [_, again @ ..] = &facts[..] {
-                let what = format!(
+            if let [_, repeats @ ..] = &fact_spans[..] {
+                let suggestion = format!(
                     "facts are gathered {} times: `gathering = smart` gathers them once, and `gather_facts: false` skips them",
-                    facts.len()
+                    fact_spans.len()
                 );
-                add("facts".to_owned(), again.iter().map(|span| span.duration()).sum(), what);
+                add(
+                    "facts".to_owned(),
+                    repeats.iter().map(|span| span.duration()).sum(),
+                    suggestion,
+                );
             }
             for span in spans.iter().filter(|span| {
                 span.items >= MIN_REPEATED_CALLS
@@ -80,10 +86,10 @@ impl Profile {
             }) {
                 let (module, items, place) =
                     (span.module(), span.items, span.place.as_deref().unwrap_or_default());
-                let what = format!(
+                let suggestion = format!(
                     "{place} runs `{module}` for each of {items} items: use one script, or a module that accepts a list"
                 );
-                add(place.to_owned(), total_without_one_call(&[span], items), what);
+                add(place.to_owned(), total_without_one_call(&[span], items), suggestion);
             }
         }
         let mut all: Vec<Advice> = all.into_values().collect();
@@ -100,8 +106,8 @@ impl Profile {
                 paint.dim("  at most  could be saved by changing the playbook")
             );
         }
-        for Advice { max_saving, what } in all.iter().take(MAX_ROWS) {
-            let _ = writeln!(out, "  {:>7}  {}", format_seconds(*max_saving), line(what));
+        for Advice { max_saving, suggestion } in all.iter().take(MAX_ROWS) {
+            let _ = writeln!(out, "  {:>7}  {}", format_seconds(*max_saving), line(suggestion));
         }
     }
 }
@@ -128,7 +134,7 @@ mod tests {
         let at = Duration::from_millis;
         Span {
             host: host.into(),
-            what: String::new(),
+            suggestion: String::new(),
             place: Some(format!("site.yaml:{from}")),
             module: module.into(),
             items,
@@ -148,7 +154,7 @@ mod tests {
         profile
             .advice()
             .iter()
-            .map(|advice| format!("{} {}", format_seconds(advice.max_saving), advice.what))
+            .map(|advice| format!("{} {}", format_seconds(advice.max_saving), advice.suggestion))
             .collect()
     }
 

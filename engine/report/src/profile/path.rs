@@ -28,15 +28,15 @@ impl Profile {
 /// Appends a span to the critical path, which is built backwards. A task that overlaps connections
 /// is split into the part after them and those connections.
 fn push_span<'a>(path: &mut Vec<Cow<'a, Span>>, span: &'a Span, connections: &[&'a Span]) {
-    let mut own: Vec<&Span> = connections
+    let mut task_connections: Vec<&Span> = connections
         .iter()
         .copied()
         .filter(|connection| !connection.overlap(span).is_zero())
         .collect();
-    own.sort_by_key(|connection| connection.ended);
-    let Some(last) = own.last().filter(|last| !std::ptr::eq(**last, span)) else {
+    task_connections.sort_by_key(|connection| connection.ended);
+    let Some(last) = task_connections.last().filter(|last| !std::ptr::eq(**last, span)) else {
         return path.push(Cow::Borrowed(span));
     };
     path.push(Cow::Owned(Span { began: last.ended.min(span.ended), ..span.clone() }));
-    path.extend(own.into_iter().rev().map(Cow::Borrowed));
+    path.extend(task_connections.into_iter().rev().map(Cow::Borrowed));
 }

@@ -34,8 +34,8 @@ use std::sync::Arc;
 /// Renders a task's arguments, runs its action once (for the task or for one loop item), and
 /// redacts secrets in the result.
 pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionResult> {
-    let called = render_module_name(ctx, scope)?;
-    let name = short_name(&called);
+    let module_name = render_module_name(ctx, scope)?;
+    let name = short_name(&module_name);
     throttle(ctx, scope)?;
     let scope = &with_delegated_vars(ctx, scope)?;
     match name {
@@ -46,8 +46,8 @@ pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
     if ctx.task.action.stray {
         return Err(Box::new(crate::graph::check::stray_text(ctx.task)));
     }
-    if let Some(refused) = refuse_without_plan(ctx, scope, name).await? {
-        return Ok(refused);
+    if let Some(refusal) = refuse_without_plan(ctx, scope, name).await? {
+        return Ok(refusal);
     }
     let mut args = with_secrets_marked(name, arguments(ctx, scope)?, scope.hidden);
     ctx.run.host_secrets.mark(ctx.host, &mut args);
@@ -57,53 +57,58 @@ pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
     if name == "fetch" {
         ctx.run.host_secrets.share(ctx.host);
     }
-    let redactor = Arc::new(Redactor::of_task(&args, &[], ctx.run.templates.vault()));
+    let redactor = Arc::new(Redactor::for_task(&args, &[], ctx.run.templates.vault()));
     let may_be_unknown = !ctx.run.live || !ctx.run.settings.aims.is_empty();
     let subject_argument = may_be_unknown.then(|| subject::arguments(&args));
-    let query =
-        ctx.run.more.recorder.as_ref().and_then(|_| recording::query(ctx, scope, name, &args));
+    let query = ctx
+        .run
+        .more_settings
+        .recorder
+        .as_ref()
+        .and_then(|_| recording::snapshot_query(ctx, scope, name, &args));
     let asks_for_version = query.is_some() && crate::declarations::asks_for_version(&args);
-    let mut done = if ctx.run.reviewed_plan.get().is_some() {
+    let mut result = if ctx.run.reviewed_plan.get().is_some() {
         let subject = subject::of(ctx, scope, &args);
         Box::pin(ctx.run_reviewed(
             scope,
             subject,
             redactor.clone(),
-            dispatch(ctx, scope, &called, args),
+            dispatch(ctx, scope, &module_name, args),
         ))
         .await
     } else {
-        dispatch(ctx, scope, &called, args).await
+        dispatch(ctx, scope, &module_name, args).await
     };
     if let Some(argument) = subject_argument {
-        done = done.map(|done| subject::name_if_unknown(ctx, scope, name, &argument, done));
+        result = result.map(|result| subject::name_if_unknown(ctx, scope, name, &argument, result));
     }
     // `async_status` forwards a module's result.
-    done.iter_mut().for_each(|done| external::register_secrets(ctx, done));
-    let is_read = ctx.task.register.is_some() || ctx.task.reads_own_results;
-    let done = redactor.redact_result(done.map(|done| limit_output_lines(done, is_read)));
-    let done = match ctx.run.host_secrets.of(ctx.host) {
-        Some(earlier) => earlier.redact_result(done),
-        None => done,
+    result.iter_mut().for_each(|result| external::register_secrets(ctx, result));
+    let is_result_read = ctx.task.register.is_some() || ctx.task.reads_own_results;
+    let result =
+        redactor.redact_result(result.map(|result| limit_output_lines(result, is_result_read)));
+    let result = match ctx.run.host_secrets.result_redactor(ctx.host) {
+        Some(host_redactor) => host_redactor.redact_result(result),
+        None => result,
     };
-    if let Ok(done) = &done {
-        recording::record_unit_alias(ctx, scope, name, done);
+    if let Ok(result) = &result {
+        recording::record_unit_alias(ctx, scope, name, result);
         if let Some(query) = query {
-            recording::record(ctx, query, asks_for_version, done);
+            recording::record(ctx, query, asks_for_version, result);
         }
     }
-    done
+    result
 }
 
-/// Dispatches rendered arguments to the controller action, action plugin or module named `called`,
-/// and returns its result.
+/// Dispatches rendered arguments to the controller action, action plugin or module named
+/// `module_name`, and returns its result.
 pub(crate) async fn dispatch(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
-    called: &str,
+    module_name: &str,
     args: Map,
 ) -> Result<ActionResult> {
-    let name = short_name(called);
+    let name = short_name(module_name);
     if playbook::controller_actions::traits(name).no_async
         && ctx.number(ctx.task.background.as_ref(), "async", scope)?.is_some_and(|s| s > 0.0)
     {
@@ -124,14 +129,14 @@ pub(crate) async fn dispatch(
         "setup" | "gather_facts" => Box::pin(facts::gather(ctx, scope, args)).await,
         "copy" | "template" | "unarchive" | "script" | "binary" | "assemble" | "uri" | "k8s"
         | "kubernetes" => match content::prepare(ctx, scope, name, args.clone()) {
-            Ok(content::ModuleCall::Unknown(what)) => {
-                Ok(depends_on_unknown(ctx, scope, name, &args, &what).await)
+            Ok(content::ModuleCall::Unknown(cause)) => {
+                Ok(depends_on_unknown(ctx, scope, name, &args, &cause).await)
             }
             Ok(content::ModuleCall::Ready { module, args }) => {
                 on_host(ctx, scope, &module, args).await
             }
             Ok(content::ModuleCall::MissingTemplate(error)) => {
-                Ok(ActionResult { broken: false, ..ActionResult::task_error(&error) })
+                Ok(ActionResult { is_task_error: false, ..ActionResult::task_error(&error) })
             }
             Err(error) if error.kind == Kind::Unknown => {
                 Ok(depends_on_unknown(ctx, scope, name, &args, &error.summary).await)
@@ -144,14 +149,14 @@ pub(crate) async fn dispatch(
         "wait_for_connection" => Box::pin(raw::wait_for_connection(ctx, scope, &args)).await,
         _ if modules::registry::find(name).is_some() => on_host(ctx, scope, name, args).await,
         _ => match (
-            library::action_among(called, &ctx.inherited.collections()),
-            external::find(ctx, scope, called),
+            library::action_among(module_name, &ctx.inherited.collections()),
+            external::find(ctx, scope, module_name),
         ) {
             (Some(plugin), _) => Box::pin(python::run(ctx, scope, plugin, args)).await,
             (None, Some(path)) => {
                 // The original declares no resources, but still manages those that the built-in
                 // module has recorded for this task.
-                if library::originals::unmarked_name(called) != called {
+                if library::originals::unmarked_name(module_name) != module_name {
                     ctx.note_unevaluated();
                 }
                 Box::pin(external::run(ctx, scope, name, &path, args)).await

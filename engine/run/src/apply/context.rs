@@ -61,7 +61,7 @@ pub(crate) struct TaskContext<'a> {
     /// The arguments of the last attempt, kept if a `rescue` may need them.
     pub(crate) rendered_arguments: std::sync::Mutex<Option<Map>>,
     /// Held while sending an item, so that the host receives items in order.
-    pub(crate) sending: Mutex<()>,
+    pub(crate) send_lock: Mutex<()>,
     /// True once an item has needed the results of earlier items. The remaining items then run one
     /// at a time.
     pub(crate) items_run_singly: AtomicBool,
@@ -94,7 +94,7 @@ pub(crate) struct UncertainInclude {
 }
 
 /// Returns the variable scope of a step on a host.
-pub(crate) fn scope_of(
+pub(crate) fn step_scope(
     run: &Run,
     batch: &Batch,
     step: &Step,
@@ -138,7 +138,7 @@ impl<'a> TaskContext<'a> {
             finished_items: Arc::default(),
             last_item: std::sync::Mutex::default(),
             rendered_arguments: std::sync::Mutex::default(),
-            sending: Mutex::default(),
+            send_lock: Mutex::default(),
             items_run_singly: AtomicBool::new(false),
             was_refused: AtomicBool::new(false),
             probes: Probes::default(),
@@ -162,7 +162,7 @@ impl TaskContext<'_> {
                 self.slot.roll_back_later();
             }
             if is_valid {
-                self.snapshot.settle();
+                self.snapshot.mark_earlier_steps_finished();
                 self.run.progress.begin(self.host, &self.name);
                 if short_name(&self.task.action.module) != "meta" {
                     self.run.observer.observe(&Event::TaskStarted {
@@ -179,9 +179,9 @@ impl TaskContext<'_> {
     /// Returns true if the assumptions under which a request was speculatively rendered from this
     /// scope still hold. If not, later items of the loop are held back too, and run one by one.
     pub(crate) fn may_send(&self, scope: &HostScope) -> bool {
-        let is_final = scope.pending.as_ref().is_none_or(|pending| pending.is_valid());
-        let may_send =
-            is_final && (self.started.get() == Some(&true) || self.slot.is_valid(self.snapshot));
+        let is_view_valid = scope.pending.as_ref().is_none_or(|pending| pending.is_valid());
+        let may_send = is_view_valid
+            && (self.started.get() == Some(&true) || self.slot.is_valid(self.snapshot));
         self.items_run_singly.fetch_or(!may_send, Ordering::Relaxed);
         may_send
     }
@@ -189,10 +189,10 @@ impl TaskContext<'_> {
     /// Returns true if the task was prepared speculatively on assumptions that did not hold, or the
     /// host refused it: its result is discarded and it runs again.
     pub(crate) fn is_speculation_invalid(&self, scope: &HostScope) -> bool {
-        let is_final = scope.pending.as_ref().is_none_or(|pending| pending.is_valid());
-        let may_count =
+        let is_view_valid = scope.pending.as_ref().is_none_or(|pending| pending.is_valid());
+        let is_snapshot_valid =
             self.started.get().copied().unwrap_or_else(|| self.slot.is_valid(self.snapshot));
-        !is_final || !may_count || self.was_refused.load(Ordering::Relaxed)
+        !is_view_valid || !is_snapshot_valid || self.was_refused.load(Ordering::Relaxed)
     }
 
     /// Returns true if a request must not change anything yet. Loop items keep their order, so

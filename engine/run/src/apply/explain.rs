@@ -35,18 +35,18 @@ impl Run {
         paths: &[PathBuf],
     ) -> Result<Explanation, Vec<Diagnostic>> {
         for path in paths {
-            for used in self.flatten(path, &[], 0)? {
-                let dir = used.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
+            for play_use in self.flatten(path, &[], 0)? {
+                let dir = play_use.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
                 self.fleet.enter_playbook_dir(&dir, self.templates.vault())?;
                 inspector.enter_playbook_dir(&dir);
-                let (play, steps) = play::without_running(self, &used, &dir)?;
+                let (play, steps) = play::prepare_without_running(self, &play_use, &dir)?;
                 for step in &steps {
                     inspect::note_secret_arguments(inspector, step);
                     inspector.add_secret_names(self.secrets_of_included_role(step, &dir));
                 }
-                let gathers = steps.iter().any(|step| step.module() == "setup");
+                let gathers_facts = steps.iter().any(|step| step.module() == "setup");
                 for host in play.batch.iter().filter(|host| inspector.covers(host)) {
-                    if gathers && !self.fleet.memory(host).has_gathered_facts() {
+                    if gathers_facts && !self.fleet.memory(host).has_gathered_facts() {
                         self.fleet.add_uncertain(host, UncertainNames::Facts, MISSING_FACT.into());
                     }
                     inspect::end_play(self, inspector, &play, host);
@@ -62,10 +62,14 @@ impl Run {
             let task = step.task().filter(|_| step.module() == "include_role")?;
             let (_, name) =
                 task.action.args.iter().find(|(key, _)| key == "name" || key == "role")?;
-            let near = step.context.role.as_ref().and_then(|role| role.role.path.parent());
+            let sibling_roles_dir =
+                step.context.role.as_ref().and_then(|role| role.role.path.parent());
             let collections = step.context.collections();
-            let role =
-                self.compiler.loader.role_among(name.as_str()?, dir, near, &collections).ok()?;
+            let role = self
+                .compiler
+                .loader
+                .role_among(name.as_str()?, dir, sibling_roles_dir, &collections)
+                .ok()?;
             role.argument_specs.clone()
         };
         let specs = specs();

@@ -19,7 +19,7 @@ fn recorded_task_name(
     module: &str,
     place: &str,
     identity: &str,
-    only_checks: bool,
+    check_mode: bool,
 ) -> Arc<TaskName> {
     let mut hasher = DefaultHasher::new();
     (name, module, place, identity).hash(&mut hasher);
@@ -29,14 +29,14 @@ fn recorded_task_name(
         module: module.into(),
         place: place.into(),
         // Saved plans identify a removal by this path.
-        path: if only_checks {
+        path: if check_mode {
             Arc::default()
         } else {
             format!("undeclared/{module} {identity}").into()
         },
         at: None,
         handler: false,
-        checks: only_checks,
+        checks: check_mode,
         register: None,
         task: None,
     })

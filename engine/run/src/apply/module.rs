@@ -78,7 +78,7 @@ fn with_placeholders(
     } else {
         &[]
     };
-    let known = || {
+    let substitute = || {
         with_placeholders_for(
             ctx,
             scope,
@@ -86,7 +86,7 @@ fn with_placeholders(
             &[&CONTENT_ARGUMENTS[..], &ACCOUNT_ARGUMENTS, passwords].concat(),
         )
     };
-    if ctx.run.live || scope.hidden { None } else { known() }
+    if ctx.run.live || scope.hidden { None } else { substitute() }
 }
 
 /// Substitutes placeholders for the unknown parts of the arguments in `names`. Returns `None` if
@@ -119,40 +119,40 @@ pub(crate) async fn on_host(
     module: &str,
     mut args: Map,
 ) -> Result<ActionResult> {
-    let Some(known) = modules::registry::find(module) else {
+    let Some(definition) = modules::registry::find(module) else {
         return Err(Box::new(playbook::unknown_module(
             &ctx.task.action.module,
             &ctx.task.action.place,
         )));
     };
-    let mut gaps = args.shift_remove(PLACEHOLDERS_ARGUMENT);
+    let mut placeholder_cause = args.shift_remove(PLACEHOLDERS_ARGUMENT);
     let redacted_content = args.shift_remove(REDACTED_CONTENT_ARGUMENT);
-    let given = ACCOUNT_ARGUMENTS
+    let original_args = ACCOUNT_ARGUMENTS
         .iter()
         .any(|name| args.get(*name).is_some_and(|value| value.first_unknown().is_some()))
         .then(|| args.clone());
-    if let Some(what) = args.values().find_map(Value::first_unknown) {
-        let Some(known) = with_placeholders(ctx, scope, &args) else {
-            return Ok(depends_on_unknown(ctx, scope, module, &args, what).await);
+    if let Some(cause) = args.values().find_map(Value::first_unknown) {
+        let Some(partial_args) = with_placeholders(ctx, scope, &args) else {
+            return Ok(depends_on_unknown(ctx, scope, module, &args, cause).await);
         };
-        let what = Value::from(what);
-        gaps = Some(if known.secret { what.into_secret() } else { what });
-        args = known.args;
+        let cause = Value::from(cause);
+        placeholder_cause = Some(if partial_args.secret { cause.into_secret() } else { cause });
+        args = partial_args.args;
     }
-    if let Err(error) = (known.check)(&args) {
+    if let Err(error) = (definition.check)(&args) {
         let message = error.familiar.clone();
-        let mut done = ActionResult::task_error(&at_argument(ctx, error));
+        let mut result = ActionResult::task_error(&at_argument(ctx, error));
         if let Some(message) = message {
-            done.returns.insert("msg".into(), message.into());
+            result.returns.insert("msg".into(), message.into());
         }
-        return Ok(done);
+        return Ok(result);
     }
-    let target = if known.effects == Effects::Controller {
+    let target = if definition.effects == Effects::Controller {
         controller_target()
     } else {
         target(ctx, scope)?
     };
-    let (name, traits) = (unambiguous_name(known), modules::registry::traits(known.name));
+    let (name, traits) = (unambiguous_name(definition), modules::registry::traits(definition.name));
     if traits.plan_has_side_effects && must_not_execute() {
         return Ok(ActionResult::unknown(NOT_IN_CHECK_MODE));
     }
@@ -163,68 +163,70 @@ pub(crate) async fn on_host(
     }
     // `creates` and `removes` depend only on files, so even a plan can determine whether the
     // command would run.
-    let decided =
+    let has_file_condition =
         traits.runs_command && ["creates", "removes"].iter().any(|name| args.contains_key(*name));
     // External modules report their own secret arguments.
     let invocation = (includes_invocation(ctx, scope) && !traits.runs_external_module)
-        .then(|| invocation::invocation(known, &args));
-    args.extend(gaps.map(|what| (PLACEHOLDERS_ARGUMENT.into(), what)));
+        .then(|| invocation::invocation(definition, &args));
+    args.extend(placeholder_cause.map(|cause| (PLACEHOLDERS_ARGUMENT.into(), cause)));
     args.extend(redacted_content.map(|text| (REDACTED_CONTENT_ARGUMENT.into(), text)));
-    let asked = packages::names(&args);
+    let requested_packages = packages::names(&args);
     let mut response = send(ctx, scope, &target, &name, args)
         .await
         .map_err(|error| not_in_inventory(ctx, &target, error))?;
-    packages::mark_dependencies(&mut response.changes, &asked);
+    packages::mark_dependencies(&mut response.changes, &requested_packages);
     // If the owner is unknown, there is no way to tell whether an existing file has a different
     // one.
-    let may_be_others = |change: &Change| {
+    let changes_ownership = |change: &Change| {
         change.action == ChangeAction::Update
             && change.fields.iter().any(|field| ACCOUNT_ARGUMENTS.contains(&field.name.as_str()))
     };
-    if let Some(args) = given.filter(|_| response.changes.iter().any(may_be_others))
-        && let Some(what) = args.values().find_map(Value::first_unknown)
+    if let Some(args) = original_args.filter(|_| response.changes.iter().any(changes_ownership))
+        && let Some(cause) = args.values().find_map(Value::first_unknown)
     {
-        return Ok(depends_on_unknown(ctx, scope, module, &args, what).await);
+        return Ok(depends_on_unknown(ctx, scope, module, &args, cause).await);
     }
     if ctx.targeted_resources().is_some() {
         return Ok(ctx.selected_result(response, &target));
     }
-    let left_out = traits.reports_skipped && matches!(response.status, WireStatus::Skipped);
-    let mut done = result_from_response(response, target.delegate);
-    done.returns.extend(invocation.map(|value| ("invocation".into(), value)));
-    if done.returns.contains_key("invocation") && !includes_invocation(ctx, scope) {
+    let is_skipped = traits.reports_skipped && matches!(response.status, WireStatus::Skipped);
+    let mut result = result_from_response(response, target.delegate);
+    result.returns.extend(invocation.map(|value| ("invocation".into(), value)));
+    if result.returns.contains_key("invocation") && !includes_invocation(ctx, scope) {
         // Ansible's module library adds it.
-        done.returns.shift_remove("invocation");
+        result.returns.shift_remove("invocation");
     }
     if let Some((_, poll)) =
-        job.filter(|_| ctx.run.fleet.prediction.is_some() && done.status == Status::Ok)
+        job.filter(|_| ctx.run.fleet.prediction.is_some() && result.status == Status::Ok)
     {
-        background::predict_result(&mut done, poll);
+        background::predict_result(&mut result, poll);
     }
-    if left_out {
-        done.status = Status::Skipped;
+    if is_skipped {
+        result.status = Status::Skipped;
     }
-    let runs = |change: &Change| change.action == ChangeAction::Run;
-    if runs_in_check_mode(ctx, scope)? && !done.changes.is_empty() && done.changes.iter().all(runs)
+    let is_run = |change: &Change| change.action == ChangeAction::Run;
+    if runs_in_check_mode(ctx, scope)?
+        && !result.changes.is_empty()
+        && result.changes.iter().all(is_run)
     {
         let is_command = traits.runs_command;
-        let mut returns = if is_command { without_output(done.returns) } else { Map::default() };
+        let mut returns = if is_command { without_output(result.returns) } else { Map::default() };
         let msg = if is_command {
             "Command would have run if not in check mode"
         } else {
             "Check mode is not supported for this task."
         };
         returns.insert("msg".into(), msg.into());
-        return Ok(match decided {
-            true => ActionResult { returns, ..done },
+        return Ok(match has_file_condition {
+            true => ActionResult { returns, ..result },
             // Commands do not support check mode, so the task is skipped.
             false => ActionResult { status: Status::Skipped, ..ActionResult::ok(returns) },
         });
     }
     if ctx.run.live && !changes_host(ctx, scope)? {
-        return Ok(without_unknown(done));
+        return Ok(without_unknown(result));
     }
-    Ok(done)
+    Ok(result)
 }
 
 /// Runs a module on a host other than the task's own.
@@ -235,20 +237,20 @@ pub(crate) async fn on_target(
     module: &str,
     args: Map,
 ) -> Result<ActionResult> {
-    if let Some(what) = args.values().find_map(Value::first_unknown) {
-        return Ok(depends_on_unknown(ctx, scope, module, &args, what).await);
+    if let Some(cause) = args.values().find_map(Value::first_unknown) {
+        return Ok(depends_on_unknown(ctx, scope, module, &args, cause).await);
     }
-    let known = modules::registry::find(module)
+    let definition = modules::registry::find(module)
         .ok_or_else(|| Diagnostic::input(format!("this build has no module `{module}`")))?;
-    if let Err(error) = (known.check)(&args) {
+    if let Err(error) = (definition.check)(&args) {
         return Ok(ActionResult::task_error(&at_argument(ctx, error)));
     }
-    let response = send(ctx, scope, target, &unambiguous_name(known), args).await?;
+    let response = send(ctx, scope, target, &unambiguous_name(definition), args).await?;
     if ctx.targeted_resources().is_some() {
         return Ok(ctx.selected_result(response, target));
     }
-    let done = result_from_response(response, target.delegate.clone());
-    Ok(if ctx.run.live && !changes_host(ctx, scope)? { without_unknown(done) } else { done })
+    let result = result_from_response(response, target.delegate.clone());
+    Ok(if ctx.run.live && !changes_host(ctx, scope)? { without_unknown(result) } else { result })
 }
 
 /// Adds a spelling suggestion to an unreachable error if the `delegate_to` host is not in the
@@ -273,7 +275,12 @@ fn not_in_inventory(
 /// In a plan, marks what a task may change as unknown for later tasks: the path in its arguments,
 /// or otherwise whatever the host predicts for the module. With unknown arguments, that can be
 /// anything.
-pub(crate) async fn leave_open(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map, why: &str) {
+pub(crate) async fn mark_changes_unknown(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    args: &Map,
+    reason: &str,
+) {
     if !ctx.start().await {
         return;
     }
@@ -287,28 +294,34 @@ pub(crate) async fn leave_open(ctx: &TaskContext<'_>, scope: &HostScope, args: &
         return;
     }
     if let Ok(target) = target(ctx, scope) {
-        controller_files::leave_open(&target, path.as_deref(), why);
-        let (connection, user, what) = (&target.connection, target.user.as_ref(), why.to_owned());
-        let known = modules::registry::find(&ctx.task.action.module).filter(|_| path.is_none());
+        controller_files::mark_path_unknown(&target, path.as_deref(), reason);
+        let (connection, user, origin) =
+            (&target.connection, target.user.as_ref(), reason.to_owned());
+        let definition =
+            modules::registry::find(&ctx.task.action.module).filter(|_| path.is_none());
         // The known words of a command usually show what it writes, and the known part of a name
         // shows which units may be stopped.
-        let stops_unit = known.is_some_and(|known| modules::registry::stops_unit(known.name, args));
-        let partly_known: &[&str] = if stops_unit { &["name"] } else { &["_raw_params", "cmd"] };
-        let args = without_executing(|| with_placeholders_for(ctx, scope, args, partly_known))
-            .map(|partial_call| partial_call.args);
-        let args = args.filter(|args| known.is_some_and(|known| (known.check)(args).is_ok()));
+        let stops_unit = definition
+            .is_some_and(|definition| modules::registry::stops_unit(definition.name, args));
+        let partial_argument_names: &[&str] =
+            if stops_unit { &["name"] } else { &["_raw_params", "cmd"] };
+        let args =
+            without_executing(|| with_placeholders_for(ctx, scope, args, partial_argument_names))
+                .map(|partial_call| partial_call.args);
+        let args = args
+            .filter(|args| definition.is_some_and(|definition| (definition.check)(args).is_ok()));
         // If the host is unreachable, the task itself reports that.
-        let _ = match known.zip(args) {
-            Some((known, args)) => {
+        let _ = match definition.zip(args) {
+            Some((definition, args)) => {
                 let args = args.into_iter().map(|(name, value)| (name, value.revealed())).collect();
                 let request = Request {
-                    module: unambiguous_name(known).into_owned(),
+                    module: unambiguous_name(definition).into_owned(),
                     args,
                     ..Request::default()
                 };
-                ctx.run.remotes.may_run(connection, user, Box::new(request), what).await
+                ctx.run.remotes.may_run(connection, user, Box::new(request), origin).await
             }
-            None => ctx.run.remotes.mark_content_unknown(connection, user, path, what).await,
+            None => ctx.run.remotes.mark_content_unknown(connection, user, path, origin).await,
         };
     }
 }
@@ -331,23 +344,24 @@ pub(crate) async fn depends_on_unknown(
     scope: &HostScope,
     module: &str,
     args: &Map,
-    what: &str,
+    cause: &str,
 ) -> ActionResult {
     if !ctx.run.live && !modules::registry::only_reads(module) {
-        leave_open(ctx, scope, args, &format!("the task `{}`", ctx.name.name)).await;
+        mark_changes_unknown(ctx, scope, args, &format!("the task `{}`", ctx.name.name)).await;
     }
-    ActionResult::unknown(format!("depends on {what}"))
+    ActionResult::unknown(format!("depends on {cause}"))
 }
 
 /// Returns true if results should include `invocation`, as enabled by `ansible_inject_invocation`,
 /// the setting, or `-vvv` and above.
 fn includes_invocation(ctx: &TaskContext<'_>, scope: &HostScope) -> bool {
-    let given = match scope.lookup("ansible_inject_invocation") {
+    let variable = match scope.lookup("ansible_inject_invocation") {
         Some(Binding::Value(value)) => Some(value),
         Some(Binding::Source(node)) => ctx.run.templates.value(&node, &scope.shared()).ok(),
         _ => None,
     };
-    let asked =
-        given.and_then(|value| bool::from_value(&value).ok()).unwrap_or(ctx.run.more.invocation);
-    asked || ctx.run.fleet.options.verbosity > 2
+    let is_enabled = variable
+        .and_then(|value| bool::from_value(&value).ok())
+        .unwrap_or(ctx.run.more_settings.invocation);
+    is_enabled || ctx.run.fleet.options.verbosity > 2
 }

@@ -35,7 +35,7 @@ pub(crate) struct TaskOutcome {
     pub(crate) looped: bool,
     /// True if the task itself has an error, such as a bad template or argument. `failed_when`
     /// cannot override this.
-    pub(crate) broken: bool,
+    pub(crate) is_task_error: bool,
     pub(crate) value: Value,
     pub(crate) facts: Option<Map>,
     pub(crate) fact_owner: FactOwner,
@@ -85,7 +85,7 @@ impl TaskOutcome {
             ignored: false,
             cannot_be_ignored: false,
             looped: false,
-            broken: false,
+            is_task_error: false,
             value,
             facts: None,
             fact_owner: FactOwner::Own,
@@ -126,10 +126,10 @@ impl TaskOutcome {
     }
 
     /// Returns an outcome that is known only after apply.
-    pub(crate) fn unknown(register: &str, why: String) -> TaskOutcome {
+    pub(crate) fn unknown(register: &str, reason: String) -> TaskOutcome {
         TaskOutcome {
             changed: Changed::Unknown,
-            message: Some(why),
+            message: Some(reason),
             ..TaskOutcome::with_status(Status::Unknown, Value::unknown(register))
         }
     }
@@ -159,8 +159,8 @@ impl TaskOutcome {
     /// or the equivalent for `keyword`.
     pub(crate) fn fail_condition(&mut self, keyword: &str, error: &Diagnostic) {
         let failed_before = self.status == Status::Failed;
-        let broken = ActionResult::task_error(error);
-        (self.status, self.broken) = (Status::Failed, true);
+        let error_result = ActionResult::task_error(error);
+        (self.status, self.is_task_error) = (Status::Failed, true);
         if failed_before {
             self.rename_entry("exception", &format!("{keyword}_suppressed_exception"));
         }
@@ -176,7 +176,8 @@ impl TaskOutcome {
         self.set_value(&format!("{keyword}_result"), error.ansible_message().into());
         self.set_value("failed", Value::Bool(true));
         self.set_value("exception", "(traceback unavailable)".into());
-        (self.message, self.hint, self.problem) = (Some(message), broken.hint, broken.problem);
+        (self.message, self.hint, self.problem) =
+            (Some(message), error_result.hint, error_result.problem);
     }
 
     /// Sets `msg` in the registered result unless the module has set it.
@@ -194,10 +195,10 @@ impl TaskOutcome {
     /// Fails the task because a value that belongs to its result cannot be evaluated. The module's
     /// return values are kept.
     pub(crate) fn fail_evaluation(&mut self, entry: &str, error: &Diagnostic) {
-        let broken = ActionResult::task_error(error);
+        let error_result = ActionResult::task_error(error);
         self.status = Status::Failed;
-        self.broken = true;
-        let message = broken.message.clone().unwrap_or_default();
+        self.is_task_error = true;
+        let message = error_result.message.clone().unwrap_or_default();
         for (name, value) in [
             (entry, message.as_str().into()),
             ("failed", Value::Bool(true)),
@@ -205,23 +206,25 @@ impl TaskOutcome {
         ] {
             self.set_value(name, value);
         }
-        (self.message, self.hint, self.problem) = (broken.message, broken.hint, broken.problem);
+        (self.message, self.hint, self.problem) =
+            (error_result.message, error_result.hint, error_result.problem);
     }
 
     /// Fails the task because an item's label cannot be rendered.
     pub(crate) fn fail_label(&mut self, error: &Diagnostic) {
-        let broken = ActionResult::task_error(error);
+        let error_result = ActionResult::task_error(error);
         self.status = Status::Failed;
-        self.broken = true;
+        self.is_task_error = true;
         let message = error.ansible_message();
         self.set_value("msg", format!("Failed to template loop_control.label: {message}").into());
         self.set_value("failed", Value::Bool(true));
-        (self.message, self.hint, self.problem) = (broken.message, broken.hint, broken.problem);
+        (self.message, self.hint, self.problem) =
+            (error_result.message, error_result.hint, error_result.problem);
     }
 
     /// Converts an action's result to a task's outcome, adding `changed`, `failed`, `stdout_lines`
     /// and the like to the registered value. `register` labels that value if it is wholly unknown.
-    pub(crate) fn of(performed: ActionResult, register: &str) -> TaskOutcome {
+    pub(crate) fn of(result: ActionResult, register: &str) -> TaskOutcome {
         let ActionResult {
             status,
             changed,
@@ -233,10 +236,10 @@ impl TaskOutcome {
             fact_owner,
             set,
             delegate,
-            broken,
+            is_task_error,
             problem,
             earlier,
-        } = performed;
+        } = result;
         if status == Status::Unknown && returns.is_empty() {
             let mut outcome = TaskOutcome::unknown(register, message.unwrap_or_default());
             outcome.changes = changes;
@@ -268,8 +271,8 @@ impl TaskOutcome {
                             .into_secret();
                     returns.insert(lines.into(), split);
                 }
-                Some(Value::Unknown(what)) => {
-                    let unknown = Value::Unknown(what.clone());
+                Some(Value::Unknown(label)) => {
+                    let unknown = Value::Unknown(label.clone());
                     returns.insert(lines.into(), unknown);
                 }
                 _ => {}
@@ -306,7 +309,7 @@ impl TaskOutcome {
         TaskOutcome {
             status,
             changed,
-            broken,
+            is_task_error,
             value: returns.into(),
             facts,
             fact_owner,
@@ -394,17 +397,18 @@ impl TaskOutcome {
         if matches!(self.status, Status::Failed | Status::Unreachable) {
             return;
         }
-        let broken = ActionResult::task_error(error);
-        (self.status, self.broken, self.looped) = (Status::Failed, true, false);
+        let error_result = ActionResult::task_error(error);
+        (self.status, self.is_task_error, self.looped) = (Status::Failed, true, false);
         self.set_value("failed", Value::Bool(true));
-        (self.message, self.hint, self.problem) = (broken.message, broken.hint, broken.problem);
+        (self.message, self.hint, self.problem) =
+            (error_result.message, error_result.hint, error_result.problem);
     }
 
     /// Applies the result of `changed_when`, and registers it as `changed_when_result`.
     pub(crate) fn apply_changed_when(&mut self, changed: Changed) {
         self.set_changed(changed);
-        if let Some(verdict) = self.value.get("changed").cloned() {
-            self.set_value("changed_when_result", verdict);
+        if let Some(condition_result) = self.value.get("changed").cloned() {
+            self.set_value("changed_when_result", condition_result);
         }
     }
 
@@ -483,7 +487,7 @@ impl TaskOutcome {
         if hidden {
             self.changes.iter().for_each(hidden_names::hide);
         }
-        let seen = |change: &Change| Change {
+        let redact_origin = |change: &Change| Change {
             brought_by: change.brought_by.as_deref().map(hidden_names::redact_hidden_names),
             ..change.clone()
         };
@@ -492,7 +496,7 @@ impl TaskOutcome {
         let changes = || {
             self.changes
                 .iter()
-                .map(|change| seen(&hide_change(change, |_| REDACTED.into())))
+                .map(|change| redact_origin(&hide_change(change, |_| REDACTED.into())))
                 .collect()
         };
         TaskResult {
@@ -500,7 +504,11 @@ impl TaskOutcome {
             changed: if self.earlier { Changed::No } else { self.changed },
             ignored: self.ignored,
             rescued: false,
-            changes: if hidden { changes() } else { self.changes.iter().map(seen).collect() },
+            changes: if hidden {
+                changes()
+            } else {
+                self.changes.iter().map(redact_origin).collect()
+            },
             seals: Vec::new(),
             value: if hidden { censored() } else { self.value.redacted() },
             message: if hidden {

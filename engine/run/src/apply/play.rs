@@ -12,7 +12,7 @@ use crate::apply::run::batch::forced_handlers::ForcedHandlers;
 use crate::apply::run::batch::handler_table::HandlerTable;
 use crate::apply::run::batch::instance::instance;
 use crate::apply::run::progress::HostExit;
-use crate::apply::run::{Listing, PlayUse, Run, variables_of};
+use crate::apply::run::{Listing, PlayUse, Run, play_variables};
 use crate::apply::task::offline;
 use crate::graph::dag::{Dag, Strategy};
 use crate::graph::dependencies::Dependencies;
@@ -26,7 +26,7 @@ use language::diagnostic::{Diagnostic, Result};
 use language::locks::lock;
 use language::template::Scope;
 use language::yaml::Node;
-use order::{add_turns, may_run_on_controller, waiting_rules};
+use order::{add_turns, may_run_on_controller, synchronization_rules};
 use plan::Wave;
 use plan::event::Event;
 use playbook::Vars;
@@ -48,12 +48,13 @@ struct SelectedPlay {
 }
 
 /// Renders a play's name and host pattern, and selects and orders its hosts.
-fn prepare(run: &Run, used: &PlayUse, dir: &Path) -> Result<SelectedPlay> {
-    let play = &used.play;
-    let bare = HostScope::of_run(&run.fleet);
-    let vars = variables_of(used);
-    let seed = instance(run, used, dir, String::new(), vars.clone(), Vec::new(), Vec::new())?;
-    let scope = bare.in_play(seed).shared();
+fn prepare(run: &Run, play_use: &PlayUse, dir: &Path) -> Result<SelectedPlay> {
+    let play = &play_use.play;
+    let run_scope = HostScope::of_run(&run.fleet);
+    let vars = play_variables(play_use);
+    let hostless_instance =
+        instance(run, play_use, dir, String::new(), vars.clone(), Vec::new(), Vec::new())?;
+    let scope = run_scope.in_play(hostless_instance).shared();
     let pattern = pattern_text(run, &play.hosts, &scope)?;
     let name = match &play.name {
         Some(node) => run.templates.value(node, &scope).map_or_else(
@@ -70,13 +71,13 @@ fn prepare(run: &Run, used: &PlayUse, dir: &Path) -> Result<SelectedPlay> {
 /// Builds a play's graph without running it. Includes and handlers are single nodes.
 pub(crate) fn graph(
     run: &Arc<Run>,
-    used: &PlayUse,
+    play_use: &PlayUse,
     dir: &Path,
 ) -> Result<(String, Dag), Vec<Diagnostic>> {
-    let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, used, dir)?;
+    let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, play_use, dir)?;
     hosts.iter().try_for_each(|host| run.fleet.require_variables(host))?;
-    let instance = instance(run, used, dir, name.clone(), vars, hosts.clone(), hosts)?;
-    let (batch, steps) = compile(run, used, instance, Vec::new(), &scope)?;
+    let instance = instance(run, play_use, dir, name.clone(), vars, hosts.clone(), hosts)?;
+    let (batch, steps) = compile(run, play_use, instance, Vec::new(), &scope)?;
     let may_change =
         |step: &Arc<Step>| step.is_include() || step.task().is_some() && needs_plan(step.module());
     // One refusal is enough for all plays.
@@ -87,56 +88,63 @@ pub(crate) fn graph(
         run.package_tasks.expect_play(&batch.instance, &steps);
     }
     let mut dag = Dag::new();
-    dag::append(&mut dag, &[(steps, batch.hosts())], None, &waiting_rules(run, &batch));
+    dag::append(&mut dag, &[(steps, batch.hosts())], None, &synchronization_rules(run, &batch));
     Ok((name, dag))
 }
 
 /// Lists a play's hosts, tags and tasks, as far as they are known before it runs.
 pub(crate) fn listing(
     run: &Arc<Run>,
-    used: &PlayUse,
+    play_use: &PlayUse,
     dir: &Path,
 ) -> Result<Listing, Vec<Diagnostic>> {
-    let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, used, dir)?;
-    let instance = instance(run, used, dir, name.clone(), vars, hosts.clone(), hosts.clone())?;
-    let (_, steps) = compile(run, used, instance, Vec::new(), &scope)?;
-    let outer_keywords =
-        used.imports.iter().chain([&used.play.keywords]).flat_map(|keywords| &keywords.tags);
+    let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, play_use, dir)?;
+    let instance = instance(run, play_use, dir, name.clone(), vars, hosts.clone(), hosts.clone())?;
+    let (_, steps) = compile(run, play_use, instance, Vec::new(), &scope)?;
+    let outer_keywords = play_use
+        .imports
+        .iter()
+        .chain([&play_use.play.keywords])
+        .flat_map(|keywords| &keywords.tags);
     let tags = outer_keywords.filter_map(Node::as_str).flat_map(|t| t.split(','));
     let tags = tags.map(|t| t.trim().to_string()).collect();
     let tasks = steps.iter().filter_map(|step| {
         let task = step.task().filter(|_| step.module() != "setup")?;
-        let own = task.name.as_ref().and_then(Node::as_str).unwrap_or(&task.action.module);
+        let task_name = task.name.as_ref().and_then(Node::as_str).unwrap_or(&task.action.module);
         let name = step
             .context
             .role
             .as_ref()
-            .map_or_else(|| own.to_string(), |role| format!("{} : {own}", role.name));
+            .map_or_else(|| task_name.to_string(), |role| format!("{} : {task_name}", role.name));
         Some((name, step.context.tags.clone()))
     });
     Ok(Listing { name, hosts, tags, tasks: tasks.collect() })
 }
 
 /// Prepares a play for all its hosts as one batch, and returns it with its steps.
-pub(crate) fn without_running(
+pub(crate) fn prepare_without_running(
     run: &Arc<Run>,
-    used: &PlayUse,
+    play_use: &PlayUse,
     dir: &Path,
 ) -> Result<(Arc<PlayInstance>, Steps), Vec<Diagnostic>> {
-    let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, used, dir)?;
-    let instance = instance(run, used, dir, name, vars, hosts.clone(), hosts)?;
-    let (_, steps) = compile(run, used, instance.clone(), Vec::new(), &scope)?;
+    let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, play_use, dir)?;
+    let instance = instance(run, play_use, dir, name, vars, hosts.clone(), hosts)?;
+    let (_, steps) = compile(run, play_use, instance.clone(), Vec::new(), &scope)?;
     Ok((instance, steps))
 }
 
 /// Runs a play: selects hosts, splits them by `serial`, and walks the graph of each batch.
-pub(crate) async fn run(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<(), Vec<Diagnostic>> {
-    let SelectedPlay { name, pattern, vars, hosts, scope } = prepare(run, used, dir)?;
+pub(crate) async fn run(
+    run: &Arc<Run>,
+    play_use: &PlayUse,
+    dir: &Path,
+) -> Result<(), Vec<Diagnostic>> {
+    let SelectedPlay { name, pattern, vars, hosts, scope } = prepare(run, play_use, dir)?;
     run.package_tasks.begin_play();
-    refuse_unmatched(run, &pattern, &used.play.hosts)?;
-    offline::begin_play(run, &name, &hosts, dir, &used.play.place);
+    refuse_unmatched(run, &pattern, &play_use.play.hosts)?;
+    offline::begin_play(run, &name, &hosts, dir, &play_use.play.place);
     if hosts.is_empty() {
-        run.warn(no_hosts_warning(run, &name, &pattern, &used.play.hosts));
+        run.warn(no_hosts_warning(run, &name, &pattern, &play_use.play.hosts));
         run.observer.observe(&Event::PlayEmpty { play: name, pattern });
         return Ok(());
     }
@@ -151,44 +159,45 @@ pub(crate) async fn run(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<()
         .filter(|host| is_active(host))
         .try_for_each(|host| run.fleet.require_variables(host))?;
     // As in Ansible, hosts that failed in an earlier play keep their places in the batches.
-    let batches = batches(run, used.play.serial.as_ref(), &hosts, &scope)?;
-    let (of, max_failed_percent) = (batches.len(), max_fail_percentage(run, used, &scope)?);
+    let batches = batches(run, play_use.play.serial.as_ref(), &hosts, &scope)?;
+    let (batch_count, max_failed_percent) =
+        (batches.len(), max_fail_percentage(run, play_use, &scope)?);
     let mut batches = batches.into_iter().enumerate();
-    while let Some((number, hosts_of_batch)) = batches.next() {
-        let size = hosts_of_batch.len();
-        let (hosts_of_batch, failed_earlier): (Vec<String>, Vec<String>) =
-            hosts_of_batch.into_iter().partition(is_active);
+    while let Some((number, batch_hosts)) = batches.next() {
+        let size = batch_hosts.len();
+        let (batch_hosts, failed_earlier): (Vec<String>, Vec<String>) =
+            batch_hosts.into_iter().partition(is_active);
         if run.stopped() {
-            hosts_of_batch
+            batch_hosts
                 .iter()
                 .for_each(|host| run.progress.mark_task_unreached(host, || name.clone()));
             continue;
         }
         let instance =
-            instance(run, used, dir, name.clone(), vars.clone(), hosts.clone(), hosts_of_batch)?;
-        let (batch, steps) = compile(run, used, instance, failed_earlier, &scope)?;
+            instance(run, play_use, dir, name.clone(), vars.clone(), hosts.clone(), batch_hosts)?;
+        let (batch, steps) = compile(run, play_use, instance, failed_earlier, &scope)?;
         run.observer.observe(&Event::PlayStarted {
             play: name.clone(),
             hosts: batch.instance.batch.clone(),
             free: batch.strategy == Strategy::Free,
-            checks: used
+            checks: play_use
                 .play
                 .keywords
                 .other("check_mode")
                 .map_or(!run.live, |node| run.is_known_true(node, &scope)),
-            wave: (of > 1).then_some(Wave {
+            wave: (batch_count > 1).then_some(Wave {
                 number: number + 1,
-                of,
+                of: batch_count,
                 most_failed: max_failed_percent,
             }),
         });
-        let (failed, ended) = walk_batch(run, batch.clone(), steps.clone()).await;
+        let (failed_count, has_play_ended) = walk_batch(run, batch.clone(), steps.clone()).await;
         offline::inspect::end_batch(run, &batch, &steps).await;
-        if failed == size || run.exceeded_max_failures.load(Ordering::Relaxed) {
+        if failed_count == size || run.exceeded_max_failures.load(Ordering::Relaxed) {
             // As in Ansible, the run ends when all hosts of a batch have failed in it.
             run.stop();
         }
-        if ended {
+        if has_play_ended {
             for host in batches.flat_map(|(_, hosts)| hosts) {
                 steps.iter().for_each(|step| run.note_unreached(&host, step));
             }
@@ -209,8 +218,12 @@ pub(crate) fn keyword(
 }
 
 /// Returns the play's `max_fail_percentage`, or `None` if it is unset or not a number.
-fn max_fail_percentage(run: &Run, used: &PlayUse, scope: &Arc<dyn Scope>) -> Result<Option<f64>> {
-    let value = keyword(run, used.play.max_fail_percentage.as_ref(), scope)?;
+fn max_fail_percentage(
+    run: &Run,
+    play_use: &PlayUse,
+    scope: &Arc<dyn Scope>,
+) -> Result<Option<f64>> {
+    let value = keyword(run, play_use.play.max_fail_percentage.as_ref(), scope)?;
     Ok(value.and_then(|value| f64::from_value(&value).ok()))
 }
 
@@ -244,17 +257,22 @@ fn count_failed(run: &Run, hosts: &[String]) -> usize {
 }
 
 async fn walk_steps(run: &Arc<Run>, batch: &Arc<Batch>, steps: Steps, hosts: dag::Hosts) {
-    let (shared, inside) = (run.clone(), batch.clone());
+    let (shared_run, shared_batch) = (run.clone(), batch.clone());
     // Steps that act on the controller for several hosts run in host order as far as possible.
     let use_worker_threads = !may_run_on_controller(run, batch);
     // Run the walk itself on a worker thread, so that steps do not have to wake another thread.
-    let mut walking = JoinSet::new();
-    walking.spawn(async move {
+    let mut walk_task = JoinSet::new();
+    walk_task.spawn(async move {
         let mut dag = Dag::new();
-        dag::append(&mut dag, &[(steps, hosts)], None, &waiting_rules(&shared, &inside));
-        add_turns(&shared, &inside, &dag, 0, None);
+        dag::append(
+            &mut dag,
+            &[(steps, hosts)],
+            None,
+            &synchronization_rules(&shared_run, &shared_batch),
+        );
+        add_turns(&shared_run, &shared_batch, &dag, 0, None);
         let visit = move |vertex, continuation| {
-            visit(shared.clone(), inside.clone(), vertex, continuation).boxed()
+            visit(shared_run.clone(), shared_batch.clone(), vertex, continuation).boxed()
         };
         if use_worker_threads {
             walk_in_chains(dag, visit).await
@@ -262,8 +280,8 @@ async fn walk_steps(run: &Arc<Run>, batch: &Arc<Batch>, steps: Steps, hosts: dag
             walk(&mut dag, false, visit).await
         }
     });
-    if let Some(Err(broken)) = walking.join_next().await {
-        std::panic::resume_unwind(broken.into_panic());
+    if let Some(Err(join_error)) = walk_task.join_next().await {
+        std::panic::resume_unwind(join_error.into_panic());
     }
 }
 
@@ -313,26 +331,26 @@ type Steps = Vec<Arc<Step>>;
 /// Creates a play's batch and the steps that its hosts run.
 fn compile(
     run: &Arc<Run>,
-    used: &PlayUse,
+    play_use: &PlayUse,
     instance: Arc<PlayInstance>,
     failed_earlier: Vec<String>,
     scope: &Arc<dyn Scope>,
 ) -> Result<(Arc<Batch>, Steps), Vec<Diagnostic>> {
-    let play = &used.play;
+    let play = &play_use.play;
     let mut base = Context {
         dirs: vec![instance.dir.clone()],
-        trail: used.number.to_string().into(),
+        trail: play_use.number.to_string().into(),
         ..Context::default()
     };
-    for outer_keywords in &used.imports {
+    for outer_keywords in &play_use.imports {
         base.when.extend(outer_keywords.when.iter().cloned());
         for tag in outer_keywords.tags.iter().filter_map(Node::as_str) {
             base.tags.extend(tag.split(',').map(|t| t.trim().to_string()));
         }
     }
-    let unfolded = run.compiler.play(&run.fleet, &instance, &base)?;
-    if !unfolded.problems.is_empty() {
-        return Err(unfolded.problems);
+    let expansion = run.compiler.play(&run.fleet, &instance, &base)?;
+    if !expansion.problems.is_empty() {
+        return Err(expansion.problems);
     }
     let strategy = keyword(run, play.strategy.as_ref(), scope)?
         .map(|v| v.to_string())
@@ -346,8 +364,9 @@ fn compile(
             return Err(vec![error.nearest(other, ["linear", "free", "host_pinned"])]);
         }
     };
-    let mut outlook = Dependencies::over(run.inventory.dependencies(&run.fleet), &instance);
-    outlook.index_variables(&unfolded.steps);
+    let mut dependency_index =
+        Dependencies::over(run.inventory.dependencies(&run.fleet), &instance);
+    dependency_index.index_variables(&expansion.steps);
     let flag = |value: Option<Value>| value.is_some_and(|v| bool::from_value(&v).unwrap_or(false));
     let forces_handlers = match keyword(run, play.force_handlers.as_ref(), scope)? {
         None => run.settings.force_handlers,
@@ -357,7 +376,7 @@ fn compile(
         handlers: Mutex::new(HandlerTable::new(run.compiler.handlers(
             &run.fleet,
             &instance,
-            &unfolded.handlers,
+            &expansion.handlers,
             0,
         )?)),
         failed_earlier,
@@ -365,43 +384,44 @@ fn compile(
         strategy,
         turns: (strategy == Strategy::Linear && instance.batch.len() > 1).then(Arc::default),
         forced_handlers: forces_handlers.then(ForcedHandlers::default),
-        outlook: Mutex::new(outlook),
-        fatal: Mutex::default(),
-        max_fail_percentage: max_fail_percentage(run, used, scope)?,
+        dependency_index: Mutex::new(dependency_index),
+        fatal_steps: Mutex::default(),
+        max_fail_percentage: max_fail_percentage(run, play_use, scope)?,
         instance,
         has_fatal_failure: AtomicBool::new(false),
         play_ended: AtomicBool::new(false),
     });
-    Ok((batch, unfolded.steps))
+    Ok((batch, expansion.steps))
 }
 
 /// Drops the steps before the `--start-at-task` task, or all steps if that task is not in this
 /// play. In the play that contains it, the implicit first steps, which gather facts and validate
 /// variables, are kept.
 fn skip_to_start_task(run: &Run, steps: Vec<Arc<Step>>) -> Vec<Arc<Step>> {
-    let mut wanted = lock(&run.start_at);
-    let Some(name) = wanted.as_ref() else { return steps };
-    let is_named = |step: &Arc<Step>| {
-        let own = step
+    let mut start_at = lock(&run.start_at);
+    let Some(name) = start_at.as_ref() else { return steps };
+    let is_start_task = |step: &Arc<Step>| {
+        let task_name = step
             .task()
             .and_then(|task| task.name.as_ref())
             .and_then(Node::as_str)
             .unwrap_or_default();
-        let full = step.context.role.as_ref().map(|role| format!("{} : {own}", role.name));
-        [Some(own.to_string()), full]
+        let qualified_name =
+            step.context.role.as_ref().map(|role| format!("{} : {task_name}", role.name));
+        [Some(task_name.to_string()), qualified_name]
             .into_iter()
             .flatten()
             .any(|text| text == *name || inventory::is_like(&text, name))
     };
-    let Some(first) = steps.iter().position(is_named) else { return Vec::new() };
-    *wanted = None;
-    let is_of_play =
+    let Some(first) = steps.iter().position(is_start_task) else { return Vec::new() };
+    *start_at = None;
+    let is_implicit =
         |step: &&Arc<Step>| step.context.role.is_none() && step.task().is_some_and(|task| task.own);
-    let before = steps.iter().take_while(is_of_play).count();
+    let implicit_count = steps.iter().take_while(is_implicit).count();
     steps
         .into_iter()
         .enumerate()
-        .filter(|(number, _)| *number >= first || *number < before)
+        .filter(|(number, _)| *number >= first || *number < implicit_count)
         .map(|(_, step)| step)
         .collect()
 }

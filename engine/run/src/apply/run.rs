@@ -67,7 +67,7 @@ pub struct Run {
     pub settings: Settings,
     this: Weak<Run>,
     /// Additional options.
-    pub(crate) more: MoreSettings,
+    pub(crate) more_settings: MoreSettings,
     /// The state of each host: failures, notified handlers, counts.
     pub progress: Progress,
     /// The steps of each host that are in flight.
@@ -97,7 +97,7 @@ pub struct Run {
     /// The `set_stats` statistics, per host or for the whole run.
     pub stats: Mutex<indexmap::IndexMap<Option<String>, protocol::value::Map>>,
     pub(crate) stopped: AtomicBool,
-    pub(crate) became: AtomicBool,
+    pub(crate) has_used_become: AtomicBool,
     /// The task to start at. Cleared once it is found.
     pub(crate) start_at: Mutex<Option<String>>,
     pub(crate) errors: Mutex<Vec<Diagnostic>>,
@@ -152,12 +152,13 @@ impl Run {
     }
 
     /// Like `new`, with additional options.
-    pub fn with(setup: Setup, more: MoreSettings) -> Arc<Run> {
+    pub fn with(setup: Setup, more_settings: MoreSettings) -> Arc<Run> {
         language::files::planned::forget();
         transport::make_room(language::locks::read(&setup.fleet.inventory).hosts.len());
         let observer = setup.observer.clone();
         setup.remotes.on_warning(move |warning| emit_warning(&*observer, warning));
-        let playbook = more.playbook.as_deref().filter(|_| setup.settings.project.is_some());
+        let playbook =
+            more_settings.playbook.as_deref().filter(|_| setup.settings.project.is_some());
         let commit = playbook.map(CommitProbe::start).unwrap_or_default();
         Arc::new_cyclic(|this| Run {
             this: this.clone(),
@@ -173,7 +174,7 @@ impl Run {
             live: setup.live,
             start_at: Mutex::new(setup.settings.start_at.clone()),
             settings: setup.settings,
-            more,
+            more_settings,
             progress: Progress::default(),
             queues: HostQueues::default(),
             package_tasks: PackageTasks::default(),
@@ -188,7 +189,7 @@ impl Run {
             next_request_id: AtomicU64::new(1),
             stats: Mutex::default(),
             stopped: AtomicBool::new(false),
-            became: AtomicBool::new(false),
+            has_used_become: AtomicBool::new(false),
             errors: Mutex::default(),
         })
     }
@@ -201,16 +202,16 @@ impl Run {
     /// Shuts down the agents on all hosts.
     pub async fn close(&self) {
         let hosts = self.progress.counts();
-        let became = hosts.iter().any(|(host, ..)| {
+        let has_used_become = hosts.iter().any(|(host, ..)| {
             self.remotes.agent_targets(host).iter().any(|(_, user)| user.is_some())
         });
-        self.became.store(became, Ordering::Relaxed);
+        self.has_used_become.store(has_used_become, Ordering::Relaxed);
         self.remotes.close().await;
     }
 
     /// Returns true if any task ran as another user. Valid after [`close`](Self::close).
     pub fn used_become(&self) -> bool {
-        self.became.load(Ordering::Relaxed)
+        self.has_used_become.load(Ordering::Relaxed)
     }
 
     /// Restricts the run to the changes in a saved plan.
@@ -276,10 +277,11 @@ pub(crate) fn emit_warning(observer: &dyn Observer, warning: Diagnostic) {
 }
 
 /// Returns the variables of the imports and the play, lowest precedence first.
-pub(crate) fn variables_of(used: &PlayUse) -> Vars {
-    used.imports
+pub(crate) fn play_variables(play_use: &PlayUse) -> Vars {
+    play_use
+        .imports
         .iter()
-        .chain([&used.play.keywords])
+        .chain([&play_use.play.keywords])
         .rev()
         .flat_map(|k| k.vars.iter().cloned())
         .collect()

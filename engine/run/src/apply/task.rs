@@ -13,7 +13,7 @@ pub(crate) mod statistics;
 pub(crate) mod unknown;
 
 use crate::apply::action;
-use crate::apply::context::{RolledBack, TaskContext, pipelining, scope_of};
+use crate::apply::context::{RolledBack, TaskContext, pipelining, step_scope};
 use crate::apply::module::target::empty_delegate;
 use crate::apply::outcome::action_result::{ActionResult, FactOwner};
 use crate::apply::outcome::{TaskOutcome, Unreported};
@@ -60,13 +60,16 @@ pub(crate) async fn perform(
     slot: &QueueSlot,
     snapshot: &Snapshot,
 ) -> Result<Option<Status>, RolledBack> {
-    let depends =
+    let depends_on_check_mode =
         run.fleet.prediction.as_ref().is_some_and(|prediction| {
             prediction.is_dependent_task(&step.path, step.context.handler)
         });
     let executed_before = run.fleet.executed_lookups();
-    let result =
-        prediction::track(depends, perform_tracked(run, batch, step, host, slot, snapshot)).await;
+    let result = prediction::track(
+        depends_on_check_mode,
+        perform_tracked(run, batch, step, host, slot, snapshot),
+    )
+    .await;
     if run.live
         && (!pipelining::reports_all_changes(run, step)
             || run.fleet.executed_lookups() != executed_before)
@@ -85,14 +88,14 @@ async fn perform_tracked(
     snapshot: &Snapshot,
 ) -> Result<Option<Status>, RolledBack> {
     let Some(task) = step.task() else { return Ok(None) };
-    let scope = scope_of(run, batch, step, host, snapshot);
+    let scope = step_scope(run, batch, step, host, snapshot);
     // `group_by` may have added the host to a group whose variables cannot be read.
-    let called = match run
+    let rendered_task = match run
         .fleet
         .require_variables(host)
         .and_then(|()| render_module_name(run, task, &scope))
     {
-        Ok(called) => called,
+        Ok(rendered_task) => rendered_task,
         Err(_) if !slot.is_valid(snapshot) => {
             return Err(RolledBack {
                 depends_on_pending_hosts: snapshot.depends_on_pending_hosts(),
@@ -103,7 +106,7 @@ async fn perform_tracked(
             return Ok(None);
         }
     };
-    let task = called.as_ref().unwrap_or(task);
+    let task = rendered_task.as_ref().unwrap_or(task);
     let handler = if let StepKind::Handler(_, number) = step.kind { Some(number) } else { None };
     let may_not_be_notified = handler
         .is_some_and(|number| !run.live && run.progress.take_uncertain_notification(host, number));
@@ -125,7 +128,7 @@ async fn perform_tracked(
     };
     check_mode_dependence::propagate(&ctx, step);
     let outcome = ctx.redact_outcome(outcome);
-    ctx.publish(&outcome);
+    ctx.publish_effects(&outcome);
     let has_started = ctx.start().await;
     if !has_started || ctx.was_refused.load(Ordering::Relaxed) {
         if has_started {
@@ -134,7 +137,7 @@ async fn perform_tracked(
         }
         return Err(RolledBack { depends_on_pending_hosts: snapshot.depends_on_pending_hosts() });
     }
-    let outcome = offline::conclude(&ctx, ctx.fail_if_unknown(outcome));
+    let outcome = offline::finish_task(&ctx, ctx.fail_if_unknown(outcome));
     if outcome.is_failure() {
         // Other hosts can observe any failure, through `ansible_play_hosts`.
         slot.wait_for_turn().await;
@@ -145,14 +148,15 @@ async fn perform_tracked(
     } else if run.fleet.prediction.is_some() && !outcome.changes.is_empty() {
         run.progress.note_change_in_blocks(host, &step.context.sections);
     }
-    let unchanged = run.live
+    let may_withdraw_notifications = run.live
         && outcome.changed == Changed::No
         && task.changed_when.is_some()
         && ctx.may_notify();
-    let continues = apply_outcome(&ctx, step, outcome, run.progress.kept(host, started));
+    let continues =
+        apply_outcome(&ctx, step, outcome, run.progress.record_task_duration(host, started));
     run.end_task(host, continues, status == Status::Failed).await;
     run.progress.end(host);
-    if unchanged {
+    if may_withdraw_notifications {
         // The host recorded handlers as pending that turned out not to be notified.
         match ctx.notified_handlers(&ctx.scope) {
             Ok(names) if task.looped.is_none() => {
@@ -210,7 +214,7 @@ fn apply_outcome(
     // All hosts get the result of a `run_once` task, including those that left the play and may be
     // in the next one.
     let runs_once = ctx.batch.is_linear() && ctx.flag_or("run_once", false).unwrap_or(false);
-    let others = ctx
+    let other_hosts = ctx
         .batch
         .instance
         .batch
@@ -218,9 +222,11 @@ fn apply_outcome(
         .chain(&ctx.batch.failed_earlier)
         .map(String::as_str)
         .filter(|host| *host != ctx.host);
-    let others =
-        others.filter(|host| run.progress.exit_reason(host) != Some(HostExit::Unreachable));
-    for host in std::iter::once(ctx.host).chain(runs_once.then_some(others).into_iter().flatten()) {
+    let other_hosts =
+        other_hosts.filter(|host| run.progress.exit_reason(host) != Some(HostExit::Unreachable));
+    for host in
+        std::iter::once(ctx.host).chain(runs_once.then_some(other_hosts).into_iter().flatten())
+    {
         for (name, value) in &registered {
             run.fleet.remember(host, name, value.clone());
         }
@@ -406,7 +412,10 @@ impl TaskContext<'_> {
         {
             Ok((Condition::True, _)) if self.may_not_be_notified => {
                 return self
-                    .may_run(scope, "runs only if a task that notifies it changes something".into())
+                    .plan_possible_run(
+                        scope,
+                        "runs only if a task that notifies it changes something".into(),
+                    )
                     .await;
             }
             Ok((Condition::True, _)) => {}
@@ -427,9 +436,9 @@ impl TaskContext<'_> {
                 return TaskOutcome::skipped(condition);
             }
             Ok((Condition::False, condition)) => return self.skipped_by_condition(condition),
-            Ok((Condition::Unknown(what), _)) => {
+            Ok((Condition::Unknown(cause), _)) => {
                 return self
-                    .may_run(scope, format!("may run: its condition depends on {what}"))
+                    .plan_possible_run(scope, format!("may run: its condition depends on {cause}"))
                     .await;
             }
             Err(error) => {

@@ -9,7 +9,7 @@ use indexmap::{IndexMap, IndexSet};
 use plan::event::{Changed, Status};
 use plan::{Plan, PlannedChange, PlannedPlay, PlannedTask, Row, UndeclaredResources};
 use protocol::change::Action;
-pub(crate) use resource::{BECOME_USER, listed};
+pub(crate) use resource::{BECOME_USER, join_causes};
 use resource::{Difference, Verdict};
 use std::collections::HashSet;
 use std::fs::File;
@@ -53,11 +53,11 @@ pub fn compare(base: File, head: File, directories: (&str, &str)) -> io::Result<
     };
     let mut plays: Vec<PlannedPlay> = head.index.plays.iter().map(play).collect();
     let mut hosts: IndexSet<String> = plays.iter().flat_map(|play| play.hosts.clone()).collect();
-    let current_hosts = hosts.len();
+    let current_host_count = hosts.len();
     hosts.extend(base.index.plays.iter().flat_map(|(_, hosts)| hosts.clone()));
-    if hosts.len() > current_hosts || plays.is_empty() {
-        let former = hosts.iter().skip(current_hosts).cloned().collect();
-        plays.push(play(&("no longer in any play".to_owned(), former)));
+    if hosts.len() > current_host_count || plays.is_empty() {
+        let former_hosts = hosts.iter().skip(current_host_count).cloned().collect();
+        plays.push(play(&("no longer in any play".to_owned(), former_hosts)));
     }
     let mut tasks: IndexMap<TaskKey, (usize, PlannedTask)> = IndexMap::new();
     let mut warnings = IndexSet::new();
@@ -80,7 +80,7 @@ pub fn compare(base: File, head: File, directories: (&str, &str)) -> io::Result<
             comparison.plan.left.push(UndeclaredResources { host: host.clone(), resources });
         }
     }
-    tasks.sort_by(|_, (one, _), _, (other, _)| one.cmp(other));
+    tasks.sort_by(|_, (a, _), _, (b, _)| a.cmp(b));
     for (key, (_, task)) in tasks {
         // An input that is no longer used belongs to a play of the base revision.
         let number = key.play.min(plays.len() - 1);
@@ -158,19 +158,19 @@ fn describe_removed(old: &Declaration) -> String {
 
 impl Comparison {
     /// Reports for all hosts that something has changed whose effects cannot be evaluated, such as a
-    /// Python plugin. `what` is a noun, and `name` is usually a path.
-    pub fn add_unknown(&mut self, what: &str, name: &str, why: &str) {
+    /// Python plugin. `kind` is a noun, and `name` is usually a path.
+    pub fn add_unknown(&mut self, kind: &str, name: &str, reason: &str) {
         let change = PlannedChange {
             action: Action::Update,
-            kind: what.to_owned(),
+            kind: kind.to_owned(),
             name: name.to_owned(),
             fields: Vec::new(),
             needed: false,
             brought_by: None,
         };
-        let row = Row { changes: vec![change], ..empty_row(&Verdict::Unknown(why.to_owned())) };
+        let row = Row { changes: vec![change], ..empty_row(&Verdict::Unknown(reason.to_owned())) };
         let hosts: Vec<String> = self.plan.hosts().into_iter().map(str::to_owned).collect();
-        let mut task = empty_task("project files", what, name);
+        let mut task = empty_task("project files", kind, name);
         task.hosts = hosts.iter().map(|host| (host.clone(), row.clone())).collect();
         self.uncertain_hosts.extend(hosts);
         if let Some(play) = self.plan.plays.last_mut() {

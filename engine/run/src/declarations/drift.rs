@@ -8,7 +8,7 @@ use std::path::Path;
 
 /// What differs from the base revision on one host.
 #[derive(Default)]
-struct Differing<'a> {
+struct HostDifferences<'a> {
     /// The names of the resources.
     names: HashSet<&'a str>,
     /// The changes of each task, by `file:line`.
@@ -21,7 +21,7 @@ impl Comparison {
     /// Marks the changes of a live plan whose declarations are the same in the base revision. A change
     /// that is in doubt counts as caused by the commit.
     pub fn mark_drift(&self, live: &Plan, annotations: &mut Annotations) {
-        let mut hosts: HashMap<&str, Differing<'_>> = HashMap::new();
+        let mut hosts: HashMap<&str, HostDifferences<'_>> = HashMap::new();
         for host in self.plan.hosts() {
             hosts.entry(host).or_default();
         }
@@ -56,7 +56,7 @@ impl Comparison {
                     }
                     for (index, change) in row.changes.iter().enumerate() {
                         let is_from_commit = if play.undeclared {
-                            differing.is_left(change)
+                            differing.is_undeclared(change)
                         } else {
                             differing.explains(&task.place, row, change)
                         };
@@ -70,8 +70,8 @@ impl Comparison {
     }
 }
 
-impl Differing<'_> {
-    fn is_left(&self, change: &PlannedChange) -> bool {
+impl HostDifferences<'_> {
+    fn is_undeclared(&self, change: &PlannedChange) -> bool {
         let names = self.left.iter().filter_map(|resource| resource.split_once(' '));
         names.map(|(_, name)| name).any(|name| is_related(name, &change.name))
     }

@@ -109,7 +109,7 @@ fn restore(json: &Json, query: &str, path: &str) -> Value {
             items
                 .iter()
                 .enumerate()
-                .map(|(at, item)| restore(item, query, &format!("{path}.{at}"))),
+                .map(|(index, item)| restore(item, query, &format!("{path}.{index}"))),
         ),
         Json::Object(entries) => Value::map(
             entries.iter().map(|(key, item)| (key, restore(item, query, &format!("{path}.{key}")))),
@@ -135,9 +135,9 @@ impl Snapshot {
         }
         let bytes = std::fs::read(path).map_err(|e| language::files::unreadable(path, &e))?;
         let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&bytes);
-        let invalid = |why: String| {
+        let invalid = |reason: String| {
             let error = Diagnostic::input(format!("`{}` is not a valid snapshot", path.display()));
-            Box::new(error.note(why).hint("record one with `engine plan --record FILE`"))
+            Box::new(error.note(reason).hint("record one with `engine plan --record FILE`"))
         };
         let head: Head = serde_json::from_slice(bytes).map_err(|e| invalid(e.to_string()))?;
         if head.format != FORMAT || head.version != VERSION {
@@ -247,19 +247,19 @@ impl SnapshotRecorder {
             other.query != observation.query || other.task_path != observation.task_path
         });
         let is_metadata = METADATA_MODULES.contains(&module);
-        let kept = |(name, value): (&Value, &Value)| {
+        let filter_entry = |(name, value): (&Value, &Value)| {
             let is_code = value.as_int().is_some() && is_among(name, &STATUS_CODES);
             let is_version = asks_for_version
                 && is_among(name, &["stdout", "stderr"])
                 && value.as_str().is_some_and(versions::is_version_banner);
-            let is_kept = is_metadata
+            let is_recorded = is_metadata
                 || is_code
                 || is_version
                 || value.as_bool().is_some()
                 || !value.truthy();
-            (name.clone(), if is_kept { value.clone() } else { OMITTED.into() })
+            (name.clone(), if is_recorded { value.clone() } else { OMITTED.into() })
         };
-        results.push((observation, returns.iter().map(kept).collect()));
+        results.push((observation, returns.iter().map(filter_entry).collect()));
     }
 
     /// Returns the snapshot of a run that has ended. Only then does `vault` have all the secrets that

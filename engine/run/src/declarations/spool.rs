@@ -94,15 +94,15 @@ impl Reader {
     }
 
     /// Returns the line number and header of each of a host's declarations, in order.
-    pub(super) fn of_host(&self, host: &str) -> Vec<(u32, Header)> {
+    pub(super) fn host_headers(&self, host: &str) -> Vec<(u32, Header)> {
         let numbers = self.index.hosts.get(host).into_iter().flatten();
         numbers.filter_map(|number| Some((*number, *self.headers.get(*number as usize)?))).collect()
     }
 
-    /// Loads a declaration that `of_host` has listed.
+    /// Loads a declaration that `host_headers` has listed.
     pub(super) fn load(&mut self, number: u32) -> io::Result<Rc<Declaration>> {
-        if let Some(known) = self.cache.get(&number) {
-            return Ok(known.clone());
+        if let Some(cached) = self.cache.get(&number) {
+            return Ok(cached.clone());
         }
         self.file.seek(SeekFrom::Start(self.headers[number as usize].offset))?;
         let mut line = String::new();

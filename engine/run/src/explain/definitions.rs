@@ -85,49 +85,51 @@ impl Explainer<'_> {
     pub(super) fn candidates(&self, scope: &HostScope, reference: &Reference) -> Vec<Candidate> {
         let (name, found) = scope.definitions(&reference.name);
         let mut layers: Option<Vec<Layer>> = None;
-        let mut all: Vec<Candidate> = Vec::new();
+        let mut candidates: Vec<Candidate> = Vec::new();
         let mut is_merging = scope.fleet.options.merge;
         for (origin, binding) in found {
             let layer = match origin {
                 Origin::Inventory(index) => {
-                    layers.get_or_insert_with(|| layers_of(scope)).get(index)
+                    layers.get_or_insert_with(|| inventory_layers(scope)).get(index)
                 }
                 _ => None,
             };
             let mut candidate = self.locate(scope, name, origin, binding, layer);
-            if candidate.level == BUILT_IN_DEFAULT && !all.is_empty() {
+            if candidate.level == BUILT_IN_DEFAULT && !candidates.is_empty() {
                 continue;
             }
             is_merging &= !merge::ends(&candidate.binding);
             if is_merging && candidate.node().is_none() {
                 candidate.status = DefinitionStatus::Merged;
             }
-            let replaced =
-                self.replaced_by(scope, name, &mut candidate, layer).unwrap_or_else(|error| {
+            let replaced = self
+                .overridden_definitions(scope, name, &mut candidate, layer)
+                .unwrap_or_else(|error| {
                     self.notes.add(format!("some definitions of `{name}` may be missing: {error}"));
                     Vec::new()
                 });
             // A directory that holds both the inventory and the playbook is read twice, and a role
             // is visible both to its own tasks and to the play.
             for candidate in std::iter::once(candidate).chain(replaced) {
-                if !all.iter().any(|known| self.is_same_definition(known, &candidate)) {
-                    all.push(candidate);
+                if !candidates.iter().any(|existing| self.is_same_definition(existing, &candidate))
+                {
+                    candidates.push(candidate);
                 }
             }
             if self.detail == Detail::Brief && !is_merging {
                 break;
             }
         }
-        select_path(all, reference, scope.lookup(&reference.name).as_ref())
+        select_path(candidates, reference, scope.lookup(&reference.name).as_ref())
     }
 
     fn is_same_definition(&self, one: &Candidate, other: &Candidate) -> bool {
-        let same = |(one, other): (&Node, &Node)| {
+        let is_same_node = |(one, other): (&Node, &Node)| {
             // All `-e` options have the same source name.
             one.is(other)
                 || self.is_same_place(one.place(), other.place()) && one.raw() == other.raw()
         };
-        one.node().zip(other.node()).is_some_and(same)
+        one.node().zip(other.node()).is_some_and(is_same_node)
     }
 
     fn is_same_place(&self, one: &Place, other: &Place) -> bool {
@@ -195,19 +197,19 @@ impl Explainer<'_> {
 
     /// Returns the level of a `vars` keyword, which depends on what it is attached to.
     fn level_of_vars_keyword(&self, scope: &HostScope, node: Option<&Node>) -> Level {
-        let holds = |vars: &Vars| node.is_some_and(|node| contains(vars, node));
-        let is_of_role = || {
+        let contains_node = |vars: &Vars| node.is_some_and(|node| contains(vars, node));
+        let is_role_entry = || {
             scope.play.as_ref().is_some_and(|play| {
                 let roles = read(&play.used);
                 roles
                     .iter()
                     .filter_map(|role| role.keywords.as_ref())
-                    .any(|entry| holds(&entry.vars))
+                    .any(|entry| contains_node(&entry.vars))
             })
         };
-        if self.task.is_some_and(|task| holds(&task.keywords.vars)) {
+        if self.task.is_some_and(|task| contains_node(&task.keywords.vars)) {
             (Some(17), "task vars")
-        } else if is_of_role() {
+        } else if is_role_entry() {
             (Some(15), "role vars")
         } else {
             (Some(16), "block or import vars")
@@ -216,7 +218,7 @@ impl Explainer<'_> {
 
     /// Returns the definitions that `candidate` has replaced within its level, latest first. Also
     /// completes its location if only those records have it.
-    fn replaced_by(
+    fn overridden_definitions(
         &self,
         scope: &HostScope,
         name: &str,
@@ -231,9 +233,12 @@ impl Explainer<'_> {
                 // The scope has the current value, which a loop may have changed since.
                 let binding = candidate.binding.clone();
                 let status = candidate.status;
-                *candidate = Candidate { binding, status, ..assigned(candidate, latest) };
+                *candidate =
+                    Candidate { binding, status, ..assignment_candidate(candidate, latest) };
             }
-            return Ok(assignments.map(|assignment| assigned(candidate, assignment)).collect());
+            return Ok(assignments
+                .map(|assignment| assignment_candidate(candidate, assignment))
+                .collect());
         }
         let needs_source = candidate.node().is_none();
         if let Some(layer) = layer.filter(|_| self.detail == Detail::Full || needs_source) {
@@ -244,12 +249,12 @@ impl Explainer<'_> {
         let Some(node) = candidate.node().filter(|_| self.detail == Detail::Full) else {
             return Ok(Vec::new());
         };
-        let named = |vars: &Vars| -> Vec<Binding> {
-            let named = vars.iter().rev().filter(|(other, _)| other == name);
-            named.map(|(_, node)| Binding::Source(node.clone())).collect()
+        let bindings_in = |vars: &Vars| -> Vec<Binding> {
+            let matching = vars.iter().rev().filter(|(other, _)| other == name);
+            matching.map(|(_, node)| Binding::Source(node.clone())).collect()
         };
         let bindings = match (candidate.origin, &scope.play) {
-            (Origin::ExtraVars, _) => named(self.extra_vars),
+            (Origin::ExtraVars, _) => bindings_in(self.extra_vars),
             (Origin::IncludeVars, _) => {
                 let assignments = self.history.of(host, name, &[AssignmentKind::IncludeVars]);
                 assignments.into_iter().map(|assignment| assignment.binding).collect()
@@ -257,24 +262,25 @@ impl Explainer<'_> {
             (Origin::PlayVars, Some(play)) => {
                 // An answer that is a template is stored with the play's variables.
                 let level = (Some(12), "play vars");
-                let siblings = named(&play.vars).into_iter().map(|found| candidate.sibling(found));
+                let siblings =
+                    bindings_in(&play.vars).into_iter().map(|found| candidate.sibling(found));
                 return Ok(siblings.map(|sibling| Candidate { level, ..sibling }).collect());
             }
             (Origin::VarsFiles, Some(play)) => {
                 let files = read(&play.files);
                 let lists = [host, ""].into_iter().filter_map(|owner| files.get(owner));
-                lists.filter(|vars| contains(vars, node)).flat_map(named).collect()
+                lists.filter(|vars| contains(vars, node)).flat_map(bindings_in).collect()
             }
             (Origin::RoleVars | Origin::RoleDefaults, Some(play)) => {
                 let is_default = candidate.origin == Origin::RoleDefaults;
                 let uses = read(&play.used);
-                let role = uses.iter().map(|used| &used.instance.role).find(|role| {
+                let role = uses.iter().map(|role_use| &role_use.instance.role).find(|role| {
                     let table = if is_default { &role.defaults } else { &role.vars };
                     table.get(name).is_some_and(|found| found.is(node))
                 });
                 let kind = if is_default { "defaults" } else { "vars" };
                 let all = role.map(|role| role.main_definitions(kind)).transpose()?;
-                all.iter().flat_map(named).collect()
+                all.iter().flat_map(bindings_in).collect()
             }
             _ => Vec::new(),
         };
@@ -336,7 +342,7 @@ fn contains(vars: &Vars, node: &Node) -> bool {
 }
 
 /// Returns the definition that an assignment by `set_fact` or `register` has made.
-fn assigned(current: &Candidate, assignment: Assignment) -> Candidate {
+fn assignment_candidate(current: &Candidate, assignment: Assignment) -> Candidate {
     let name = if assignment.kind == AssignmentKind::Register { "register" } else { "set_fact" };
     Candidate {
         level: (current.level.0, name),
@@ -346,7 +352,7 @@ fn assigned(current: &Candidate, assignment: Assignment) -> Candidate {
     }
 }
 
-fn layers_of(scope: &HostScope) -> Vec<Layer> {
+fn inventory_layers(scope: &HostScope) -> Vec<Layer> {
     let playbook_vars = read(&scope.fleet.playbook_vars).clone();
     let host = scope.host_name().unwrap_or_default();
     read(&scope.fleet.inventory).layers(host, Some(&playbook_vars))
@@ -383,13 +389,15 @@ fn inventory_definitions(
     playbook_dir: &Path,
 ) -> Result<Vec<Candidate>> {
     let host = scope.host_name().unwrap_or_default();
-    let mut all = read(&scope.fleet.inventory).definitions(host, layer, name, playbook_dir)?;
+    let mut definitions =
+        read(&scope.fleet.inventory).definitions(host, layer, name, playbook_dir)?;
     if let Binding::Value(value) = &candidate.binding {
         // `add_host` also sets inventory variables, so the value need not be the last one read.
-        let own = all.pop_if(|last| matches!(&last.var, Var::Data(data) if data == value));
-        candidate.source = own.and_then(|own| own.source);
+        let own_definition =
+            definitions.pop_if(|last| matches!(&last.var, Var::Data(data) if data == value));
+        candidate.source = own_definition.and_then(|own_definition| own_definition.source);
     }
-    let replaced = all.into_iter().rev().map(|definition| Candidate {
+    let replaced = definitions.into_iter().rev().map(|definition| Candidate {
         source: definition.source,
         status: DefinitionStatus::Overridden,
         ..candidate.sibling(definition.var.binding())

@@ -22,13 +22,13 @@ pub(super) fn by_explanation(observations: Vec<Observation<Variable>>) -> Vec<An
 pub(super) fn by_value(observations: Vec<Observation<Variable>>) -> Vec<Answer<Variable>> {
     let groups = group(observations, |observation| observation.result.evaluation.clone());
     let combine = |members: Vec<Observation<Variable>>| {
-        let mut users: IndexMap<&Definition, IndexSet<&str>> = IndexMap::new();
+        let mut hosts_by_definition: IndexMap<&Definition, IndexSet<&str>> = IndexMap::new();
         for member in &members {
             for definition in &member.result.definitions {
-                users.entry(definition).or_default().insert(member.host.as_str());
+                hosts_by_definition.entry(definition).or_default().insert(member.host.as_str());
             }
         }
-        let definitions = users.into_iter().map(|(definition, hosts)| Definition {
+        let definitions = hosts_by_definition.into_iter().map(|(definition, hosts)| Definition {
             hosts: hosts.into_iter().map(str::to_owned).collect(),
             ..definition.clone()
         });
@@ -40,7 +40,9 @@ pub(super) fn by_value(observations: Vec<Observation<Variable>>) -> Vec<Answer<V
 
 /// Groups the hosts on which a task does the same.
 pub(super) fn by_task(observations: Vec<Observation<TaskUse>>) -> Vec<Answer<TaskUse>> {
-    let groups = group(observations, |one| (one.viewpoint.clone(), one.result.clone()));
+    let groups = group(observations, |observation| {
+        (observation.viewpoint.clone(), observation.result.clone())
+    });
     groups.into_iter().map(|((_, task), members)| answer(&members, task)).collect()
 }
 

@@ -159,28 +159,29 @@ impl Inspector {
     }
 
     /// Records that a host has reached a step. Returns false if it had reached it before.
-    pub(crate) fn reach(&self, host: &str, step: &Arc<str>) -> bool {
+    pub(crate) fn mark_reached(&self, host: &str, step: &Arc<str>) -> bool {
         self.records.get(host).is_some_and(|record| lock(record).reached.insert(step.clone()))
     }
 
     /// Returns true if the question selects this task, or no particular task. `name` is its rendered
     /// name, prefixed with its role.
     pub(crate) fn selects(&self, task: &Task, name: &str) -> bool {
-        let Some(wanted) = &self.question.task else { return true };
-        let written = task.name.as_ref().and_then(Node::as_str);
+        let Some(selector) = &self.question.task else { return true };
+        let raw_name = task.name.as_ref().and_then(Node::as_str);
         let without_role = name.split_once(" : ").map(|(_, own)| own);
-        let mut names = [Some(name), without_role, written].into_iter().flatten();
-        let is_at = |(file, line): (&str, &str)| {
-            let (wanted, own) = (Path::new(file), task.place.source.path());
+        let mut names = [Some(name), without_role, raw_name].into_iter().flatten();
+        let is_at_location = |(file, line): (&str, &str)| {
+            let (selected_file, own) = (Path::new(file), task.place.source.path());
             line.parse() == Ok(task.place.line)
-                && Path::new(&self.locations.file(own)).ends_with(self.locations.file(wanted))
+                && Path::new(&self.locations.file(own))
+                    .ends_with(self.locations.file(selected_file))
         };
-        names.any(|name| name == wanted || inventory::is_like(name, wanted))
-            || wanted.rsplit_once(':').is_some_and(is_at)
+        names.any(|name| name == selector || inventory::is_like(name, selector))
+            || selector.rsplit_once(':').is_some_and(is_at_location)
     }
 
     /// Returns the variable if the question is about its value outside any particular task.
-    fn variable_of_plays(&self) -> Option<&Reference> {
+    fn play_level_variable(&self) -> Option<&Reference> {
         match &self.question.subject {
             Subject::Variable(reference) if self.question.task.is_none() => Some(reference),
             _ => None,
@@ -191,7 +192,7 @@ impl Inspector {
         if self.records.len() == 1 { Detail::Full } else { Detail::Brief }
     }
 
-    fn record_of(&self, scope: &HostScope) -> Option<(&String, &Mutex<HostRecord>)> {
+    fn host_record(&self, scope: &HostScope) -> Option<(&String, &Mutex<HostRecord>)> {
         self.records.get_key_value(scope.host_name()?)
     }
 
@@ -251,8 +252,9 @@ impl Inspector {
     /// Records which of the scope's host and `other_hosts` lacked a fact that a template read.
     fn request_facts(&self, scope: &HostScope, other_hosts: &IndexSet<String>) {
         let hosts = scope.host_name().into_iter().chain(other_hosts.iter().map(String::as_str));
-        let lacking = hosts.filter(|host| read(&scope.fleet.memory(host).open).lacked_a_fact());
-        lock(&self.hosts_without_facts).extend(lacking.map(str::to_owned));
+        let hosts_lacking_facts =
+            hosts.filter(|host| read(&scope.fleet.memory(host).open).lacked_a_fact());
+        lock(&self.hosts_without_facts).extend(hosts_lacking_facts.map(str::to_owned));
     }
 
     /// Adds a note if variables of any name may have been set by something that could not be
@@ -267,10 +269,10 @@ impl Inspector {
 
     /// Starts a play for the scope's host, and explains the variable as the play sees it.
     pub(crate) fn start_play(&self, templates: &Templates, scope: &HostScope) {
-        let Some((host, record)) = self.record_of(scope) else { return };
+        let Some((host, record)) = self.host_record(scope) else { return };
         let mut record = lock(record);
         record.is_in_play = true;
-        let Some(reference) = self.variable_of_plays() else { return };
+        let Some(reference) = self.play_level_variable() else { return };
         let result = self.answer_variable(templates, scope, None, reference);
         if self.note_unknown_definitions(scope) {
             self.request_facts(scope, &IndexSet::new());
@@ -290,21 +292,21 @@ impl Inspector {
 
     /// Completes a play for the scope's host.
     pub(crate) fn end_play(&self, scope: &HostScope) {
-        let Some((_, record)) = self.record_of(scope) else { return };
+        let Some((_, record)) = self.host_record(scope) else { return };
         let mut record = lock(record);
         record.is_in_play = false;
         if self.question.task.is_some() {
             return;
         }
         let has_unknown_definitions = self.note_unknown_definitions(scope);
-        if self.variable_of_plays().is_none() {
+        if self.play_level_variable().is_none() {
             if has_unknown_definitions {
                 self.request_facts(scope, &IndexSet::new());
             }
             return;
         }
-        let is_unknown = |one: &Observation<Variable>| {
-            matches!(one.result.evaluation, Evaluation::Unknown { .. })
+        let is_unknown = |observation: &Observation<Variable>| {
+            matches!(observation.result.evaluation, Evaluation::Unknown { .. })
         };
         if (has_unknown_definitions || record.task_values.iter().any(is_unknown))
             && scope.host.as_ref().is_some_and(|host| read(&host.open).lacked_a_fact())
@@ -331,7 +333,7 @@ impl Inspector {
     /// Records the variable if a task sees another value or definition than the start of its play.
     pub(crate) fn compare_with_play(&self, visit: &TaskVisit<'_>, reference: &Reference) {
         let TaskVisit { templates, scope, task, .. } = *visit;
-        let Some((host, record)) = self.record_of(scope) else { return };
+        let Some((host, record)) = self.host_record(scope) else { return };
         let mut record = lock(record);
         // Compare the unmasked value, because masking alone is not a difference.
         let brief =
@@ -357,7 +359,7 @@ impl Inspector {
 
     /// Explains the variable as a selected task sees it.
     pub(crate) fn explain_in_task(&self, visit: &TaskVisit<'_>, reference: &Reference) {
-        let Some((host, record)) = self.record_of(visit.scope) else { return };
+        let Some((host, record)) = self.host_record(visit.scope) else { return };
         let result =
             self.answer_variable(visit.templates, visit.scope, Some(visit.task), reference);
         if self.note_unknown_definitions(visit.scope) {
@@ -369,7 +371,7 @@ impl Inspector {
 
     /// Records what a task does, and explains the variables that it reads.
     pub(crate) fn explain_task(&self, visit: &TaskVisit<'_>, rendered: RenderedTask) {
-        let Some((host, record)) = self.record_of(visit.scope) else { return };
+        let Some((host, record)) = self.host_record(visit.scope) else { return };
         let explain =
             |explainer: &mut Explainer<'_>| explainer.inputs(&rendered.scope, &rendered.inputs);
         let ((variables, truncated), other_hosts) =
@@ -407,7 +409,7 @@ impl Inspector {
                 let record = lock(record);
                 !record.values.is_empty() || !record.tasks.is_empty()
             };
-            if !has_result && self.variable_of_plays().is_some() {
+            if !has_result && self.play_level_variable().is_some() {
                 if !fleet.memory(host).has_gathered_facts() {
                     fleet.add_uncertain(host, UncertainNames::Facts, MISSING_FACT.into());
                 }
@@ -419,9 +421,9 @@ impl Inspector {
             let mut record = std::mem::take(&mut *lock(record));
             // Plays that have nothing to do with the variable would bury the others.
             if self.question.task.is_none()
-                && record.values.iter().any(|one| !is_absent(&one.result))
+                && record.values.iter().any(|observation| !is_absent(&observation.result))
             {
-                record.values.retain(|one| !is_absent(&one.result));
+                record.values.retain(|observation| !is_absent(&observation.result));
             }
             values.append(&mut record.values);
             task_values.append(&mut record.task_values);

@@ -96,29 +96,29 @@ impl Explainer<'_> {
                 self.passwords.extend(reads);
             }
         }
-        let mut written = Vec::new();
+        let mut template_names = Vec::new();
         let mut unreached = Vec::new();
         let ((), mut reads) = reads::record(scope.shared(), None, |recording| {
             for input in inputs {
-                let start = written.len();
+                let start = template_names.len();
                 let was_finished = match input {
                     Input::Value(node) | Input::Secret(node) => {
-                        self.collect_names(node, &mut written);
+                        self.collect_names(node, &mut template_names);
                         is_complete(templates.value(node, recording))
                     }
                     Input::Condition(node) => {
                         let text = node.as_str().unwrap_or_default();
-                        written.extend(self.names_in(text, node.place(), true));
+                        template_names.extend(self.names_in(text, node.place(), true));
                         templates.condition(node, recording).is_ok()
                     }
                     Input::File(file, options) => {
                         let place = Place { source: file.clone(), line: 1, column: 1, length: 0 };
-                        written.extend(self.names_in(file.text(), &place, false));
+                        template_names.extend(self.names_in(file.text(), &place, false));
                         is_complete(templates.file(file, options, recording))
                     }
                 };
                 if !was_finished {
-                    unreached.extend_from_slice(&written[start..]);
+                    unreached.extend_from_slice(&template_names[start..]);
                 }
             }
         });
@@ -127,11 +127,16 @@ impl Explainer<'_> {
         let is_encrypted =
             |input: &Input| matches!(input, Input::File(file, _) if file.is_secret());
         let is_masked = scope.hidden || inputs.iter().any(is_encrypted);
-        self.explain_reads(Position { root: scope, depth: 0, is_masked }, None, &reads, &written)
+        self.explain_reads(
+            Position { root: scope, depth: 0, is_masked },
+            None,
+            &reads,
+            &template_names,
+        )
     }
 
     fn explain(&mut self, position: Position<'_>, reference: &Reference) -> Variable {
-        let scope = scope_of(position.root, reference);
+        let scope = reference_scope(position.root, reference);
         let is_masked = position.is_masked
             || scope.is_secret(&reference.name)
             || self.passwords.contains(reference);
@@ -156,12 +161,12 @@ impl Explainer<'_> {
         };
         variable.definitions = self.describe(&candidates, reference, &secrecy);
         let nodes: Vec<&Node> = candidates.iter().filter_map(Candidate::effective_node).collect();
-        let mut written = Vec::new();
+        let mut template_names = Vec::new();
         if self.detail == Detail::Full {
-            nodes.iter().for_each(|node| self.collect_names(node, &mut written));
+            nodes.iter().for_each(|node| self.collect_names(node, &mut template_names));
         }
         if !matches!(variable.evaluation, Evaluation::Known { .. }) {
-            add_defined(&mut reads, &scope, reference.host.as_ref(), &written);
+            add_defined(&mut reads, &scope, reference.host.as_ref(), &template_names);
         }
         reads.retain(|read| (&read.host, &read.name) != (&reference.host, &reference.name));
         self.other_hosts.extend(reads.iter().filter_map(|read| read.host.clone()));
@@ -173,9 +178,9 @@ impl Explainer<'_> {
             return Variable { truncated: !reads.is_empty(), ..variable };
         }
         let is_masked = is_masked || nodes.iter().any(|node| node.place().source.is_secret());
-        let below = Position { depth: position.depth + 1, is_masked, ..position };
+        let child_position = Position { depth: position.depth + 1, is_masked, ..position };
         (variable.built_from, variable.truncated) =
-            self.explain_reads(below, reference.host.as_ref(), &reads, &written);
+            self.explain_reads(child_position, reference.host.as_ref(), &reads, &template_names);
         variable
     }
 
@@ -190,31 +195,34 @@ impl Explainer<'_> {
     }
 
     /// Explains the variables that a template uses directly. `reads` also has those that they are
-    /// built from in turn. `written` has the names in the template's text, and `host` is the host
-    /// that it was rendered for through `hostvars`. The flag is true if variables are omitted.
+    /// built from in turn. `template_names` has the names in the template's text, and `host` is the
+    /// host that it was rendered for through `hostvars`. The flag is true if variables are omitted.
     fn explain_reads(
         &mut self,
         position: Position<'_>,
         host: Option<&String>,
         reads: &Reads,
-        written: &[String],
+        template_names: &[String],
     ) -> (Vec<Variable>, bool) {
         let (mut variables, mut indirect) = (Vec::new(), Reads::new());
         let mut other_host_reads = 0;
-        for read in &with_facts_by_name(reads, host, written) {
-            let is_own = read.host.as_ref() == host;
-            let is_written = is_own && read.keys.is_empty() && written.contains(&read.name);
-            if !is_written && indirect.contains(read) {
+        for read in &with_facts_by_name(reads, host, template_names) {
+            let is_same_host = read.host.as_ref() == host;
+            let is_in_template =
+                is_same_host && read.keys.is_empty() && template_names.contains(&read.name);
+            if !is_in_template && indirect.contains(read) {
                 continue;
             }
             // The renderer also looks up the names of functions.
-            let is_variable = is_written && !FUNCTIONS.contains(&read.name.as_str());
-            if is_own && !is_variable && scope_of(position.root, read).lookup(&read.name).is_none()
+            let is_variable = is_in_template && !FUNCTIONS.contains(&read.name.as_str());
+            if is_same_host
+                && !is_variable
+                && reference_scope(position.root, read).lookup(&read.name).is_none()
             {
                 continue;
             }
-            other_host_reads += usize::from(!is_own);
-            if !is_own && other_host_reads > MAX_OTHER_HOST_READS {
+            other_host_reads += usize::from(!is_same_host);
+            if !is_same_host && other_host_reads > MAX_OTHER_HOST_READS {
                 continue;
             }
             variables.push(self.explain(position, read));
@@ -255,27 +263,28 @@ impl Explainer<'_> {
 }
 
 /// Replaces a read of the whole `ansible_facts` with the facts that the template names, if any.
-fn with_facts_by_name(reads: &Reads, host: Option<&String>, written: &[String]) -> Reads {
-    let named = written.iter().filter_map(|name| name.strip_prefix(FACTS)?.strip_prefix('.'));
-    let named: Vec<&str> = named.collect();
-    let mut all = Reads::new();
+fn with_facts_by_name(reads: &Reads, host: Option<&String>, template_names: &[String]) -> Reads {
+    let fact_names =
+        template_names.iter().filter_map(|name| name.strip_prefix(FACTS)?.strip_prefix('.'));
+    let fact_names: Vec<&str> = fact_names.collect();
+    let mut expanded = Reads::new();
     for read in reads {
         if read.name == FACTS
             && read.keys.is_empty()
             && read.host.as_ref() == host
-            && !named.is_empty()
+            && !fact_names.is_empty()
         {
-            let keys = named.iter().map(|name| vec![Key::Name((*name).to_owned())]);
-            all.extend(keys.map(|keys| Reference { keys, ..read.clone() }));
+            let keys = fact_names.iter().map(|name| vec![Key::Name((*name).to_owned())]);
+            expanded.extend(keys.map(|keys| Reference { keys, ..read.clone() }));
         } else {
-            all.insert(read.clone());
+            expanded.insert(read.clone());
         }
     }
-    all
+    expanded
 }
 
 /// Returns the scope in which a reference is evaluated.
-fn scope_of(root: &HostScope, reference: &Reference) -> HostScope {
+fn reference_scope(root: &HostScope, reference: &Reference) -> HostScope {
     reference
         .host
         .as_ref()
@@ -301,8 +310,8 @@ fn evaluation(result: &Result<Value>, is_masked: bool) -> Evaluation {
             let shown = if is_masked { value.clone().into_secret() } else { value.clone() };
             let shown = shown.redacted().to_json();
             match value.first_unknown() {
-                Some(what) => {
-                    Evaluation::Unknown { value: shown, depends_on: without_identities(what) }
+                Some(cause) => {
+                    Evaluation::Unknown { value: shown, depends_on: without_identities(cause) }
                 }
                 None => Evaluation::Known { value: shown },
             }

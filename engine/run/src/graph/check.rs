@@ -13,13 +13,13 @@ use protocol::value::{Map, Value};
 /// Arguments that a task may set although their names start with `_`.
 const ALLOWED_UNDERSCORE_ARGUMENTS: [&str; 2] = [FREE, "_diff_peek"];
 
-/// Returns the errors in a task that can be found without a host. `defaults` is true if
+/// Returns the errors in a task that can be found without a host. `has_defaults` is true if
 /// `module_defaults` may supply missing arguments.
-pub fn static_errors(task: &Task, templates: &Templates, defaults: bool) -> Vec<Diagnostic> {
-    let mut found: Vec<Diagnostic> = syntax_error(task, templates).into_iter().collect();
-    found.extend(invalid_boolean_keyword(task));
-    found.extend(arguments(task, defaults).map(|error| located_error(task, error)));
-    found
+pub fn static_errors(task: &Task, templates: &Templates, has_defaults: bool) -> Vec<Diagnostic> {
+    let mut errors: Vec<Diagnostic> = syntax_error(task, templates).into_iter().collect();
+    errors.extend(invalid_boolean_keyword(task));
+    errors.extend(arguments(task, has_defaults).map(|error| located_error(task, error)));
+    errors
 }
 
 /// Returns true if a task's arguments definitely contain words that are not `name=value`.
@@ -60,14 +60,15 @@ pub(crate) fn invalid_boolean_keyword(task: &Task) -> Option<Diagnostic> {
 /// Returns the first syntax error in the templates and conditions of a task.
 fn syntax_error(task: &Task, templates: &Templates) -> Option<Diagnostic> {
     let is_assert = short_name(&task.action.module) == "assert";
-    let looped = task.looped.as_ref().map(|Loop { items, .. }| items);
+    let task_loop = task.looped.as_ref().map(|Loop { items, .. }| items);
     let values = task
         .action
         .args
         .iter()
         .filter(|(name, _)| !(is_assert && name == "that"))
         .map(|(_, node)| node);
-    let values = values.chain(&task.action.free_form).chain(&task.action.templates).chain(looped);
+    let values =
+        values.chain(&task.action.free_form).chain(&task.action.templates).chain(task_loop);
     let values = values.chain(task.keywords.vars.iter().map(|(_, node)| node));
     let asserted = task
         .action
@@ -98,9 +99,9 @@ pub fn readable_variables(vars: &Vars, templates: &Templates) -> Option<Diagnost
 }
 
 /// Returns the first error in a task's arguments. Also returns `None` if they cannot be checked
-/// before rendering. With `defaults`, required arguments may be missing, because `module_defaults`
-/// may supply them.
-fn arguments(task: &Task, defaults: bool) -> Option<ArgumentError> {
+/// before rendering. With `has_defaults`, required arguments may be missing, because
+/// `module_defaults` may supply them.
+fn arguments(task: &Task, has_defaults: bool) -> Option<ArgumentError> {
     let name = short_name(&task.action.module);
     if !task.action.templates.is_empty() || task.action.stray {
         return None;
@@ -115,7 +116,7 @@ fn arguments(task: &Task, defaults: bool) -> Option<ArgumentError> {
         });
     }
     if let Some(action) = controller_actions::find(name) {
-        return action_argument_error(task, action, defaults);
+        return action_argument_error(task, action, has_defaults);
     }
     let module = modules::registry::find(name)?;
     let mut given: Map = task
@@ -128,7 +129,7 @@ fn arguments(task: &Task, defaults: bool) -> Option<ArgumentError> {
     if let Some(free_form) = &task.action.free_form {
         given.insert("_raw_params".into(), free_form.raw());
     }
-    module_argument_error(module, &given, task, defaults)
+    module_argument_error(module, &given, task, has_defaults)
 }
 
 /// Returns the error for an unknown argument that is accepted only while its template yields
@@ -154,73 +155,81 @@ fn declares(module: &Module, name: &str) -> bool {
 }
 
 /// Returns the first error in a controller action's arguments: an unknown argument, an unknown
-/// `meta` action or, unless `defaults` is true, a missing argument.
-fn action_argument_error(task: &Task, action: &Action, defaults: bool) -> Option<ArgumentError> {
-    let given = |name: &str| {
+/// `meta` action or, unless `has_defaults` is true, a missing argument.
+fn action_argument_error(
+    task: &Task,
+    action: &Action,
+    has_defaults: bool,
+) -> Option<ArgumentError> {
+    let is_set = |name: &str| {
         if name == FREE {
             task.action.free_form.is_some()
         } else {
             task.action.args.iter().any(|(k, _)| k == name)
         }
     };
-    let (name, known) = (action.name, action.arguments);
-    let unknown =
-        task.action.args.iter().find(|(k, _)| !known.is_empty() && !known.contains(&k.as_str()));
-    if let Some((wrong, _)) = unknown {
-        let near = protocol::arguments::nearest(wrong, known.iter().copied())
-            .map(|near| format!("did you mean `{near}`?"));
-        let hint = near.or_else(|| Some(format!("it takes: {}", known.join(", "))));
+    let (name, supported) = (action.name, action.arguments);
+    let unknown = task
+        .action
+        .args
+        .iter()
+        .find(|(k, _)| !supported.is_empty() && !supported.contains(&k.as_str()));
+    if let Some((invalid, _)) = unknown {
+        let suggestion = protocol::arguments::nearest(invalid, supported.iter().copied())
+            .map(|suggestion| format!("did you mean `{suggestion}`?"));
+        let hint = suggestion.or_else(|| Some(format!("it takes: {}", supported.join(", "))));
         return Some(ArgumentError {
-            argument: Some(wrong.clone()),
-            message: format!("`{name}` has no argument `{wrong}`"),
+            argument: Some(invalid.clone()),
+            message: format!("`{name}` has no argument `{invalid}`"),
             hint,
             familiar: None,
         });
     }
-    let written = task
+    let meta_action = task
         .action
         .free_form
         .as_ref()
         .filter(|node| name == "meta" && !has_template(node))
         .map(|node| node.raw().to_string());
-    if let Some(wrong) = written.as_deref().map(str::trim).filter(|text| !META.contains(text)) {
-        let near =
-            protocol::arguments::nearest(wrong, META).map(|near| format!("did you mean `{near}`?"));
+    if let Some(invalid) = meta_action.as_deref().map(str::trim).filter(|text| !META.contains(text))
+    {
+        let suggestion = protocol::arguments::nearest(invalid, META)
+            .map(|suggestion| format!("did you mean `{suggestion}`?"));
         return Some(ArgumentError {
             argument: None,
-            message: format!("unknown `meta` action `{wrong}`"),
-            hint: near.or_else(|| Some(format!("it takes: {}", META.join(", ")))),
-            familiar: Some(format!("invalid meta action requested: {wrong}")),
+            message: format!("unknown `meta` action `{invalid}`"),
+            hint: suggestion.or_else(|| Some(format!("it takes: {}", META.join(", ")))),
+            familiar: Some(format!("invalid meta action requested: {invalid}")),
         });
     }
     let missing = action
         .needed
         .iter()
-        .find(|names| !names.iter().any(|name| given(name)))
-        .filter(|_| !defaults)?;
+        .find(|names| !names.iter().any(|name| is_set(name)))
+        .filter(|_| !has_defaults)?;
     let message = match missing.first() {
         Some(argument) if *argument != FREE => format!("`{name}` needs the argument `{argument}`"),
         _ => format!("`{name}` is empty"),
     };
-    let familiar =
+    let ansible_message =
         (name == "include_tasks").then(|| format!("No file specified for {}", task.action.module));
-    Some(ArgumentError { argument: None, message, hint: None, familiar })
+    Some(ArgumentError { argument: None, message, hint: None, familiar: ansible_message })
 }
 
-/// Returns the first error in the arguments `given` to a module. With `defaults`, only unknown
+/// Returns the first error in the arguments `given` to a module. With `has_defaults`, only unknown
 /// names are reported. Templated values are not checked.
 fn module_argument_error(
     module: &Module,
     given: &Map,
     task: &Task,
-    defaults: bool,
+    has_defaults: bool,
 ) -> Option<ArgumentError> {
     let declared = (module.arguments)();
-    let hidden = given
+    let internal_name = given
         .keys()
         .filter_map(Value::as_str)
         .find(|k| k.starts_with('_') && !ALLOWED_UNDERSCORE_ARGUMENTS.contains(k));
-    if let Some(name) = hidden {
+    if let Some(name) = internal_name {
         let message = format!("`{}` has no argument `{name}`", module.name);
         return Some(ArgumentError {
             argument: Some(name.to_string()),
@@ -232,28 +241,28 @@ fn module_argument_error(
     if let Err(error) = refuse_unknown(module.name, given, declared) {
         return Some(error);
     }
-    if defaults {
+    if has_defaults {
         return None;
     }
-    let names = |argument: &Argument| {
+    let is_given = |argument: &Argument| {
         std::iter::once(argument.name)
             .chain(argument.aliases.iter().copied())
             .any(|n| given.contains_key(n))
     };
-    let missing = declared.iter().find(|argument| argument.required && !names(argument));
-    let open = task.action.args.iter().any(|(_, node)| has_template(node))
+    let missing = declared.iter().find(|argument| argument.required && !is_given(argument));
+    let has_templates = task.action.args.iter().any(|(_, node)| has_template(node))
         || task.action.free_form.as_ref().is_some_and(has_template);
     let is_completed_later = modules::registry::traits(module.name).completed_on_controller;
     match missing {
-        Some(argument) if open || is_completed_later => {
+        Some(argument) if has_templates || is_completed_later => {
             let message = format!("`{}` needs the argument `{}`", module.name, argument.name);
             Some(ArgumentError { argument: None, message, hint: None, familiar: None })
         }
-        _ if open || is_completed_later => {
-            let plain = task.action.args.iter().filter(|(_, node)| !has_template(node));
+        _ if has_templates || is_completed_later => {
+            let literal_args = task.action.args.iter().filter(|(_, node)| !has_template(node));
             check_choices(
                 module.name,
-                &plain.map(|(name, node)| (Value::str(name), node.raw())).collect(),
+                &literal_args.map(|(name, node)| (Value::str(name), node.raw())).collect(),
                 declared,
             )
             .err()
@@ -263,14 +272,17 @@ fn module_argument_error(
 }
 
 /// Returns true if any of these `module_defaults` may apply to a task's module.
-pub fn may_have_defaults<'a>(task: &Task, mut defaults: impl Iterator<Item = &'a Node>) -> bool {
+pub fn may_have_defaults<'a>(
+    task: &Task,
+    mut has_defaults: impl Iterator<Item = &'a Node>,
+) -> bool {
     let short = short_name(&task.action.module);
     let applies_to_module =
         |name: &str| name.starts_with("group/") || short_name(name) == short || !known_module(name);
-    defaults.any(|node| {
+    has_defaults.any(|node| {
         let dictionaries = node.as_list().unwrap_or(std::slice::from_ref(node));
-        dictionaries.iter().any(|one| {
-            one.as_map().is_none_or(|map| {
+        dictionaries.iter().any(|dictionary| {
+            dictionary.as_map().is_none_or(|map| {
                 map.iter().any(|(name, _)| name.as_str().is_none_or(applies_to_module))
             })
         })
@@ -315,16 +327,20 @@ fn located_error(task: &Task, error: ArgumentError) -> Diagnostic {
 /// otherwise that of the value.
 fn argument_name_place(value: &Place, name: &str) -> Place {
     let line = value.source.line(value.line).unwrap_or_default();
-    let indentation: String = line
+    let line_prefix: String = line
         .chars()
         .take((value.column as usize).saturating_sub(1) + name.chars().count() + 1)
         .collect();
-    match indentation.rmatch_indices(name).map(|(at, _)| at).find(|at| {
-        indentation[at + name.len()..].trim_start_matches(['"', '\'']).starts_with([':', '='])
+    match line_prefix.rmatch_indices(name).map(|(offset, _)| offset).find(|offset| {
+        line_prefix[offset + name.len()..].trim_start_matches(['"', '\'']).starts_with([':', '='])
     }) {
-        Some(at) => {
+        Some(offset) => {
             let count = |text: &str| u32::try_from(text.chars().count()).unwrap_or(0);
-            Place { column: count(&indentation[..at]) + 1, length: count(name), ..value.clone() }
+            Place {
+                column: count(&line_prefix[..offset]) + 1,
+                length: count(name),
+                ..value.clone()
+            }
         }
         None => value.clone(),
     }

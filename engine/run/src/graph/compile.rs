@@ -113,59 +113,60 @@ impl Compiler {
         play: &Arc<PlayInstance>,
         base: &Context,
     ) -> Result<Expansion> {
-        let mut unfold = PlayExpander::new(self, fleet, play, 0);
-        let written = play.play.clone();
+        let mut expander = PlayExpander::new(self, fleet, play, 0);
+        let source_play = play.play.clone();
         // Play variables have their own precedence, below that of block and task variables.
-        let keywords = Keywords { vars: Vars::new(), ..(*written.keywords).clone() };
-        let context = unfold.inherit(base, &keywords)?;
-        for (name, node) in &written.keywords.vars {
+        let keywords = Keywords { vars: Vars::new(), ..(*source_play.keywords).clone() };
+        let context = expander.inherit(base, &keywords)?;
+        for (name, node) in &source_play.keywords.vars {
             self.loader.warn_if_reserved(name, node.place());
         }
-        unfold
+        expander
             .out
             .problems
-            .extend(super::check::readable_variables(&written.keywords.vars, &self.templates));
-        unfold.gather(&context)?;
-        unfold.play_validation(&context)?;
+            .extend(super::check::readable_variables(&source_play.keywords.vars, &self.templates));
+        expander.gather(&context)?;
+        expander.play_validation(&context)?;
         // Role variables are visible to the whole play, so load them before the first task.
         let mut roles = Vec::new();
-        for role in &written.roles {
-            unfold.resolve_role(role, &context, None, None, &mut roles)?;
+        for role in &source_play.roles {
+            expander.resolve_role(role, &context, None, None, &mut roles)?;
         }
-        let of_roles = take(&mut unfold.out.handlers);
-        unfold.items(&written.pre_tasks, &context)?;
-        let imported_by_pre_tasks = take(&mut unfold.out.handlers);
-        unfold.flush(&context);
+        let role_handlers = take(&mut expander.out.handlers);
+        expander.items(&source_play.pre_tasks, &context)?;
+        let imported_by_pre_tasks = take(&mut expander.out.handlers);
+        expander.flush(&context);
         for (instance, context) in roles {
-            unfold.add_role_validation(&instance, "main", &context, &written.place);
-            unfold.role_tasks(&instance, "main", &context)?;
+            expander.add_role_validation(&instance, "main", &context, &source_play.place);
+            expander.role_tasks(&instance, "main", &context)?;
         }
-        let imported_by_roles = take(&mut unfold.out.handlers);
-        unfold.items(&written.tasks, &context)?;
-        let imported_by_tasks = take(&mut unfold.out.handlers);
-        unfold.flush(&context);
-        unfold.items(&written.post_tasks, &context)?;
-        let imported_by_post_tasks = take(&mut unfold.out.handlers);
-        let of_play = written.handlers.iter().map(|item| (item.clone(), context.clone())).collect();
+        let imported_by_roles = take(&mut expander.out.handlers);
+        expander.items(&source_play.tasks, &context)?;
+        let imported_by_tasks = take(&mut expander.out.handlers);
+        expander.flush(&context);
+        expander.items(&source_play.post_tasks, &context)?;
+        let imported_by_post_tasks = take(&mut expander.out.handlers);
+        let play_handlers =
+            source_play.handlers.iter().map(|item| (item.clone(), context.clone())).collect();
         // Handlers run in this order, and a later one overrides an earlier one of the same name.
         // Ansible does put `post_tasks` before `tasks`. The handlers of `include_role` are appended
         // when the include runs.
-        unfold.out.handlers = [
-            of_roles,
-            of_play,
+        expander.out.handlers = [
+            role_handlers,
+            play_handlers,
             imported_by_roles,
             imported_by_pre_tasks,
             imported_by_post_tasks,
             imported_by_tasks,
         ]
         .concat();
-        if unfold.out.handlers.is_empty() {
-            unfold.flush(&context);
+        if expander.out.handlers.is_empty() {
+            expander.flush(&context);
         } else {
             // A handler may notify one that is defined before it, so flush once more.
-            unfold.push(StepKind::Flush(None), context.clone(), &context);
+            expander.push(StepKind::Flush(None), context.clone(), &context);
         }
-        Ok(unfold.out)
+        Ok(expander.out)
     }
 
     /// The steps of an included task file.
@@ -176,12 +177,12 @@ impl Compiler {
         file: &Path,
         context: &Context,
     ) -> Result<Expansion> {
-        let mut unfold = PlayExpander::new(self, fleet, play, context.dirs.len());
+        let mut expander = PlayExpander::new(self, fleet, play, context.dirs.len());
         let items = self.loader.tasks(file)?;
         let context = in_dir(context, file);
-        unfold.check_depth(file)?;
-        unfold.items(&items, &context)?;
-        Ok(unfold.out)
+        expander.check_depth(file)?;
+        expander.items(&items, &context)?;
+        Ok(expander.out)
     }
 
     /// The steps of an included role.
@@ -192,9 +193,9 @@ impl Compiler {
         role: &RoleCall,
         context: &Context,
     ) -> Result<Expansion> {
-        let mut unfold = PlayExpander::new(self, fleet, play, context.dirs.len());
-        unfold.call_role(role, context)?;
-        Ok(unfold.out)
+        let mut expander = PlayExpander::new(self, fleet, play, context.dirs.len());
+        expander.call_role(role, context)?;
+        Ok(expander.out)
     }
 
     /// Turns handlers into steps, numbered from `first`.
@@ -207,7 +208,7 @@ impl Compiler {
     ) -> Result<Vec<Handler>> {
         let mut handlers = Vec::new();
         for (item, context) in items {
-            let mut unfold = PlayExpander::new(self, fleet, play, 0);
+            let mut expander = PlayExpander::new(self, fleet, play, 0);
             // The handler has the same identity in the play, regardless of which include added it.
             let path_prefix = context.trail.split('/').next().unwrap_or_default().into();
             // It inherits the keywords of the blocks around that include, but not their `rescue`.
@@ -218,8 +219,8 @@ impl Compiler {
                 ..context.clone()
             };
             // A handler runs regardless of its tags, because a selected task notified it.
-            unfold.each_item(std::slice::from_ref(item), context, false)?;
-            for step in unfold.out.steps {
+            expander.each_item(std::slice::from_ref(item), context, false)?;
+            for step in expander.out.steps {
                 let StepKind::Task(task) = &step.kind else { continue };
                 let kind = StepKind::Handler(task.clone(), first + handlers.len());
                 handlers.push(Handler { step: Arc::new(Step { kind, ..(*step).clone() }) });
@@ -266,10 +267,10 @@ impl<'a> PlayExpander<'a> {
         // Use only the file name, because the full path differs between machines.
         let file = task.place.source.path().file_name().unwrap_or_default().to_string_lossy();
         let role = context.role.as_ref().map(|role| format!("{}:", role.name)).unwrap_or_default();
-        let own = format!("{}/{role}{file}:{}", context.trail, task.place.line);
-        let occurrences = self.lines.entry(own.clone()).or_default();
+        let key = format!("{}/{role}{file}:{}", context.trail, task.place.line);
+        let occurrences = self.lines.entry(key.clone()).or_default();
         *occurrences += 1;
-        if *occurrences == 1 { own.into() } else { format!("{own}#{occurrences}").into() }
+        if *occurrences == 1 { key.into() } else { format!("{key}#{occurrences}").into() }
     }
 
     /// Returns the variables of the run, the play and `context`, without those of any host.
@@ -281,18 +282,18 @@ impl<'a> PlayExpander<'a> {
     }
 
     /// Renders the name of an imported file or role without any host variables.
-    fn static_text(&self, node: &Node, context: &Context, what: &str) -> Result<String> {
+    fn static_text(&self, node: &Node, context: &Context, keyword: &str) -> Result<String> {
         let value = self.compiler.templates.value(node, &self.scope(context)).map_err(|e| {
-            let include = what.replace("import", "include");
-            e.note(format!("`{what}` is resolved before any host is known, so facts and host variables cannot be used here"))
+            let include = keyword.replace("import", "include");
+            e.note(format!("`{keyword}` is resolved before any host is known, so facts and host variables cannot be used here"))
                 .hint(format!("use `{include}` when the name depends on a host"))
         })?;
         Ok(value.to_string())
     }
 
-    fn check_depth(&self, what: &Path) -> Result<()> {
+    fn check_depth(&self, file: &Path) -> Result<()> {
         match self.depth > MAX_NESTING_DEPTH {
-            true => Err(recursion_error(&what.display().to_string())),
+            true => Err(recursion_error(&file.display().to_string())),
             false => Ok(()),
         }
     }
@@ -316,8 +317,8 @@ impl<'a> PlayExpander<'a> {
         Ok(context)
     }
 
-    /// Renders a `tags` value, splits it at commas and appends the tags that `into` lacks.
-    fn read_tags(&self, node: &Node, context: &Context, into: &mut Vec<String>) -> Result<()> {
+    /// Renders a `tags` keyword, splits it at commas and appends the new tags to `tags`.
+    fn read_tags(&self, node: &Node, context: &Context, tags: &mut Vec<String>) -> Result<()> {
         let value = match node.as_str() {
             Some(text) if !text.contains("{{") => Value::str(text),
             _ => self.compiler.templates.value(node, &self.scope(context))?,
@@ -328,8 +329,8 @@ impl<'a> PlayExpander<'a> {
         };
         for tag in texts.iter().flat_map(|t| t.split(',')).map(str::trim).filter(|t| !t.is_empty())
         {
-            if !into.iter().any(|t| t == tag) {
-                into.push(tag.to_string());
+            if !tags.iter().any(|t| t == tag) {
+                tags.push(tag.to_string());
             }
         }
         Ok(())
@@ -389,9 +390,9 @@ impl<'a> PlayExpander<'a> {
                 error.with_ansible_message("Using a block as a handler is not supported."),
             ));
         }
-        let done = self.expand_sections(block, outer, select);
+        let result = self.expand_sections(block, outer, select);
         self.in_handler_block = false;
-        done
+        result
     }
 
     /// Expands the `block`, `rescue` and `always` sections of a block, and adds an end step if it
@@ -440,13 +441,14 @@ impl<'a> PlayExpander<'a> {
         }
         let collections = context.collections();
         let task = &library::resolve_task_among(task, &collections);
-        let notifying = || {
+        let context_with_notify = || {
             let mut context = context.clone();
             context.notify.extend(task.notify.iter().cloned());
             context
         };
-        let meta = |what| {
-            playbook::short_name(&task.action.module) == "meta" && meta_of(task) == Some(what)
+        let is_meta = |meta_name| {
+            playbook::short_name(&task.action.module) == "meta"
+                && meta_action(task) == Some(meta_name)
         };
         match playbook::short_name(&task.action.module) {
             role @ ("include_role" | "import_role") if outer.handler => {
@@ -456,13 +458,13 @@ impl<'a> PlayExpander<'a> {
                     "Using '{role}' as a handler is not supported."
                 ))));
             }
-            _ if outer.handler && meta("flush_handlers") => {
+            _ if outer.handler && is_meta("flush_handlers") => {
                 let error = Diagnostic::input("a handler cannot flush handlers").at(&task.place);
                 return Err(Box::new(
                     error.with_ansible_message("flush_handlers cannot be used as a handler"),
                 ));
             }
-            _ if meta("end_role") && (outer.handler || context.role.is_none()) => {
+            _ if is_meta("end_role") && (outer.handler || context.role.is_none()) => {
                 let location = if outer.handler { "a handler" } else { "outside of a role" };
                 let error =
                     Diagnostic::input("`meta: end_role` is used outside a role").at(&task.place);
@@ -472,14 +474,14 @@ impl<'a> PlayExpander<'a> {
                         .with_ansible_message(format!("Cannot execute 'end_role' from {location}")),
                 ));
             }
-            "import_tasks" => return self.import_tasks(task, &notifying()),
+            "import_tasks" => return self.import_tasks(task, &context_with_notify()),
             "include" if is_import(task) => {
-                let mut context = notifying();
+                let mut context = context_with_notify();
                 context.vars.push(Arc::new(included_variables(task)));
                 return self.import_tasks(task, &context);
             }
             "import_role" => {
-                let context = notifying();
+                let context = context_with_notify();
                 let call = self.role_call(task, &context)?;
                 return self.call_role(&call, &context);
             }
@@ -519,12 +521,12 @@ impl<'a> PlayExpander<'a> {
         // installed Ansible, and does not need them.
         if context.when.is_empty() && !language::confinement::is_active() {
             let module = &task.action.module;
-            let known = playbook::known_module(module) || module.contains("{{");
-            if !known && !library::has_among(module, &task.path, &collections) {
+            let is_known = playbook::known_module(module) || module.contains("{{");
+            if !is_known && !library::has_among(module, &task.path, &collections) {
                 self.out.problems.push(playbook::unknown_module(module, &task.action.place));
             }
         }
-        let kind = if meta("flush_handlers") {
+        let kind = if is_meta("flush_handlers") {
             StepKind::Flush(Some(task.clone()))
         } else {
             StepKind::Task(task.clone())
@@ -549,15 +551,15 @@ impl<'a> PlayExpander<'a> {
         self.depth += 1;
         self.check_depth(&path).map_err(|e| e.at(file.place()))?;
         let items = self.compiler.loader.tasks(&path).map_err(|e| e.at(file.place()))?;
-        let done = self.items(&items, &in_dir(context, &path));
+        let result = self.items(&items, &in_dir(context, &path));
         self.depth -= 1;
-        done
+        result
     }
 }
 
 /// Returns a copy of a step for which the enclosing block with this number has no `rescue`.
 fn without_rescue(step: &Step, block: u32) -> Step {
-    let changed = |context: &Context| {
+    let clear_rescue = |context: &Context| {
         let mut context = context.clone();
         context
             .sections
@@ -566,7 +568,7 @@ fn without_rescue(step: &Step, block: u32) -> Step {
             .for_each(|section| section.rescues = false);
         Arc::new(context)
     };
-    Step { context: changed(&step.context), outer: changed(&step.outer), ..step.clone() }
+    Step { context: clear_rescue(&step.context), outer: clear_rescue(&step.outer), ..step.clone() }
 }
 
 /// Returns true if a legacy `include` can be expanded statically, because it does not depend on a
@@ -595,7 +597,7 @@ pub(crate) fn included_variables(task: &Task) -> Vars {
 }
 
 /// Returns the action of a `meta` task, such as `flush_handlers`.
-fn meta_of(task: &Task) -> Option<&str> {
+fn meta_action(task: &Task) -> Option<&str> {
     task.action.free_form.as_ref().and_then(Node::as_str)
 }
 
@@ -655,9 +657,10 @@ pub(crate) fn role_name_location(task: &Task) -> Place {
     name.map_or(&task.place, |(_, node)| node.place()).clone()
 }
 
-/// Returns the error for includes of `what` that are nested more than `MAX_NESTING_DEPTH` levels deep.
-fn recursion_error(what: &str) -> Box<Diagnostic> {
-    let summary = format!("`{what}` includes itself: more than {MAX_NESTING_DEPTH} levels deep");
+/// Returns the error for includes of `name` that are nested more than `MAX_NESTING_DEPTH` levels
+/// deep.
+fn recursion_error(name: &str) -> Box<Diagnostic> {
+    let summary = format!("`{name}` includes itself: more than {MAX_NESTING_DEPTH} levels deep");
     Box::new(
         Diagnostic::input(summary).hint("break the cycle, or put a condition on a dynamic include"),
     )

@@ -118,32 +118,37 @@ pub fn append(
             }
         }
         // Earlier steps may have changed files on the controller.
-        let mut track = GraphBuilder {
+        let mut builder = GraphBuilder {
             dag,
             hosts,
             tails: &mut tails,
             order,
-            observed: false,
+            last_step_observes: false,
             controller_files_dirty: entry.is_some(),
         };
-        steps.iter().for_each(|step| track.add(step));
+        steps.iter().for_each(|step| builder.add(step));
     }
     tails
 }
 
 /// Makes the nodes `after` wait for the newly added nodes `tails`. Each waits for its own host's
-/// tail or, if `together` is true, for the tails of all hosts.
-pub fn insert(dag: &mut Dag, after: &[(NodeIndex, Edge)], mut tails: Tails, together: bool) {
-    if together && after.len() > 1 {
+/// tail or, if `waits_for_all_hosts` is true, for the tails of all hosts.
+pub fn insert(
+    dag: &mut Dag,
+    after: &[(NodeIndex, Edge)],
+    mut tails: Tails,
+    waits_for_all_hosts: bool,
+) {
+    if waits_for_all_hosts && after.len() > 1 {
         let gate = dag.add_node(Vertex::Gate);
         connect(dag, tails.values().copied(), gate);
         tails.values_mut().for_each(|end| *end = gate);
     }
     for (after, edge) in after {
         match &dag[*after] {
-            Vertex::Run { host, .. } if !together => {
-                if let Some(own) = tails.get(host) {
-                    dag.add_edge(*own, *after, *edge);
+            Vertex::Run { host, .. } if !waits_for_all_hosts => {
+                if let Some(host_tail) = tails.get(host) {
+                    dag.add_edge(*host_tail, *after, *edge);
                 }
             }
             _ => connect(dag, tails.values().copied(), *after),
@@ -165,10 +170,12 @@ pub fn barrier(dag: &mut Dag, after: NodeIndex, hosts: &Hosts) -> NodeIndex {
 
 /// Makes `node` wait for every predecessor that `step` has on any host.
 pub fn wait_as(dag: &mut Dag, node: NodeIndex, step: &Step) {
-    let same = |at: &NodeIndex| matches!(&dag[*at], Vertex::Run { step: other, .. } if other.id == step.id);
+    let same = |index: &NodeIndex| matches!(&dag[*index], Vertex::Run { step: other, .. } if other.id == step.id);
     let same: Vec<NodeIndex> = dag.node_indices().filter(same).collect();
-    let before: Vec<NodeIndex> =
-        same.into_iter().flat_map(|at| dag.neighbors_directed(at, Direction::Incoming)).collect();
+    let before: Vec<NodeIndex> = same
+        .into_iter()
+        .flat_map(|index| dag.neighbors_directed(index, Direction::Incoming))
+        .collect();
     connect(dag, before.into_iter(), node);
 }
 
@@ -188,7 +195,7 @@ struct GraphBuilder<'a> {
     order: &'a Order<'a>,
     /// True if the last step reads other hosts, which must not continue until every host has
     /// started it.
-    observed: bool,
+    last_step_observes: bool,
     /// True if steps since the last barrier may have changed files on the controller.
     controller_files_dirty: bool,
 }
@@ -198,22 +205,23 @@ impl GraphBuilder<'_> {
     /// it.
     fn add(&mut self, step: &Arc<Step>) {
         let linear = self.order.strategy == Strategy::Linear;
-        let all = || self.hosts.clone();
+        let all_hosts = || self.hosts.clone();
         match step.kind {
             StepKind::Flush(_) => self.add_expansion_node(step),
             StepKind::Task(_) | StepKind::Handler(..) if (self.order.once)(step) => {
-                self.join(Vertex::Once { step: step.clone(), hosts: all() });
+                self.join(Vertex::Once { step: step.clone(), hosts: all_hosts() });
                 if step.is_include() {
-                    self.join(Vertex::Unfold { step: step.clone(), hosts: all() });
+                    self.join(Vertex::Unfold { step: step.clone(), hosts: all_hosts() });
                 }
             }
             _ => {
-                let level = !linear || self.hosts.len() == 1 || self.synchronize_before(step);
+                let is_synchronized =
+                    !linear || self.hosts.len() == 1 || self.synchronize_before(step);
                 for host in self.hosts.iter() {
                     let node = self.dag.add_node(Vertex::Run {
                         step: step.clone(),
                         host: host.clone(),
-                        level,
+                        level: is_synchronized,
                     });
                     if let Some(before) = self.tails.insert(host.clone(), node) {
                         self.dag.add_edge(before, node, Edge::Order);
@@ -234,23 +242,23 @@ impl GraphBuilder<'_> {
         let (needs, affects_other_hosts) = ((self.order.needs)(step), reaches_other_hosts(step));
         let observes =
             affects_other_hosts || needs.others || needs.files && self.controller_files_dirty;
-        let observed = std::mem::replace(&mut self.observed, observes);
+        let last_step_observes = std::mem::replace(&mut self.last_step_observes, observes);
         self.controller_files_dirty = self.controller_files_dirty && !observes
             || affects_other_hosts
             || step.is_include()
             || self.order.here;
-        let before: BTreeSet<NodeIndex> =
+        let predecessors: BTreeSet<NodeIndex> =
             self.hosts.iter().filter_map(|host| self.tails.get(host).copied()).collect();
         // Hosts that come from one of these nodes have already synchronized.
-        let waited = |node: &NodeIndex| {
+        let is_sync_point = |node: &NodeIndex| {
             matches!(
                 self.dag[*node],
                 Vertex::Barrier { .. } | Vertex::Once { .. } | Vertex::Meet { .. }
             )
         };
-        if observes && !(before.len() <= 1 && before.iter().all(waited)) {
+        if observes && !(predecessors.len() <= 1 && predecessors.iter().all(is_sync_point)) {
             self.join(Vertex::Barrier { hosts: self.hosts.clone() });
-        } else if observed && before.len() > 1 {
+        } else if last_step_observes && predecessors.len() > 1 {
             self.join(Vertex::Gate);
         }
         observes

@@ -69,11 +69,11 @@ pub struct Needs {
 #[derive(Debug, Default)]
 pub struct Dependencies {
     /// The index shared by all plays.
-    below: Option<Arc<Dependencies>>,
+    shared: Option<Arc<Dependencies>>,
     words: HashMap<String, HashSet<Box<str>>>,
     files: HashMap<PathBuf, HashSet<Box<str>>>,
     /// True if any variable reads other hosts.
-    leads: bool,
+    reads_other_hosts: bool,
     /// True if some host may be the controller.
     pub here: bool,
 }
@@ -81,45 +81,46 @@ pub struct Dependencies {
 impl Dependencies {
     /// Indexes the template identifiers in inventory and command-line variables.
     pub fn of(fleet: &Fleet) -> Dependencies {
-        let mut outlook = Dependencies::default();
+        let mut index = Dependencies::default();
         let playbook_vars = read(&fleet.playbook_vars).clone();
         let inventory = read(&fleet.inventory);
         let hosts = inventory.hosts.values().flat_map(|host| [&host.vars, &host.files]);
         let groups = inventory.groups.values().flat_map(|group| [&group.vars, &group.files]);
-        let PlaybookVars { groups: beside_groups, hosts: beside_hosts, .. } = &*playbook_vars;
+        let PlaybookVars { groups: playbook_groups, hosts: playbook_hosts, .. } = &*playbook_vars;
         for (name, var) in hosts
             .chain(groups)
-            .chain(beside_groups.values())
-            .chain(beside_hosts.values())
+            .chain(playbook_groups.values())
+            .chain(playbook_hosts.values())
             .flat_map(|vars| vars.iter())
         {
-            outlook.here |= may_be_controller(name, || var.raw().to_string());
+            index.here |= may_be_controller(name, || var.raw().to_string());
             if let Var::Source(node) = var {
-                outlook.define(name, node);
+                index.define(name, node);
             }
         }
         for (name, binding) in &fleet.extra {
             if let Binding::Source(node) = binding {
-                outlook.define(name, node);
+                index.define(name, node);
             }
         }
-        outlook
+        index
     }
 
     /// Returns an index of the variables of a play and its roles, layered over the shared index
-    /// `below`.
-    pub fn over(below: Arc<Dependencies>, play: &PlayInstance) -> Dependencies {
-        let here = below.here || play.batch.iter().any(|host| LOCAL_NAMES.contains(&host.as_str()));
-        let mut outlook = Dependencies {
-            leads: below.leads,
+    /// `shared`.
+    pub fn over(shared: Arc<Dependencies>, play: &PlayInstance) -> Dependencies {
+        let here =
+            shared.here || play.batch.iter().any(|host| LOCAL_NAMES.contains(&host.as_str()));
+        let mut index = Dependencies {
+            reads_other_hosts: shared.reads_other_hosts,
             here,
-            below: Some(below),
+            shared: Some(shared),
             ..Dependencies::default()
         };
-        outlook.define_all(&play.vars);
-        read(&play.files).values().for_each(|vars| outlook.define_all(vars));
-        read(&play.roles).iter().for_each(|role| outlook.define_role(role));
-        outlook
+        index.define_all(&play.vars);
+        read(&play.files).values().for_each(|vars| index.define_all(vars));
+        read(&play.roles).iter().for_each(|role| index.define_role(role));
+        index
     }
 
     /// Indexes the task, block and role variables that are in scope for these steps.
@@ -164,7 +165,7 @@ impl Dependencies {
         let mut words = HashSet::new();
         collect_template_words(node, &mut words);
         if !words.is_empty() {
-            self.leads |= CROSS_HOST_VARIABLES.iter().any(|word| words.contains(*word));
+            self.reads_other_hosts |= CROSS_HOST_VARIABLES.iter().any(|word| words.contains(*word));
             self.words.entry(name.to_owned()).or_default().extend(words);
         }
     }
@@ -191,22 +192,22 @@ impl Dependencies {
             }
             _ => action.args.iter().for_each(|(_, node)| collect_template_words(node, &mut words)),
         }
-        let others =
+        let keywords =
             step.context.others.values().flatten().chain(&step.context.notify).chain(&task.notify);
-        let written = others
+        let templates = keywords
             .chain(&action.free_form)
             .chain(&action.templates)
             .chain(&task.name)
             .chain(task.looped.iter().map(|l| &l.items));
-        written.for_each(|node| collect_template_words(node, &mut words));
+        templates.for_each(|node| collect_template_words(node, &mut words));
         if step.module() == "template" {
             self.collect_file_words(step, play, &mut words);
         }
-        let lookup_name = task.looped.as_ref().and_then(|looped| looped.lookup.as_deref());
+        let lookup_name = task.looped.as_ref().and_then(|task_loop| task_loop.lookup.as_deref());
         let lookup_may_read_files = lookup_name.is_some_and(|lookup| {
             !VARIABLE_ONLY_LOOKUPS.contains(&lookup.rsplit('.').next().unwrap_or(lookup))
         });
-        let needs = self.lead_to(words);
+        let needs = self.resolve_needs(words);
         Needs {
             files: needs.files
                 || lookup_may_read_files
@@ -229,45 +230,48 @@ impl Dependencies {
         let source = source.and_then(|(_, node)| node.as_str()).unwrap_or("{{ }}");
         let role = std::iter::successors(step.context.role.as_ref(), |role| role.parent.as_ref())
             .map(|role| role.role.path.as_path());
-        let folders = search::folders("templates", role, &step.context.dirs, Some(&play.dir));
+        let directories = search::folders("templates", role, &step.context.dirs, Some(&play.dir));
         let files = match source.contains("{{") {
-            true => folders
+            true => directories
                 .iter()
-                .filter(|folder| folder.ends_with("templates"))
-                .flat_map(|folder| files_below(folder))
+                .filter(|directory| directory.ends_with("templates"))
+                .flat_map(|directory| files_below(directory))
                 .collect(),
-            false => folders
+            false => directories
                 .iter()
-                .map(|folder| folder.join(source))
+                .map(|directory| directory.join(source))
                 .find(|file| file.is_file())
                 .into_iter()
                 .collect::<Vec<_>>(),
         };
         for file in files {
-            let known = self.files.entry(file.clone()).or_insert_with(|| {
+            let file_words = self.files.entry(file.clone()).or_insert_with(|| {
                 let mut words = HashSet::new();
                 // An unreadable file is reported where it is used.
-                templates_in(&std::fs::read_to_string(&file).unwrap_or_default(), &mut words);
+                collect_words_in_templates(
+                    &std::fs::read_to_string(&file).unwrap_or_default(),
+                    &mut words,
+                );
                 words
             });
-            words.extend(known.iter().cloned());
+            words.extend(file_words.iter().cloned());
         }
     }
 
     /// Returns whether these identifiers read other hosts or controller files, directly or through
     /// the variables that they name.
-    fn lead_to(&self, words: HashSet<Box<str>>) -> Needs {
+    fn resolve_needs(&self, words: HashSet<Box<str>>) -> Needs {
         let (mut needs, mut seen) = (Needs::default(), HashSet::new());
-        let mut open: Vec<&str> = words.iter().map(|word| &**word).collect();
-        while let Some(word) = open.pop().filter(|_| !needs.others) {
+        let mut pending: Vec<&str> = words.iter().map(|word| &**word).collect();
+        while let Some(word) = pending.pop().filter(|_| !needs.others) {
             needs.others = CROSS_HOST_VARIABLES.contains(&word)
-                || self.leads && DYNAMIC_VARIABLE_WORDS.contains(&word);
+                || self.reads_other_hosts && DYNAMIC_VARIABLE_WORDS.contains(&word);
             needs.files |=
                 FILE_ACCESS_WORDS.contains(&word) || DYNAMIC_VARIABLE_WORDS.contains(&word);
             if seen.insert(word) {
-                let below = self.below.iter().filter_map(|below| below.words.get(word));
-                open.extend(
-                    self.words.get(word).into_iter().chain(below).flatten().map(|word| &**word),
+                let shared = self.shared.iter().filter_map(|shared| shared.words.get(word));
+                pending.extend(
+                    self.words.get(word).into_iter().chain(shared).flatten().map(|word| &**word),
                 );
             }
         }
@@ -287,7 +291,7 @@ fn may_be_controller(name: &str, value: impl Fn() -> String) -> bool {
 /// Adds to `words` the identifiers inside all templates of a value, recursively.
 fn collect_template_words(node: &Node, words: &mut HashSet<Box<str>>) {
     match node.data() {
-        Data::Str(text) => templates_in(text, words),
+        Data::Str(text) => collect_words_in_templates(text, words),
         Data::List(items) => items.iter().for_each(|item| collect_template_words(item, words)),
         Data::Map(pairs) => pairs.iter().for_each(|(key, value)| {
             collect_template_words(key, words);
@@ -301,7 +305,7 @@ fn collect_template_words(node: &Node, words: &mut HashSet<Box<str>>) {
 /// recursively.
 fn collect_expression_words(node: &Node, words: &mut HashSet<Box<str>>) {
     match node.data() {
-        Data::Str(text) => words_in(text, words),
+        Data::Str(text) => collect_words(text, words),
         Data::List(items) => items.iter().for_each(|item| collect_expression_words(item, words)),
         Data::Map(pairs) => {
             pairs.iter().for_each(|(_, value)| collect_expression_words(value, words))
@@ -311,19 +315,23 @@ fn collect_expression_words(node: &Node, words: &mut HashSet<Box<str>>) {
 }
 
 /// Adds to `words` the identifiers inside the `{{ }}` and `{% %}` of a string.
-fn templates_in(text: &str, words: &mut HashSet<Box<str>>) {
+fn collect_words_in_templates(text: &str, words: &mut HashSet<Box<str>>) {
     let mut rest = text;
     while let Some(start) = rest.find("{{").into_iter().chain(rest.find("{%")).min() {
-        let inside = &rest[start + 2..];
-        let end =
-            inside.find("}}").into_iter().chain(inside.find("%}")).min().unwrap_or(inside.len());
-        words_in(&inside[..end], words);
-        rest = &inside[end..];
+        let expression = &rest[start + 2..];
+        let end = expression
+            .find("}}")
+            .into_iter()
+            .chain(expression.find("%}"))
+            .min()
+            .unwrap_or(expression.len());
+        collect_words(&expression[..end], words);
+        rest = &expression[end..];
     }
 }
 
 /// Adds every identifier in `text` to `words`.
-fn words_in(text: &str, words: &mut HashSet<Box<str>>) {
+fn collect_words(text: &str, words: &mut HashSet<Box<str>>) {
     let parts = text.split(|c: char| !(c.is_alphanumeric() || c == '_'));
     for word in parts.filter(|word| word.starts_with(|c: char| !c.is_ascii_digit())) {
         if !words.contains(word) {
@@ -332,9 +340,9 @@ fn words_in(text: &str, words: &mut HashSet<Box<str>>) {
     }
 }
 
-fn files_below(folder: &Path) -> Vec<PathBuf> {
+fn files_below(directory: &Path) -> Vec<PathBuf> {
     let entries =
-        std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
+        std::fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path());
     entries.flat_map(|path| if path.is_dir() { files_below(&path) } else { vec![path] }).collect()
 }
 
@@ -344,7 +352,7 @@ mod tests {
 
     fn words(text: &str) -> Vec<String> {
         let mut words = HashSet::new();
-        templates_in(text, &mut words);
+        collect_words_in_templates(text, &mut words);
         let mut words: Vec<String> = words.into_iter().map(String::from).collect();
         words.sort();
         words
@@ -361,18 +369,18 @@ mod tests {
 
     #[test]
     fn variables_are_followed_transitively() {
-        let mut outlook = Dependencies::default();
-        outlook.words.insert("peers".into(), ["all".into()].into());
-        outlook.words.insert("all".into(), ["hostvars".into(), "peers".into()].into());
-        outlook.words.insert("own".into(), ["port".into()].into());
-        let lead_to = |outlook: &Dependencies, words: &[&str]| {
-            outlook.lead_to(words.iter().map(|word| Box::from(*word)).collect())
+        let mut index = Dependencies::default();
+        index.words.insert("peers".into(), ["all".into()].into());
+        index.words.insert("all".into(), ["hostvars".into(), "peers".into()].into());
+        index.words.insert("own".into(), ["port".into()].into());
+        let resolve_needs = |index: &Dependencies, words: &[&str]| {
+            index.resolve_needs(words.iter().map(|word| Box::from(*word)).collect())
         };
-        assert!(lead_to(&outlook, &["peers"]).others);
-        assert_eq!(lead_to(&outlook, &["own"]), Needs::default());
-        assert_eq!(lead_to(&outlook, &["own", "lookup"]), Needs { others: false, files: true });
-        assert!(!lead_to(&outlook, &["vars"]).others);
-        outlook.leads = true;
-        assert!(lead_to(&outlook, &["vars"]).others);
+        assert!(resolve_needs(&index, &["peers"]).others);
+        assert_eq!(resolve_needs(&index, &["own"]), Needs::default());
+        assert_eq!(resolve_needs(&index, &["own", "lookup"]), Needs { others: false, files: true });
+        assert!(!resolve_needs(&index, &["vars"]).others);
+        index.reads_other_hosts = true;
+        assert!(resolve_needs(&index, &["vars"]).others);
     }
 }

@@ -182,9 +182,9 @@ pub fn svg(plays: &[Play]) -> String {
 fn rows(dag: &Dag) -> Vec<Vec<NodeIndex>> {
     let mut depth: HashMap<NodeIndex, usize> = HashMap::new();
     for node in petgraph::algo::toposort(dag, None).unwrap_or_default() {
-        let above =
+        let max_parent_depth =
             dag.neighbors_directed(node, Direction::Incoming).filter_map(|n| depth.get(&n)).max();
-        depth.insert(node, above.map_or(0, |d| d + 1));
+        depth.insert(node, max_parent_depth.map_or(0, |d| d + 1));
     }
     let mut rows = vec![Vec::new(); depth.values().max().map_or(0, |d| d + 1)];
     for node in dag.node_indices() {
@@ -194,19 +194,19 @@ fn rows(dag: &Dag) -> Vec<Vec<NodeIndex>> {
 }
 
 fn draw_play(body: &mut String, dag: &Dag, rows: &[Vec<NodeIndex>], top: usize) {
-    let mut at: HashMap<NodeIndex, (usize, usize)> = HashMap::new();
+    let mut positions: HashMap<NodeIndex, (usize, usize)> = HashMap::new();
     let max_row_length = rows.iter().map(Vec::len).max().unwrap_or(0);
     for (row, nodes) in rows.iter().enumerate() {
         let indent = (max_row_length - nodes.len()) * (BOX.0 + GAP.0) / 2;
         for (column, node) in nodes.iter().enumerate() {
-            at.insert(
+            positions.insert(
                 *node,
                 (MARGIN + GAP.0 + indent + column * (BOX.0 + GAP.0), top + row * (BOX.1 + GAP.1)),
             );
         }
     }
     for edge in dag.edge_references() {
-        let (from, to) = (at[&edge.source()], at[&edge.target()]);
+        let (from, to) = (positions[&edge.source()], positions[&edge.target()]);
         let dash = if *edge.weight() == Edge::Barrier { r#" stroke-dasharray="4 3""# } else { "" };
         let _ = writeln!(
             body,
@@ -217,7 +217,7 @@ fn draw_play(body: &mut String, dag: &Dag, rows: &[Vec<NodeIndex>], top: usize) 
             to.1
         );
     }
-    for (row, node) in rows.iter().flatten().map(|n| (at[n], n)) {
+    for (row, node) in rows.iter().flatten().map(|n| (positions[n], n)) {
         let full = label(&dag[*node]);
         let short: String = if full.chars().count() > 32 {
             full.chars().take(31).chain(['…']).collect()

@@ -23,7 +23,7 @@ pub type GraphEdit<N, E> = Option<Box<dyn FnOnce(&mut StableDiGraph<N, E>, NodeI
 #[derive(Clone)]
 pub struct Continuation {
     node: NodeIndex,
-    free: UnboundedSender<NodeIndex>,
+    release_sender: UnboundedSender<NodeIndex>,
 }
 
 impl Continuation {
@@ -35,7 +35,7 @@ impl Continuation {
     /// after that.
     pub fn make(&self) {
         // This fails only if the walk has ended, in which case nothing is waiting.
-        let _ = self.free.send(self.node);
+        let _ = self.release_sender.send(self.node);
     }
 }
 
@@ -50,9 +50,9 @@ where
     E: 'static,
     F: FnMut(N, Continuation) -> BoxFuture<'static, GraphEdit<N, E>>,
 {
-    let (free, mut freed) = unbounded_channel();
+    let (release_sender, mut release_receiver) = unbounded_channel();
     let mut running = if use_worker_threads {
-        Running::Spread(JoinSet::new())
+        Running::Parallel(JoinSet::new())
     } else {
         Running::InOrder(FuturesUnordered::new())
     };
@@ -61,31 +61,34 @@ where
         dag.node_indices().filter(|node| waiting.count_predecessors(dag, *node)).collect();
     loop {
         for node in ready.drain(..) {
-            let work = run(dag[node].clone(), Continuation { node, free: free.clone() });
+            let work = run(
+                dag[node].clone(),
+                Continuation { node, release_sender: release_sender.clone() },
+            );
             running.push(async move { (node, work.await) });
         }
-        let (node, growth) = tokio::select! {
+        let (node, edit) = tokio::select! {
             biased;
-            Some(node) = freed.recv() => (node, None),
+            Some(node) = release_receiver.recv() => (node, None),
             ended = running.next() => match ended {
                 Some(ended) => ended,
                 None => break,
             },
         };
-        ready = waiting.release(dag, node, growth);
+        ready = waiting.release(dag, node, edit);
     }
 }
 
 /// The nodes that are running.
 enum Running<T> {
-    Spread(JoinSet<T>),
+    Parallel(JoinSet<T>),
     InOrder(FuturesUnordered<BoxFuture<'static, T>>),
 }
 
 impl<T: Send + 'static> Running<T> {
     fn push(&mut self, work: impl Future<Output = T> + Send + 'static) {
         match self {
-            Running::Spread(all) => drop(all.spawn(work)),
+            Running::Parallel(all) => drop(all.spawn(work)),
             Running::InOrder(all) => all.push(Box::pin(work)),
         }
     }
@@ -94,11 +97,11 @@ impl<T: Send + 'static> Running<T> {
     async fn next(&mut self) -> Option<T> {
         match self {
             // Nodes are never aborted, so an error is a panic.
-            Running::Spread(all) => Some(
-                all.join_next()
-                    .await?
-                    .unwrap_or_else(|broken| std::panic::resume_unwind(broken.into_panic())),
-            ),
+            Running::Parallel(all) => {
+                Some(all.join_next().await?.unwrap_or_else(|join_error| {
+                    std::panic::resume_unwind(join_error.into_panic())
+                }))
+            }
             Running::InOrder(all) => all.next().await,
         }
     }
@@ -111,7 +114,7 @@ struct Waiting {
     /// has started.
     counts: Vec<u32>,
     /// Whether each node has released its successors, by node index.
-    free: Vec<bool>,
+    released: Vec<bool>,
 }
 
 impl Waiting {
@@ -121,20 +124,20 @@ impl Waiting {
         &mut self,
         dag: &mut StableDiGraph<N, E>,
         node: NodeIndex,
-        growth: GraphEdit<N, E>,
+        edit: GraphEdit<N, E>,
     ) -> Vec<NodeIndex> {
         if self.has_released(node) {
             return Vec::new();
         }
-        if let Some(grow) = growth {
-            self.grow(dag, node, grow);
+        if let Some(edit_graph) = edit {
+            self.grow(dag, node, edit_graph);
         }
-        self.after(dag, node)
+        self.release_successors(dag, node)
     }
 
     /// Returns true if a node has finished or released its successors.
     fn has_released(&self, node: NodeIndex) -> bool {
-        self.free.get(node.index()).copied().unwrap_or(false)
+        self.released.get(node.index()).copied().unwrap_or(false)
     }
 
     /// Counts and stores how many predecessors a node still waits for. Returns true if there are
@@ -156,31 +159,36 @@ impl Waiting {
         &mut self,
         dag: &mut StableDiGraph<N, E>,
         node: NodeIndex,
-        grow: impl FnOnce(&mut StableDiGraph<N, E>, NodeIndex),
+        edit_graph: impl FnOnce(&mut StableDiGraph<N, E>, NodeIndex),
     ) {
         // Nodes are never removed, so new ones have higher indices.
         let first = dag.node_count();
-        let mut touched: Vec<NodeIndex> = dag.neighbors(node).collect();
-        grow(dag, node);
-        touched.extend((first..dag.node_count()).map(NodeIndex::new));
-        for node in touched {
+        let mut affected: Vec<NodeIndex> = dag.neighbors(node).collect();
+        edit_graph(dag, node);
+        affected.extend((first..dag.node_count()).map(NodeIndex::new));
+        for node in affected {
             self.count_predecessors(dag, node);
         }
     }
 
     /// Releases `node` and returns those of its successors that wait for nothing else, in order.
-    fn after<N, E>(&mut self, dag: &StableDiGraph<N, E>, node: NodeIndex) -> Vec<NodeIndex> {
-        if self.free.len() <= node.index() {
-            self.free.resize(dag.node_count(), false);
+    fn release_successors<N, E>(
+        &mut self,
+        dag: &StableDiGraph<N, E>,
+        node: NodeIndex,
+    ) -> Vec<NodeIndex> {
+        if self.released.len() <= node.index() {
+            self.released.resize(dag.node_count(), false);
         }
-        self.free[node.index()] = true;
+        self.released[node.index()] = true;
         let mut ready = Vec::new();
-        for after in dag.neighbors(node) {
+        for successor in dag.neighbors(node) {
             // A node that has started waits for nothing.
-            if let Some(count) = self.counts.get_mut(after.index()).filter(|count| **count > 0) {
+            if let Some(count) = self.counts.get_mut(successor.index()).filter(|count| **count > 0)
+            {
                 *count -= 1;
                 if *count == 0 {
-                    ready.push(after);
+                    ready.push(successor);
                 }
             }
         }
@@ -220,12 +228,12 @@ mod tests {
                     return None;
                 }
                 let grow = |dag: &mut StableDiGraph<&'static str, ()>, at| {
-                    let after: Vec<NodeIndex> = dag.neighbors(at).collect();
+                    let successors: Vec<NodeIndex> = dag.neighbors(at).collect();
                     let (x, y) = (dag.add_node("x"), dag.add_node("y"));
                     dag.add_edge(at, x, ());
                     dag.add_edge(x, y, ());
-                    for after in after {
-                        dag.add_edge(y, after, ());
+                    for successor in successors {
+                        dag.add_edge(y, successor, ());
                     }
                 };
                 Some(Box::new(grow)

@@ -24,15 +24,15 @@ impl Selection {
     /// Returns true if something with these tags is selected.
     pub fn takes(&self, tags: &[String]) -> bool {
         let has = |wanted: &[String], name: &str| wanted.iter().any(|w| w == name);
-        let shared = |wanted: &[String]| wanted.iter().any(|w| tags.contains(w));
+        let has_any_of = |wanted: &[String]| wanted.iter().any(|w| tags.contains(w));
         let tagged = tags.iter().any(|t| t != "untagged");
         let is_in_selected_class =
             self.only.is_empty() || has(&self.only, "all") || has(&self.only, "tagged") && tagged;
         let wanted = has(tags, "always")
-            || shared(&self.only)
+            || has_any_of(&self.only)
             || is_in_selected_class && !has(tags, "never")
             || has(&self.only, "untagged") && tags.is_empty();
-        let skipped = shared(&self.skip)
+        let skipped = has_any_of(&self.skip)
             || has(&self.skip, "all") && !has(tags, "always")
             || has(&self.skip, "tagged") && tagged
             || has(&self.skip, "untagged") && tags.is_empty();

@@ -70,12 +70,12 @@ impl FactCache {
     }
 }
 
-/// Replaces the file at `path` atomically through a temporary file in `folder`, which is created if
-/// missing.
-fn write_atomically(folder: &Path, path: &Path, bytes: &[u8]) -> std::io::Result<()> {
+/// Replaces the file at `path` atomically through a temporary file in `directory`, which is created
+/// if missing.
+fn write_atomically(directory: &Path, path: &Path, bytes: &[u8]) -> std::io::Result<()> {
     use std::io::Write;
-    std::fs::create_dir_all(folder)?;
-    let mut file = tempfile::NamedTempFile::new_in(folder)?;
+    std::fs::create_dir_all(directory)?;
+    let mut file = tempfile::NamedTempFile::new_in(directory)?;
     file.write_all(bytes)?;
     file.persist(path).map_err(|e| e.error)?;
     Ok(())
@@ -101,9 +101,12 @@ mod tests {
 
     #[test]
     fn cache_format_is_compatible_with_ansible() {
-        let folder = tempfile::tempdir().unwrap();
-        let cache =
-            FactCache { folder: folder.path().to_path_buf(), prefix: "p_".into(), timeout: None };
+        let directory = tempfile::tempdir().unwrap();
+        let cache = FactCache {
+            folder: directory.path().to_path_buf(),
+            prefix: "p_".into(),
+            timeout: None,
+        };
         assert!(cache.load("h").is_none());
         let facts: Map = [
             (Value::str("ansible_a"), Value::Int(1)),
@@ -114,7 +117,7 @@ mod tests {
         cache.store("h", &facts);
         assert_eq!(cache.load("h"), Some(facts));
         let tagged = r#"{"__payload__": "{\"a\": {\"value\": \"1\", \"tags\": [], \"__ansible_type\": \"_AnsibleTaggedStr\"}}"}"#;
-        std::fs::write(folder.path().join("p_s1_k"), tagged).unwrap();
+        std::fs::write(directory.path().join("p_s1_k"), tagged).unwrap();
         assert_eq!(cache.load("k").unwrap().get("a"), Some(&Value::str("1")));
         cache.flush(["h"]);
         assert!(cache.load("h").is_none());

@@ -112,16 +112,16 @@ pub(crate) fn is_connection_variable(name: &str) -> bool {
     {
         return true;
     }
-    let Some(bare) = name.strip_prefix("ansible_") else { return false };
+    let Some(short_name) = name.strip_prefix("ansible_") else { return false };
     // Container network interfaces have similar names, such as `ansible_docker_gwbridge`.
-    let inside = || {
-        bare.split_once('_').is_some_and(|(kind, option)| {
+    let is_container_option = || {
+        short_name.split_once('_').is_some_and(|(kind, option)| {
             container::KINDS.contains(&kind) && container::OPTIONS.contains(&option)
         })
     };
-    bare.ends_with("_interpreter")
-        || PLUGIN_OPTION_PREFIXES.iter().any(|start| bare.starts_with(start))
-        || inside()
+    short_name.ends_with("_interpreter")
+        || PLUGIN_OPTION_PREFIXES.iter().any(|start| short_name.starts_with(start))
+        || is_container_option()
 }
 
 /// Returns true if a fact with this name becomes a variable.
@@ -134,13 +134,13 @@ pub(super) fn becomes_variable(name: &str) -> bool {
 
 /// Returns the warning that a host's fact has a restricted name and does not become a variable.
 pub(super) fn restricted_fact_warning(name: &str, host: &str) -> Diagnostic {
-    let why = if is_connection_variable(name) {
+    let reason = if is_connection_variable(name) {
         "facts may not change connection settings"
     } else {
         "the name is reserved for internal use"
     };
     let warning = Diagnostic::input(format!(
-        "the fact `{name}` of host `{host}` is not available as a variable: {why}"
+        "the fact `{name}` of host `{host}` is not available as a variable: {reason}"
     ));
     warning.with_ansible_message(format!("Removed restricted key from module data: {name}"))
 }

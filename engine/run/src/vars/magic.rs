@@ -83,7 +83,7 @@ pub(super) fn lookup(scope: &Levels, name: &str) -> Option<Binding> {
     match name {
         "hostvars" => return Some(Binding::Scopes(Arc::new(AllHosts(fleet.clone())))),
         "vars" => {
-            fleet.note_vars();
+            fleet.warn_if_vars_deprecated();
             return Some(Binding::Scope(Arc::new(scope.clone())));
         }
         "groups" => return Some(Binding::Value(fleet.groups())),
@@ -124,8 +124,8 @@ fn host_variable(scope: &Levels, name: &str) -> Option<Binding> {
         "inventory_hostname_short" => value(host.name.split('.').next().unwrap_or(&host.name)),
         "group_names" => {
             let names = read(&scope.fleet.inventory).groups_of(&host.name);
-            let implicit = !read(&scope.fleet.inventory).hosts.contains_key(&*host.name);
-            list_binding(if names.is_empty() && !implicit {
+            let is_implicit_host = !read(&scope.fleet.inventory).hosts.contains_key(&*host.name);
+            list_binding(if names.is_empty() && !is_implicit_host {
                 vec!["ungrouped".to_string()]
             } else {
                 names
@@ -136,13 +136,14 @@ fn host_variable(scope: &Levels, name: &str) -> Option<Binding> {
             let known = || {
                 let facts = read(&host.facts).clone();
                 match read(&host.open).facts() {
-                    Some(origin) => {
-                        Binding::Scope(Arc::new(PartlyKnownFacts { facts, whence: origin.clone() }))
-                    }
+                    Some(origin) => Binding::Scope(Arc::new(PartlyKnownFacts {
+                        facts,
+                        uncertain_origin: origin.clone(),
+                    })),
                     None => Binding::Value(Value::Map(facts)),
                 }
             };
-            scope.set(name).or_else(pending_value).or_else(|| Some(known()))
+            scope.lookup_above_facts(name).or_else(pending_value).or_else(|| Some(known()))
         }
         "inventory_dir" | "inventory_file" => {
             let inventory = read(&scope.fleet.inventory);
@@ -172,7 +173,7 @@ fn host_variable(scope: &Levels, name: &str) -> Option<Binding> {
 /// The facts of a host that may have reported additional ones.
 struct PartlyKnownFacts {
     facts: Arc<Map>,
-    whence: String,
+    uncertain_origin: String,
 }
 
 impl Scope for PartlyKnownFacts {
@@ -186,7 +187,7 @@ impl Scope for PartlyKnownFacts {
         Vec::new()
     }
     fn open(&self, _name: &str) -> Option<String> {
-        Some(self.whence.clone())
+        Some(self.uncertain_origin.clone())
     }
 }
 
@@ -228,10 +229,13 @@ pub(super) fn connection_aliases<'a>(
 /// `hostvars` does not.
 pub(super) fn connection_default(scope: &Levels, name: &str) -> Option<Binding> {
     let host = scope.host_name().filter(|_| scope.play.is_some())?;
-    let implicit = || host == "localhost" && !read(&scope.fleet.inventory).hosts.contains_key(host);
+    let is_implicit_host =
+        || host == "localhost" && !read(&scope.fleet.inventory).hosts.contains_key(host);
     let options = &scope.fleet.options;
     match name {
-        "ansible_host" | "ansible_ssh_host" => value(if implicit() { "127.0.0.1" } else { host }),
+        "ansible_host" | "ansible_ssh_host" => {
+            value(if is_implicit_host() { "127.0.0.1" } else { host })
+        }
         // The code that resolves the login reads the keyword itself, after the variables.
         "ansible_user" | "ansible_ssh_user" if !scope.as_told => {
             let keyword = scope.context.as_ref().and_then(|context| context.nearest("remote_user"));
@@ -262,7 +266,7 @@ pub(super) fn connection_default(scope: &Levels, name: &str) -> Option<Binding> 
                     options
                         .connection
                         .as_deref()
-                        .unwrap_or_else(|| if implicit() { "local" } else { "ssh" }),
+                        .unwrap_or_else(|| if is_implicit_host() { "local" } else { "ssh" }),
                 ),
             }
         }
@@ -297,11 +301,11 @@ fn play_variable(scope: &Levels, name: &str) -> Option<Binding> {
 }
 
 /// The names of the play's roles.
-fn roles(play: &PlayInstance, wanted: impl Fn(&RoleInstance) -> bool) -> Vec<String> {
+fn roles(play: &PlayInstance, predicate: impl Fn(&RoleInstance) -> bool) -> Vec<String> {
     read(&play.used)
         .iter()
-        .filter(|used| wanted(&used.instance))
-        .map(|used| used.instance.full_name())
+        .filter(|role_use| predicate(&role_use.instance))
+        .map(|role_use| role_use.instance.full_name())
         .collect()
 }
 

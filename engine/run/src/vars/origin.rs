@@ -44,7 +44,7 @@ impl Levels {
             .unwrap_or(name);
         let mut found = Vec::new();
         found.extend(magic::lookup(self, name).map(|binding| (Origin::Magic, binding)));
-        let _ = self.levels(defined_name, &mut |origin, binding| {
+        let _ = self.visit_levels(defined_name, &mut |origin, binding| {
             found.push((origin, binding));
             ControlFlow::Continue(())
         });

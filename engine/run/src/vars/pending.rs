@@ -46,7 +46,7 @@ pub struct PendingView {
     /// True once all earlier steps have finished.
     settled: AtomicBool,
     /// True if the evaluation read a value that was not known yet.
-    is_void: AtomicBool,
+    is_invalid: AtomicBool,
     /// True if the evaluation read state from hosts that may not have reached this point.
     depends_on_pending_hosts: AtomicBool,
     /// True if a request built from this evaluation was sent.
@@ -93,7 +93,7 @@ impl PendingView {
 
     /// Invalidates this evaluation, because one that it depends on is invalid.
     pub fn invalidate(&self) {
-        self.is_void.store(true, Ordering::Relaxed);
+        self.is_invalid.store(true, Ordering::Relaxed);
     }
 
     /// Marks all earlier steps as finished, so that values read from now on are final.
@@ -112,7 +112,7 @@ impl PendingView {
     /// Returns true if everything that was read will be unchanged when the earlier steps have
     /// finished.
     pub fn is_valid(&self) -> bool {
-        !self.is_void.load(Ordering::Relaxed) && !self.depends_on_pending_hosts()
+        !self.is_invalid.load(Ordering::Relaxed) && !self.depends_on_pending_hosts()
     }
 
     /// Returns true if the evaluation read state from other hosts that may not have reached this
@@ -125,14 +125,14 @@ impl PendingView {
     /// have, and otherwise invalidates the evaluation.
     pub fn require_settled(&self) -> bool {
         let is_settled = self.effects().is_empty();
-        self.is_void.fetch_or(!is_settled, Ordering::Relaxed);
+        self.is_invalid.fetch_or(!is_settled, Ordering::Relaxed);
         is_settled
     }
 
     /// Records that the evaluation looked for a file on the controller, which invalidates it if a
     /// pending step may write such files.
     pub(super) fn read_controller_files(&self) {
-        self.is_void.fetch_or(
+        self.is_invalid.fetch_or(
             self.effects().iter().any(|effects| effects.writes_controller_files),
             Ordering::Relaxed,
         );
@@ -147,9 +147,9 @@ impl PendingView {
 
     /// The expected value of a variable that an earlier step sets.
     pub(super) fn variable(&self, name: &str) -> Option<Binding> {
-        let setting = if self.is_settled() { &[][..] } else { &self.setting_variables };
-        let variables = setting.iter().rev().flat_map(|effects| effects.variables.iter().rev());
-        let (_, value) = variables.into_iter().find(|(known, _)| known == name)?;
+        let setters = if self.is_settled() { &[][..] } else { &self.setting_variables };
+        let variables = setters.iter().rev().flat_map(|effects| effects.variables.iter().rev());
+        let (_, value) = variables.into_iter().find(|(candidate, _)| candidate == name)?;
         Some(Binding::Value(value.clone().unwrap_or_else(|| self.not_known_yet(name))))
     }
 
@@ -174,7 +174,7 @@ impl PendingView {
 
     /// Invalidates the evaluation and returns an unknown value for `name`.
     fn not_known_yet(&self, name: &str) -> Value {
-        self.is_void.store(true, Ordering::Relaxed);
+        self.is_invalid.store(true, Ordering::Relaxed);
         Value::unknown(name)
     }
 }

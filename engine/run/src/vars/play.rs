@@ -50,10 +50,10 @@ impl RoleInstance {
 
     /// The name without the collection.
     pub fn short_name(&self) -> String {
-        let inside = self.collection().and_then(|collection| {
+        let unqualified = self.collection().and_then(|collection| {
             self.name.strip_prefix(&collection)?.strip_prefix('.').map(str::to_owned)
         });
-        inside.unwrap_or_else(|| self.name.clone())
+        unqualified.unwrap_or_else(|| self.name.clone())
     }
 
     /// The fully qualified name, even if the play omitted the collection.
@@ -87,13 +87,13 @@ impl RoleRun {
     /// include.
     pub fn is_repeated_by(&self, other: &RoleInstance, keywords: &playbook::Keywords) -> bool {
         let raw = |nodes: &[Node]| nodes.iter().map(Node::raw).collect::<Vec<Value>>();
-        let Some(own) = &self.keywords else { return false };
+        let Some(own_keywords) = &self.keywords else { return false };
         self.instance.role.path == other.role.path
             && same_variables(&self.instance.params, &other.params)
-            && same_variables(&own.vars, &keywords.vars)
-            && same_variables(&own.others, &keywords.others)
-            && raw(&own.when) == raw(&keywords.when)
-            && raw(&own.tags) == raw(&keywords.tags)
+            && same_variables(&own_keywords.vars, &keywords.vars)
+            && same_variables(&own_keywords.others, &keywords.others)
+            && raw(&own_keywords.when) == raw(&keywords.when)
+            && raw(&own_keywords.tags) == raw(&keywords.tags)
     }
 
     /// Returns the play's first use of this role with the same parameters, which may be this one.
@@ -156,10 +156,10 @@ impl PlayInstance {
         let departed = read(&self.gone);
         let mut shown = lock(&self.shown);
         match &*shown {
-            Some(known) if known.gone == departed.len() => known.clone(),
+            Some(cached) if cached.gone == departed.len() => cached.clone(),
             _ => {
                 let all = Value::list(self.all_hosts.iter().map(Value::str));
-                let left = |hosts: &[String]| {
+                let remaining = |hosts: &[String]| {
                     Value::list(
                         hosts.iter().filter(|host| !departed.contains(*host)).map(Value::str),
                     )
@@ -168,8 +168,8 @@ impl PlayInstance {
                     .insert(VisibleHosts {
                         gone: departed.len(),
                         all,
-                        active: left(&self.all_hosts),
-                        batch: left(&self.batch),
+                        active: remaining(&self.all_hosts),
+                        batch: remaining(&self.batch),
                     })
                     .clone()
             }

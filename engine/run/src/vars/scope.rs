@@ -188,7 +188,7 @@ impl Levels {
 
     /// Passes to `take` the value from each level that defines `name`, highest precedence first,
     /// until it breaks.
-    pub(super) fn levels(&self, name: &str, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
+    pub(super) fn visit_levels(&self, name: &str, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
         self.visit_task_levels(name, take)?;
         self.visit_uncertain_override(name, UncertainVariables::may_be_set, take, |take| {
             self.visit_below_set_fact(name, take)
@@ -199,26 +199,31 @@ impl Levels {
     /// Passes to `take` the values of `name` in the precedence levels below `register` and
     /// `set_fact`, highest first.
     fn visit_below_set_fact(&self, name: &str, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
-        let below = |take: &mut LevelVisitor<'_>| {
-            self.included(name, take)?;
+        let visit_lower_levels = |take: &mut LevelVisitor<'_>| {
+            self.visit_included_levels(name, take)?;
             self.visit_play_levels(name, take)?;
             self.visit_host_and_defaults(name, take)
         };
-        self.visit_uncertain_override(name, UncertainVariables::may_be_included, take, below)?;
-        below(take)
+        self.visit_uncertain_override(
+            name,
+            UncertainVariables::may_be_included,
+            take,
+            visit_lower_levels,
+        )?;
+        visit_lower_levels(take)
     }
 
-    /// In a plan, passes an unknown value to `take` if the levels `below` define `name` and a task
+    /// In a plan, passes an unknown value to `take` if the lower levels define `name` and a task
     /// that may run would override it. `origin` looks up such a task.
     fn visit_uncertain_override(
         &self,
         name: &str,
         origin: for<'a> fn(&'a UncertainVariables, &str) -> Option<&'a String>,
         take: &mut LevelVisitor<'_>,
-        below: impl FnOnce(&mut LevelVisitor<'_>) -> ControlFlow<()>,
+        visit_lower_levels: impl FnOnce(&mut LevelVisitor<'_>) -> ControlFlow<()>,
     ) -> ControlFlow<()> {
         let origin = self.host.as_ref().and_then(|host| origin(&read(&host.open), name).cloned());
-        match origin.filter(|_| first(below).is_some()) {
+        match origin.filter(|_| first_value(visit_lower_levels).is_some()) {
             Some(origin) => {
                 take(Origin::Uncertain, Binding::Value(Value::unknown(format!("{name}, {origin}"))))
             }
@@ -227,10 +232,10 @@ impl Levels {
     }
 
     /// Returns the value of `name` from the precedence levels above facts.
-    pub(super) fn set(&self, name: &str) -> Option<Binding> {
-        first(|take| {
+    pub(super) fn lookup_above_facts(&self, name: &str) -> Option<Binding> {
+        first_value(|take| {
             self.visit_task_levels(name, take)?;
-            self.included(name, take)?;
+            self.visit_included_levels(name, take)?;
             self.visit_play_levels(name, take)
         })
     }
@@ -238,20 +243,20 @@ impl Levels {
     /// Passes to `take` the values of `name` in precedence levels 22 to 19: extra variables, loop
     /// variables, include and role parameters, `set_fact` and `register`.
     fn visit_task_levels(&self, name: &str, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
-        if let Some(found) = self.fleet.extra.get(name) {
-            take(Origin::ExtraVars, found.clone())?;
+        if let Some(binding) = self.fleet.extra.get(name) {
+            take(Origin::ExtraVars, binding.clone())?;
         }
         if let Some(value) = self.locals.get(name) {
             take(Origin::Local, Binding::Value(value.clone()))?;
         }
-        if let Some(found) = self.results.as_ref().and_then(|results| results.binding(name)) {
-            take(Origin::Local, found)?;
+        if let Some(binding) = self.results.as_ref().and_then(|results| results.binding(name)) {
+            take(Origin::Local, binding)?;
         }
         if let Some(context) = &self.context {
             if let Some(value) = context.locals.get(name) {
                 take(Origin::Local, Binding::Value(value.clone()))?;
             }
-            each(
+            visit_lists(
                 context.params.iter().rev().map(AsRef::as_ref),
                 name,
                 Origin::IncludeParams,
@@ -259,7 +264,7 @@ impl Levels {
             )?;
         }
         for role in self.roles() {
-            each([&role.params], name, Origin::RoleParams, take)?;
+            visit_lists([&role.params], name, Origin::RoleParams, take)?;
         }
         if let Some(host) = &self.host {
             if let Some(pending_value) =
@@ -276,23 +281,28 @@ impl Levels {
 
     /// Passes to `take` the values of `name` in precedence levels 18 to 15: `include_vars`, then
     /// the `vars` of tasks, blocks and roles.
-    fn included(&self, name: &str, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
+    fn visit_included_levels(&self, name: &str, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
         if let Some(host) = &self.host
             && let Some(node) = read(&host.included).get(name)
         {
             take(Origin::IncludeVars, Binding::Source(node.clone()))?;
         }
         if let Some(context) = &self.context {
-            each(context.vars.iter().rev().map(AsRef::as_ref), name, Origin::TaskVars, take)?;
+            visit_lists(
+                context.vars.iter().rev().map(AsRef::as_ref),
+                name,
+                Origin::TaskVars,
+                take,
+            )?;
         }
-        let mut own = true;
+        let mut is_first_role = true;
         self.each_role(&mut |role| {
-            found(role.vars.get(name), Origin::RoleVars, take)?;
-            match std::mem::take(&mut own) {
+            visit_node(role.vars.get(name), Origin::RoleVars, take)?;
+            match std::mem::take(&mut is_first_role) {
                 true => read(&role.dependencies)
                     .iter()
                     .rev()
-                    .try_for_each(|role| found(role.vars.get(name), Origin::RoleVars, take)),
+                    .try_for_each(|role| visit_node(role.vars.get(name), Origin::RoleVars, take)),
                 false => ControlFlow::Continue(()),
             }
         })
@@ -303,12 +313,12 @@ impl Levels {
     fn visit_play_levels(&self, name: &str, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
         let Some(play) = &self.play else { return ControlFlow::Continue(()) };
         let files = read(&play.files);
-        let own = self.host_name().and_then(|host| files.get(host));
-        each(own.into_iter().chain(files.get("")), name, Origin::VarsFiles, take)?;
+        let host_files = self.host_name().and_then(|host| files.get(host));
+        visit_lists(host_files.into_iter().chain(files.get("")), name, Origin::VarsFiles, take)?;
         if let Some(value) = play.prompted.get(name) {
             take(Origin::VarsPrompt, Binding::Value(value.clone()))?;
         }
-        each([&play.vars], name, Origin::PlayVars, take)
+        visit_lists([&play.vars], name, Origin::PlayVars, take)
     }
 
     /// Passes to `take` the values of `name` in precedence levels 11 to 2: facts, inventory, role
@@ -324,7 +334,9 @@ impl Levels {
                 }
             }
         }
-        self.each_role(&mut |role| found(role.defaults.get(name), Origin::RoleDefaults, take))?;
+        self.each_role(&mut |role| {
+            visit_node(role.defaults.get(name), Origin::RoleDefaults, take)
+        })?;
         if self.as_told { self.visit_facts(name, take) } else { ControlFlow::Continue(()) }
     }
 
@@ -343,17 +355,17 @@ impl Levels {
     /// dictionaries.
     pub(super) fn lookup_by_precedence(&self, name: &str) -> Option<Binding> {
         if !self.fleet.options.merge {
-            return first(|take| self.levels(name, take));
+            return first_value(|take| self.visit_levels(name, take));
         }
-        let mut found: Vec<Binding> = Vec::new();
-        let _ = self.levels(name, &mut |_, binding| {
-            let last = merge::ends(&binding);
-            if !last || found.is_empty() {
-                found.push(binding);
+        let mut bindings: Vec<Binding> = Vec::new();
+        let _ = self.visit_levels(name, &mut |_, binding| {
+            let ends_merge = merge::ends(&binding);
+            if !ends_merge || bindings.is_empty() {
+                bindings.push(binding);
             }
-            if last { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+            if ends_merge { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         });
-        let mut strongest_last = found.into_iter().rev();
+        let mut strongest_last = bindings.into_iter().rev();
         let weakest = strongest_last.next()?;
         Some(strongest_last.fold(weakest, |weak, strong| merge::bindings(&weak, strong)))
     }
@@ -363,27 +375,27 @@ impl Levels {
 type LevelVisitor<'a> = dyn FnMut(Origin, Binding) -> ControlFlow<()> + 'a;
 
 /// Returns the first value that a search finds.
-fn first(search: impl FnOnce(&mut LevelVisitor<'_>) -> ControlFlow<()>) -> Option<Binding> {
-    let mut found = None;
+fn first_value(search: impl FnOnce(&mut LevelVisitor<'_>) -> ControlFlow<()>) -> Option<Binding> {
+    let mut result = None;
     let _ = search(&mut |_, binding| {
-        found = Some(binding);
+        result = Some(binding);
         ControlFlow::Break(())
     });
-    found
+    result
 }
 
 /// Passes to `take` the value of `name` in each of the variable lists that defines it.
-fn each<'a>(
+fn visit_lists<'a>(
     vars: impl IntoIterator<Item = &'a playbook::Vars>,
     name: &str,
     origin: Origin,
     take: &mut LevelVisitor<'_>,
 ) -> ControlFlow<()> {
-    vars.into_iter().try_for_each(|vars| found(last(vars, name), origin, take))
+    vars.into_iter().try_for_each(|vars| visit_node(last(vars, name), origin, take))
 }
 
 /// Passes `node` to `take` if it is `Some`, else continues the search.
-fn found(node: Option<&Node>, origin: Origin, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
+fn visit_node(node: Option<&Node>, origin: Origin, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
     node.map_or(ControlFlow::Continue(()), |node| take(origin, Binding::Source(node.clone())))
 }
 
@@ -392,8 +404,9 @@ impl Scope for Levels {
         if let Some(prediction) = &self.fleet.prediction {
             prediction.note_read(name);
         }
-        let set = magic::lookup(self, name).or_else(|| self.lookup_by_precedence(name));
-        set.or_else(|| magic::lookup_connection_alias(self, name))
+        let defined = magic::lookup(self, name).or_else(|| self.lookup_by_precedence(name));
+        defined
+            .or_else(|| magic::lookup_connection_alias(self, name))
             .or_else(|| magic::connection_default(self, name))
     }
 
@@ -420,7 +433,7 @@ impl Scope for Levels {
             names.extend(read(&host.included).keys().cloned());
             if !self.fleet.options.hides_facts {
                 names.extend(
-                    host.by_name()
+                    host.facts_by_reported_name()
                         .keys()
                         .map(Value::to_string)
                         .filter(|name| facts::becomes_variable(name)),
@@ -451,7 +464,7 @@ impl Scope for Levels {
     }
 
     fn open(&self, name: &str) -> Option<String> {
-        read(&self.host.as_ref()?.open).whence(name).cloned()
+        read(&self.host.as_ref()?.open).uncertain_origin(name).cloned()
     }
 
     fn age(&self, name: &str) -> Option<u64> {
@@ -508,9 +521,9 @@ pub(super) struct AllHosts(pub(super) Arc<Fleet>);
 
 impl Scopes for AllHosts {
     fn scope(&self, name: &str) -> Option<Arc<dyn Scope>> {
-        let known = read(&self.0.inventory).hosts.contains_key(name)
+        let exists = read(&self.0.inventory).hosts.contains_key(name)
             || matches!(name, "localhost" | "127.0.0.1" | "::1");
-        known.then(|| HostScope::of_host(&self.0, name).shared())
+        exists.then(|| HostScope::of_host(&self.0, name).shared())
     }
     fn names(&self) -> Vec<String> {
         read(&self.0.inventory).hosts.keys().cloned().collect()

@@ -44,12 +44,12 @@ impl UncertainVariables {
     }
 
     /// Records that `register` or `set_fact` has definitely set a name.
-    pub(super) fn was_set(&mut self, name: &str) {
+    pub(super) fn mark_set(&mut self, name: &str) {
         self.set.remove(name);
     }
 
     /// Records that a file has definitely set a name.
-    pub(super) fn was_included(&mut self, name: &str) {
+    pub(super) fn mark_included(&mut self, name: &str) {
         self.included.remove(name);
     }
 
@@ -65,17 +65,17 @@ impl UncertainVariables {
 
     /// Returns the clause (`which … may set`) that explains why an otherwise undefined variable may
     /// exist, or `None` if nothing may set it.
-    pub(super) fn whence(&self, name: &str) -> Option<&String> {
+    pub(super) fn uncertain_origin(&self, name: &str) -> Option<&String> {
         let fact = || {
             let is_fact = name.starts_with("ansible_") && facts::becomes_variable(name);
             if is_fact { self.facts() } else { None }
         };
-        let named = self
+        let by_name = self
             .set
             .get(name)
             .or_else(|| self.included.get(name))
             .or_else(|| self.defaults.get(name));
-        named.or_else(fact).or(self.any.as_ref())
+        by_name.or_else(fact).or(self.any.as_ref())
     }
 
     /// Returns the clause that describes what may have reported additional facts, if anything.

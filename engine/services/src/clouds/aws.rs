@@ -87,19 +87,19 @@ impl Client<'_> {
             format!("{} rejected the request in {}: {code}", self.display_name(), self.region);
         let failure = Failure { status: Some(status), ..Failure::new(summary).code(code) };
         let failure = if message.is_empty() { failure } else { failure.note(message) };
-        let whose = format!("the credentials are those of {}", self.credentials.source);
+        let credentials_note = format!("the credentials are those of {}", self.credentials.source);
         match code {
             "RequestExpired" | "ExpiredToken" | "ExpiredTokenException" => failure
-                .note(whose)
+                .note(credentials_note)
                 .hint("sign in again, for example with `aws sso login`, or set new credentials; if they are new, check this machine's clock"),
             "AuthFailure" | "InvalidClientTokenId" | "UnrecognizedClientException" | "InvalidAccessKeyId" => {
-                failure.note(whose).hint("check the access key; it is also rejected in regions that the account has not enabled")
+                failure.note(credentials_note).hint("check the access key; it is also rejected in regions that the account has not enabled")
             }
             "SignatureDoesNotMatch" | "InvalidSignatureException" => {
-                failure.note(whose).hint("check the secret key, and this machine's clock")
+                failure.note(credentials_note).hint("check the secret key, and this machine's clock")
             }
             "UnauthorizedOperation" | "AccessDenied" | "AccessDeniedException" => {
-                failure.note(whose).hint("grant that user or role the permission named in the error")
+                failure.note(credentials_note).hint("grant that user or role the permission named in the error")
             }
             _ => failure,
         }
@@ -115,9 +115,9 @@ impl Client<'_> {
 
     /// Adds the region to a failure, and a hint to check it if the host name did not resolve.
     fn with_region(&self, failure: Failure) -> Failure {
-        let unknown = failure.code.as_deref() == Some(retry::HOST_NOT_FOUND_CODE);
+        let is_host_unknown = failure.code.as_deref() == Some(retry::HOST_NOT_FOUND_CODE);
         let failure = failure.note(format!("the region is {}", self.region));
-        if unknown {
+        if is_host_unknown {
             failure.hint("check the name of the region, and the network")
         } else {
             failure

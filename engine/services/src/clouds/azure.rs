@@ -59,27 +59,27 @@ struct Cloud {
 #[derive(Debug, PartialEq, Eq)]
 enum AuthMethod {
     Fields,
-    Program,
-    Machine,
+    Cli,
+    ManagedIdentity,
 }
 
 /// An Azure account and its credentials.
 pub struct Account<'a> {
     fields: HashMap<&'static str, String>,
-    way: AuthMethod,
+    auth_method: AuthMethod,
     /// The subscription that `az account set` selected, if the Azure CLI provides the login.
     active_subscription: Option<String>,
     cloud: Cloud,
-    around: &'a Environment,
+    environment: &'a Environment,
 }
 
 /// Returns whether these fields are enough to log in.
 fn has_credentials(fields: &HashMap<&'static str, String>) -> bool {
     let has = |name: &str| fields.contains_key(name);
-    let proof = ["secret", "oidc_token", "oidc_token_file_path", "x509_certificate_path"]
+    let has_secret = ["secret", "oidc_token", "oidc_token_file_path", "x509_certificate_path"]
         .into_iter()
         .any(has);
-    has("client_id") && has("tenant") && proof || has("ad_user") && has("password")
+    has("client_id") && has("tenant") && has_secret || has("ad_user") && has("password")
 }
 
 impl<'a> Account<'a> {
@@ -88,47 +88,51 @@ impl<'a> Account<'a> {
     ///
     /// # Errors
     /// No credentials are found, or the cloud is unknown.
-    pub fn find(chosen: &Chosen, around: &'a Environment) -> Result<Account<'a>> {
-        let source = chosen
+    pub fn find(options: &Chosen, environment: &'a Environment) -> Result<Account<'a>> {
+        let source = options
             .source
             .as_deref()
-            .or_else(|| around.get("ANSIBLE_AZURE_AUTH_SOURCE"))
+            .or_else(|| environment.get("ANSIBLE_AZURE_AUTH_SOURCE"))
             .unwrap_or("auto");
-        let of_environment = || -> HashMap<&'static str, String> {
+        let from_environment = || -> HashMap<&'static str, String> {
             FIELDS
                 .iter()
-                .filter_map(|(name, variables)| Some((*name, around.first(variables)?.to_owned())))
+                .filter_map(|(name, variables)| {
+                    Some((*name, environment.first(variables)?.to_owned()))
+                })
                 .collect()
         };
-        let profile = chosen.profile.as_deref().or_else(|| around.get("AZURE_PROFILE"));
-        let from_file = || read_credentials_file(profile.unwrap_or("default"), around);
-        let names_identity =
-            ["client_id", "ad_user"].into_iter().any(|name| chosen.fields.contains_key(name));
+        let profile = options.profile.as_deref().or_else(|| environment.get("AZURE_PROFILE"));
+        let from_file = || read_credentials_file(profile.unwrap_or("default"), environment);
+        let has_explicit_identity =
+            ["client_id", "ad_user"].into_iter().any(|name| options.fields.contains_key(name));
         let uses_profile = match source {
-            "auto" => chosen.profile.is_some() || profile.is_some() && !names_identity,
-            "env" => around.get("AZURE_PROFILE").is_some(),
+            "auto" => options.profile.is_some() || profile.is_some() && !has_explicit_identity,
+            "env" => environment.get("AZURE_PROFILE").is_some(),
             _ => false,
         };
-        let (mut fields, way) = match source {
+        let (mut fields, auth_method) = match source {
             // Falling back from a named profile would silently select another account.
             _ if uses_profile => (from_file(), AuthMethod::Fields),
-            "env" => (of_environment(), AuthMethod::Fields),
+            "env" => (from_environment(), AuthMethod::Fields),
             "credential_file" => (from_file(), AuthMethod::Fields),
-            "cli" => (of_environment(), AuthMethod::Program),
-            "msi" => (of_environment(), AuthMethod::Machine),
+            "cli" => (from_environment(), AuthMethod::Cli),
+            "msi" => (from_environment(), AuthMethod::ManagedIdentity),
             "auto" => {
-                let from = [chosen.fields.clone(), of_environment(), from_file()];
+                let sources = [options.fields.clone(), from_environment(), from_file()];
                 // Credentials may be split across sources, such as the secret in the environment
                 // and the rest in the file.
-                let all = from
+                let merged = sources
                     .iter()
                     .rev()
                     .flat_map(|fields| fields.iter().map(|(name, value)| (*name, value.clone())))
                     .collect();
-                match from.into_iter().find(has_credentials) {
+                match sources.into_iter().find(has_credentials) {
                     Some(fields) => (fields, AuthMethod::Fields),
-                    None if names_identity || has_credentials(&all) => (all, AuthMethod::Fields),
-                    None => (all, AuthMethod::Program),
+                    None if has_explicit_identity || has_credentials(&merged) => {
+                        (merged, AuthMethod::Fields)
+                    }
+                    None => (merged, AuthMethod::Cli),
                 }
             }
             other => {
@@ -139,14 +143,14 @@ impl<'a> Account<'a> {
                 ));
             }
         };
-        fields.extend(chosen.fields.clone());
+        fields.extend(options.fields.clone());
         // These select the subscription and cloud, wherever the credentials come from.
-        for (name, value) in of_environment() {
+        for (name, value) in from_environment() {
             if ["subscription_id", "cloud_environment", "cert_validation_mode"].contains(&name) {
                 fields.entry(name).or_insert(value);
             }
         }
-        if way == AuthMethod::Fields && !has_credentials(&fields) {
+        if auth_method == AuthMethod::Fields && !has_credentials(&fields) {
             let failure = Failure::new("there are no credentials for Azure")
                 .note(format!("searched with `auth_source: {source}`"));
             let failure = match profile {
@@ -159,11 +163,11 @@ impl<'a> Account<'a> {
                 failure.hint("set `client_id`, `secret` and `tenant`, or sign in with `az login`"),
             ));
         }
-        let active = if way == AuthMethod::Program {
+        let active = if auth_method == AuthMethod::Cli {
             run_cli(
                 &["account", "show"],
                 fields.get("subscription_id").map(String::as_str),
-                around,
+                environment,
             )?
         } else {
             Json::Null
@@ -172,9 +176,9 @@ impl<'a> Account<'a> {
             .get("cloud_environment")
             .map(String::as_str)
             .or(active["environmentName"].as_str());
-        let cloud = cloud(cloud_name.unwrap_or("AzureCloud"), around)?;
+        let cloud = cloud(cloud_name.unwrap_or("AzureCloud"), environment)?;
         let active_subscription = active["id"].as_str().map(str::to_owned);
-        Ok(Account { fields, way, active_subscription, cloud, around })
+        Ok(Account { fields, auth_method, active_subscription, cloud, environment })
     }
 
     /// Returns a credential setting by its name in `FIELDS`.
@@ -184,9 +188,9 @@ impl<'a> Account<'a> {
 
     /// Obtains an access token for the resource URL, by the account's login method.
     fn token(&self, resource: &str) -> Result<String> {
-        match self.way {
-            AuthMethod::Program => self.token_from_cli(resource),
-            AuthMethod::Machine => self.token_from_managed_identity(resource),
+        match self.auth_method {
+            AuthMethod::Cli => self.token_from_cli(resource),
+            AuthMethod::ManagedIdentity => self.token_from_managed_identity(resource),
             AuthMethod::Fields => self.token_from_fields(resource),
         }
     }
@@ -224,14 +228,14 @@ impl<'a> Account<'a> {
                 ("password", self.field("password").unwrap_or_default()),
             ]),
         }
-        oauth::token("Azure", &url, &fields, self.around)
+        oauth::token("Azure", &url, &fields, self.environment)
     }
 
     /// Returns the client assertion: a federated OIDC token, or a JWT signed with the certificate's
     /// key; `None` if neither is configured.
     fn assertion(&self, client: &str, url: &str) -> Result<Option<String>> {
         let read = |path: &str| {
-            let path = self.around.path(path);
+            let path = self.environment.path(path);
             std::fs::read_to_string(&path).map_err(|e| {
                 Box::new(
                     Failure::new(format!("cannot read {}", path.display())).note(e.to_string()),
@@ -252,18 +256,19 @@ impl<'a> Account<'a> {
                     .hint("the certificate must follow the private key, in PEM format"),
             )
         })?;
-        let print = digest::digest(&digest::SHA1_FOR_LEGACY_USE_ONLY, &certificate);
+        let thumbprint = digest::digest(&digest::SHA1_FOR_LEGACY_USE_ONLY, &certificate);
         // The JWT ID (`jti`) must differ for each request.
         let id = format!("{:?}", std::time::SystemTime::now());
         let claims =
             json!({"iss": client, "sub": client, "aud": url, "jti": URL_SAFE_NO_PAD.encode(id)});
-        oauth::signed_jwt(json!({"x5t": URL_SAFE_NO_PAD.encode(print)}), claims, &pem).map(Some)
+        oauth::signed_jwt(json!({"x5t": URL_SAFE_NO_PAD.encode(thumbprint)}), claims, &pem)
+            .map(Some)
     }
 
     /// Obtains an access token from the Azure CLI, for the user signed in with `az login`.
     fn token_from_cli(&self, resource: &str) -> Result<String> {
         let arguments = ["account", "get-access-token", "--resource", resource];
-        let token_json = run_cli(&arguments, self.field("subscription_id"), self.around)?;
+        let token_json = run_cli(&arguments, self.field("subscription_id"), self.environment)?;
         token_json["accessToken"]
             .as_str()
             .map(str::to_owned)
@@ -273,9 +278,9 @@ impl<'a> Account<'a> {
     /// Obtains an access token for the machine's managed identity from its metadata service.
     fn token_from_managed_identity(&self, resource: &str) -> Result<String> {
         let identity_endpoint =
-            self.around.get("IDENTITY_ENDPOINT").zip(self.around.get("IDENTITY_HEADER"));
+            self.environment.get("IDENTITY_ENDPOINT").zip(self.environment.get("IDENTITY_HEADER"));
         let root = self
-            .around
+            .environment
             .get("AZURE_POD_IDENTITY_AUTHORITY_HOST")
             .unwrap_or("http://169.254.169.254")
             .trim_end_matches('/');
@@ -289,10 +294,13 @@ impl<'a> Account<'a> {
                 ("Metadata", "true"),
             ),
         };
-        let which = self
+        let client_id_query = self
             .field("client_id")
             .map_or_else(String::new, |id| format!("&client_id={}", encoded(id)));
-        let url = format!("{endpoint}?api-version={version}&resource={}{which}", encoded(resource));
+        let url = format!(
+            "{endpoint}?api-version={version}&resource={}{client_id_query}",
+            encoded(resource)
+        );
         let headers = vec![(header.0.to_owned(), header.1.to_owned())];
         let request = Request {
             headers,
@@ -304,7 +312,7 @@ impl<'a> Account<'a> {
             let failure = Failure::new("this machine has no identity in Azure").note(why);
             Box::new(failure.hint("assign it a managed identity, and set `client_id` if it has several; elsewhere, use another `auth_source`"))
         };
-        let response = http::ask(&request).map_err(|trouble| missing_error(trouble.to_string()))?;
+        let response = http::ask(&request).map_err(|error| missing_error(error.to_string()))?;
         let token_json = crate::json(&response).unwrap_or_default();
         let text = |name: &str| token_json.get(name).and_then(Json::as_str).map(str::to_owned);
         text("access_token").ok_or_else(|| {
@@ -321,7 +329,8 @@ impl<'a> Account<'a> {
         let validate_certs = self.field("cert_validation_mode") != Some("ignore");
         Ok(Api {
             validate_certs,
-            ..Api::new("Azure", self.cloud.manager.as_str(), self.around).with_bearer_token(&token)
+            ..Api::new("Azure", self.cloud.manager.as_str(), self.environment)
+                .with_bearer_token(&token)
         })
     }
 
@@ -330,7 +339,7 @@ impl<'a> Account<'a> {
     /// # Errors
     /// The credentials are rejected.
     pub fn vault(&self, url: &str) -> Result<Api<'a>> {
-        Ok(Api::new("the key vault", url.trim_end_matches('/'), self.around)
+        Ok(Api::new("the key vault", url.trim_end_matches('/'), self.environment)
             .with_bearer_token(&self.token(&format!("https://{}", self.cloud.vaults))?))
     }
 
@@ -346,7 +355,8 @@ impl<'a> Account<'a> {
         let all = manager.pages("/subscriptions?api-version=2022-12-01", "value", |page| {
             page["nextLink"].as_str().filter(|link| !link.is_empty()).map(str::to_owned)
         })?;
-        let ids: Vec<&str> = all.iter().filter_map(|one| one["subscriptionId"].as_str()).collect();
+        let ids: Vec<&str> =
+            all.iter().filter_map(|entry| entry["subscriptionId"].as_str()).collect();
         let failure = match ids[..] {
             [id] => return Ok(id.to_owned()),
             [] => Failure::new("this account has access to no Azure subscription"),
@@ -358,9 +368,13 @@ impl<'a> Account<'a> {
 }
 
 /// Runs the Azure CLI, for `subscription` or else the active one, and parses its output.
-fn run_cli(arguments: &[&str], subscription: Option<&str>, around: &Environment) -> Result<Json> {
+fn run_cli(
+    arguments: &[&str],
+    subscription: Option<&str>,
+    environment: &Environment,
+) -> Result<Json> {
     let mut command = Command::new("az");
-    command.args(arguments).args(["--output", "json"]).envs(around.pairs());
+    command.args(arguments).args(["--output", "json"]).envs(environment.pairs());
     command.args(subscription.into_iter().flat_map(|id| ["--subscription", id]));
     let missing_error = |why: String| {
         let failure = Failure::new("there are no credentials for Azure").note(why);
@@ -375,14 +389,18 @@ fn run_cli(arguments: &[&str], subscription: Option<&str>, around: &Environment)
 }
 
 /// Reads a profile's settings from the INI file `~/.azure/credentials`; empty if either is missing.
-fn read_credentials_file(profile: &str, around: &Environment) -> HashMap<&'static str, String> {
-    let text = std::fs::read_to_string(around.path("~/.azure/credentials")).unwrap_or_default();
-    let mut part = String::new();
+fn read_credentials_file(
+    profile: &str,
+    environment: &Environment,
+) -> HashMap<&'static str, String> {
+    let text =
+        std::fs::read_to_string(environment.path("~/.azure/credentials")).unwrap_or_default();
+    let mut section = String::new();
     let mut found = HashMap::new();
     for line in ini::lines(text.trim_start_matches('\u{feff}')) {
         if let Some(name) = line.text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
-            name.trim().clone_into(&mut part);
-        } else if let Some((name, value)) = line.entry(&['='], &[]).filter(|_| part == profile) {
+            name.trim().clone_into(&mut section);
+        } else if let Some((name, value)) = line.entry(&['='], &[]).filter(|_| section == profile) {
             let field = FIELDS.iter().find(|(field, _)| *field == name);
             found.extend(field.map(|(field, _)| (*field, value.to_owned())));
         }
@@ -392,31 +410,34 @@ fn read_credentials_file(profile: &str, around: &Environment) -> HashMap<&'stati
 
 /// Returns the endpoints of an Azure cloud by its name, or fetches them from its metadata if `name`
 /// is a URL.
-fn cloud(name: &str, around: &Environment) -> Result<Cloud> {
-    let of = |login: &str, manager: &str, vaults: &str| {
-        let login =
-            around.get("AZURE_AUTHORITY_HOST").unwrap_or(login).trim_end_matches('/').to_owned();
+fn cloud(name: &str, environment: &Environment) -> Result<Cloud> {
+    let make_cloud = |login: &str, manager: &str, vaults: &str| {
+        let login = environment
+            .get("AZURE_AUTHORITY_HOST")
+            .unwrap_or(login)
+            .trim_end_matches('/')
+            .to_owned();
         Ok(Cloud { login, manager: manager.into(), vaults: vaults.into() })
     };
     match name {
-        "AzureCloud" => of(
+        "AzureCloud" => make_cloud(
             "https://login.microsoftonline.com",
             "https://management.azure.com",
             "vault.azure.net",
         ),
-        "AzureChinaCloud" => of(
+        "AzureChinaCloud" => make_cloud(
             "https://login.chinacloudapi.cn",
             "https://management.chinacloudapi.cn",
             "vault.azure.cn",
         ),
-        "AzureUSGovernment" => of(
+        "AzureUSGovernment" => make_cloud(
             "https://login.microsoftonline.us",
             "https://management.usgovcloudapi.net",
             "vault.usgovcloudapi.net",
         ),
         url if url.starts_with("http") => {
             let root = url.trim_end_matches('/');
-            let metadata_json = Api::new("the cloud", root, around)
+            let metadata_json = Api::new("the cloud", root, environment)
                 .get("/metadata/endpoints?api-version=2022-09-01")?;
             let metadata_json =
                 metadata_json.as_array().and_then(|all| all.first()).unwrap_or(&metadata_json);
@@ -429,7 +450,7 @@ fn cloud(name: &str, around: &Environment) -> Result<Cloud> {
             let login = text("/authentication/loginEndpoint").ok_or_else(|| {
                 Box::new(Failure::new(format!("{root} returned no cloud metadata")))
             })?;
-            of(
+            make_cloud(
                 login,
                 text("/resourceManager").unwrap_or(root),
                 text("/suffixes/keyVaultDns").unwrap_or("vault.azure.net").trim_start_matches('.'),
@@ -464,14 +485,14 @@ mod tests {
                     r#"{"error": "invalid_client", "error_description": "AADSTS7000215"}"#.into(),
                 ),
             });
-        let mut around = Environment::of([
+        let mut environment = Environment::of([
             ("AZURE_POD_IDENTITY_AUTHORITY_HOST", url.as_str()),
             ("AZURE_AUTHORITY_HOST", &url),
             ("HOME", "/nowhere"),
         ]);
         let machine = Chosen { source: Some("msi".into()), ..Chosen::default() };
         assert_eq!(
-            Account::find(&machine, &around).unwrap().token("r").as_deref(),
+            Account::find(&machine, &environment).unwrap().token("r").as_deref(),
             Ok("of the machine")
         );
         let client = |secret: &str| {
@@ -483,7 +504,7 @@ mod tests {
             Chosen { fields, ..Chosen::default() }
         };
         assert_eq!(
-            Account::find(&client("s"), &around).unwrap().token("r").as_deref(),
+            Account::find(&client("s"), &environment).unwrap().token("r").as_deref(),
             Ok("of the client")
         );
         assert!(
@@ -493,23 +514,23 @@ mod tests {
                 .iter()
                 .any(|asked| asked.contains("scope=r%2F.default&grant_type=client_credentials"))
         );
-        let refused = Account::find(&client("x"), &around).unwrap().token("r").unwrap_err();
+        let refused = Account::find(&client("x"), &environment).unwrap().token("r").unwrap_err();
         assert_eq!(
             (refused.summary.as_str(), refused.notes[0].as_str()),
             ("Azure returned no token: invalid_client", "AADSTS7000215")
         );
         let of_environment = Chosen { source: Some("env".into()), ..Chosen::default() };
         assert_eq!(
-            Account::find(&of_environment, &around).err().unwrap().summary,
+            Account::find(&of_environment, &environment).err().unwrap().summary,
             "there are no credentials for Azure"
         );
         for (name, value) in
             [("AZURE_CLIENT_ID", "c"), ("AZURE_SECRET", "s"), ("AZURE_TENANT", "t")]
         {
-            around.set(name, value);
+            environment.set(name, value);
         }
         assert_eq!(
-            Account::find(&of_environment, &around).unwrap().token("r").as_deref(),
+            Account::find(&of_environment, &environment).unwrap().token("r").as_deref(),
             Ok("of the client")
         );
     }

@@ -37,21 +37,22 @@ pub struct Chosen {
     pub scopes: Vec<String>,
 }
 
-/// Returns an authenticated client for a Google service. `usual` is its default URL, and `name` is
-/// its name in the endpoint overrides of `gcloud config`.
+/// Returns an authenticated client for a Google service. `default_url` is its default URL, and
+/// `name` is its name in the endpoint overrides of `gcloud config`.
 ///
 /// # Errors
 /// The credentials are missing or rejected.
 pub fn api<'a>(
     title: &'static str,
     name: &str,
-    usual: &str,
-    chosen: &Chosen,
-    around: &'a Environment,
+    default_url: &str,
+    options: &Chosen,
+    environment: &'a Environment,
 ) -> Result<Api<'a>> {
-    let other = around.get(&format!("CLOUDSDK_API_ENDPOINT_OVERRIDES_{}", name.to_uppercase()));
-    Ok(Api::new(title, other.unwrap_or(usual).trim_end_matches('/'), around)
-        .with_bearer_token(&token(chosen, around)?))
+    let override_url =
+        environment.get(&format!("CLOUDSDK_API_ENDPOINT_OVERRIDES_{}", name.to_uppercase()));
+    Ok(Api::new(title, override_url.unwrap_or(default_url).trim_end_matches('/'), environment)
+        .with_bearer_token(&token(options, environment)?))
 }
 
 /// Obtains an access token as selected by `auth_kind`, by default from the application default
@@ -59,32 +60,32 @@ pub fn api<'a>(
 ///
 /// # Errors
 /// Same as [`api`].
-pub fn token(chosen: &Chosen, around: &Environment) -> Result<String> {
-    let missing_error = |what: &str, hint: &str| {
-        Box::new(Failure::new(format!("there is no {what} for Google Cloud")).hint(hint))
+pub fn token(options: &Chosen, environment: &Environment) -> Result<String> {
+    let missing_error = |missing: &str, hint: &str| {
+        Box::new(Failure::new(format!("there is no {missing} for Google Cloud")).hint(hint))
     };
-    match chosen.kind.as_deref().unwrap_or("application") {
-        "accesstoken" => chosen
+    match options.kind.as_deref().unwrap_or("application") {
+        "accesstoken" => options
             .token
             .clone()
             .ok_or_else(|| missing_error("token", "set `access_token`, or GCP_ACCESS_TOKEN")),
-        "serviceaccount" => match (&chosen.contents, &chosen.file) {
+        "serviceaccount" => match (&options.contents, &options.file) {
             (Some(contents), None) => {
-                token_from_json(contents, "`service_account_contents`", chosen, around)
+                token_from_json(contents, "`service_account_contents`", options, environment)
             }
-            (_, Some(file)) => token_from_file(file, chosen, around),
+            (_, Some(file)) => token_from_file(file, options, environment),
             (None, None) => Err(missing_error(
                 "service account",
                 "set `service_account_file` or GCP_SERVICE_ACCOUNT_FILE",
             )),
         },
-        "machineaccount" => token_from_metadata_server(chosen, around)?.ok_or_else(|| {
+        "machineaccount" => token_from_metadata_server(options, environment)?.ok_or_else(|| {
             missing_error(
                 "account of this machine",
                 "this works only on Google Cloud instances; elsewhere, use a service account",
             )
         }),
-        "application" => token_from_default_credentials(chosen, around),
+        "application" => token_from_default_credentials(options, environment),
         other => {
             let failure =
                 Failure::new(format!("`{other}` is not a valid login method for Google Cloud"));
@@ -99,19 +100,19 @@ pub fn token(chosen: &Chosen, around: &Environment) -> Result<String> {
 
 /// Obtains an access token from the application default credentials:
 /// `GOOGLE_APPLICATION_CREDENTIALS`, gcloud's file, then the metadata server.
-fn token_from_default_credentials(chosen: &Chosen, around: &Environment) -> Result<String> {
-    if let Some(file) = around.get("GOOGLE_APPLICATION_CREDENTIALS") {
-        return token_from_file(file, chosen, around);
+fn token_from_default_credentials(options: &Chosen, environment: &Environment) -> Result<String> {
+    if let Some(file) = environment.get("GOOGLE_APPLICATION_CREDENTIALS") {
+        return token_from_file(file, options, environment);
     }
-    let folder = around.get("CLOUDSDK_CONFIG").unwrap_or("~/.config/gcloud");
-    let usual = format!("{folder}/application_default_credentials.json");
-    if around.path(&usual).exists() {
-        return token_from_file(&usual, chosen, around);
+    let folder = environment.get("CLOUDSDK_CONFIG").unwrap_or("~/.config/gcloud");
+    let default_file = format!("{folder}/application_default_credentials.json");
+    if environment.path(&default_file).exists() {
+        return token_from_file(&default_file, options, environment);
     }
-    let found = if around.flag("NO_GCE_CHECK") {
+    let found = if environment.flag("NO_GCE_CHECK") {
         None
     } else {
-        token_from_metadata_server(chosen, around)?
+        token_from_metadata_server(options, environment)?
     };
     found.ok_or_else(|| {
         let failure = Failure::new("there are no credentials for Google Cloud");
@@ -122,62 +123,65 @@ fn token_from_default_credentials(chosen: &Chosen, around: &Environment) -> Resu
 }
 
 /// Obtains an access token with the JSON credentials in a file.
-fn token_from_file(file: &str, chosen: &Chosen, around: &Environment) -> Result<String> {
-    let path = around.path(file);
+fn token_from_file(file: &str, options: &Chosen, environment: &Environment) -> Result<String> {
+    let path = environment.path(file);
     let text = std::fs::read_to_string(&path).map_err(|e| {
         Box::new(
             Failure::new(format!("cannot read the credentials {}", path.display()))
                 .note(e.to_string()),
         )
     })?;
-    token_from_json(&text, &path.display().to_string(), chosen, around)
+    token_from_json(&text, &path.display().to_string(), options, environment)
 }
 
 /// Obtains an access token with JSON credentials; `source_name` names their source in errors.
 fn token_from_json(
     text: &str,
     source_name: &str,
-    chosen: &Chosen,
-    around: &Environment,
+    options: &Chosen,
+    environment: &Environment,
 ) -> Result<String> {
-    let known: Json = serde_json::from_str(text.trim_start_matches('\u{feff}')).map_err(|e| {
-        Box::new(Failure::new(format!("{source_name} contains no credentials")).note(e.to_string()))
-    })?;
-    let scopes = if chosen.scopes.is_empty() {
+    let credentials: Json =
+        serde_json::from_str(text.trim_start_matches('\u{feff}')).map_err(|e| {
+            Box::new(
+                Failure::new(format!("{source_name} contains no credentials")).note(e.to_string()),
+            )
+        })?;
+    let scopes = if options.scopes.is_empty() {
         CLOUD_PLATFORM_SCOPE.into()
     } else {
-        chosen.scopes.join(" ")
+        options.scopes.join(" ")
     };
-    token_from_credentials(&known, source_name, &scopes, around)
+    token_from_credentials(&credentials, source_name, &scopes, environment)
 }
 
 /// Obtains an access token for the space-separated `scopes`, as the credentials' `type` requires.
 fn token_from_credentials(
-    known: &Json,
+    credentials: &Json,
     source_name: &str,
     scopes: &str,
-    around: &Environment,
+    environment: &Environment,
 ) -> Result<String> {
     let field = |name: &str| {
-        let value = known.get(name).and_then(Json::as_str);
+        let value = credentials.get(name).and_then(Json::as_str);
         value.ok_or_else(|| {
             Box::new(Failure::new(format!("the credentials in {source_name} lack `{name}`")))
         })
     };
-    let url = known.get("token_uri").and_then(Json::as_str).unwrap_or(DEFAULT_TOKEN_URL);
+    let url = credentials.get("token_uri").and_then(Json::as_str).unwrap_or(DEFAULT_TOKEN_URL);
     match field("type")? {
         "service_account" => {
             let claims = json!({"iss": field("client_email")?, "scope": scopes, "aud": url});
-            let statement = oauth::signed_jwt(
-                json!({"kid": known.get("private_key_id")}),
+            let assertion = oauth::signed_jwt(
+                json!({"kid": credentials.get("private_key_id")}),
                 claims,
                 field("private_key")?,
             )?;
             oauth::token(
                 "Google",
                 url,
-                &[("grant_type", oauth::JWT_BEARER_GRANT), ("assertion", &statement)],
-                around,
+                &[("grant_type", oauth::JWT_BEARER_GRANT), ("assertion", &assertion)],
+                environment,
             )
         }
         "authorized_user" => {
@@ -187,13 +191,14 @@ fn token_from_credentials(
                 ("client_secret", field("client_secret")?),
                 ("refresh_token", field("refresh_token")?),
             ];
-            oauth::token("Google", url, &fields, around)
+            oauth::token("Google", url, &fields, environment)
         }
         "external_account" => {
-            let impersonation_url = known["service_account_impersonation_url"].as_str();
+            let impersonation_url = credentials["service_account_impersonation_url"].as_str();
             let pool_scopes =
                 if impersonation_url.is_some() { CLOUD_PLATFORM_SCOPE } else { scopes };
-            let subject_token = federation::subject_token(&known["credential_source"], around)?;
+            let subject_token =
+                federation::subject_token(&credentials["credential_source"], environment)?;
             let mut fields = vec![
                 ("grant_type", "urn:ietf:params:oauth:grant-type:token-exchange"),
                 ("requested_token_type", "urn:ietf:params:oauth:token-type:access_token"),
@@ -202,29 +207,29 @@ fn token_from_credentials(
                 ("subject_token_type", field("subject_token_type")?),
                 ("subject_token", subject_token.as_str()),
             ];
-            let billing = known
+            let billing = credentials
                 .get("workforce_pool_user_project")
                 .map(|project| json!({"userProject": project}).to_string());
             fields.extend(billing.as_deref().map(|options| ("options", options)));
-            let token = oauth::token("Google", field("token_url")?, &fields, around)?;
+            let token = oauth::token("Google", field("token_url")?, &fields, environment)?;
             match impersonation_url {
-                Some(url) => federation::impersonate(url, &token, known, scopes, around),
+                Some(url) => federation::impersonate(url, &token, credentials, scopes, environment),
                 None => Ok(token),
             }
         }
         "impersonated_service_account" => {
             let token = token_from_credentials(
-                &known["source_credentials"],
+                &credentials["source_credentials"],
                 source_name,
                 CLOUD_PLATFORM_SCOPE,
-                around,
+                environment,
             )?;
             federation::impersonate(
                 field("service_account_impersonation_url")?,
                 &token,
-                known,
+                credentials,
                 scopes,
-                around,
+                environment,
             )
         }
         other => {
@@ -238,17 +243,20 @@ fn token_from_credentials(
 
 /// Obtains an access token for the machine's service account from the metadata server; `None`
 /// outside Google Cloud.
-fn token_from_metadata_server(chosen: &Chosen, around: &Environment) -> Result<Option<String>> {
-    let metadata_host = around
+fn token_from_metadata_server(
+    options: &Chosen,
+    environment: &Environment,
+) -> Result<Option<String>> {
+    let metadata_host = environment
         .first(&["GCE_METADATA_HOST", "GCE_METADATA_ROOT"])
         .unwrap_or("metadata.google.internal");
-    let account = chosen.email.as_deref().unwrap_or("default");
+    let account = options.email.as_deref().unwrap_or("default");
     let mut url = format!(
         "http://{metadata_host}/computeMetadata/v1/instance/service-accounts/{}/token",
         encoded(account)
     );
-    if !chosen.scopes.is_empty() {
-        url += &format!("?scopes={}", encoded(&chosen.scopes.join(",")));
+    if !options.scopes.is_empty() {
+        url += &format!("?scopes={}", encoded(&options.scopes.join(",")));
     }
     let headers = vec![("Metadata-Flavor".to_owned(), "Google".to_owned())];
     // Fail fast outside Google Cloud, where there is no metadata server.
@@ -291,15 +299,15 @@ mod tests {
             _ => (400, r#"{"error": "invalid_grant", "error_description": "Bad Request"}"#.into()),
         });
         let home = folder.display().to_string();
-        let mut around = Environment::of([
+        let mut environment = Environment::of([
             ("HOME", home.as_str()),
             ("GCE_METADATA_HOST", url.trim_start_matches("http://")),
         ]);
-        let chosen = Chosen { scopes: vec!["a".into()], ..Chosen::default() };
-        assert_eq!(token(&chosen, &around).as_deref(), Ok("of the machine"));
-        around.set("NO_GCE_CHECK", "true");
+        let options = Chosen { scopes: vec!["a".into()], ..Chosen::default() };
+        assert_eq!(token(&options, &environment).as_deref(), Ok("of the machine"));
+        environment.set("NO_GCE_CHECK", "true");
         assert_eq!(
-            token(&chosen, &around).unwrap_err().summary,
+            token(&options, &environment).unwrap_err().summary,
             "there are no credentials for Google Cloud"
         );
         let user = |path: &str| {
@@ -309,7 +317,7 @@ mod tests {
                 text.to_string(),
             )
             .unwrap();
-            token(&chosen, &around)
+            token(&options, &environment)
         };
         assert_eq!(user("/token").as_deref(), Ok("of the user"));
         assert!(

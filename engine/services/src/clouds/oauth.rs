@@ -17,7 +17,7 @@ pub(crate) fn token(
     service: &str,
     url: &str,
     fields: &[(&str, &str)],
-    around: &Environment,
+    environment: &Environment,
 ) -> Result<String> {
     let body: Vec<String> =
         fields.iter().map(|(name, value)| format!("{name}={}", encoded(value))).collect();
@@ -27,7 +27,7 @@ pub(crate) fn token(
         body: Some(body.join("&").into_bytes()),
         ..Request::get(url)
     };
-    let response = retry::ask(&request, around, |_| false)?;
+    let response = retry::ask(&request, environment, |_| false)?;
     let token_json = crate::json(&response).unwrap_or_default();
     if let Some(token) = token_json.get("access_token").and_then(Json::as_str) {
         return Ok(token.to_owned());
@@ -69,12 +69,13 @@ pub(crate) fn decode_pem_block(pem: &str, label_suffix: &str) -> Option<Vec<u8>>
 /// Builds a JWT (RFC 7519) that is valid for an hour, signed by RS256 with the private key in
 /// `pem`.
 pub(crate) fn signed_jwt(mut header: Json, mut claims: Json, pem: &str) -> Result<String> {
-    let unusable = |why: String| Box::new(Failure::new("the private key cannot be used").note(why));
+    let key_error =
+        |why: String| Box::new(Failure::new("the private key cannot be used").note(why));
     let key = decode_pem_block(pem, "PRIVATE KEY")
-        .ok_or_else(|| unusable("it must be a PEM file with an unencrypted RSA key".into()))?;
+        .ok_or_else(|| key_error("it must be a PEM file with an unencrypted RSA key".into()))?;
     let key = RsaKeyPair::from_pkcs8(&key)
         .or_else(|_| RsaKeyPair::from_der(&key))
-        .map_err(|e| unusable(e.to_string()))?;
+        .map_err(|e| key_error(e.to_string()))?;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
     (header["alg"], header["typ"]) = (json!("RS256"), json!("JWT"));
     (claims["iat"], claims["exp"]) = (json!(now), json!(now + 3600));
@@ -82,6 +83,6 @@ pub(crate) fn signed_jwt(mut header: Json, mut claims: Json, pem: &str) -> Resul
     let text = format!("{}.{}", part(&header), part(&claims));
     let mut signature = vec![0; key.public().modulus_len()];
     key.sign(&RSA_PKCS1_SHA256, &SystemRandom::new(), text.as_bytes(), &mut signature)
-        .map_err(|_| unusable("signing failed".into()))?;
+        .map_err(|_| key_error("signing failed".into()))?;
     Ok(format!("{text}.{}", URL_SAFE_NO_PAD.encode(signature)))
 }

@@ -16,7 +16,7 @@ pub struct Session<'a> {
     interface: String,
     /// The cloud's entry in `clouds.yaml`.
     cloud: Json,
-    around: &'a Environment,
+    environment: &'a Environment,
 }
 
 fn text<'j>(json: &'j Json, name: &str) -> Option<&'j str> {
@@ -35,26 +35,31 @@ fn flag(cloud: &Json, name: &str) -> Option<bool> {
 }
 
 /// Returns an unauthenticated client with a cloud's TLS settings.
-fn client<'a>(title: &'static str, root: &str, cloud: &Json, around: &'a Environment) -> Api<'a> {
-    let path = |name: &str| text(cloud, name).map(|path| around.path(path));
+fn client<'a>(
+    title: &'static str,
+    root: &str,
+    cloud: &Json,
+    environment: &'a Environment,
+) -> Api<'a> {
+    let path = |name: &str| text(cloud, name).map(|path| environment.path(path));
     Api {
         validate_certs: flag(cloud, "verify") != Some(false)
             && flag(cloud, "insecure") != Some(true),
         ca_path: path("cacert"),
         client_certificate: path("cert").map(|certificate| (certificate, path("key"))),
-        ..Api::new(title, root, around)
+        ..Api::new(title, root, environment)
     }
 }
 
 /// Builds Keystone's reference to a user or project (`kind`): by id, or by name and domain.
-/// `of_domain` lists the prefixes of the domain settings to try.
-fn keystone_reference(auth: &Json, kind: &str, of_domain: &[&str]) -> Option<Json> {
+/// `domain_prefixes` lists the prefixes of the domain settings to try.
+fn keystone_reference(auth: &Json, kind: &str, domain_prefixes: &[&str]) -> Option<Json> {
     if let Some(id) = text(auth, &format!("{kind}_id")) {
         return Some(json!({"id": id}));
     }
     let name = text(auth, &format!("{kind}_name"))
         .or_else(|| text(auth, if kind == "user" { "username" } else { "tenant_name" }))?;
-    let domain = of_domain.iter().find_map(|prefix| {
+    let domain = domain_prefixes.iter().find_map(|prefix| {
         let id = text(auth, &format!("{prefix}domain_id")).map(|id| json!({"id": id}));
         id.or_else(|| text(auth, &format!("{prefix}domain_name")).map(|name| json!({"name": name})))
     });
@@ -63,22 +68,23 @@ fn keystone_reference(auth: &Json, kind: &str, of_domain: &[&str]) -> Option<Jso
 
 /// Builds the body of a Keystone v3 token request from a cloud's `auth` settings.
 fn token_request_body(auth: &Json) -> Result<Json> {
-    let missing_error =
-        |what: &str| Box::new(Failure::new(format!("this cloud's `auth` settings lack {what}")));
+    let missing_error = |missing: &str| {
+        Box::new(Failure::new(format!("this cloud's `auth` settings lack {missing}")))
+    };
     let user = || {
         let user_by_id = text(auth, "user_id").map(|id| json!({"id": id}));
         user_by_id
             .or_else(|| keystone_reference(auth, "user", &["user_", ""]))
             .ok_or_else(|| missing_error("a `username`"))
     };
-    let (method, proof) = if let Some(secret) = text(auth, "application_credential_secret") {
-        let proof = match text(auth, "application_credential_id") {
+    let (method, credentials) = if let Some(secret) = text(auth, "application_credential_secret") {
+        let credentials = match text(auth, "application_credential_id") {
             Some(id) => json!({"id": id, "secret": secret}),
             None => {
                 json!({"name": text(auth, "application_credential_name"), "secret": secret, "user": user()?})
             }
         };
-        ("application_credential", proof)
+        ("application_credential", credentials)
     } else if let Some(token) = text(auth, "token") {
         ("token", json!({"id": token}))
     } else {
@@ -88,7 +94,7 @@ fn token_request_body(auth: &Json) -> Result<Json> {
         ("password", json!({"user": user}))
     };
     let mut body = json!({"identity": {"methods": [method]}});
-    body["identity"][method] = proof;
+    body["identity"][method] = credentials;
     let project =
         text(auth, "project_id").or_else(|| text(auth, "tenant_id")).map(|id| json!({"id": id}));
     let project = project.or_else(|| keystone_reference(auth, "project", &["project_", ""]));
@@ -114,7 +120,7 @@ impl<'a> Session<'a> {
         name: &str,
         cloud: &Json,
         region: Option<&str>,
-        around: &'a Environment,
+        environment: &'a Environment,
     ) -> Result<Session<'a>> {
         let auth = cloud.get("auth").cloned().unwrap_or_else(|| Json::Object(Map::new()));
         if let Some(kind) = text(cloud, "auth_type")
@@ -136,7 +142,7 @@ impl<'a> Session<'a> {
         } else {
             format!("{}/v3", url.trim_end_matches("/v2.0"))
         };
-        let api = client("OpenStack", &root, cloud, around);
+        let api = client("OpenStack", &root, cloud, environment);
         let response = api.ask(
             "POST",
             "/auth/tokens",
@@ -168,7 +174,7 @@ impl<'a> Session<'a> {
             region: region.map(str::to_owned),
             interface,
             cloud: cloud.clone(),
-            around,
+            environment,
         })
     }
 
@@ -180,18 +186,18 @@ impl<'a> Session<'a> {
     pub fn service(&self, title: &'static str, kinds: &[&str]) -> Result<Api<'a>> {
         let services = self.catalog.as_array().into_iter().flatten();
         let endpoints =
-            services.filter(|one| text(one, "type").is_some_and(|kind| kinds.contains(&kind)));
-        let fits = |one: &&Json| {
-            let here = self.region.as_deref().is_none_or(|region| {
-                text(one, "region_id").or_else(|| text(one, "region")) == Some(region)
+            services.filter(|entry| text(entry, "type").is_some_and(|kind| kinds.contains(&kind)));
+        let is_match = |entry: &&Json| {
+            let is_in_region = self.region.as_deref().is_none_or(|region| {
+                text(entry, "region_id").or_else(|| text(entry, "region")) == Some(region)
             });
-            here && text(one, "interface") == Some(self.interface.as_str())
+            is_in_region && text(entry, "interface") == Some(self.interface.as_str())
         };
         let found = endpoints
-            .filter_map(|one| one.get("endpoints")?.as_array())
+            .filter_map(|entry| entry.get("endpoints")?.as_array())
             .flatten()
-            .find(fits)
-            .and_then(|one| text(one, "url"));
+            .find(is_match)
+            .and_then(|entry| text(entry, "url"));
         let configured = kinds.iter().find_map(|kind| {
             text(&self.cloud, &format!("{}_endpoint_override", kind.replace('-', "_")))
         });
@@ -206,7 +212,7 @@ impl<'a> Session<'a> {
             )))
         })?;
         let headers = vec![("X-Auth-Token".to_owned(), self.token.clone())];
-        Ok(Api { headers, ..client(title, found, &self.cloud, self.around) })
+        Ok(Api { headers, ..client(title, found, &self.cloud, self.environment) })
     }
 }
 

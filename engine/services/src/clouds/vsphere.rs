@@ -71,10 +71,10 @@ fn escape_xml(text: &str) -> String {
 }
 
 /// Parses an XML element as a managed object reference.
-fn parse_reference(response: &Answer, of: Id) -> ManagedObject {
+fn parse_reference(response: &Answer, element: Id) -> ManagedObject {
     ManagedObject {
-        kind: response.attribute(of, "type").unwrap_or_default().to_owned(),
-        id: response.content(of),
+        kind: response.attribute(element, "type").unwrap_or_default().to_owned(),
+        id: response.content(element),
     }
 }
 
@@ -83,21 +83,21 @@ fn parse_reference(response: &Answer, of: Id) -> ManagedObject {
 fn call(
     api: &Api<'_>,
     method: &str,
-    on: &ManagedObject,
+    object: &ManagedObject,
     arguments: &str,
 ) -> Result<(Answer, Option<String>)> {
-    let this = on.to_xml("_this");
+    let this_xml = object.to_xml("_this");
     let body = format!(
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?><e:Envelope xmlns:e=\"http://schemas.xmlsoap.org/soap/envelope/\" \
-         xmlns:xsi=\"http://www.w3.org/2001/XMLSchema-instance\"><e:Body><{method} xmlns=\"urn:vim25\">{this}{arguments}</{method}></e:Body>\
+         xmlns:xsi=\"http://www.w3.org/2001/XMLSchema-instance\"><e:Body><{method} xmlns=\"urn:vim25\">{this_xml}{arguments}</{method}></e:Body>\
          </e:Envelope>"
     );
     let response = api.ask("POST", "/sdk", Some(("text/xml; charset=utf-8", body)))?;
     let cookie = response
         .header("set-cookie")
         .and_then(|cookie| cookie.split(';').next().map(str::to_owned));
-    let read = Answer::read(&response.body);
-    let xml = read.map_err(|why| {
+    let parsed = Answer::read(&response.body);
+    let xml = parsed.map_err(|why| {
         Box::new(Failure::new(format!("{} did not return XML for {method}", api.name)).note(why))
     })?;
     Ok((xml, cookie))
@@ -113,8 +113,9 @@ impl<'a> Session<'a> {
         api.settled = &[500];
         // The oldest API version that all supported servers still accept.
         api.headers.push(("SOAPAction".into(), "urn:vim25/6.7".into()));
-        let start = ManagedObject { kind: "ServiceInstance".into(), id: "ServiceInstance".into() };
-        let (response, _) = call(&api, "RetrieveServiceContent", &start, "")?;
+        let service_instance =
+            ManagedObject { kind: "ServiceInstance".into(), id: "ServiceInstance".into() };
+        let (response, _) = call(&api, "RetrieveServiceContent", &service_instance, "")?;
         let location = response.at(&["Body", "RetrieveServiceContentResponse", "returnval"]);
         let location = location.ok_or_else(|| {
             Box::new(Failure::new(format!("{} is neither a vCenter nor an ESXi host", api.root)))
@@ -139,11 +140,11 @@ impl<'a> Session<'a> {
             Some(500) => {
                 let hint =
                     "check `username`, with its domain as in `me@vsphere.local`, and `password`";
-                let refused = Failure {
+                let login_failure = Failure {
                     notes: failure.notes,
                     ..Failure::new(format!("{} rejected the login of `{user}`", session.api.name))
                 };
-                Box::new(refused.hint(hint))
+                Box::new(login_failure.hint(hint))
             }
             _ => failure,
         })?;
@@ -226,7 +227,7 @@ impl<'a> Session<'a> {
             self.properties(&manager.to_xml("obj"), &manager.kind, &["field".to_owned()])?;
         let fields = found
             .first()
-            .and_then(|one| one.properties.get("field")?.as_list())
+            .and_then(|object| object.properties.get("field")?.as_list())
             .unwrap_or_default();
         let pair =
             |field: &Value| Some((field.get("key")?.to_string(), field.get("name")?.to_string()));
@@ -237,7 +238,7 @@ impl<'a> Session<'a> {
     /// `objects` is the XML that selects them.
     fn properties(&self, objects: &str, kind: &str, paths: &[String]) -> Result<Vec<Found>> {
         let collector = self.service_entry("propertyCollector")?;
-        let wanted: String = match paths {
+        let property_spec: String = match paths {
             [] => "<all>true</all>".into(),
             paths => paths
                 .iter()
@@ -245,7 +246,7 @@ impl<'a> Session<'a> {
                 .collect(),
         };
         let query_spec = format!(
-            "<specSet><propSet><type>{}</type>{wanted}</propSet><objectSet>{objects}</objectSet></specSet>\
+            "<specSet><propSet><type>{}</type>{property_spec}</propSet><objectSet>{objects}</objectSet></specSet>\
              <options><maxObjects>{PAGE_SIZE}</maxObjects></options>",
             escape_xml(kind)
         );
@@ -294,9 +295,9 @@ impl<'a> Session<'a> {
         let session = crate::json(&api.ask("POST", "/session", None)?)?;
         let session = session.get("value").and_then(serde_json::Value::as_str).unwrap_or_default();
         api.headers = vec![("vmware-api-session-id".into(), session.to_owned())];
-        let mut attached: HashMap<String, Vec<String>> = HashMap::new();
-        for some in objects.chunks(TAG_QUERY_BATCH_SIZE) {
-            let ids: Vec<_> = some
+        let mut tags_by_object: HashMap<String, Vec<String>> = HashMap::new();
+        for batch in objects.chunks(TAG_QUERY_BATCH_SIZE) {
+            let ids: Vec<_> = batch
                 .iter()
                 .map(|object| serde_json::json!({"id": object.id, "type": object.kind}))
                 .collect();
@@ -304,23 +305,25 @@ impl<'a> Session<'a> {
             let path = "/tagging/tag-association?~action=list-attached-tags-on-objects";
             let response =
                 crate::json(&api.ask("POST", path, Some(("application/json", request_body)))?)?;
-            for one in
+            for association in
                 response.get("value").and_then(|value| value.as_array()).into_iter().flatten()
             {
-                let texts = one.get("tag_ids").and_then(|ids| ids.as_array()).into_iter().flatten();
-                let texts = texts.filter_map(|id| id.as_str()).map(str::to_owned).collect();
-                attached.extend(
-                    one.pointer("/object_id/id")
+                let tag_ids =
+                    association.get("tag_ids").and_then(|ids| ids.as_array()).into_iter().flatten();
+                let tag_ids = tag_ids.filter_map(|id| id.as_str()).map(str::to_owned).collect();
+                tags_by_object.extend(
+                    association
+                        .pointer("/object_id/id")
                         .and_then(|id| id.as_str())
-                        .map(|id| (id.to_owned(), texts)),
+                        .map(|id| (id.to_owned(), tag_ids)),
                 );
             }
         }
-        let described =
-            |what: &str, ids: HashSet<&String>| -> Result<HashMap<String, serde_json::Value>> {
+        let fetch_details =
+            |kind: &str, ids: HashSet<&String>| -> Result<HashMap<String, serde_json::Value>> {
                 let ids: Vec<&String> = ids.into_iter().collect();
                 let all = crate::side_by_side(&ids, |id| {
-                    api.get(&format!("/tagging/{what}/id:{}", crate::encoded(id)))
+                    api.get(&format!("/tagging/{kind}/id:{}", crate::encoded(id)))
                 })?;
                 Ok(ids
                     .into_iter()
@@ -328,15 +331,15 @@ impl<'a> Session<'a> {
                     .zip(all.into_iter().map(|mut response| response["value"].take()))
                     .collect())
             };
-        let tags = described("tag", attached.values().flatten().collect())?;
+        let tags = fetch_details("tag", tags_by_object.values().flatten().collect())?;
         let text = |of: &serde_json::Value, name: &str| {
             of.get(name).and_then(|value| value.as_str()).unwrap_or_default().to_owned()
         };
-        let category_of: HashMap<&String, String> =
+        let category_ids: HashMap<&String, String> =
             tags.iter().map(|(id, tag)| (id, text(tag, "category_id"))).collect();
-        let categories = described("category", category_of.values().collect())?;
+        let categories = fetch_details("category", category_ids.values().collect())?;
         let tag = |id: &String| {
-            let category = categories.get(category_of.get(id)?)?;
+            let category = categories.get(category_ids.get(id)?)?;
             Some(Tag {
                 id: id.clone(),
                 name: text(tags.get(id)?, "name"),
@@ -345,7 +348,9 @@ impl<'a> Session<'a> {
         };
         Ok(objects
             .iter()
-            .map(|object| attached.get(&object.id).into_iter().flatten().filter_map(tag).collect())
+            .map(|object| {
+                tags_by_object.get(&object.id).into_iter().flatten().filter_map(tag).collect()
+            })
             .collect())
     }
 }
@@ -360,10 +365,10 @@ impl Drop for Session<'_> {
 }
 
 /// Parses an `objects` element of a property response to the object and its properties.
-fn parse_object(response: &Answer, of: Id) -> Option<Found> {
-    let object = parse_reference(response, response.child(of, "obj")?);
+fn parse_object(response: &Answer, element: Id) -> Option<Found> {
+    let object = parse_reference(response, response.child(element, "obj")?);
     let properties =
-        response.children(of).filter(|(name, _)| *name == "propSet").filter_map(|(_, id)| {
+        response.children(element).filter(|(name, _)| *name == "propSet").filter_map(|(_, id)| {
             Some((
                 response.content(response.child(id, "name")?),
                 types::property(response, response.child(id, "val")?),

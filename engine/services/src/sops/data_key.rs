@@ -11,15 +11,15 @@ use std::io::Write;
 use std::process::{Command, Stdio};
 
 /// Decrypts the data key that the values of a file are encrypted with. Tries the age, PGP and AWS
-/// KMS entries of the file's SOPS metadata `about`, in that order.
+/// KMS entries of the file's SOPS metadata `sops_metadata`, in that order.
 ///
 /// # Errors
 /// No available key decrypts it, or it is split by `shamir_threshold`.
-pub(super) fn data_key(about: &Value, around: &Environment) -> Result<Vec<u8>> {
+pub(super) fn data_key(sops_metadata: &Value, environment: &Environment) -> Result<Vec<u8>> {
     let entries =
-        |kind: &str| about.get(kind).and_then(Value::as_list).unwrap_or_default().to_vec();
+        |kind: &str| sops_metadata.get(kind).and_then(Value::as_list).unwrap_or_default().to_vec();
     let message = |entry: &Value| entry.get("enc").map(ToString::to_string).unwrap_or_default();
-    if about.get("shamir_threshold").and_then(Value::as_int).unwrap_or(0) > 1 {
+    if sops_metadata.get("shamir_threshold").and_then(Value::as_int).unwrap_or(0) > 1 {
         return Err(Box::new(
             Failure::new(
                 "its key is split across key groups (`shamir_threshold`), which is not supported",
@@ -27,10 +27,10 @@ pub(super) fn data_key(about: &Value, around: &Environment) -> Result<Vec<u8>> {
             .hint("install `sops`, which supports key groups"),
         ));
     }
-    let mut tried = Vec::new();
+    let mut failures = Vec::new();
     let (age, pgp) = (entries("age"), entries("pgp"));
     if !age.is_empty() {
-        let identities = identities(around)?;
+        let identities = identities(environment)?;
         if let Some(key) =
             age.iter().find_map(|entry| decrypt_age_message(&message(entry), &identities))
         {
@@ -46,52 +46,52 @@ pub(super) fn data_key(about: &Value, around: &Environment) -> Result<Vec<u8>> {
         } else {
             "none of the available age keys matches"
         };
-        tried.push(format!("{reason}; the file is encrypted for {}", names.join(", ")));
+        failures.push(format!("{reason}; the file is encrypted for {}", names.join(", ")));
     }
     for entry in &pgp {
-        match decrypt_with_gpg(&message(entry), around) {
+        match decrypt_with_gpg(&message(entry), environment) {
             Ok(key) => return Ok(key),
-            Err(why) => tried.push(format!(
+            Err(why) => failures.push(format!(
                 "PGP {}: {why}",
                 entry.get("fp").map(ToString::to_string).unwrap_or_default()
             )),
         }
     }
     for entry in &entries("kms") {
-        match decrypt_with_kms(entry, around) {
+        match decrypt_with_kms(entry, environment) {
             Ok(key) => return Ok(key),
-            Err(failure) => tried.push(failure.to_string()),
+            Err(failure) => failures.push(failure.to_string()),
         }
     }
-    let others: Vec<&str> = ["gcp_kms", "azure_kv", "hc_vault"]
+    let unsupported: Vec<&str> = ["gcp_kms", "azure_kv", "hc_vault"]
         .into_iter()
         .filter(|kind| !entries(kind).is_empty())
         .collect();
-    if !others.is_empty() {
-        tried.push(format!("keys of {} need the program `sops`", others.join(", ")));
+    if !unsupported.is_empty() {
+        failures.push(format!("keys of {} need the program `sops`", unsupported.join(", ")));
     }
     let failure =
-        tried.into_iter().fold(Failure::new("no available key can decrypt it"), Failure::note);
+        failures.into_iter().fold(Failure::new("no available key can decrypt it"), Failure::note);
     Err(Box::new(failure.hint("set SOPS_AGE_KEY_FILE, or import the PGP key into gpg; SSH keys, age plugins and other key types need the program `sops`")))
 }
 
 /// Decrypts the data key in a `kms` entry with AWS KMS.
 ///
 /// Source: <https://docs.aws.amazon.com/kms/latest/APIReference/API_Decrypt.html>.
-fn decrypt_with_kms(entry: &Value, around: &Environment) -> Result<Vec<u8>> {
+fn decrypt_with_kms(entry: &Value, environment: &Environment) -> Result<Vec<u8>> {
     let text =
         |name: &str| entry.get(name).map(ToString::to_string).filter(|text| !text.is_empty());
     let arn = text("arn").unwrap_or_default();
     let region = arn.split(':').nth(3).unwrap_or_default();
-    let chosen = Chosen { key: None, profile: text("aws_profile"), role: text("role") };
-    let chain = Chain::new(around, region);
-    let endpoint = endpoint("kms", region, chain.profile(&chosen), &chain.profiles, around);
+    let options = Chosen { key: None, profile: text("aws_profile"), role: text("role") };
+    let chain = Chain::new(environment, region);
+    let endpoint = endpoint("kms", region, chain.profile(&options), &chain.profiles, environment);
     let client = Client {
         service: "kms",
         region: region.to_owned(),
         endpoint,
-        credentials: chain.find(&chosen)?,
-        around,
+        credentials: chain.find(&options)?,
+        around: environment,
     };
     let context = entry.get("context").map(Value::to_json).unwrap_or_else(|| json!({}));
     let kms_response = client.json(
@@ -107,21 +107,23 @@ fn decrypt_with_kms(entry: &Value, around: &Environment) -> Result<Vec<u8>> {
 
 /// Collects the private age keys from where SOPS looks for them: the `SOPS_AGE_KEY…` variables and
 /// the default `keys.txt`.
-fn identities(around: &Environment) -> Result<Vec<Identity>> {
-    let mut identities = Identity::all(around.get("SOPS_AGE_KEY").unwrap_or_default());
-    if let Some(line) = around.get("SOPS_AGE_KEY_CMD") {
-        let failed = |why: String| {
+fn identities(environment: &Environment) -> Result<Vec<Identity>> {
+    let mut identities = Identity::all(environment.get("SOPS_AGE_KEY").unwrap_or_default());
+    if let Some(line) = environment.get("SOPS_AGE_KEY_CMD") {
+        let command_error = |why: String| {
             Box::new(Failure::new("the command in SOPS_AGE_KEY_CMD returned no key").note(why))
         };
-        let output =
-            Command::new("sh").args(["-c", line]).output().map_err(|e| failed(e.to_string()))?;
+        let output = Command::new("sh")
+            .args(["-c", line])
+            .output()
+            .map_err(|e| command_error(e.to_string()))?;
         if !output.status.success() {
-            return Err(failed(String::from_utf8_lossy(&output.stderr).trim().to_owned()));
+            return Err(command_error(String::from_utf8_lossy(&output.stderr).trim().to_owned()));
         }
         identities.extend(Identity::all(&String::from_utf8_lossy(&output.stdout)));
     }
-    if let Some(path) = around.get("SOPS_AGE_KEY_FILE") {
-        let path = around.path(path);
+    if let Some(path) = environment.get("SOPS_AGE_KEY_FILE") {
+        let path = environment.path(path);
         let text = std::fs::read_to_string(&path).map_err(|e| {
             Box::new(
                 Failure::new(format!("cannot read SOPS_AGE_KEY_FILE, {}", path.display()))
@@ -130,22 +132,22 @@ fn identities(around: &Environment) -> Result<Vec<Identity>> {
         })?;
         identities.extend(Identity::all(&text));
     }
-    let folder = around.get("XDG_CONFIG_HOME").unwrap_or(if cfg!(target_os = "macos") {
+    let folder = environment.get("XDG_CONFIG_HOME").unwrap_or(if cfg!(target_os = "macos") {
         "~/Library/Application Support"
     } else {
         "~/.config"
     });
-    let usual =
-        std::fs::read_to_string(around.path(folder).join("sops/age/keys.txt")).unwrap_or_default();
-    identities.extend(Identity::all(&usual));
+    let default_keys = std::fs::read_to_string(environment.path(folder).join("sops/age/keys.txt"))
+        .unwrap_or_default();
+    identities.extend(Identity::all(&default_keys));
     Ok(identities)
 }
 
 /// Decrypts a PGP message with the user's `gpg`, which may ask for a passphrase in its own way.
-fn decrypt_with_gpg(message: &str, around: &Environment) -> Result<Vec<u8>, String> {
-    let program = around.get("SOPS_GPG_EXEC").unwrap_or("gpg");
+fn decrypt_with_gpg(message: &str, environment: &Environment) -> Result<Vec<u8>, String> {
+    let program = environment.get("SOPS_GPG_EXEC").unwrap_or("gpg");
     let mut command = Command::new(program);
-    command.args(["--no-tty", "--quiet", "--decrypt"]).envs(around.pairs());
+    command.args(["--no-tty", "--quiet", "--decrypt"]).envs(environment.pairs());
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = command.spawn().map_err(|e| format!("cannot start `{program}`: {e}"))?;
     // The message fits in the pipe buffer. If gpg does not read it, its error is reported below.

@@ -37,14 +37,14 @@ pub(crate) struct RunInfo {
 
 /// Sets up the callbacks and notifications that are configured or found next to the playbook.
 /// Returns the event stream that feeds them, or `None` if there are none.
-pub(crate) fn start_callbacks(config: &Config, about: &RunInfo) -> Option<JobEvents> {
+pub(crate) fn start_callbacks(config: &Config, run_info: &RunInfo) -> Option<JobEvents> {
     let mut all: Vec<Box<dyn Listener>> =
-        JobEvents::runner().filter(|_| about.output).into_iter().collect();
+        JobEvents::runner().filter(|_| run_info.output).into_iter().collect();
     let output = config
         .text("ANSIBLE_STDOUT_CALLBACK", "defaults", "stdout_callback")
-        .filter(|_| about.output);
+        .filter(|_| run_info.output);
     let enabled = enabled_callbacks(config);
-    let files = find_callback_files(config, &about.playbook);
+    let files = find_callback_files(config, &run_info.playbook);
     let named = |name: &str| files.iter().find(|file| file.has_name(name));
     let mut python = Vec::new();
     let (mut is_stdout_callback, mut json) = (false, None);
@@ -52,7 +52,7 @@ pub(crate) fn start_callbacks(config: &Config, about: &RunInfo) -> Option<JobEve
         match named(name)
             .filter(|_| name != "awx_display")
             .map(|file| file.path.clone())
-            .or_else(|| find_in_collection(name, about))
+            .or_else(|| find_in_collection(name, run_info))
         {
             Some(path) if !is_builtin_stdout_callback(name) || named(name).is_some() => {
                 python.push(python_callback(config, name, path));
@@ -68,9 +68,9 @@ pub(crate) fn start_callbacks(config: &Config, about: &RunInfo) -> Option<JobEve
     for name in &enabled {
         if let Some(file) = named(name) {
             python.push(python_callback(config, name, file.path.clone()));
-        } else if let Some(own) = builtin_callback(config, name) {
-            all.extend(own);
-        } else if let Some(path) = find_in_collection(name, about) {
+        } else if let Some(builtin) = builtin_callback(config, name) {
+            all.extend(builtin);
+        } else if let Some(path) = find_in_collection(name, run_info) {
             python.push(python_callback(config, name, path));
         } else if !is_builtin_stdout_callback(name) {
             eprint(&format!("[WARNING]: Skipping callback plugin '{name}', unable to load\n"));
@@ -85,16 +85,16 @@ pub(crate) fn start_callbacks(config: &Config, about: &RunInfo) -> Option<JobEve
     all.extend(
         configured_notifications(config).map(|notices| Box::new(notices) as Box<dyn Listener>),
     );
-    let given = json!({
-        "verbosity": about.verbosity, "colour": about.colour, "playbook": about.playbook, "arguments": about.arguments,
+    let run_info_json = json!({
+        "verbosity": run_info.verbosity, "colour": run_info.colour, "playbook": run_info.playbook, "arguments": run_info.arguments,
     });
     // Added last, so that their output appears where the built-in output would.
     all.extend(
-        PythonCallbacks::start(&python, is_stdout_callback, &given)
+        PythonCallbacks::start(&python, is_stdout_callback, &run_info_json)
             .map(|callbacks| Box::new(callbacks) as Box<dyn Listener>),
     );
     all.extend(json.map(|json| Box::new(json) as Box<dyn Listener>));
-    JobEvents::start_with_listeners(&about.playbook.display().to_string(), all)
+    JobEvents::start_with_listeners(&run_info.playbook.display().to_string(), all)
 }
 
 /// Returns a callback's name without its collection.
@@ -160,7 +160,7 @@ fn find_callback_files(config: &Config, playbook: &Path) -> Vec<CallbackFile> {
             .flatten()
             .map(|entry| entry.path())
             .collect();
-        paths.retain(|path| path.extension().is_some_and(|ending| ending == "py"));
+        paths.retain(|path| path.extension().is_some_and(|extension| extension == "py"));
         paths.sort();
         for path in paths {
             let stem =
@@ -192,15 +192,18 @@ fn find_callback_files(config: &Config, playbook: &Path) -> Vec<CallbackFile> {
 }
 
 /// Returns the path of a callback in an installed collection.
-fn find_in_collection(name: &str, about: &RunInfo) -> Option<PathBuf> {
+fn find_in_collection(name: &str, run_info: &RunInfo) -> Option<PathBuf> {
     let (collection, last) =
         name.rsplit_once('.').filter(|(collection, _)| collection.contains('.'))?;
-    let below = Path::new("plugins/callback").join(last).with_extension("py");
-    let own = library::collection_folders(collection, &about.playbook).into_iter();
-    let others = library::collections(&about.playbook).into_iter();
-    let others =
-        others.map(|root| root.join("ansible_collections").join(collection.replacen('.', "/", 1)));
-    own.chain(others).map(|folder| folder.join(&below)).find(|path| path.is_file())
+    let relative_path = Path::new("plugins/callback").join(last).with_extension("py");
+    let collection_dirs = library::collection_folders(collection, &run_info.playbook).into_iter();
+    let collection_roots = library::collections(&run_info.playbook).into_iter();
+    let collection_roots = collection_roots
+        .map(|root| root.join("ansible_collections").join(collection.replacen('.', "/", 1)));
+    collection_dirs
+        .chain(collection_roots)
+        .map(|folder| folder.join(&relative_path))
+        .find(|path| path.is_file())
 }
 
 /// Describes a Python callback, with the values of its documented options.
@@ -210,17 +213,17 @@ fn python_callback(config: &Config, name: &str, path: PathBuf) -> Callback {
         .as_object()
         .into_iter()
         .flatten()
-        .map(|(option, about)| {
-            (option.clone(), json!({"type": about["type"], "value": option_value(config, about)}))
+        .map(|(option, spec)| {
+            (option.clone(), json!({"type": spec["type"], "value": option_value(config, spec)}))
         })
         .collect();
     Callback { name: name.to_owned(), path, options: options.into() }
 }
 
 /// Returns an option's value from the environment, the configuration file or its default.
-fn option_value(config: &Config, about: &Json) -> Json {
+fn option_value(config: &Config, spec: &Json) -> Json {
     let text = |value: &Json, name: &str| value[name].as_str().unwrap_or_default().to_owned();
-    let all = |name: &str| about[name].as_array().cloned().unwrap_or_default();
+    let all = |name: &str| spec[name].as_array().cloned().unwrap_or_default();
     let from_environment =
         all("env").iter().find_map(|source| std::env::var(text(source, "name")).ok());
     let from_file = || {
@@ -228,7 +231,7 @@ fn option_value(config: &Config, about: &Json) -> Json {
             .iter()
             .find_map(|source| config.text("", &text(source, "section"), &text(source, "key")))
     };
-    from_environment.or_else(from_file).map_or_else(|| about["default"].clone(), Json::String)
+    from_environment.or_else(from_file).map_or_else(|| spec["default"].clone(), Json::String)
 }
 
 /// Creates the named built-in callback with its documented options. Returns `None` if there is no
@@ -369,7 +372,7 @@ fn configured_notifications(config: &Config) -> Option<Notices> {
             When::Always
         }
     };
-    let way = setting("smtp").map_or(MailDelivery::Sendmail, |server| {
+    let delivery = setting("smtp").map_or(MailDelivery::Sendmail, |server| {
         let (name, port) = server
             .rsplit_once(':')
             .and_then(|(name, port)| Some((name, port.parse().ok()?)))
@@ -394,7 +397,7 @@ fn configured_notifications(config: &Config) -> Option<Notices> {
         format!("engine@{}", rustix::system::uname().nodename().to_string_lossy())
     });
     let mail = (!to.is_empty()).then(|| MailEnvelope {
-        way,
+        way: delivery,
         from,
         to,
         cc: Vec::new(),

@@ -70,8 +70,8 @@ pub(crate) struct DocProgram {
 }
 
 /// Splits the colon-separated values of a repeatable option into directories.
-fn split_directories(given: &[String]) -> Vec<PathBuf> {
-    given.iter().flat_map(|text| std::env::split_paths(text).collect::<Vec<_>>()).collect()
+fn split_directories(path_lists: &[String]) -> Vec<PathBuf> {
+    path_lists.iter().flat_map(|text| std::env::split_paths(text).collect::<Vec<_>>()).collect()
 }
 
 impl DocProgram {
@@ -195,13 +195,13 @@ impl DocProgram {
         let mut all = Map::new();
         for kind in PLUGIN_TYPES.iter().filter(|kind| !matches!(**kind, "role" | "keyword")) {
             let entries = catalog.all(kind).into_iter();
-            let wanted = entries.filter(|(name, _)| {
+            let selected = entries.filter(|(name, _)| {
                 self.names.is_empty()
                     || self.names.iter().any(|namespace| catalog::is_in_namespace(name, namespace))
             });
-            let of_kind: Map<String, Json> =
-                wanted.map(|(name, entry)| (name, catalog.documentation(kind, &entry))).collect();
-            all.insert((*kind).to_owned(), Json::Object(of_kind));
+            let kind_docs: Map<String, Json> =
+                selected.map(|(name, entry)| (name, catalog.documentation(kind, &entry))).collect();
+            all.insert((*kind).to_owned(), Json::Object(kind_docs));
         }
         print(&ansible_json(&json!({ "all": all })));
         EXIT_DONE

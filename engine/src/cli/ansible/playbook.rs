@@ -153,11 +153,12 @@ impl Options {
             }
         }
         ansible_output.set_host_patterns(|| {
-            let used = session.playbooks.iter().filter_map(|path| {
+            let plays = session.playbooks.iter().filter_map(|path| {
                 Some(run.flatten(path, &[], 0).ok()?.into_iter().zip(run.listings(path).ok()?))
             });
-            used.flatten()
-                .map(|(used, listing)| (listing.name, host_pattern(&used.play.hosts)))
+            plays
+                .flatten()
+                .map(|(play_use, listing)| (listing.name, host_pattern(&play_use.play.hosts)))
                 .collect()
         });
         run.claim_hosts();
@@ -277,22 +278,22 @@ impl Options {
             print(&format!("\nplaybook: {}\n", path.display()));
             let plays = run.flatten(path, &[], 0)?;
             let listings = run.listings(path)?;
-            for (number, (used, listing)) in plays.iter().zip(&listings).enumerate() {
+            for (number, (play_use, listing)) in plays.iter().zip(&listings).enumerate() {
                 if !self.syntax_check {
-                    self.print_play_listing(number + 1, used, listing);
+                    self.print_play_listing(number + 1, play_use, listing);
                 }
             }
         }
         Ok(0)
     }
 
-    fn print_play_listing(&self, number: usize, used: &PlayUse, listing: &run::apply::Listing) {
+    fn print_play_listing(&self, number: usize, play_use: &PlayUse, listing: &run::apply::Listing) {
         let tags = |tags: &[String]| {
             let mut tags = tags.to_vec();
             tags.sort();
             format!("TAGS: [{}]", tags.join(", "))
         };
-        let pattern = used.play.hosts.raw().to_string();
+        let pattern = play_use.play.hosts.raw().to_string();
         print(&format!(
             "\n  play #{number} ({pattern}): {}\t{}\n",
             listing.name,
@@ -334,10 +335,10 @@ fn is_missing_file_error(error: &Diagnostic) -> bool {
 
 /// Returns a play's `hosts` as one unrendered pattern; a list is joined with commas.
 fn host_pattern(hosts: &language::yaml::Node) -> String {
-    let several = hosts
-        .as_list()
-        .map(|all| all.iter().map(|one| one.raw().to_string()).collect::<Vec<_>>().join(","));
-    several.unwrap_or_else(|| hosts.raw().to_string())
+    let joined_patterns = hosts.as_list().map(|all| {
+        all.iter().map(|pattern| pattern.raw().to_string()).collect::<Vec<_>>().join(",")
+    });
+    joined_patterns.unwrap_or_else(|| hosts.raw().to_string())
 }
 
 /// Returns the console, logging to the configured `log_path` if there is one.

@@ -40,10 +40,10 @@ struct GalaxyProgram {
 /// Runs as the Ansible program that `argv[0]` names, and returns its exit code. Returns `None`
 /// under any other name, or when started as the agent.
 pub(crate) fn main() -> Option<ExitCode> {
-    let mut words = std::env::args_os();
-    let name = words.next().map(PathBuf::from)?;
+    let mut arguments = std::env::args_os();
+    let name = arguments.next().map(PathBuf::from)?;
     // The local agent is started through the same executable, whatever its name.
-    if words.next().is_some_and(|word| word == "agent") {
+    if arguments.next().is_some_and(|word| word == "agent") {
         return None;
     }
     Some(match name.file_name()?.to_str()? {
@@ -101,6 +101,6 @@ pub(super) fn format_error(error: &Diagnostic) -> String {
     if let Some(place) = &error.place {
         text.push_str(&format!("\nOrigin: {place}"));
     }
-    error.notes.iter().chain(&error.hints).for_each(|more| text.push_str(&format!("\n{more}")));
+    error.notes.iter().chain(&error.hints).for_each(|note| text.push_str(&format!("\n{note}")));
     text
 }

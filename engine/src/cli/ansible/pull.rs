@@ -109,7 +109,7 @@ impl PullProgram {
             print(&format!("Sleeping for {seconds} seconds...\n"));
             std::thread::sleep(std::time::Duration::from_secs(seconds));
         }
-        let words = [
+        let command_line = [
             "ansible",
             "localhost",
             "--inventory",
@@ -121,7 +121,7 @@ impl PullProgram {
             "--args",
         ];
         let arguments = self.checkout_arguments(url, &folder).to_string();
-        let task = AdHoc::try_parse_from(words.into_iter().chain([arguments.as_str()]))
+        let task = AdHoc::try_parse_from(command_line.into_iter().chain([arguments.as_str()]))
             .map_err(|error| vec![Diagnostic::input(error.to_string())])?;
         let Some(run) = task.execute()? else { return Ok(EXIT_DONE) };
         let code = playbook::ansible_exit_code(&run);
@@ -240,7 +240,7 @@ fn find_playbooks(
     folder: &Path,
     names: &[String],
 ) -> Result<Vec<PathBuf>, Vec<Diagnostic>> {
-    let none = |missing: &[PathBuf]| {
+    let no_playbook_error = |missing: &[PathBuf]| {
         let error = Diagnostic::new(Kind::Usage, "Could not find a playbook to run.");
         vec![error.note(format!("looked for {}", language::files::listed(missing)))]
     };
@@ -254,12 +254,12 @@ fn find_playbooks(
         let first = default_location
             .iter()
             .find(|path| path.is_file())
-            .ok_or_else(|| none(&default_location))?;
+            .ok_or_else(|| no_playbook_error(&default_location))?;
         return Ok(vec![first.clone()]);
     }
     let (existing, missing): (Vec<PathBuf>, Vec<PathBuf>) =
         named.iter().map(|path| folder.join(path)).partition(|path| path.is_file());
-    if missing.is_empty() { Ok(existing) } else { Err(none(&missing)) }
+    if missing.is_empty() { Ok(existing) } else { Err(no_playbook_error(&missing)) }
 }
 
 /// Returns this machine's hostnames: fully qualified first, then without the domain.

@@ -134,12 +134,12 @@ impl Setting {
                 |file| (String::new(), file.display().to_string().into()),
             ));
         }
-        let set = |name: &&&str| std::env::var(**name).is_ok_and(|value| !value.is_empty());
-        let here = std::env::current_dir().unwrap_or_default();
-        if let Some(name) = self.variables.iter().find(set) {
+        let is_set = |name: &&&str| std::env::var(**name).is_ok_and(|value| !value.is_empty());
+        let current_dir = std::env::current_dir().unwrap_or_default();
+        if let Some(name) = self.variables.iter().find(is_set) {
             let origin = format!("env: {name}");
             let value =
-                self.parse_value(&std::env::var(name).unwrap_or_default(), &here, &origin)?;
+                self.parse_value(&std::env::var(name).unwrap_or_default(), &current_dir, &origin)?;
             return Ok((origin, value));
         }
         let Some(file) = config.file() else {
@@ -149,7 +149,7 @@ impl Setting {
             Some(text) => {
                 let value = self.parse_value(
                     &text,
-                    file.parent().unwrap_or(&here),
+                    file.parent().unwrap_or(&current_dir),
                     &file.display().to_string(),
                 )?;
                 Ok((file.display().to_string(), value))
@@ -305,7 +305,9 @@ fn default_config_file(disabled: bool) -> String {
                 }
                 value => value.to_string(),
             };
-            for (_, key) in setting.ini_keys.iter().filter(|(of, _)| *of == section) {
+            for (_, key) in
+                setting.ini_keys.iter().filter(|(key_section, _)| *key_section == section)
+            {
                 let _ = writeln!(
                     out,
                     "# ({})\n{}{key}={value}\n",
@@ -334,12 +336,15 @@ fn validate(config: &Config) -> Result<u8, Vec<Diagnostic>> {
         // Skip unknown sections: Galaxy servers have their own, and plugin sections are not in the
         // table.
         if sections.contains(section) && !known.contains(&(section, key)) {
-            let others = known.iter().filter(|(of, _)| *of == section).map(|(_, key)| *key);
+            let section_keys = known
+                .iter()
+                .filter(|(key_section, _)| *key_section == section)
+                .map(|(_, key)| *key);
             errors.push(
                 Diagnostic::input(format!(
                     "Found unknown configuration setting '{key}' in section '{section}'"
                 ))
-                .nearest(key, others),
+                .nearest(key, section_keys),
             );
         }
     }

@@ -183,16 +183,18 @@ impl Revisions {
         let may_be_input = |path: &PathBuf| {
             path.components().count() > 1
                 || self.root().join(path).is_dir()
-                || path
-                    .extension()
-                    .is_some_and(|ending| ["yml", "yaml", "j2"].iter().any(|own| ending == *own))
+                || path.extension().is_some_and(|extension| {
+                    ["yml", "yaml", "j2"]
+                        .iter()
+                        .any(|input_extension| extension == *input_extension)
+                })
         };
         files.retain(|path| may_be_input(path) && !holds_dependencies(&self.root().join(path)));
         if !files.is_empty() {
-            let more = if files.len() > MAX_NAMED_FILES { ", and more" } else { "" };
+            let suffix = if files.len() > MAX_NAMED_FILES { ", and more" } else { "" };
             let named = language::files::listed(&files[..files.len().min(MAX_NAMED_FILES)]);
             let warning =
-                Diagnostic::input(format!("untracked files are not compared: {named}{more}"));
+                Diagnostic::input(format!("untracked files are not compared: {named}{suffix}"));
             eprint(
                 &warning
                     .hint("to include them, run `git add`")

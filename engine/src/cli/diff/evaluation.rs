@@ -73,7 +73,9 @@ fn summarize(session: &Session) -> ProjectSummary {
     let (inventory, _) = session.inventory_and_limit();
     let mut rules = InventoryRules::for_session(session);
     let protection = |host: &String| match rules.of_host(host) {
-        Ok(own) => (!own.protection.is_empty()).then(|| (host.clone(), Ok(own.protection))),
+        Ok(host_rules) => {
+            (!host_rules.protection.is_empty()).then(|| (host.clone(), Ok(host_rules.protection)))
+        }
         Err(errors) => errors.into_iter().next().map(|error| (host.clone(), Err(error.summary))),
     };
     let groups = inventory.groups.keys().filter(|group| *group != "all");

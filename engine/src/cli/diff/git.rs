@@ -71,10 +71,10 @@ impl Repository {
     fn entries(&self, arguments: &[&str], object_column: usize) -> io::Result<Vec<Entry>> {
         let parse = |line: &[u8]| {
             let tab = line.iter().position(|byte| *byte == b'\t')?;
-            let words: Vec<&str> = std::str::from_utf8(&line[..tab]).ok()?.split(' ').collect();
+            let columns: Vec<&str> = std::str::from_utf8(&line[..tab]).ok()?.split(' ').collect();
             Some(Entry {
-                mode: (*words.first()?).to_owned(),
-                object: (*words.get(object_column)?).to_owned(),
+                mode: (*columns.first()?).to_owned(),
+                object: (*columns.get(object_column)?).to_owned(),
                 path: OsStr::from_bytes(&line[tab + 1..]).into(),
             })
         };
@@ -204,14 +204,17 @@ fn read_object(responses: &mut impl BufRead, path: &Path) -> io::Result<Vec<u8>>
 }
 
 /// Returns the content of a file in the work tree if only its checkout has made it differ from the
-/// `stored` one, by a filter or by converting line endings. Otherwise returns `stored`.
-fn as_checked_out(stored: Vec<u8>, path: &Path) -> Vec<u8> {
-    let may_differ =
-        |found: std::fs::Metadata| found.is_file() && found.len() != stored.len() as u64;
+/// stored one, by a filter or by converting line endings. Otherwise returns `blob`.
+fn as_checked_out(blob: Vec<u8>, path: &Path) -> Vec<u8> {
+    let may_differ = |found: std::fs::Metadata| found.is_file() && found.len() != blob.len() as u64;
     if !path.symlink_metadata().is_ok_and(may_differ) {
-        return stored;
+        return blob;
     }
-    let Ok(own) = std::fs::read(path) else { return stored };
-    let is_filtered = FILTERED_PREFIXES.iter().any(|prefix| stored.starts_with(prefix));
-    if is_filtered || own.iter().filter(|byte| **byte != b'\r').eq(&stored) { own } else { stored }
+    let Ok(work_tree_content) = std::fs::read(path) else { return blob };
+    let is_filtered = FILTERED_PREFIXES.iter().any(|prefix| blob.starts_with(prefix));
+    if is_filtered || work_tree_content.iter().filter(|byte| **byte != b'\r').eq(&blob) {
+        work_tree_content
+    } else {
+        blob
+    }
 }

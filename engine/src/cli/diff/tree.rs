@@ -34,12 +34,14 @@ impl Tree {
     /// Creates the directories above a path in the tree, and returns the whole path.
     fn prepare(&self, path: &Path) -> io::Result<PathBuf> {
         let is_plain = path.components().all(|part| matches!(part, Component::Normal(_)));
-        if !is_plain || path.ancestors().skip(1).any(|above| self.root.join(above).is_symlink()) {
+        if !is_plain
+            || path.ancestors().skip(1).any(|ancestor| self.root.join(ancestor).is_symlink())
+        {
             return Err(io::Error::other(format!("the path `{}` is not valid", path.display())));
         }
-        let whole = self.root.join(path);
-        fs::create_dir_all(whole.parent().unwrap_or(&self.root))?;
-        Ok(whole)
+        let full_path = self.root.join(path);
+        fs::create_dir_all(full_path.parent().unwrap_or(&self.root))?;
+        Ok(full_path)
     }
 
     /// Writes a file. Its mode and time do not depend on the revision, because templates can use them.
@@ -53,7 +55,8 @@ impl Tree {
         file.write_all(content)?;
         file.set_permissions(Permissions::from_mode(if is_executable { 0o755 } else { 0o644 }))?;
         file.set_modified(UNIX_EPOCH)?;
-        let is_yaml = path.extension().is_some_and(|ending| ending == "yml" || ending == "yaml");
+        let is_yaml =
+            path.extension().is_some_and(|extension| extension == "yml" || extension == "yaml");
         let yaml = if is_yaml { String::from_utf8_lossy(content) } else { "".into() };
         self.group_names.extend(group_names(path, &yaml));
         if let Some((kind, why)) = classify(path, &yaml) {
@@ -117,7 +120,7 @@ fn classify(path: &Path, yaml: &str) -> Option<(&'static str, &'static str)> {
         matches!(name, "library" | "module_utils" | "plugins") || name.ends_with("_plugins")
     };
     let is_data = directories().any(|name| matches!(name, "files" | "templates" | "tests"));
-    let is_text = path.extension().is_some_and(|ending| ending == "md" || ending == "rst");
+    let is_text = path.extension().is_some_and(|extension| extension == "md" || extension == "rst");
     let is_dependency_list = matches!(
         path.file_name()?.to_str()?,
         "requirements.yml" | "requirements.yaml" | "requirements.lock"
@@ -139,8 +142,8 @@ fn classify(path: &Path, yaml: &str) -> Option<(&'static str, &'static str)> {
 
 /// Returns the group that a file in `group_vars` belongs to, and the names after `hosts:` in a file.
 fn group_names(path: &Path, yaml: &str) -> Vec<String> {
-    let below = path.iter().skip_while(|name| *name != "group_vars").nth(1);
-    let own = below.and_then(|name| name.to_str()?.split('.').next());
+    let entry_name = path.iter().skip_while(|name| *name != "group_vars").nth(1);
+    let group_name = entry_name.and_then(|name| name.to_str()?.split('.').next());
     let patterns =
         yaml.lines().filter_map(|line| line.trim_start_matches([' ', '-']).strip_prefix("hosts:"));
     let names = patterns.filter(|pattern| !pattern.contains("{{")).flat_map(|pattern| {
@@ -148,7 +151,7 @@ fn group_names(path: &Path, yaml: &str) -> Vec<String> {
         pattern.split(|c: char| !c.is_alphanumeric() && !matches!(c, '_' | '-'))
     });
     let is_group = |name: &&str| !matches!(*name, "" | "all" | "localhost" | "ungrouped");
-    names.chain(own).filter(is_group).map(str::to_owned).collect()
+    names.chain(group_name).filter(is_group).map(str::to_owned).collect()
 }
 
 /// Returns true if an untracked directory holds installed roles or collections.

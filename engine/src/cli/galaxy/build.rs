@@ -22,8 +22,8 @@ pub(super) struct Build {
 
 impl Build {
     pub(super) fn run(&self) -> CommandResult {
-        let here = [PathBuf::from(".")];
-        for folder in if self.folders.is_empty() { &here[..] } else { &self.folders } {
+        let current_dir = [PathBuf::from(".")];
+        for folder in if self.folders.is_empty() { &current_dir[..] } else { &self.folders } {
             let missing = || {
                 let error = Diagnostic::input(format!(
                     "there is no `galaxy.yml` in `{}`",
@@ -53,9 +53,9 @@ impl Build {
             let failed = |error: std::io::Error| {
                 vec![Diagnostic::input(format!("`{}` cannot be written: {error}", path.display()))]
             };
-            let packed = manifest::build(folder, &info)?;
+            let archive = manifest::build(folder, &info)?;
             std::fs::create_dir_all(&self.output_path).map_err(failed)?;
-            language::files::write::shared(&path, &packed).map_err(failed)?;
+            language::files::write::shared(&path, &archive).map_err(failed)?;
             let absolute_path = std::path::absolute(&path).unwrap_or(path);
             print(&format!(
                 "Created collection for {} at {}\n",

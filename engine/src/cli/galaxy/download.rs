@@ -40,9 +40,9 @@ pub(super) struct Download {
 
 impl Download {
     pub(super) fn run(&self) -> CommandResult {
-        let (mut wanted, _) =
+        let (mut requirements, _) =
             read_requirements(Kind::Collection, &self.names, self.file.as_deref())?;
-        wanted.retain(|requirement| requirement.kind == Kind::Collection);
+        requirements.retain(|requirement| requirement.kind == Kind::Collection);
         // Download everything, even collections that are already installed.
         let installer_options = InstallerOptions {
             servers: self.servers.clone(),
@@ -52,8 +52,8 @@ impl Download {
             ..InstallerOptions::default()
         };
         installer_options.with_installer(|installer| {
-            let mut packages = installer.resolve(&wanted)?;
-            installer.load(&mut packages, &wanted)?;
+            let mut packages = installer.resolve(&requirements)?;
+            installer.load(&mut packages, &requirements)?;
             let failed = |error: std::io::Error| {
                 vec![Diagnostic::input(format!(
                     "`{}` cannot be written: {error}",

@@ -104,14 +104,15 @@ impl InstallFlags {
 }
 
 impl Roles {
-    /// Installs the roles. `plain` is true if the word `role` was omitted, in which case the
-    /// collections in a requirements file are also installed unless `--roles-path` is given.
-    pub(super) fn run(&self, plain: bool) -> CommandResult {
-        let (mut wanted, lock) = read_requirements(Kind::Role, &self.names, self.file.as_deref())?;
-        if !plain || self.roles_path.is_some() {
-            let all = wanted.len();
-            wanted.retain(|requirement| requirement.kind == Kind::Role);
-            if wanted.len() < all && plain {
+    /// Installs the roles. `is_implicit_role` is true if the word `role` was omitted, in which case
+    /// the collections in a requirements file are also installed unless `--roles-path` is given.
+    pub(super) fn run(&self, is_implicit_role: bool) -> CommandResult {
+        let (mut requirements, lock) =
+            read_requirements(Kind::Role, &self.names, self.file.as_deref())?;
+        if !is_implicit_role || self.roles_path.is_some() {
+            let all = requirements.len();
+            requirements.retain(|requirement| requirement.kind == Kind::Role);
+            if requirements.len() < all && is_implicit_role {
                 eprint(
                     "[WARNING]: skipping the collections in the requirements file, because --roles-path applies only to roles\n",
                 );
@@ -121,16 +122,16 @@ impl Roles {
             roles_path: self.roles_path.clone(),
             ..self.common.installer_options()
         };
-        install(&installer_options, wanted, lock.as_deref(), self.common.ignore_errors)
+        install(&installer_options, requirements, lock.as_deref(), self.common.ignore_errors)
     }
 }
 
 impl Collections {
     pub(super) fn run(&self) -> CommandResult {
-        let (mut wanted, lock) =
+        let (mut requirements, lock) =
             read_requirements(Kind::Collection, &self.names, self.file.as_deref())?;
-        wanted.retain(|requirement| requirement.kind == Kind::Collection);
-        wanted.iter_mut().for_each(|requirement| {
+        requirements.retain(|requirement| requirement.kind == Kind::Collection);
+        requirements.iter_mut().for_each(|requirement| {
             requirement.signatures.extend(self.more_signatures.iter().cloned())
         });
         let installer_options = InstallerOptions {
@@ -141,7 +142,7 @@ impl Collections {
             is_offline: self.offline,
             ..self.common.installer_options()
         };
-        install(&installer_options, wanted, lock.as_deref(), self.common.ignore_errors)
+        install(&installer_options, requirements, lock.as_deref(), self.common.ignore_errors)
     }
 }
 
@@ -152,8 +153,8 @@ pub(super) fn read_requirements(
     file: Option<&Path>,
 ) -> Result<(Vec<Requirement>, Option<PathBuf>), Vec<Diagnostic>> {
     if let Some(file) = file {
-        let (wanted, lock) = read_files(&[file.to_path_buf()])?;
-        return Ok((wanted, Some(lock).filter(|lock| lock.is_file())));
+        let (requirements, lock) = read_files(&[file.to_path_buf()])?;
+        return Ok((requirements, Some(lock).filter(|lock| lock.is_file())));
     }
     if names.is_empty() {
         let error = Diagnostic::new(ErrorKind::Usage, format!("no {} was specified", kind.word()));
@@ -166,28 +167,28 @@ pub(super) fn read_requirements(
 /// `ignore_errors`, each requirement is installed separately and failures become warnings.
 fn install(
     installer_options: &InstallerOptions,
-    wanted: Vec<Requirement>,
+    requirements: Vec<Requirement>,
     lock: Option<&Path>,
     ignore_errors: bool,
 ) -> CommandResult {
-    let known = lock.map(Lock::read).transpose()?.flatten();
+    let existing_lock = lock.map(Lock::read).transpose()?.flatten();
     let kinds = [Kind::Role, Kind::Collection]
-        .map(|kind| wanted.iter().any(|requirement| requirement.kind == kind));
+        .map(|kind| requirements.iter().any(|requirement| requirement.kind == kind));
     let installer_options = InstallerOptions {
-        keeps_installed: known.is_none(),
-        lock: known.clone(),
+        keeps_installed: existing_lock.is_none(),
+        lock: existing_lock.clone(),
         ..installer_options.clone()
     };
     let parts: Vec<Vec<Requirement>> = if ignore_errors {
-        wanted.into_iter().map(|one| vec![one]).collect()
+        requirements.into_iter().map(|one| vec![one]).collect()
     } else {
-        vec![wanted]
+        vec![requirements]
     };
     installer_options.with_installer(|installer| {
         let (mut all, mut has_failed) = (Vec::new(), false);
         for part in parts {
             match install_together(installer, &part) {
-                Ok(done) => all.extend(done),
+                Ok(results) => all.extend(results),
                 Err(errors) if ignore_errors => {
                     errors
                         .iter()
@@ -198,21 +199,21 @@ fn install(
             }
         }
         print(&install_report(&all, kinds));
-        if let (Some(path), Some(known)) = (lock, known) {
-            let mut after = Lock::of(all.iter().map(|done| &done.package));
+        if let (Some(path), Some(existing_lock)) = (lock, existing_lock) {
+            let mut after = Lock::of(all.iter().map(|result| &result.package));
             // Keep the lock entries of a kind that was not requested. After a failure, also keep
             // the old entries, so that failed packages and their dependencies stay pinned.
-            for (now, before, was_requested) in [
-                (&mut after.roles, known.roles, kinds[0]),
-                (&mut after.collections, known.collections, kinds[1]),
+            for (installed, before, was_requested) in [
+                (&mut after.roles, existing_lock.roles, kinds[0]),
+                (&mut after.collections, existing_lock.collections, kinds[1]),
             ] {
                 if has_failed || !was_requested {
-                    let kept: Vec<_> = before
+                    let unchanged_entries: Vec<_> = before
                         .into_iter()
-                        .filter(|old| now.iter().all(|new| new.name != old.name))
+                        .filter(|old| installed.iter().all(|new| new.name != old.name))
                         .collect();
-                    now.extend(kept);
-                    now.sort_by(|one, other| one.name.cmp(&other.name));
+                    installed.extend(unchanged_entries);
+                    installed.sort_by(|one, other| one.name.cmp(&other.name));
                 }
             }
             after.write(path)?;
@@ -224,10 +225,10 @@ fn install(
 /// Resolves, downloads and installs these requirements together.
 fn install_together(
     installer: &Installer<'_>,
-    wanted: &[Requirement],
+    requirements: &[Requirement],
 ) -> Result<Vec<InstallResult>, Vec<Diagnostic>> {
-    let mut packages = installer.resolve(wanted)?;
-    installer.load(&mut packages, wanted)?;
+    let mut packages = installer.resolve(requirements)?;
+    installer.load(&mut packages, requirements)?;
     installer.put(packages)
 }
 
@@ -235,40 +236,41 @@ fn install_together(
 /// indicate whether roles and collections were requested.
 fn install_report(all: &[InstallResult], [roles, collections]: [bool; 2]) -> String {
     let mut text = String::new();
-    let of = |kind: Kind| all.iter().filter(move |done| done.package.kind == kind);
+    let results_of_kind = |kind: Kind| all.iter().filter(move |result| result.package.kind == kind);
     if roles {
         text.push_str("Starting galaxy role install process\n");
-        for done in of(Kind::Role) {
-            let version = done
+        for result in results_of_kind(Kind::Role) {
+            let version = result
                 .package
                 .locked
                 .version
                 .as_deref()
                 .map(|version| format!(" ({})", line(version)))
                 .unwrap_or_default();
-            let status_text = if done.outcome == Outcome::Kept {
+            let status_text = if result.outcome == Outcome::Kept {
                 "is already installed, skipping."
             } else {
                 "was installed successfully"
             };
             text.push_str(&format!(
                 "- {}{version} {status_text}\n",
-                line(&done.package.locked.name)
+                line(&result.package.locked.name)
             ));
         }
     }
     if collections {
         text.push_str("Starting galaxy collection install process\n");
-        let fresh: Vec<&InstallResult> =
-            of(Kind::Collection).filter(|done| done.outcome != Outcome::Kept).collect();
-        if fresh.is_empty() {
+        let newly_installed: Vec<&InstallResult> = results_of_kind(Kind::Collection)
+            .filter(|result| result.outcome != Outcome::Kept)
+            .collect();
+        if newly_installed.is_empty() {
             text.push_str("Nothing to do. All requested collections are already installed. If you want to reinstall them, consider using `--force`.\n");
         }
-        for done in fresh {
-            let version = done.package.locked.version.as_deref().unwrap_or("*");
+        for result in newly_installed {
+            let version = result.package.locked.version.as_deref().unwrap_or("*");
             text.push_str(&format!(
                 "{}:{} was installed successfully\n",
-                line(&done.package.locked.name),
+                line(&result.package.locked.name),
                 line(version)
             ));
         }

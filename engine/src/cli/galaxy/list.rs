@@ -61,10 +61,10 @@ pub(super) struct Remove {
 /// `name` is not installed.
 fn installed_by_directory(
     kind: Kind,
-    places: &Places,
+    install_dirs: &Places,
     name: Option<&str>,
 ) -> Result<Vec<(PathBuf, Vec<Installed>)>, Vec<Diagnostic>> {
-    let folders = if kind == Kind::Role { &places.roles } else { &places.collections };
+    let folders = if kind == Kind::Role { &install_dirs.roles } else { &install_dirs.collections };
     let inner = |folder: &PathBuf| {
         if kind == Kind::Role || folder.ends_with("ansible_collections") {
             folder.clone()
@@ -90,13 +90,13 @@ fn installed_by_directory(
 impl Collections {
     pub(super) fn run(&self) -> CommandResult {
         let config = Config::read();
-        let mut places = install_directories(&config, None, None);
-        let more = self
+        let mut install_dirs = install_directories(&config, None, None);
+        let extra_paths = self
             .collections_path
             .iter()
             .flat_map(|paths| std::env::split_paths(paths).collect::<Vec<_>>());
-        places.collections.splice(0..0, more);
-        let all = installed_by_directory(Kind::Collection, &places, self.name.as_deref())?;
+        install_dirs.collections.splice(0..0, extra_paths);
+        let all = installed_by_directory(Kind::Collection, &install_dirs, self.name.as_deref())?;
         let version = |one: &Installed| one.version.clone().unwrap_or_else(|| "*".into());
         let as_json = || -> Json {
             let folder = |packages: &[Installed]| {
@@ -118,8 +118,9 @@ impl Collections {
             Format::Yaml => print(&serde_yaml::to_string(&as_json()).unwrap_or_default()),
             Format::Human => {
                 for (path, packages) in all.iter().filter(|(_, packages)| !packages.is_empty()) {
-                    let column_width =
-                        |texts: Vec<usize>, least: usize| texts.into_iter().fold(least, usize::max);
+                    let column_width = |widths: Vec<usize>, min_width: usize| {
+                        widths.into_iter().fold(min_width, usize::max)
+                    };
                     let names = column_width(
                         packages.iter().map(|one| one.name.chars().count()).collect(),
                         "Collection".len(),
@@ -134,9 +135,9 @@ impl Collections {
                         .iter()
                         .map(|one| row(&line(&one.name), &line(&version(one))))
                         .collect();
-                    let head = row("Collection", "Version")
+                    let header = row("Collection", "Version")
                         + &row(&"-".repeat(names), &"-".repeat(versions));
-                    print(&format!("\n# {}\n{head}{rows}", path.display()));
+                    print(&format!("\n# {}\n{header}{rows}", path.display()));
                 }
             }
         }
@@ -146,8 +147,10 @@ impl Collections {
 
 impl Roles {
     pub(super) fn run(&self) -> CommandResult {
-        let places = install_directories(&Config::read(), self.roles_path.clone(), None);
-        for (path, packages) in installed_by_directory(Kind::Role, &places, self.name.as_deref())? {
+        let install_dirs = install_directories(&Config::read(), self.roles_path.clone(), None);
+        for (path, packages) in
+            installed_by_directory(Kind::Role, &install_dirs, self.name.as_deref())?
+        {
             let version = |one: &Installed| {
                 line(
                     one.version
@@ -169,9 +172,9 @@ impl Roles {
 
 impl Remove {
     pub(super) fn run(&self) -> CommandResult {
-        let places = install_directories(&Config::read(), self.roles_path.clone(), None);
+        let install_dirs = install_directories(&Config::read(), self.roles_path.clone(), None);
         for name in &self.names {
-            match places.roles.iter().find(|folder| folder.join(name).is_dir()) {
+            match install_dirs.roles.iter().find(|folder| folder.join(name).is_dir()) {
                 Some(folder) => {
                     remove_role(folder, name)?;
                     print(&format!("- successfully removed {}\n", line(name)));

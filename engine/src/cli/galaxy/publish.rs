@@ -30,13 +30,13 @@ pub(super) struct Publish {
 impl Publish {
     pub(super) fn run(&self) -> CommandResult {
         let bytes = fetch::file(&self.archive)?;
-        let about = Locked {
+        let lock_entry = Locked {
             how: "file".into(),
             source: self.archive.display().to_string(),
             ..Locked::default()
         };
         // Validate the archive first: one that cannot be installed must not be published.
-        let package = Package::collection(about, bytes.clone())?;
+        let package = Package::collection(lock_entry, bytes.clone())?;
         let servers = self.servers.open(&Config::read())?;
         let api = servers
             .first()

@@ -172,15 +172,15 @@ pub(crate) struct InstallerOptions {
 }
 
 impl InstallerOptions {
-    /// Builds an installer and passes it to `work`, showing progress on stderr.
+    /// Builds an installer and passes it to `action`, showing progress on stderr.
     pub(crate) fn with_installer<T>(
         self,
-        work: impl FnOnce(&Installer<'_>) -> Result<T, Vec<Diagnostic>>,
+        action: impl FnOnce(&Installer<'_>) -> Result<T, Vec<Diagnostic>>,
     ) -> Result<T, Vec<Diagnostic>> {
         let config = Config::read();
         let places = install_directories(&config, self.roles_path, self.collections_path);
         let progress = Progress::new();
-        let fetching = |name: &str| progress.report_download(name);
+        let on_download = |name: &str| progress.report_download(name);
         let mismatch = (
             "ANSIBLE_COLLECTIONS_ON_ANSIBLE_VERSION_MISMATCH",
             "defaults",
@@ -200,14 +200,14 @@ impl InstallerOptions {
             is_offline: self.is_offline,
             any_ansible: mismatch.as_deref() == Some("ignore"),
             signatures: self.signatures.policy(&config)?,
-            progress: &fetching,
+            progress: &on_download,
             warnings: Mutex::default(),
         };
-        let done = work(&installer);
+        let result = action(&installer);
         progress.end();
         let warnings = installer.warnings.into_inner().unwrap_or_else(PoisonError::into_inner);
         warnings.iter().for_each(|warning| eprint(&warning.render_warning(Paint::stderr().colour)));
-        done
+        result
     }
 }
 
@@ -259,13 +259,13 @@ pub(crate) fn read_files(
             error.hint("pass the file with `-r FILE`, or install a single collection with `engine galaxy collection install NAME`"),
         ]);
     };
-    let mut wanted = Vec::new();
+    let mut all_requirements = Vec::new();
     for file in &found {
-        let (more, warnings) = requirements::read(file)?;
+        let (file_requirements, warnings) = requirements::read(file)?;
         warnings.iter().for_each(|warning| eprint(&warning.render_warning(Paint::stderr().colour)));
-        wanted.extend(more);
+        all_requirements.extend(file_requirements);
     }
-    Ok((wanted, first.with_extension("lock")))
+    Ok((all_requirements, first.with_extension("lock")))
 }
 
 impl Install {
@@ -273,7 +273,7 @@ impl Install {
         let has_python_code = imports_ansible(Path::new("."));
         let has_no_list =
             self.files.is_empty() && requirements::usual_files(Path::new("")).is_empty();
-        let (wanted, path) = if has_no_list && has_python_code {
+        let (required, path) = if has_no_list && has_python_code {
             (Vec::new(), PathBuf::from("requirements.lock"))
         } else {
             read_files(&self.files)?
@@ -284,7 +284,7 @@ impl Install {
         if self.locked {
             let missing = match &lock {
                 Some(lock) => lock
-                    .covers(&wanted, self.pre)
+                    .covers(&required, self.pre)
                     .err()
                     .map(|what| format!("`{}` does not list the {what}", path.display())),
                 None => Some(format!("there is no `{}`", path.display())),
@@ -310,7 +310,7 @@ impl Install {
             ..InstallerOptions::default()
         };
         installer_options.with_installer(|installer| {
-            let mut packages = installer.resolve(&wanted)?;
+            let mut packages = installer.resolve(&required)?;
             let needs_python = |packages: &[&Package]| {
                 has_python_code
                     || packages.iter().any(|package| has_python_imports(installer, package))
@@ -320,13 +320,14 @@ impl Install {
                 let python = python.preview(installer, is_needed)?;
                 return Ok(self.print_planned_installs(installer, &packages, &python)?);
             }
-            installer.load(&mut packages, &wanted)?;
+            installer.load(&mut packages, &required)?;
             let after = Lock::of(&packages);
-            let done = installer.put(packages)?;
+            let results = installer.put(packages)?;
             if !self.locked {
                 after.write(&path)?;
             }
-            let is_needed = needs_python(&done.iter().map(|one| &one.package).collect::<Vec<_>>());
+            let is_needed =
+                needs_python(&results.iter().map(|one| &one.package).collect::<Vec<_>>());
             let fetched = python.install(installer, is_needed)?;
             if !self.locked {
                 after.write_with_python_packages(&path, &fetched.wheels)?;
@@ -335,7 +336,7 @@ impl Install {
             warnings.extend(fetched.warning.map(|warning| *warning));
             let is_rewritten = before != after || fetched.wheels != python.locked;
             let written = (is_rewritten && !self.locked).then_some(path.as_path());
-            print(&format_summary(&done, &fetched.report, &before, &after, written));
+            print(&format_summary(&results, &fetched.report, &before, &after, written));
             Ok(EXIT_DONE)
         })
     }
@@ -404,23 +405,26 @@ fn format_package_change(package: &Package, outcome: &Outcome, paint: Paint) -> 
 /// Summarises what was installed and how the lock file changed. `written` is the lock file, if it
 /// changed.
 fn format_summary(
-    done: &[InstallResult],
+    results: &[InstallResult],
     python_report: &str,
     before: &Lock,
     after: &Lock,
     written: Option<&Path>,
 ) -> String {
     let paint = Paint::stdout();
-    let mut text: String =
-        done.iter().map(|one| format_package_change(&one.package, &one.outcome, paint)).collect();
-    let count = |is: fn(&Outcome) -> bool| done.iter().filter(|one| is(&one.outcome)).count();
+    let mut text: String = results
+        .iter()
+        .map(|result| format_package_change(&result.package, &result.outcome, paint))
+        .collect();
+    let count =
+        |is: fn(&Outcome) -> bool| results.iter().filter(|result| is(&result.outcome)).count();
     let changed = count(|outcome| *outcome != Outcome::Kept);
     let locked = written.map_or_else(String::new, |path| format!("; wrote `{}`", path.display()));
     text.push_str(python_report);
     text.push_str(&format!(
         "{} installed, {} unchanged{locked}\n",
         changed + python_report.lines().count(),
-        done.len() - changed
+        results.len() - changed
     ));
     for kind in [Kind::Collection, Kind::Role] {
         for removed in before

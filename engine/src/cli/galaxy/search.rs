@@ -121,19 +121,19 @@ impl SearchRoles {
 
 impl Info {
     pub(super) fn run(&self) -> CommandResult {
-        let places = install_directories(&Config::read(), self.roles_path.clone(), None);
+        let install_dirs = install_directories(&Config::read(), self.roles_path.clone(), None);
         for written in &self.names {
             let name = written.split(',').next().unwrap_or_default();
             let existing =
-                places.roles.iter().find_map(|folder| installed(Kind::Role, folder, name));
+                install_dirs.roles.iter().find_map(|folder| installed(Kind::Role, folder, name));
             let mut fields: Vec<(String, String)> = Vec::new();
             if !self.offline
                 && let Some(Json::Object(role)) =
                     first_server(&self.servers)?.describe_role(name)?
             {
-                let plain =
+                let scalar_fields =
                     role.iter().filter(|(_, value)| !value.is_object() && !value.is_array());
-                fields.extend(plain.map(|(key, value)| {
+                fields.extend(scalar_fields.map(|(key, value)| {
                     (key.clone(), value.as_str().map_or_else(|| value.to_string(), str::to_owned))
                 }));
             }
@@ -162,7 +162,7 @@ impl Info {
 impl Import {
     pub(super) fn run(&self) -> CommandResult {
         let api = first_server(&self.servers)?;
-        let begun = match self.status {
+        let imports = match self.status {
             true => api.imports(&ImportQuery::Of(&self.user, &self.repository))?,
             false => api.import_role(
                 &self.user,
@@ -171,7 +171,7 @@ impl Import {
                 self.role_name.as_deref(),
             )?,
         };
-        let number = begun
+        let number = imports
             .first()
             .and_then(import_id)
             .ok_or_else(|| vec![Diagnostic::input("the server did not return an import ID")])?;
@@ -181,18 +181,18 @@ impl Import {
         if self.no_wait {
             return Ok(EXIT_DONE);
         }
-        let mut printed = 0;
+        let mut printed_count = 0;
         loop {
             let import = api.import(number)?.into_iter().next().unwrap_or_default();
             let messages =
                 import["summary_fields"]["task_messages"].as_array().cloned().unwrap_or_default();
-            for message in messages.iter().skip(printed) {
+            for message in messages.iter().skip(printed_count) {
                 print(&format!(
                     "{}\n",
                     lines(message["message_text"].as_str().unwrap_or_default())
                 ));
             }
-            printed = printed.max(messages.len());
+            printed_count = printed_count.max(messages.len());
             match import["state"].as_str().map(str::to_uppercase).as_deref() {
                 Some("SUCCESS" | "COMPLETED") => return Ok(EXIT_DONE),
                 Some("FAILED" | "CANCELED") => return Ok(EXIT_INPUT),

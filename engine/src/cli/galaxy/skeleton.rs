@@ -55,14 +55,14 @@ pub(super) struct Skeleton {
 impl Skeleton {
     /// Returns the skeleton for `kind` (`role` or `collection`) from the option or the
     /// configuration, or `None` if neither sets one.
-    pub(super) fn find(kind: &str, given: Option<&Path>) -> Result<Option<Skeleton>> {
+    pub(super) fn find(kind: &str, explicit_path: Option<&Path>) -> Result<Option<Skeleton>> {
         let config = Config::read();
         let (variable, key) = (
             format!("ANSIBLE_GALAXY_{}_SKELETON", kind.to_uppercase()),
             format!("{kind}_skeleton"),
         );
         let configured = || config.paths(&variable, "galaxy", &key).into_iter().next();
-        let Some(folder) = given.map(Path::to_path_buf).or_else(configured) else {
+        let Some(folder) = explicit_path.map(Path::to_path_buf).or_else(configured) else {
             return Ok(None);
         };
         if !folder.is_dir() {
@@ -134,7 +134,9 @@ impl Skeleton {
                 link().map_err(failed)?;
             } else if source.is_dir() {
                 self.copy_folder(&path, to, templates, scope)?;
-            } else if let Some(target) = rendered_path(&path).map(|plain| to.join(plain)) {
+            } else if let Some(target) =
+                rendered_path(&path).map(|rendered_name| to.join(rendered_name))
+            {
                 let text = templates.file(
                     &Source::read(&source)?,
                     &[("keep_trailing_newline", "true".into())],
@@ -160,7 +162,7 @@ fn rendered_path(path: &Path) -> Option<PathBuf> {
         || parts.first().is_some_and(|part| *part == "roles")
             && parts.get(2).is_some_and(|part| *part == "templates");
     path.extension()
-        .filter(|ending| *ending == "j2" && !is_role_template)
+        .filter(|extension| *extension == "j2" && !is_role_template)
         .map(|_| path.with_extension(""))
 }
 

@@ -39,7 +39,8 @@ pub(super) struct Verify {
 
 impl Verify {
     pub(super) fn run(&self) -> CommandResult {
-        let (wanted, _) = read_requirements(Kind::Collection, &self.names, self.file.as_deref())?;
+        let (requirements, _) =
+            read_requirements(Kind::Collection, &self.names, self.file.as_deref())?;
         let mut folders: Vec<PathBuf> = self
             .collections_path
             .iter()
@@ -47,7 +48,7 @@ impl Verify {
             .collect();
         folders.extend(install_directories(&Config::read(), None, None).collections);
         let mut all_verified = true;
-        for name in wanted
+        for name in requirements
             .iter()
             .filter(|one| one.kind == Kind::Collection)
             .filter_map(|one| one.name.as_deref())
@@ -115,16 +116,16 @@ impl Verify {
         let failed =
             |error: std::io::Error| vec![*language::files::unreadable(&on_disk.path, &error)];
         if self.offline {
-            let packed = pack(&files_below(&on_disk.path, &|_| false).map_err(failed)?, &[])?;
-            let about = Locked {
+            let archive = pack(&files_below(&on_disk.path, &|_| false).map_err(failed)?, &[])?;
+            let lock_entry = Locked {
                 how: "dir".into(),
                 source: on_disk.path.display().to_string(),
                 ..Locked::default()
             };
-            Package::collection(about, packed.into())?;
+            Package::collection(lock_entry, archive.into())?;
             return Ok((on_disk, Vec::new()));
         }
-        let exact = of_word(Kind::Collection, &format!("{name}:=={version}"))?;
+        let pinned_requirement = of_word(Kind::Collection, &format!("{name}:=={version}"))?;
         let installer_options = InstallerOptions {
             servers: self.servers.clone(),
             force: true,
@@ -132,7 +133,7 @@ impl Verify {
             ..InstallerOptions::default()
         };
         let expected = installer_options.with_installer(|installer| {
-            let mut packages = installer.resolve(std::slice::from_ref(&exact))?;
+            let mut packages = installer.resolve(std::slice::from_ref(&pinned_requirement))?;
             installer.load(&mut packages, &[])?;
             Ok(packages
                 .into_iter()

@@ -72,14 +72,19 @@ impl Check {
                 None => inventory.require_all_variables()?,
             }
         }
-        let mut given = Vec::new();
+        let mut extra_var_names = Vec::new();
         for option in &self.extra_vars {
-            given.extend(extra_vars(option, &vault)?.into_keys());
+            extra_var_names.extend(extra_vars(option, &vault)?.into_keys());
         }
         let loader = Loader::new(config.paths("ANSIBLE_ROLES_PATH", "defaults", "roles_path"))
             .decrypting(vault.clone());
-        let mut report =
-            check(&paths, inventory.as_ref(), &given, &loader, &Templates::decrypting(vault));
+        let mut report = check(
+            &paths,
+            inventory.as_ref(),
+            &extra_var_names,
+            &loader,
+            &Templates::decrypting(vault),
+        );
         for source in missing_sources {
             let diagnostic = Diagnostic::input(format!("the inventory `{source}` does not exist"))
                 .note("`ansible.cfg` or ANSIBLE_INVENTORY names it");
@@ -130,10 +135,10 @@ fn print_report(report: &Report) {
 fn as_json(report: &Report) -> Value {
     let findings = report.findings.iter().map(|finding| {
         let Diagnostic { summary, place, notes, hints, .. } = &finding.diagnostic;
-        let weight = if finding.weight == Severity::Error { "error" } else { "warning" };
+        let severity = if finding.weight == Severity::Error { "error" } else { "warning" };
         let path = place.as_ref().map(|place| place.source.path().display().to_string());
         let (line, column) = place.as_ref().map_or((0, 0), |place| (place.line, place.column));
-        json!({"weight": weight, "path": path, "line": line, "column": column, "summary": summary, "notes": notes, "hints": hints})
+        json!({"weight": severity, "path": path, "line": line, "column": column, "summary": summary, "notes": notes, "hints": hints})
     });
     json!({"version": 1, "findings": findings.collect::<Vec<_>>(), "wanted": report.wanted, "tasks": report.tasks, "files": report.files})
 }

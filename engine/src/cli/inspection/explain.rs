@@ -94,7 +94,7 @@ enum Format {
 }
 
 /// The part of the playbooks that is evaluated.
-enum Extent {
+enum EvaluationScope {
     /// All tasks, for all hosts that `--limit` allows.
     Everything,
     /// All tasks, for the hosts that match this pattern.
@@ -205,18 +205,18 @@ impl Explain {
 
     /// Decides how much to evaluate. Other hosts matter because their tasks may set variables that
     /// are read through `hostvars`, but a large fleet would take as long as its plan.
-    fn extent(&self, session: &Session, question: &Question) -> Extent {
+    fn evaluation_scope(&self, session: &Session, question: &Question) -> EvaluationScope {
         let (inventory, limit) = session.inventory_and_limit();
         let is_about_plays =
             self.task.is_none() && matches!(question.subject, Subject::Variable(_));
         let is_small = inventory.hosts.len() <= MAX_EVALUATED_HOSTS;
         if is_about_plays && question.hosts.len() > MAX_EVALUATED_HOSTS {
-            Extent::Plays
+            EvaluationScope::Plays
         } else if limit.is_some() || is_small && inventory.unreadable().is_empty() {
-            Extent::Everything
+            EvaluationScope::Everything
         } else {
             let hosts = question.hosts.iter().map(String::as_str).chain(["localhost"]);
-            Extent::Hosts(hosts.collect::<Vec<_>>().join(","))
+            EvaluationScope::Hosts(hosts.collect::<Vec<_>>().join(","))
         }
     }
 
@@ -227,7 +227,7 @@ impl Explain {
         question: &Question,
     ) -> Result<Explanation, Vec<Diagnostic>> {
         let runtime = runtime()?;
-        let extent = self.extent(session, question);
+        let evaluation_scope = self.evaluation_scope(session, question);
         let mut facts = HostFacts::default();
         if self.facts == GatherFacts::Always {
             facts = runtime.block_on(facts::gather(session, &question.hosts))?;
@@ -235,12 +235,13 @@ impl Explain {
         let mut may_gather = self.facts == GatherFacts::Auto;
         loop {
             let inspector = Arc::new(Inspector::new(question.clone()));
-            let explanation = runtime.block_on(evaluate(session, &inspector, &extent, &facts))?;
+            let explanation =
+                runtime.block_on(evaluate(session, &inspector, &evaluation_scope, &facts))?;
             let mut is_outdated = session.add_secret_names(inspector.secret_names());
-            let lacking = inspector.hosts_without_facts();
-            if may_gather && !lacking.is_empty() {
+            let hosts_without_facts = inspector.hosts_without_facts();
+            if may_gather && !hosts_without_facts.is_empty() {
                 may_gather = false;
-                facts = runtime.block_on(facts::gather(session, &lacking))?;
+                facts = runtime.block_on(facts::gather(session, &hosts_without_facts))?;
                 is_outdated |= !facts.is_empty();
             }
             if !is_outdated {
@@ -274,20 +275,24 @@ impl Explain {
 async fn evaluate(
     session: &mut Session,
     inspector: &Arc<Inspector>,
-    extent: &Extent,
+    evaluation_scope: &EvaluationScope,
     facts: &HostFacts,
 ) -> Result<Explanation, Vec<Diagnostic>> {
-    let limit = if let Extent::Hosts(pattern) = extent { Some(pattern.clone()) } else { None };
+    let limit = if let EvaluationScope::Hosts(pattern) = evaluation_scope {
+        Some(pattern.clone())
+    } else {
+        None
+    };
     let run = session.inspection(inspector.clone(), limit)?;
     facts.iter().for_each(|(host, facts)| run.fleet.add_facts(host, facts));
-    let (mut explanation, note) = match extent {
-        Extent::Everything => return run.explain_tasks(inspector, &session.playbooks).await,
-        Extent::Hosts(_) => (
+    let (mut explanation, note) = match evaluation_scope {
+        EvaluationScope::Everything => return run.explain_tasks(inspector, &session.playbooks).await,
+        EvaluationScope::Hosts(_) => (
             run.explain_tasks(inspector, &session.playbooks).await?,
             "tasks were not evaluated for other hosts; to include some, list all hosts in `--limit`"
                 .to_owned(),
         ),
-        Extent::Plays => (
+        EvaluationScope::Plays => (
             run.explain_plays(inspector, &session.playbooks)?,
             format!(
                 "tasks may set other values; for more than {MAX_EVALUATED_HOSTS} hosts, they are evaluated only with `--task`"

@@ -69,8 +69,8 @@ impl Graph {
     /// Returns the format from `--format`, then from the output file's extension, defaulting to
     /// DOT.
     fn format(&self) -> Format {
-        let ending = self.output.as_ref().and_then(|p| p.extension()).and_then(|e| e.to_str());
-        self.format.unwrap_or(match ending {
+        let extension = self.output.as_ref().and_then(|p| p.extension()).and_then(|e| e.to_str());
+        self.format.unwrap_or(match extension {
             Some("svg") => Format::Svg,
             Some("mmd" | "md" | "mermaid") => Format::Mermaid,
             _ => Format::Dot,

@@ -38,9 +38,9 @@ fn write_argument_rows(arguments: &[Value], path: &str, out: &mut String) {
         let text = |key: &str| argument[key].as_str().unwrap_or_default();
         let name = format!("{path}{}", text("name"));
         let mut names = format!("`{name}`");
-        let also = code_span_list(&argument["aliases"]);
-        if !also.is_empty() {
-            let _ = write!(names, "<br>{also}");
+        let aliases = code_span_list(&argument["aliases"]);
+        if !aliases.is_empty() {
+            let _ = write!(names, "<br>{aliases}");
         }
         let default = match (&argument["required"], &argument["default"]) {
             (Value::Bool(true), _) => "**required**".to_string(),

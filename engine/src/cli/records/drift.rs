@@ -89,11 +89,11 @@ impl Drift {
         let (plan, hosts_without_answer) = (recorder.plan(), &gaps.unknown_hosts);
         match self.format {
             Format::Text => {
-                let found = without_partly_checked(&plan, &gaps);
-                let found = without_repeated_failures(&found).unwrap_or(found);
+                let drift_plan = without_partly_checked(&plan, &gaps);
+                let drift_plan = without_repeated_failures(&drift_plan).unwrap_or(drift_plan);
                 let (changes, uncoloured) = (
-                    text::found(&found, Paint::stdout()),
-                    text::found(&found, Paint { colour: false }),
+                    text::found(&drift_plan, Paint::stdout()),
+                    text::found(&drift_plan, Paint { colour: false }),
                 );
                 let shows_lines = uncoloured.lines().any(|line| line.trim_start().starts_with('-'));
                 let unchecked = format_unchecked_tasks(&gaps.unchecked, session.verbosity > 0);
@@ -113,7 +113,9 @@ impl Drift {
         Ok(match run_exit_code(&run) {
             EXIT_DONE if plan.totals().any() => EXIT_PENDING,
             EXIT_DONE
-                if hosts_without_answer.iter().any(|one| one.why == UnknownDriftReason::Unread) =>
+                if hosts_without_answer
+                    .iter()
+                    .any(|unknown_host| unknown_host.why == UnknownDriftReason::Unread) =>
             {
                 EXIT_FAILED
             }
@@ -172,13 +174,13 @@ fn only_drift(plan: &Plan) -> Plan {
 /// misleading for them.
 fn without_partly_checked(plan: &Plan, gaps: &DriftGaps) -> Plan {
     let mut plan = plan.clone();
-    let unread = gaps
+    let unreadable_hosts = gaps
         .unknown_hosts
         .iter()
-        .filter(|one| one.why == UnknownDriftReason::Unread)
-        .map(|one| one.host.as_str());
+        .filter(|gap| gap.why == UnknownDriftReason::Unread)
+        .map(|gap| gap.host.as_str());
     let mut hosts: HashSet<&str> =
-        unread.chain(gaps.unchecked.iter().map(|one| one.host.as_str())).collect();
+        unreadable_hosts.chain(gaps.unchecked.iter().map(|gap| gap.host.as_str())).collect();
     hosts.retain(|host| plan.of_host(host).all(|(_, row)| !row.is_worth_showing()));
     plan.plays.iter_mut().for_each(|play| play.hosts.retain(|host| !hosts.contains(host.as_str())));
     plan
@@ -259,12 +261,12 @@ fn format_unchecked_tasks(unchecked: &[Unchecked], lists_all: bool) -> String {
     let paragraph = |(reason, tasks): (&str, IndexSet<&str>)| {
         let named: String =
             tasks.iter().take(limit).map(|task| format!("    {}\n", line(task))).collect();
-        let more = if tasks.len() > limit {
+        let omitted_note = if tasks.len() > limit {
             format!("    and {} more (listed with `-v`)\n", tasks.len() - limit)
         } else {
             String::new()
         };
-        format!("  {}:\n{named}{more}", line(reason))
+        format!("  {}:\n{named}{omitted_note}", line(reason))
     };
     format!(
         "Not checked: {}. To check them, plan the playbook.\n{}",

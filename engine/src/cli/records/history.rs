@@ -161,7 +161,7 @@ fn format_host_runs(host: &str, user_ledgers: &[UserLedger], paint: Paint, all: 
 fn history_json(
     histories: &[(String, Vec<UserLedger>)],
 ) -> serde_json::Map<String, serde_json::Value> {
-    let of_host = |(host, user_ledgers): &(String, Vec<UserLedger>)| {
+    let host_json = |(host, user_ledgers): &(String, Vec<UserLedger>)| {
         let runs = runs_on_host(host, user_ledgers).into_iter().map(|(run, host_run)| {
             let commit = commit_of(run, user_ledgers);
             serde_json::json!({
@@ -173,5 +173,5 @@ fn history_json(
         });
         (host.clone(), serde_json::Value::from(runs.collect::<Vec<_>>()))
     };
-    histories.iter().map(of_host).collect()
+    histories.iter().map(host_json).collect()
 }

@@ -53,31 +53,33 @@ struct HostOptions {
 
 impl Project {
     pub(in crate::cli) fn run(&self) -> CommandResult {
-        let (project, to, at) = match &self.what {
-            ProjectCommand::Rename { project, to, at } => (project, Some(to.as_str()), at),
-            ProjectCommand::Forget { project, at } => (project, None, at),
+        let (project, new_name, host_options) = match &self.what {
+            ProjectCommand::Rename { project, to: new_name, at: host_options } => {
+                (project, Some(new_name.as_str()), host_options)
+            }
+            ProjectCommand::Forget { project, at: host_options } => (project, None, host_options),
         };
-        let session = Session::without_playbook(&at.hosts, &at.connection)?;
+        let session = Session::without_playbook(&host_options.hosts, &host_options.connection)?;
         let hosts = session.selected_hosts("all")?;
         let run = session.run(false, Arc::new(Live::new(session.verbosity, true)))?;
-        let done = runtime()?.block_on(async {
-            let done = run.rename_project(&hosts, project, to).await;
+        let results = runtime()?.block_on(async {
+            let results = run.rename_project(&hosts, project, new_name).await;
             run.remotes.close().await;
-            done
+            results
         });
         let (mut errors, mut found_any) = (Vec::new(), false);
-        for (host, count) in done {
+        for (host, count) in results {
             match count {
                 Ok(0) => {}
                 Ok(count) => {
                     found_any = true;
                     let what =
                         if count == 1 { "1 task".to_owned() } else { format!("{count} tasks") };
-                    let done = to.map_or_else(
+                    let outcome = new_name.map_or_else(
                         || "forgotten".to_owned(),
-                        |to| format!("renamed to {}", line(to)),
+                        |new_name| format!("renamed to {}", line(new_name)),
                     );
-                    print(&format!("{}: {what} of {}, {done}\n", line(&host), line(project)));
+                    print(&format!("{}: {what} of {}, {outcome}\n", line(&host), line(project)));
                 }
                 Err(error) => errors.push(*error),
             }

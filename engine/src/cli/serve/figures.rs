@@ -131,12 +131,12 @@ fn escape_label(text: &str) -> String {
 pub(super) async fn handle_request(mut stream: TcpStream, metrics: impl FnOnce() -> String) {
     let mut request = Vec::new();
     let read = async {
-        let mut piece = [0; 1024];
+        let mut buffer = [0; 1024];
         while request.len() < MAX_REQUEST_BYTES && !request.windows(4).any(|end| end == b"\r\n\r\n")
         {
-            match stream.read(&mut piece).await {
+            match stream.read(&mut buffer).await {
                 Ok(0) | Err(_) => return,
-                Ok(count) => request.extend_from_slice(&piece[..count]),
+                Ok(count) => request.extend_from_slice(&buffer[..count]),
             }
         }
     };

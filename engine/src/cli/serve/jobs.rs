@@ -15,12 +15,12 @@ pub(super) struct Job {
     pub(super) name: String,
     /// The interval between starts.
     pub(super) every: Duration,
-    pub(super) work: Work,
+    pub(super) kind: JobKind,
 }
 
 /// What a job does.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Work {
+pub(super) enum JobKind {
     /// Runs an `engine` command, or an Ansible command such as `ansible-pull`.
     Command(Vec<String>),
     /// Applies the saved plans in a directory.
@@ -99,25 +99,25 @@ fn parse_job(entry: &Node) -> Result<Job> {
         Some(node) => bool::from_value(&node.raw())
             .map_err(|_| error_at(node, "`take_over` must be `true` or `false`".into()))?,
     };
-    let work = match (text("run"), text("plans"), takes_over) {
+    let kind = match (text("run"), text("plans"), takes_over) {
         (Some(line), None, false) => {
-            let words = split_args(&line)?;
-            let words: Vec<String> = words
+            let arguments = split_args(&line)?;
+            let arguments: Vec<String> = arguments
                 .into_iter()
                 .enumerate()
                 .filter(|(at, word)| *at > 0 || word != "engine")
                 .map(|(_, word)| word)
                 .collect();
-            if words.is_empty() {
+            if arguments.is_empty() {
                 return Err(error_at(
                     entry,
                     "`run` must be a command, such as `drift -i hosts.yaml`".into(),
                 ));
             }
-            Work::Command(words)
+            JobKind::Command(arguments)
         }
-        (None, Some(folder), false) => Work::Plans(folder.into()),
-        (None, None, true) => Work::TakeOver,
+        (None, Some(folder), false) => JobKind::Plans(folder.into()),
+        (None, None, true) => JobKind::TakeOver,
         _ => {
             return Err(error_at(
                 entry,
@@ -126,15 +126,15 @@ fn parse_job(entry: &Node) -> Result<Job> {
             ));
         }
     };
-    let name = text("name").unwrap_or_else(|| match &work {
-        Work::Command(words) => words.join(" "),
-        Work::Plans(folder) => format!("plans in {}", folder.display()),
-        Work::TakeOver => "runs of others".to_owned(),
+    let name = text("name").unwrap_or_else(|| match &kind {
+        JobKind::Command(arguments) => arguments.join(" "),
+        JobKind::Plans(folder) => format!("plans in {}", folder.display()),
+        JobKind::TakeOver => "runs of others".to_owned(),
     });
     let every = parse_duration(&every.raw().to_string()).ok_or_else(|| {
         error_at(every, "`every` must be a duration such as `90s`, `30m`, `12h` or `1d`".into())
     })?;
-    Ok(Job { name, every, work })
+    Ok(Job { name, every, kind })
 }
 
 /// Parses `90s`, `30m`, `12h`, `1d` or a bare number of seconds. Returns `None` for anything else,
@@ -175,7 +175,7 @@ mod tests {
             Job {
                 name: "drift -i my hosts".into(),
                 every: Duration::from_secs(1800),
-                work: Work::Command(words)
+                kind: JobKind::Command(words)
             }
         );
         assert_eq!(
@@ -183,7 +183,7 @@ mod tests {
             Job {
                 name: "approved".into(),
                 every: Duration::from_secs(90),
-                work: Work::Plans("approved".into())
+                kind: JobKind::Plans("approved".into())
             }
         );
         assert_eq!(
@@ -191,7 +191,7 @@ mod tests {
             Job {
                 name: "runs of others".into(),
                 every: Duration::from_secs(30),
-                work: Work::TakeOver
+                kind: JobKind::TakeOver
             }
         );
     }

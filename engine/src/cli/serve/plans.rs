@@ -31,7 +31,7 @@ impl Server {
                 return EXIT_INPUT;
             }
         };
-        let mut highest = EXIT_DONE;
+        let mut highest_exit_code = EXIT_DONE;
         for plan in plans {
             if *self.shutdown_requested.borrow() {
                 break;
@@ -40,21 +40,24 @@ impl Server {
                 eprint(&format!("{job}: cannot move {}: {error}\n", plan.display()));
                 EXIT_FAILED
             });
-            highest = highest.max(code);
+            highest_exit_code = highest_exit_code.max(code);
         }
-        highest
+        highest_exit_code
     }
 
     /// Applies one plan, files it according to the outcome, and returns the exit code.
     async fn apply_saved_plan(&self, job: &str, folder: &Path, plan: &Path) -> io::Result<u8> {
-        let claimed = std::path::absolute(plan.with_added_extension(APPLYING_EXTENSION))?;
-        fs::rename(plan, &claimed)?;
-        let mut words =
-            vec!["apply".to_owned(), claimed.display().to_string(), "--require-all-hosts".into()];
-        if can_be_resumed(&claimed) {
-            words.push("--resume".into());
+        let claimed_path = std::path::absolute(plan.with_added_extension(APPLYING_EXTENSION))?;
+        fs::rename(plan, &claimed_path)?;
+        let mut arguments = vec![
+            "apply".to_owned(),
+            claimed_path.display().to_string(),
+            "--require-all-hosts".into(),
+        ];
+        if can_be_resumed(&claimed_path) {
+            arguments.push("--resume".into());
         }
-        let (code, _) = self.run_command(job, &words).await;
+        let (code, _) = self.run_command(job, &arguments).await;
         let target = match code {
             EXIT_DONE => folder.join("applied"),
             EXIT_UNREACHABLE => folder.to_owned(),
@@ -62,7 +65,7 @@ impl Server {
             _ => folder.join("failed"),
         };
         fs::create_dir_all(&target)?;
-        move_to_free_name(&claimed, &target.join(plan.file_name().unwrap_or_default()))?;
+        move_to_free_name(&claimed_path, &target.join(plan.file_name().unwrap_or_default()))?;
         Ok(code)
     }
 }
@@ -85,7 +88,7 @@ fn files_with_extension(folder: &Path, extension: &str) -> io::Result<Vec<PathBu
     let mut paths = Vec::new();
     for entry in fs::read_dir(folder)? {
         let path = entry?.path();
-        if path.extension().is_some_and(|own| own == extension) {
+        if path.extension().is_some_and(|actual| actual == extension) {
             paths.push(path);
         }
     }
@@ -103,11 +106,11 @@ fn can_be_resumed(path: &Path) -> bool {
         && !saved.plan.hosts().into_iter().any(|host| is_unreachable(&saved.plan, host))
 }
 
-/// Moves a plan to `wanted`, or to `NAME-1.json` and so on if that exists. Those names sort before
-/// `NAME.json`, so a plan that is retried keeps its turn.
-fn move_to_free_name(from: &Path, wanted: &Path) -> io::Result<()> {
-    let stem = wanted.file_stem().unwrap_or_default().to_string_lossy();
-    let (mut target, mut number) = (wanted.to_owned(), 0_u64);
+/// Moves a plan to `preferred_path`, or to `NAME-1.json` and so on if that exists. Those names sort
+/// before `NAME.json`, so a plan that is retried keeps its turn.
+fn move_to_free_name(from: &Path, preferred_path: &Path) -> io::Result<()> {
+    let stem = preferred_path.file_stem().unwrap_or_default().to_string_lossy();
+    let (mut target, mut number) = (preferred_path.to_owned(), 0_u64);
     loop {
         // Unlike a rename, a link fails if the name is taken.
         match fs::hard_link(from, &target) {
@@ -118,6 +121,6 @@ fn move_to_free_name(from: &Path, wanted: &Path) -> io::Result<()> {
             }
             Err(_) => number += 1,
         }
-        target = wanted.with_file_name(format!("{stem}-{number}.json"));
+        target = preferred_path.with_file_name(format!("{stem}-{number}.json"));
     }
 }

@@ -22,14 +22,14 @@ impl Server {
                 return Some(EXIT_UNREACHABLE);
             }
         };
-        let mut highest = None;
+        let mut highest_exit_code = None;
         for mut run in left {
             if *self.shutdown_requested.borrow() {
                 break;
             }
-            highest = highest.max(self.resume_run(job, &mut run).await);
+            highest_exit_code = highest_exit_code.max(self.resume_run(job, &mut run).await);
         }
-        highest
+        highest_exit_code
     }
 
     /// Claims one abandoned run, resumes it in a child process and returns the exit code, or
@@ -45,7 +45,7 @@ impl Server {
             // Leave the run to a controller that has a clone of that repository.
             return None;
         }
-        let (by, project) = (line(&run.by), line(&run.project));
+        let (started_by, project) = (line(&run.by), line(&run.project));
         let local_commit = commit(&folder);
         if local_commit != run.commit {
             let short_commit = |commit: &Option<String>| {
@@ -54,7 +54,7 @@ impl Server {
                     .map_or_else(|| "none".to_owned(), |commit| commit.chars().take(12).collect())
             };
             eprint(&format!(
-                "{job}: cannot resume the run of {by} on {project} yet: the local repository is at commit {}, but the run needs {}\n",
+                "{job}: cannot resume the run of {started_by} on {project} yet: the local repository is at commit {}, but the run needs {}\n",
                 short_commit(&local_commit),
                 short_commit(&run.commit)
             ));
@@ -63,11 +63,11 @@ impl Server {
         if !left.claim().await {
             return None;
         }
-        eprint(&format!("{job}: {by} is gone; resuming its run on {project} here\n"));
-        let more = ["--yes", "--take-over", &run.run].map(str::to_owned);
-        let words: Vec<String> =
-            without_bus_options(&run.arguments).into_iter().chain(more).collect();
-        let (code, _) = self.run_command_in(&folder, job, &words).await;
+        eprint(&format!("{job}: {started_by} is gone; resuming its run on {project} here\n"));
+        let takeover_flags = ["--yes", "--take-over", &run.run].map(str::to_owned);
+        let arguments: Vec<String> =
+            without_bus_options(&run.arguments).into_iter().chain(takeover_flags).collect();
+        let (code, _) = self.run_command_in(&folder, job, &arguments).await;
         if code == EXIT_DONE {
             left.forget().await;
         }

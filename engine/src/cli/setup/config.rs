@@ -230,31 +230,32 @@ impl Config {
     /// override.
     fn inventory_plugin_options(&self) -> HashMap<String, protocol::value::Value> {
         // Each inventory cache setting falls back to the corresponding fact cache setting.
-        let cached = |name: &'static str, variable: &str, facts_variable: &str, facts: &str| {
-            let own = self.text(variable, "inventory", name);
-            (name, own.or_else(|| self.text(facts_variable, "defaults", facts)))
-        };
+        let cache_setting =
+            |name: &'static str, variable: &str, facts_variable: &str, facts_key: &str| {
+                let inventory_value = self.text(variable, "inventory", name);
+                (name, inventory_value.or_else(|| self.text(facts_variable, "defaults", facts_key)))
+            };
         let options = [
             ("cache", self.text("ANSIBLE_INVENTORY_CACHE", "inventory", "cache")),
-            cached(
+            cache_setting(
                 "cache_plugin",
                 "ANSIBLE_INVENTORY_CACHE_PLUGIN",
                 "ANSIBLE_CACHE_PLUGIN",
                 "fact_caching",
             ),
-            cached(
+            cache_setting(
                 "cache_connection",
                 "ANSIBLE_INVENTORY_CACHE_CONNECTION",
                 "ANSIBLE_CACHE_PLUGIN_CONNECTION",
                 "fact_caching_connection",
             ),
-            cached(
+            cache_setting(
                 "cache_prefix",
                 "ANSIBLE_INVENTORY_CACHE_PLUGIN_PREFIX",
                 "ANSIBLE_CACHE_PLUGIN_PREFIX",
                 "fact_caching_prefix",
             ),
-            cached(
+            cache_setting(
                 "cache_timeout",
                 "ANSIBLE_INVENTORY_CACHE_TIMEOUT",
                 "ANSIBLE_CACHE_PLUGIN_TIMEOUT",
@@ -264,9 +265,9 @@ impl Config {
         let texts = options.into_iter().filter_map(|(name, text)| {
             Some((name.to_owned(), protocol::value::Value::from(text?)))
         });
-        let extra =
+        let use_extra_vars =
             self.flag("ANSIBLE_INVENTORY_USE_EXTRA_VARS", "inventory_plugins", "use_extra_vars");
-        texts.chain(extra.map(|flag| ("use_extra_vars".to_owned(), flag.into()))).collect()
+        texts.chain(use_extra_vars.map(|flag| ("use_extra_vars".to_owned(), flag.into()))).collect()
     }
 
     /// Resolves a path from the configuration: `~/` is expanded, and a relative path is resolved

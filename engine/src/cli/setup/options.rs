@@ -54,10 +54,10 @@ impl VaultOptions {
         let list = config
             .text("ANSIBLE_VAULT_IDENTITY_LIST", "defaults", "vault_identity_list")
             .unwrap_or_default();
-        let mut wanted: Vec<Wanted> =
+        let mut sources: Vec<Wanted> =
             list.split(',').map(str::trim).filter(|w| !w.is_empty()).map(Wanted::parse).collect();
-        wanted.extend(self.ids.iter().map(|w| Wanted::parse(w)));
-        wanted.extend(self.password_files.iter().map(Wanted::unnamed));
+        sources.extend(self.ids.iter().map(|w| Wanted::parse(w)));
+        sources.extend(self.password_files.iter().map(Wanted::unnamed));
         let from_environment =
             std::env::var("ANSIBLE_VAULT_PASSWORD_FILE").is_ok_and(|v| !v.is_empty());
         if let Some(file) =
@@ -65,14 +65,14 @@ impl VaultOptions {
         {
             let file =
                 if from_environment { file } else { config.path(&file).display().to_string() };
-            wanted.push(Wanted::unnamed(file));
+            sources.push(Wanted::unnamed(file));
         }
         if self.ask
             || config.flag("ANSIBLE_ASK_VAULT_PASS", "defaults", "ask_vault_pass") == Some(true)
         {
-            wanted.push(Wanted::unnamed("prompt"));
+            sources.push(Wanted::unnamed("prompt"));
         }
-        wanted
+        sources
     }
 
     /// Reads the vault passwords. If only some can be read, prints a warning for each of the
@@ -90,9 +90,9 @@ impl VaultOptions {
         for warning in missing {
             eprint(&warning.render_warning(terminal::paint::Paint::stderr().colour));
         }
-        let only_own =
+        let requires_id_match =
             config.flag("ANSIBLE_VAULT_ID_MATCH", "defaults", "vault_id_match").unwrap_or(false);
-        Ok(Arc::new(Vault::new(secrets).only_own(only_own)))
+        Ok(Arc::new(Vault::new(secrets).only_own(requires_id_match)))
     }
 }
 

@@ -30,11 +30,11 @@ pub(crate) fn ask(prompt: &str) -> Result<String> {
     if let Some(answer) = cache().as_ref().and_then(|answers| answers.get(prompt)) {
         return Ok(answer.clone());
     }
-    let given = read_answer(prompt, true)?;
+    let password = read_answer(prompt, true)?;
     if let Some(answers) = cache().as_mut() {
-        answers.insert(prompt.to_owned(), given.clone());
+        answers.insert(prompt.to_owned(), password.clone());
     }
-    Ok(given)
+    Ok(password)
 }
 
 /// Reads one line from stdin. On a terminal it shows the prompt first, and turns echo off if
@@ -71,11 +71,11 @@ impl Passwords {
         if language::confinement::is_active() {
             return Ok(Passwords { login: None, escalation: None });
         }
-        let asks = |given: bool, variable: &str, section: &str, key: &str| {
-            given || config.flag(variable, section, key) == Some(true)
+        let should_prompt = |has_flag: bool, variable: &str, section: &str, key: &str| {
+            has_flag || config.flag(variable, section, key) == Some(true)
         };
-        let file = |given: &Option<PathBuf>, variable: &str, key: &str| {
-            given
+        let file = |cli_path: &Option<PathBuf>, variable: &str, key: &str| {
+            cli_path
                 .clone()
                 .or_else(|| config.text(variable, "defaults", key).map(|path| config.path(&path)))
         };
@@ -85,7 +85,7 @@ impl Passwords {
             "connection_password_file",
         ) {
             Some(path) => Some(read_password_file(&path)?),
-            None if asks(options.ask_pass, "ANSIBLE_ASK_PASS", "defaults", "ask_pass") => {
+            None if should_prompt(options.ask_pass, "ANSIBLE_ASK_PASS", "defaults", "ask_pass") => {
                 Some(ask("SSH password: ").map_err(|e| vec![*e])?)
             }
             None => None,
@@ -96,7 +96,7 @@ impl Passwords {
             "become_password_file",
         ) {
             Some(path) => Some(read_password_file(&path)?),
-            None if asks(
+            None if should_prompt(
                 options.ask_become_pass,
                 "ANSIBLE_BECOME_ASK_PASS",
                 "privilege_escalation",
@@ -108,8 +108,8 @@ impl Passwords {
                 } else {
                     "BECOME password: "
                 };
-                let given = ask(prompt).map_err(|e| vec![*e])?;
-                Some(if given.is_empty() { login.clone().unwrap_or_default() } else { given })
+                let password = ask(prompt).map_err(|e| vec![*e])?;
+                Some(if password.is_empty() { login.clone().unwrap_or_default() } else { password })
             }
             None => None,
         };

@@ -28,20 +28,22 @@ pub(super) fn exists_and_is_not_directory(path: &Path) -> bool {
 pub(super) fn missing_playbook_error(path: &Path) -> Diagnostic {
     let shown = path.display();
     if path.is_dir() {
-        let inside =
+        let site_playbook =
             ["site.yaml", "site.yml"].map(|name| path.join(name)).into_iter().find(|p| p.is_file());
         let error = Diagnostic::input(format!("playbook `{shown}` is a directory"))
             .with_ansible_message(format!("the playbook: {shown} does not appear to be a file"));
-        return match inside {
-            Some(inside) => error.hint(format!("did you mean `{}`?", inside.display())),
+        return match site_playbook {
+            Some(site_playbook) => {
+                error.hint(format!("did you mean `{}`?", site_playbook.display()))
+            }
             None => error.hint("pass the path of a YAML file that contains plays"),
         };
     }
     let error = Diagnostic::input(format!("playbook `{shown}` does not exist"))
         .with_ansible_message(format!("the playbook: {shown} could not be found"));
     match language::files::near(path) {
-        Some(near) => {
-            error.hint(format!("did you mean `{}`?", path.with_file_name(near).display()))
+        Some(similar_name) => {
+            error.hint(format!("did you mean `{}`?", path.with_file_name(similar_name).display()))
         }
         None => error.hint("pass the path of a YAML file that contains plays"),
     }

@@ -51,7 +51,7 @@ pub(crate) struct Session {
     pub(crate) sources: Vec<String>,
     options: Options,
     settings: Settings,
-    more: MoreSettings,
+    more_settings: MoreSettings,
     playbook: PlaybookOptions,
     roles_path: Vec<PathBuf>,
     private_roles: Option<bool>,
@@ -69,7 +69,7 @@ pub(crate) struct Session {
     /// The number of `-v` flags.
     pub(crate) verbosity: u8,
     /// When the session was opened.
-    pub(crate) opened: Instant,
+    pub(crate) opened_at: Instant,
 }
 
 impl Session {
@@ -105,9 +105,9 @@ impl Session {
         playbook.playbooks.iter().for_each(|path| playbook::library::use_collection_around(path));
         let mut session = Session::build(hosts, playbook, connection, diff, &config)?;
         session.settings.project = Some(project.name);
-        session.more.formerly = project.formerly;
-        session.more.clone = project.clone;
-        session.more.playbook = playbook.playbooks.first().cloned();
+        session.more_settings.formerly = project.formerly;
+        session.more_settings.clone = project.clone;
+        session.more_settings.playbook = playbook.playbooks.first().cloned();
         Ok(session)
     }
 
@@ -179,15 +179,15 @@ impl Session {
         diff: bool,
         config: &Config,
     ) -> Result<Session, Vec<Diagnostic>> {
-        let opened = Instant::now();
+        let opened_at = Instant::now();
         let playbook = &with_configured_tags(playbook, config);
         let sources = inventory_sources(hosts, config);
         let vault = hosts.vault.open(config)?;
-        let reading = read_options(hosts, &playbook.extra_vars, config, &vault)?;
+        let inventory_options = read_options(hosts, &playbook.extra_vars, config, &vault)?;
         let inventory = if hosts.records_origins {
-            Inventory::read_with_origins(&sources, &reading)?
+            Inventory::read_with_origins(&sources, &inventory_options)?
         } else {
-            Inventory::read_deferring(&sources, &reading)?
+            Inventory::read_deferring(&sources, &inventory_options)?
         };
         let unmatched = check_limit(&inventory, hosts.limit.as_deref())?;
         for warning in inventory.warnings.iter().chain(&unmatched) {
@@ -200,7 +200,7 @@ impl Session {
         if let Some(warning) = unheeded::unsupported_settings_warning(config) {
             eprint(&warning.render_warning(terminal::paint::Paint::stderr().colour));
         }
-        let (settings, more) = resolve_settings(hosts, connection, playbook, config)?;
+        let (settings, more_settings) = resolve_settings(hosts, connection, playbook, config)?;
         let options = Options {
             check: false,
             diff: diff || config.flag("ANSIBLE_DIFF_ALWAYS", "diff", "always") == Some(true),
@@ -233,7 +233,7 @@ impl Session {
             sources,
             options,
             settings,
-            more,
+            more_settings,
             playbook: playbook.clone(),
             roles_path: config.paths("ANSIBLE_ROLES_PATH", "defaults", "roles_path"),
             facts_modules: config.list("ANSIBLE_FACTS_MODULES", "defaults", "facts_modules"),
@@ -258,7 +258,7 @@ impl Session {
             text: None,
             remotes,
             verbosity: connection.verbose,
-            opened,
+            opened_at,
         })
     }
 
@@ -324,7 +324,7 @@ impl Session {
 
     /// Makes plans offline: they contact no host, and pass what tasks declare to `collector`.
     pub(crate) fn set_offline(&mut self, collector: Arc<Collector>) {
-        self.more.offline = Some(collector);
+        self.more_settings.offline = Some(collector);
         self.options.cache = None;
         // Every task may notify its handlers here, although an apply fails only after a change.
         self.settings.error_on_missing_handler = false;
@@ -334,12 +334,12 @@ impl Session {
 
     /// Makes plans record facts and the results of read-only tasks, and returns their recorder.
     pub(crate) fn record(&mut self) -> Arc<SnapshotRecorder> {
-        self.more.recorder.get_or_insert_default().clone()
+        self.more_settings.recorder.get_or_insert_default().clone()
     }
 
     /// Makes runs fingerprint their changes, for saving a plan or applying a saved one.
-    pub(crate) fn set_fingerprinter(&mut self, sealer: Arc<Fingerprinter>) {
-        self.settings.sealer = Some(sealer);
+    pub(crate) fn set_fingerprinter(&mut self, fingerprinter: Arc<Fingerprinter>) {
+        self.settings.sealer = Some(fingerprinter);
     }
 
     /// Sets whether runs remove resources that the project no longer declares.
@@ -363,18 +363,18 @@ impl Session {
         // With `--limit`, the whole project is still removed from each selected host.
         self.settings.whole = destroy.is_whole_project();
         self.settings.prune = Some(Prune { most: Some(usize::MAX), packages, reviewed: None });
-        self.more.destroy = Some(destroy);
+        self.more_settings.destroy = Some(destroy);
         self.disable_prompts();
     }
 
     /// Makes runs revert earlier runs instead of running tasks. The options of an apply that has used
     /// this session no longer apply.
     pub(crate) fn set_undo(&mut self, undo: Arc<Undo>) {
-        self.more.undo = Some(undo);
+        self.more_settings.undo = Some(undo);
         // An undo declares nothing, so the ledger must not conclude that all tasks are gone.
         self.settings.whole = false;
         (self.settings.prune, self.settings.start_at) = (None, None);
-        (self.more.plan, self.more.playbook) = (None, None);
+        (self.more_settings.plan, self.more_settings.playbook) = (None, None);
         self.settings.aims.clear();
         self.disable_prompts();
     }
@@ -403,16 +403,16 @@ impl Session {
         if targets.is_empty() {
             return Ok(());
         }
-        let aims = targets
+        let filters = targets
             .iter()
             .map(|target| TargetFilter::parse(target, &self.inventory))
             .collect::<language::diagnostic::Result<Vec<TargetFilter>>>()?;
         let hosts: indexmap::IndexSet<&str> =
-            aims.iter().flat_map(|aim| &aim.hosts).map(String::as_str).collect();
+            filters.iter().flat_map(|filter| &filter.hosts).map(String::as_str).collect();
         self.settings.limit = Some(hosts.into_iter().collect::<Vec<_>>().join(","));
         self.options.limit.clone_from(&self.settings.limit);
         self.settings.whole = false;
-        self.settings.aims = aims;
+        self.settings.aims = filters;
         Ok(())
     }
 
@@ -424,7 +424,7 @@ impl Session {
     /// Makes the next run resume the run with this ID, whose controller has died, and wait at least
     /// `TAKEOVER_LOCK_TIMEOUT` for locked hosts.
     pub(crate) fn take_over(&mut self, run: &str) {
-        self.more.takes_over = Some(run.to_owned());
+        self.more_settings.takes_over = Some(run.to_owned());
         // The dead controller's workers may keep its hosts locked for a while.
         self.settings.lock_timeout = self.settings.lock_timeout.max(TAKEOVER_LOCK_TIMEOUT);
     }
@@ -435,7 +435,7 @@ impl Session {
         let arguments =
             std::env::args_os().skip(1).map(|argument| argument.into_string().ok()).collect();
         let folder = std::env::current_dir().ok();
-        self.more.command = folder.zip(arguments).map(|(folder, arguments)| CommandLine {
+        self.more_settings.command = folder.zip(arguments).map(|(folder, arguments)| CommandLine {
             folder,
             arguments,
             is_whole: !has_prompted(),
@@ -453,7 +453,7 @@ impl Session {
 
     /// Sets the saved plan that runs apply, so that hosts can record it as used.
     pub(crate) fn set_saved_plan(&mut self, plan: ReviewedPlan) {
-        self.more.plan = Some(plan);
+        self.more_settings.plan = Some(plan);
     }
 
     /// Sets how many seconds a run waits for a host that another run has locked.
@@ -489,20 +489,20 @@ impl Session {
 
     /// Enables a confirmation prompt before each task.
     pub(crate) fn confirm_steps(&mut self) {
-        self.more.steps = Some(Arc::default());
+        self.more_settings.steps = Some(Arc::default());
     }
 
     /// Returns the observer for the callbacks and notifications that run alongside an apply's own
     /// output, or `None` if none are configured.
     pub(crate) fn listeners(&self) -> Option<JobEventEmitter> {
-        let about = RunInfo {
+        let run_info = RunInfo {
             playbook: self.playbooks.first().cloned().unwrap_or_default(),
             verbosity: self.verbosity,
             colour: Paint::stdout().colour,
             arguments: serde_json::json!({"args": self.playbooks, "check": false, "tags": self.playbook.tags, "subset": self.options.limit}),
             output: false,
         };
-        start_callbacks(&Config::read(), &about).map(JobEventEmitter::new)
+        start_callbacks(&Config::read(), &run_info).map(JobEventEmitter::new)
     }
 
     /// Creates a run that reports to `observer`, without starting it: an apply if `live`, or else a
@@ -527,16 +527,16 @@ impl Session {
         inspector: Arc<Inspector>,
         limit: Option<String>,
     ) -> Result<Arc<Run>, Vec<Diagnostic>> {
-        let original = (self.settings.clone(), self.more.clone());
+        let original_settings = (self.settings.clone(), self.more_settings.clone());
         if limit.is_some() {
             self.settings.limit = limit;
         }
-        self.more.offline =
+        self.more_settings.offline =
             Some(Arc::new(run::declarations::Collector::new(Box::new(std::io::sink()), None)));
-        self.more.inspector = Some(inspector);
-        let nobody = Arc::new(plan::event::Observers(Vec::new()));
-        let run = self.create_run(false, Some(Prediction::without_execution()), nobody);
-        (self.settings, self.more) = original;
+        self.more_settings.inspector = Some(inspector);
+        let no_observers = Arc::new(plan::event::Observers(Vec::new()));
+        let run = self.create_run(false, Some(Prediction::without_execution()), no_observers);
+        (self.settings, self.more_settings) = original_settings;
         run
     }
 
@@ -594,7 +594,7 @@ impl Session {
         compiler.facts_modules.clone_from(&self.facts_modules);
         let mut fleet = Fleet::new(self.inventory.clone(), extra, options, loader);
         fleet.prediction = prediction;
-        fleet.caches_templates = !self.more.lockstep;
+        fleet.caches_templates = !self.more_settings.lockstep;
         fleet.login =
             Login { user: self.settings.user.clone(), key_file: self.settings.key_file.clone() };
         if Config::read().flag("ANSIBLE_DEPRECATION_WARNINGS", "defaults", "deprecation_warnings")
@@ -611,7 +611,7 @@ impl Session {
             settings: self.settings.clone(),
             inventory_sources: self.sources.clone(),
         };
-        Ok(Run::with(setup, self.more.clone()))
+        Ok(Run::with(setup, self.more_settings.clone()))
     }
 }
 
@@ -713,16 +713,16 @@ pub(crate) fn playbook_directory(option: Option<&Path>) -> PathBuf {
 
 /// Returns the options with the configured tags filled in if none were given on the command line.
 fn with_configured_tags(playbook: &PlaybookOptions, config: &Config) -> PlaybookOptions {
-    let or_configured = |given: &Vec<String>, variable: &str, key: &str| {
+    let or_configured = |cli_tags: &Vec<String>, variable: &str, key: &str| {
         let configured = || config.text(variable, "tags", key).unwrap_or_default();
-        let words = |text: String| {
+        let split_tags = |text: String| {
             text.split(',')
                 .map(str::trim)
                 .filter(|tag| !tag.is_empty())
                 .map(str::to_owned)
                 .collect()
         };
-        if given.is_empty() { words(configured()) } else { given.clone() }
+        if cli_tags.is_empty() { split_tags(configured()) } else { cli_tags.clone() }
     };
     PlaybookOptions {
         tags: or_configured(&playbook.tags, "ANSIBLE_RUN_TAGS", "run"),

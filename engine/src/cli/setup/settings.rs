@@ -28,32 +28,33 @@ pub(super) fn resolve_settings(
     };
     let escalation = |variable: &str, key: &str| config.text(variable, "privilege_escalation", key);
     let ssh = |variable: &str, key: &str| config.text(variable, "ssh_connection", key);
-    let common =
+    let common_args =
         c.ssh_common_args.clone().or_else(|| ssh("ANSIBLE_SSH_COMMON_ARGS", "ssh_common_args"));
     let extra =
         c.ssh_extra_args.clone().or_else(|| ssh("ANSIBLE_SSH_EXTRA_ARGS", "ssh_extra_args"));
     let mut ssh_args = Vec::new();
-    for text in [ssh("ANSIBLE_SSH_ARGS", "ssh_args"), common, extra].into_iter().flatten() {
+    for text in [ssh("ANSIBLE_SSH_ARGS", "ssh_args"), common_args, extra].into_iter().flatten() {
         ssh_args.extend(transport::split_args(&text).map_err(|e| vec![*e])?);
     }
     let passwords = Passwords::collect(c, config)?;
     playbook::library::also(
         c.module_path.iter().flat_map(|text| std::env::split_paths(text).collect::<Vec<_>>()),
     );
-    let mut more = MoreSettings::default();
-    more.become_exe = escalation("ANSIBLE_BECOME_EXE", "become_exe");
-    more.become_flags = escalation("ANSIBLE_BECOME_FLAGS", "become_flags");
-    more.ssh_program = ssh("ANSIBLE_SSH_EXECUTABLE", "ssh_executable");
-    more.shell = config.text("ANSIBLE_EXECUTABLE", "defaults", "executable");
-    more.python = config.text("ANSIBLE_PYTHON_INTERPRETER", "defaults", "interpreter_python");
-    more.invocation =
+    let mut more_settings = MoreSettings::default();
+    more_settings.become_exe = escalation("ANSIBLE_BECOME_EXE", "become_exe");
+    more_settings.become_flags = escalation("ANSIBLE_BECOME_FLAGS", "become_flags");
+    more_settings.ssh_program = ssh("ANSIBLE_SSH_EXECUTABLE", "ssh_executable");
+    more_settings.shell = config.text("ANSIBLE_EXECUTABLE", "defaults", "executable");
+    more_settings.python =
+        config.text("ANSIBLE_PYTHON_INTERPRETER", "defaults", "interpreter_python");
+    more_settings.invocation =
         config.flag("ANSIBLE_INJECT_INVOCATION", "defaults", "inject_invocation") == Some(true);
-    more.task_timeout = number("ANSIBLE_TASK_TIMEOUT", "task_timeout")
+    more_settings.task_timeout = number("ANSIBLE_TASK_TIMEOUT", "task_timeout")
         .filter(|seconds| *seconds > 0)
         .map(std::time::Duration::from_secs);
-    more.lockstep =
+    more_settings.lockstep =
         c.lockstep || config.flag("ENGINE_LOCKSTEP", "engine", "lockstep") == Some(true);
-    more.undo_limits = undo_limits(config)?;
+    more_settings.undo_limits = undo_limits(config)?;
     let settings = Settings {
         connection: c.connection.clone().or_else(|| {
             config.text("ANSIBLE_TRANSPORT", "defaults", "transport").filter(|kind| kind != "smart")
@@ -120,7 +121,7 @@ pub(super) fn resolve_settings(
         prompts: Prompts::new(std::io::stdin().is_terminal().then_some(read_answer)),
         sealer: None,
     };
-    Ok((settings, more))
+    Ok((settings, more_settings))
 }
 
 /// Reads how much undo data hosts keep.

@@ -123,11 +123,11 @@ const UNSUPPORTED_SETTINGS: &[UnsupportedSetting] = &[
 impl UnsupportedSetting {
     /// Returns true if the configured value differs from the supported behaviour.
     fn has_unsupported_value(&self, config: &Config) -> bool {
-        let wanted = config.list(self.variable, self.section, self.key);
-        let plain = |value: &String| value.trim_matches(['"', '\'', ' ']).to_lowercase();
-        wanted
+        let configured_values = config.list(self.variable, self.section, self.key);
+        let normalize = |value: &String| value.trim_matches(['"', '\'', ' ']).to_lowercase();
+        configured_values
             .iter()
-            .map(plain)
+            .map(normalize)
             .any(|value| !value.is_empty() && !self.supported_values.contains(&value.as_str()))
     }
 }
@@ -135,17 +135,18 @@ impl UnsupportedSetting {
 /// Returns one warning that lists the configured settings that have no effect, or `None` if there
 /// are none.
 pub(super) fn unsupported_settings_warning(config: &Config) -> Option<Diagnostic> {
-    let set: Vec<_> = UNSUPPORTED_SETTINGS
+    let configured: Vec<_> = UNSUPPORTED_SETTINGS
         .iter()
         .filter(|setting| setting.has_unsupported_value(config))
         .collect();
-    let names: Vec<String> = set.iter().map(|setting| format!("`{}`", setting.key)).collect();
+    let names: Vec<String> =
+        configured.iter().map(|setting| format!("`{}`", setting.key)).collect();
     let warning = Diagnostic::input(format!(
         "Ansible's configuration sets {}, which has no effect here",
         names.join(", ")
     ));
-    let with_notes = set.iter().fold(warning, |warning, setting| {
+    let with_notes = configured.iter().fold(warning, |warning, setting| {
         warning.note(format!("`{}`: {}", setting.key, setting.actual_behaviour))
     });
-    (!set.is_empty()).then_some(with_notes)
+    (!configured.is_empty()).then_some(with_notes)
 }

@@ -24,8 +24,8 @@ impl Create {
             )]);
         }
         let secret = self.sealing.secret()?;
-        let plain = private::edit_in_editor(&self.file, b"")?;
-        write(&self.file, seal(&plain, &secret)?.as_bytes())?;
+        let plaintext = private::edit_in_editor(&self.file, b"")?;
+        write(&self.file, seal(&plaintext, &secret)?.as_bytes())?;
         Ok(EXIT_DONE)
     }
 }

@@ -22,7 +22,7 @@ pub(super) struct Encrypt {
 impl Encrypt {
     pub(super) fn run(&self) -> CommandResult {
         let files = files_or_stdin(&self.files);
-        let mut plain = Vec::new();
+        let mut plaintexts = Vec::new();
         // Read all files before changing any.
         for file in &files {
             let bytes = read(file)?;
@@ -30,10 +30,10 @@ impl Encrypt {
                 let error = Diagnostic::input(format!("`{}` is already encrypted", file.display()));
                 return Err(vec![error.hint("to change its password: `engine vault rekey`")]);
             }
-            plain.push((output_path(file, &files, self.output.as_ref())?, bytes));
+            plaintexts.push((output_path(file, &files, self.output.as_ref())?, bytes));
         }
         let secret = self.sealing.secret()?;
-        for (path, bytes) in plain {
+        for (path, bytes) in plaintexts {
             write(&path, seal(&bytes, &secret)?.as_bytes())?;
         }
         Ok(EXIT_DONE)

@@ -74,8 +74,8 @@ impl EncryptString {
 
 /// Encrypts a value and formats it as a YAML `!vault |` block, after `name:` if it has a name.
 fn to_vault_block(name: Option<&str>, value: &[u8], secret: &Secret) -> Result<String> {
-    let sealed = seal(value, secret)?;
+    let ciphertext = seal(value, secret)?;
     let name = name.map(|n| format!("{n}: ")).unwrap_or_default();
-    let lines: String = sealed.lines().map(|line| format!("          {line}\n")).collect();
+    let lines: String = ciphertext.lines().map(|line| format!("          {line}\n")).collect();
     Ok(format!("{name}!vault |\n{lines}"))
 }

@@ -69,24 +69,24 @@ fn create_private_file(file: &Path, bytes: &[u8]) -> std::io::Result<()> {
 /// `/dev/shm`.
 fn private_memory_dir() -> Result<tempfile::TempDir> {
     let runtime = std::env::var_os("XDG_RUNTIME_DIR").map(PathBuf::from);
-    let places: Vec<PathBuf> = runtime.into_iter().chain([PathBuf::from("/dev/shm")]).collect();
+    let candidates: Vec<PathBuf> = runtime.into_iter().chain([PathBuf::from("/dev/shm")]).collect();
     // Set the mode regardless of the umask, because editors create extra files in the directory
     // with their own permissions.
-    let private = fs::Permissions::from_mode(0o700);
-    let make = |place: &PathBuf| {
+    let owner_only = fs::Permissions::from_mode(0o700);
+    let create_in = |parent: &PathBuf| {
         tempfile::Builder::new()
             .prefix("vault-")
-            .permissions(private.clone())
-            .tempdir_in(place)
+            .permissions(owner_only.clone())
+            .tempdir_in(parent)
             .ok()
     };
-    let created = places.iter().filter(|p| is_in_memory(p)).find_map(make);
+    let created = candidates.iter().filter(|p| is_in_memory(p)).find_map(create_in);
     created.ok_or_else(|| {
         let error = Diagnostic::new(
             Kind::System,
             "there is no in-memory directory for the decrypted text, which must not be written to disk",
         );
-        let error = places.iter().fold(error, |e, p| {
+        let error = candidates.iter().fold(error, |e, p| {
             e.note(format!("`{}` is not a writable tmpfs", p.display()))
         });
         Box::new(error.hint("mount a tmpfs on /dev/shm, or point $XDG_RUNTIME_DIR to one"))

@@ -27,14 +27,14 @@ pub(super) struct Rekey {
 impl Rekey {
     pub(super) fn run(&self) -> CommandResult {
         let vault = decryption_secrets(&self.vault)?;
-        let mut plain = Vec::new();
+        let mut plaintexts = Vec::new();
         // Decrypt all files before changing any.
         for file in &self.files {
             let (text, place) = read_encrypted(file)?;
-            plain.push((file, vault.open(&text, &place)?));
+            plaintexts.push((file, vault.open(&text, &place)?));
         }
         let secret = self.secret()?;
-        for (file, bytes) in plain {
+        for (file, bytes) in plaintexts {
             write(file, seal(&bytes, &secret)?.as_bytes())?;
         }
         Ok(EXIT_DONE)
@@ -43,17 +43,18 @@ impl Rekey {
     /// Returns the new vault ID and password, from the source named in the options or else from a
     /// prompt.
     fn secret(&self) -> Result<Secret, Vec<Diagnostic>> {
-        let wanted = self.new_vault_id.as_deref().map(Wanted::parse);
-        match wanted.or_else(|| self.new_vault_password_file.clone().map(Wanted::unnamed)) {
-            Some(wanted) if !wanted.is_prompt() => {
-                let (secrets, _) = collect(&[wanted], &ask)?;
+        let password_source = self.new_vault_id.as_deref().map(Wanted::parse);
+        match password_source.or_else(|| self.new_vault_password_file.clone().map(Wanted::unnamed))
+        {
+            Some(password_source) if !password_source.is_prompt() => {
+                let (secrets, _) = collect(&[password_source], &ask)?;
                 secrets
                     .into_iter()
                     .next()
                     .ok_or_else(|| vec![Diagnostic::input("no new password was provided")])
             }
-            wanted => Ok(Secret {
-                id: wanted.map_or_else(|| DEFAULT_ID.to_owned(), |w| w.id),
+            password_source => Ok(Secret {
+                id: password_source.map_or_else(|| DEFAULT_ID.to_owned(), |w| w.id),
                 password: new_password()?,
             }),
         }

@@ -31,11 +31,11 @@ impl BusAddress {
     }
 
     async fn log_in(&self, name: &str) -> Result<Client> {
-        let refuse = |summary: String, why: String| {
+        let system_error = |summary: String, why: String| {
             Box::new(Diagnostic::new(Kind::System, summary).note(why))
         };
-        let shown = self.urls_without_credentials();
-        tracing::debug!(servers = shown, "connecting to the bus");
+        let display_urls = self.urls_without_credentials();
+        tracing::debug!(servers = display_urls, "connecting to the bus");
         let options = ConnectOptions::new().name(name).connection_timeout(Duration::from_secs(10));
         let options = credentials::configure(options, &self.folder, self.credentials_from_url())?;
         let servers: Vec<String> = self
@@ -45,7 +45,7 @@ impl BusAddress {
             .filter(|server| !server.is_empty())
             .collect();
         let client = options.connect(servers).await.map_err(|e| {
-            let error = refuse(format!("the bus at {shown} cannot be used"), e.to_string());
+            let error = system_error(format!("the bus at {display_urls} cannot be used"), e.to_string());
             Box::new(match e.kind() {
                 ConnectErrorKind::ServerParse => {
                     error.hint("write it as `nats://bus.example.org:4222`")
@@ -63,11 +63,12 @@ impl BusAddress {
                 _ => error.hint("is a NATS server there?"),
             })
         })?;
-        let unusable = |why: String| refuse(format!("the bus at {shown} cannot be used"), why);
-        require_version(&client, OLDEST_SERVER).map_err(unusable)?;
+        let unusable_error =
+            |why: String| system_error(format!("the bus at {display_urls} cannot be used"), why);
+        require_version(&client, OLDEST_SERVER).map_err(unusable_error)?;
         let max_payload = client.server_info().max_payload;
         if max_payload < MAX_PACKET_BYTES {
-            return Err(unusable(format!(
+            return Err(unusable_error(format!(
                 "its `max_payload` is {max_payload} bytes, but at least {MAX_PACKET_BYTES} are needed"
             )));
         }

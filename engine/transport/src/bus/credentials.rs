@@ -15,25 +15,28 @@ pub(super) fn configure(
     folder: &BusFolder,
     url_login: Option<Login>,
 ) -> Result<ConnectOptions> {
-    let existing = |name: &str| Some(folder.file(name)).filter(|path| path.exists());
-    let invalid =
+    let existing_file = |name: &str| Some(folder.file(name)).filter(|path| path.exists());
+    let invalid_file_error =
         |name: &str, why: &str| Diagnostic::input(format!("{} {why}", folder.file(name).display()));
-    if let Some(path) = existing("credentials") {
+    if let Some(path) = existing_file("credentials") {
         options = options.credentials(read_text(&path)?.text()).map_err(|e| {
-            Box::new(invalid("credentials", "contains no NATS credentials").note(e.to_string()))
+            Box::new(
+                invalid_file_error("credentials", "contains no NATS credentials")
+                    .note(e.to_string()),
+            )
         })?;
-    } else if let Some(path) = existing("nkey") {
+    } else if let Some(path) = existing_file("nkey") {
         let source = read_text(&path)?;
         let seed = source.text().split_whitespace().find(|word| word.starts_with("SU"));
         let seed = seed.ok_or_else(|| {
-            let error = invalid("nkey", "contains no NKey seed of a user");
+            let error = invalid_file_error("nkey", "contains no NKey seed of a user");
             Box::new(error.hint("a seed starts with `SU`; `nk -gen user` creates one"))
         })?;
         options = options.nkey(seed.to_owned());
     }
-    let login = match (url_login, existing("login")) {
+    let login = match (url_login, existing_file("login")) {
         (None, Some(path)) => Some(parse_login(read_text(&path)?.text()).ok_or_else(|| {
-            Box::new(invalid(
+            Box::new(invalid_file_error(
                 "login",
                 "must contain a token, or a user and a password on two lines",
             ))
@@ -45,23 +48,27 @@ pub(super) fn configure(
         Some((token, None)) => options = options.token(token),
         None => {}
     }
-    if let Some(path) = existing("ca.pem") {
+    if let Some(path) = existing_file("ca.pem") {
         options = options.add_root_certificates(path);
     }
-    match (existing("client.pem"), existing("client-key.pem")) {
+    match (existing_file("client.pem"), existing_file("client-key.pem")) {
         (Some(certificate), Some(key)) => Ok(options.add_client_certificate(certificate, key)),
-        (Some(_), None) => Err(Box::new(invalid("client-key.pem", "is missing for client.pem"))),
-        (None, Some(_)) => Err(Box::new(invalid("client.pem", "is missing for client-key.pem"))),
+        (Some(_), None) => {
+            Err(Box::new(invalid_file_error("client-key.pem", "is missing for client.pem")))
+        }
+        (None, Some(_)) => {
+            Err(Box::new(invalid_file_error("client.pem", "is missing for client-key.pem")))
+        }
         (None, None) => Ok(options),
     }
 }
 
 /// Returns the first login in a comma-separated list of server URLs. async-nats ignores it.
 pub(super) fn login_in_urls(servers: &str) -> Option<Login> {
-    let plain = |text: &str| percent_decode_str(text).decode_utf8_lossy().into_owned();
+    let percent_decode = |text: &str| percent_decode_str(text).decode_utf8_lossy().into_owned();
     servers.split(',').find_map(|server| {
         let server: ServerAddr = server.trim().parse().ok()?;
-        Some((plain(server.username()?), server.password().map(plain)))
+        Some((percent_decode(server.username()?), server.password().map(percent_decode)))
     })
 }
 
@@ -83,12 +90,12 @@ pub fn split_login(servers: &str) -> Option<(String, Option<String>)> {
 
 /// Returns each of the comma-separated server URLs without its credentials.
 pub(super) fn without_credentials(servers: &str) -> Vec<String> {
-    let without = |server: &str| match (server.split_once("://"), server.rsplit_once('@')) {
+    let strip_login = |server: &str| match (server.split_once("://"), server.rsplit_once('@')) {
         (Some((scheme, _)), Some((_, rest))) => format!("{scheme}://{rest}"),
         (None, Some((_, rest))) => rest.to_owned(),
         _ => server.to_owned(),
     };
-    servers.split(',').map(|server| without(server.trim())).collect()
+    servers.split(',').map(|server| strip_login(server.trim())).collect()
 }
 
 /// Parses the file `login`.

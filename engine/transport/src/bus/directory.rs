@@ -21,9 +21,9 @@ const DISCOVERY_GRACE_PERIOD: Duration = Duration::from_millis(200);
 pub(super) struct Directory {
     trusted: Vec<KeyLine>,
     folder: BusFolder,
-    present: tokio::sync::Mutex<Vec<Announcement>>,
+    online: tokio::sync::Mutex<Vec<Announcement>>,
     /// The number of hosts that each worker serves in this run.
-    served: Mutex<HashMap<String, usize>>,
+    hosts_per_worker: Mutex<HashMap<String, usize>>,
 }
 
 impl Directory {
@@ -31,29 +31,30 @@ impl Directory {
         Directory {
             trusted,
             folder,
-            present: tokio::sync::Mutex::default(),
-            served: Mutex::default(),
+            online: tokio::sync::Mutex::default(),
+            hosts_per_worker: Mutex::default(),
         }
     }
 
     /// Picks a trusted worker in the site for a host and returns its key, excluding the workers in
-    /// `but`. The load is balanced, and a host usually gets the same worker, which may still be
-    /// connected to it.
+    /// `excluded`. The load is balanced, and a host usually gets the same worker, which may still
+    /// be connected to it.
     pub(super) async fn worker(
         &self,
         client: &Client,
         host: &str,
         site: Option<&str>,
-        but: &[String],
+        excluded: &[String],
     ) -> Result<KeyLine> {
-        let fits = |worker: &&Announcement| {
-            !worker.is_host && worker.site.as_deref() == site && !but.contains(&worker.name)
+        let is_eligible = |worker: &&Announcement| {
+            !worker.is_host && worker.site.as_deref() == site && !excluded.contains(&worker.name)
         };
-        let present =
-            self.online_workers(client, |all| all.iter().any(|worker| fits(&worker))).await?;
-        let able: Vec<&str> =
-            present.iter().filter(fits).map(|worker| worker.name.as_str()).collect();
-        let chosen = choose(host, &able, &mut self.served());
+        let online = self
+            .online_workers(client, |all| all.iter().any(|worker| is_eligible(&worker)))
+            .await?;
+        let candidates: Vec<&str> =
+            online.iter().filter(is_eligible).map(|worker| worker.name.as_str()).collect();
+        let chosen = choose(host, &candidates, &mut self.hosts_per_worker());
         chosen.and_then(|name| self.key(&name)).ok_or_else(|| {
             let site_description = site.map_or_else(
                 || "hosts without `engine_site`".to_owned(),
@@ -62,7 +63,7 @@ impl Directory {
             self.no_worker_error(
                 host,
                 &format!("no worker for {site_description} answers on the bus"),
-                &present,
+                &online,
             )
         })
     }
@@ -70,7 +71,7 @@ impl Directory {
     /// Returns whether hosts were assigned to this worker. A host that connects to the bus itself
     /// only serves itself.
     pub(super) fn has_served(&self, name: &str) -> bool {
-        self.served().contains_key(name)
+        self.hosts_per_worker().contains_key(name)
     }
 
     /// Returns the trusted key of the host that has itself connected to the bus as `name`, or else
@@ -79,10 +80,10 @@ impl Directory {
         // `ansible_host` often still holds the address that the host was enrolled over.
         let name = if self.key(name).is_none() && self.key(host).is_some() { host } else { name };
         let is_this_host = |worker: &Announcement| worker.is_host && worker.name == name;
-        let present = self.online_workers(client, |all| all.iter().any(is_this_host)).await?;
-        let is_online = present.iter().any(is_this_host);
+        let online = self.online_workers(client, |all| all.iter().any(is_this_host)).await?;
+        let is_online = online.iter().any(is_this_host);
         is_online.then(|| self.key(name)).flatten().ok_or_else(|| {
-            self.no_worker_error(host, &format!("`{name}` is not on the bus"), &present)
+            self.no_worker_error(host, &format!("`{name}` is not on the bus"), &online)
         })
     }
 
@@ -90,98 +91,104 @@ impl Directory {
         self.trusted.iter().find(|line| line.name == name).cloned()
     }
 
-    /// Returns the trusted workers that are online. Uses the cached list if it satisfies `enough`,
-    /// else queries the bus, at most twice.
+    /// Returns the trusted workers that are online. Uses the cached list if it satisfies
+    /// `is_sufficient`, else queries the bus, at most twice.
     async fn online_workers(
         &self,
         client: &Client,
-        enough: impl Fn(&[Announcement]) -> bool,
+        is_sufficient: impl Fn(&[Announcement]) -> bool,
     ) -> Result<Vec<Announcement>> {
-        let mut present = self.present.lock().await;
+        let mut online = self.online.lock().await;
         for timeout in DISCOVERY_TIMEOUTS {
-            if enough(&present) {
+            if is_sufficient(&online) {
                 break;
             }
-            *present = self.discover(client, timeout, &enough).await?;
+            *online = self.discover(client, timeout, &is_sufficient).await?;
         }
-        Ok(present.clone())
+        Ok(online.clone())
     }
 
     /// Broadcasts a query for workers and collects the announcements of trusted ones for at most
-    /// `timeout`, or until shortly after `enough` holds.
+    /// `timeout`, or until shortly after `is_sufficient` holds.
     async fn discover(
         &self,
         client: &Client,
         timeout: Duration,
-        enough: impl Fn(&[Announcement]) -> bool,
+        is_sufficient: impl Fn(&[Announcement]) -> bool,
     ) -> Result<Vec<Announcement>> {
-        let system = |why: String| {
+        let system_error = |why: String| {
             Box::new(Diagnostic::new(Kind::System, "cannot query the bus for workers").note(why))
         };
         let reply = client.new_inbox();
         let mut answers =
-            client.subscribe(reply.clone()).await.map_err(|e| system(e.to_string()))?;
+            client.subscribe(reply.clone()).await.map_err(|e| system_error(e.to_string()))?;
         client
             .publish_with_reply(WORKERS, reply, Vec::new().into())
             .await
-            .map_err(|e| system(e.to_string()))?;
-        let mut present: Vec<Announcement> = Vec::new();
-        let mut until = tokio::time::Instant::now() + timeout;
+            .map_err(|e| system_error(e.to_string()))?;
+        let mut online: Vec<Announcement> = Vec::new();
+        let mut deadline = tokio::time::Instant::now() + timeout;
         // Stop early once all trusted workers have replied.
-        while present.len() < self.trusted.len()
-            && let Ok(Some(answer)) = tokio::time::timeout_at(until, answers.next()).await
+        while online.len() < self.trusted.len()
+            && let Ok(Some(answer)) = tokio::time::timeout_at(deadline, answers.next()).await
         {
-            let known = |worker: &Announcement| {
+            let is_trusted = |worker: &Announcement| {
                 self.trusted.iter().any(|line| line.name == worker.name && line.key == worker.key)
             };
-            present.extend(
+            online.extend(
                 decode::<Announcement>(&answer.payload)
-                    .filter(|worker| worker.protocol == PROTOCOL && known(worker)),
+                    .filter(|worker| worker.protocol == PROTOCOL && is_trusted(worker)),
             );
-            if enough(&present) {
-                until = until.min(tokio::time::Instant::now() + DISCOVERY_GRACE_PERIOD);
+            if is_sufficient(&online) {
+                deadline = deadline.min(tokio::time::Instant::now() + DISCOVERY_GRACE_PERIOD);
             }
         }
-        Ok(present)
+        Ok(online)
     }
 
     /// Returns the error that no worker reaches `host`, listing those that did answer.
-    fn no_worker_error(&self, host: &str, why: &str, present: &[Announcement]) -> Box<Diagnostic> {
+    fn no_worker_error(&self, host: &str, why: &str, online: &[Announcement]) -> Box<Diagnostic> {
         let error = Diagnostic::new(Kind::Unreachable, format!("{host} cannot be reached: {why}"));
-        let others: Vec<String> = present
+        let online_names: Vec<String> = online
             .iter()
             .map(|worker| match &worker.site {
                 Some(site) => format!("`{}` (site `{site}`)", worker.name),
                 None => format!("`{}`", worker.name),
             })
             .collect();
-        let found = if others.is_empty() {
+        let note = if online_names.is_empty() {
             "no trusted worker responds".to_owned()
         } else {
-            format!("there are {}", others.join(", "))
+            format!("there are {}", online_names.join(", "))
         };
         let file = self.folder.file("workers");
-        Box::new(error.note(found).hint(format!(
+        Box::new(error.note(note).hint(format!(
             "`engine worker` starts a worker, and `engine enroll` sets up a host; its key must be listed in {}",
             file.display()
         )))
     }
 
-    fn served(&self) -> MutexGuard<'_, HashMap<String, usize>> {
-        self.served.lock().unwrap_or_else(PoisonError::into_inner)
+    fn hosts_per_worker(&self) -> MutexGuard<'_, HashMap<String, usize>> {
+        self.hosts_per_worker.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// Picks one of the `able` workers that has less than its fair share of hosts, by rendezvous
-/// hashing of the host's name, and counts the host in `served`.
-fn choose(host: &str, able: &[&str], served: &mut HashMap<String, usize>) -> Option<String> {
-    let load = |name: &str| served.get(name).copied().unwrap_or_default();
-    let all: usize = able.iter().map(|name| load(name)).sum();
-    let fair_share = (all + 1).div_ceil(able.len().max(1));
+/// Picks one of the `candidates` workers that has less than its fair share of hosts, by rendezvous
+/// hashing of the host's name, and counts the host in `hosts_per_worker`.
+fn choose(
+    host: &str,
+    candidates: &[&str],
+    hosts_per_worker: &mut HashMap<String, usize>,
+) -> Option<String> {
+    let load = |name: &str| hosts_per_worker.get(name).copied().unwrap_or_default();
+    let total_load: usize = candidates.iter().map(|name| load(name)).sum();
+    let fair_share = (total_load + 1).div_ceil(candidates.len().max(1));
     let preference = |name: &str| Sha256::digest(format!("{host}\0{name}"));
-    let chosen =
-        able.iter().filter(|name| load(name) < fair_share).max_by_key(|name| preference(name))?;
-    *served.entry((*chosen).to_owned()).or_default() += 1;
+    let chosen = candidates
+        .iter()
+        .filter(|name| load(name) < fair_share)
+        .max_by_key(|name| preference(name))?;
+    *hosts_per_worker.entry((*chosen).to_owned()).or_default() += 1;
     Some((*chosen).to_owned())
 }
 
@@ -192,11 +199,14 @@ mod tests {
     #[test]
     fn host_assignment_is_even_and_stable() {
         let place = |workers: &[&str]| {
-            let mut served = HashMap::new();
+            let mut hosts_per_worker = HashMap::new();
             let placed: Vec<String> = (0..100)
-                .filter_map(|host| choose(&format!("web-{host}"), workers, &mut served))
+                .filter_map(|host| choose(&format!("web-{host}"), workers, &mut hosts_per_worker))
                 .collect();
-            assert!(served.values().all(|hosts| *hosts == 100 / workers.len()), "{served:?}");
+            assert!(
+                hosts_per_worker.values().all(|hosts| *hosts == 100 / workers.len()),
+                "{hosts_per_worker:?}"
+            );
             placed
         };
         let (before, after) = (place(&["a", "b", "c", "d"]), place(&["a", "b", "c", "d"]));

@@ -42,8 +42,8 @@ pub struct BusFolder(PathBuf);
 
 impl BusFolder {
     /// Uses the given directory, or `~/.config/engine/bus` by default.
-    pub fn new(given: Option<PathBuf>) -> BusFolder {
-        let own = || {
+    pub fn new(configured: Option<PathBuf>) -> BusFolder {
+        let default_dir = || {
             let variable =
                 |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
             variable("XDG_CONFIG_HOME")
@@ -51,7 +51,7 @@ impl BusFolder {
                 .unwrap_or_default()
                 .join("engine/bus")
         };
-        BusFolder(given.unwrap_or_else(own))
+        BusFolder(configured.unwrap_or_else(default_dir))
     }
 
     /// Returns the directory's path.
@@ -118,10 +118,10 @@ impl BusFolder {
                 error.hint("`engine bus key` creates one and prints where to add it"),
             ));
         }
-        let others = std::fs::metadata(&path)
+        let group_other_bits = std::fs::metadata(&path)
             .map(|found| found.permissions().mode() & 0o077)
             .unwrap_or_default();
-        if others != 0 {
+        if group_other_bits != 0 {
             let error = Diagnostic::input(format!(
                 "others may read this machine's private key, {}",
                 path.display()
@@ -160,16 +160,16 @@ impl BusFolder {
     /// none.
     fn read_trusted_keys(&self, name: &str, hint: &str) -> Result<Vec<KeyLine>> {
         let path = self.file(name);
-        let known =
+        let keys =
             if path.exists() { lines(&read_text(&path)?, "a name and a key")? } else { Vec::new() };
-        if known.is_empty() {
+        if keys.is_empty() {
             let error = Diagnostic::input(format!(
                 "no {name} are trusted: {} has no line `NAME KEY`",
                 path.display()
             ));
             return Err(Box::new(error.hint(hint)));
         }
-        Ok(known)
+        Ok(keys)
     }
 }
 
@@ -185,37 +185,41 @@ fn invalid_key_error(path: &Path, why: String) -> Box<Diagnostic> {
 }
 
 /// Parses a file's `NAME KEY` lines, ignoring blank lines and comments.
-fn lines(source: &Source, form: &str) -> Result<Vec<KeyLine>> {
-    let mut all = Vec::new();
+fn lines(source: &Source, expected_format: &str) -> Result<Vec<KeyLine>> {
+    let mut key_lines = Vec::new();
     for (number, line) in source.text().replace("\r\n", "\n").split(['\n', '\r']).enumerate() {
         let line = line.split('#').next().unwrap_or_default();
         let words: Vec<&str> = line.split_whitespace().collect();
-        let wrong = |why: &str| {
-            let shown = source.path().display();
+        let invalid_line_error = |why: &str| {
+            let display_path = source.path().display();
             Box::new(
-                Diagnostic::input(format!("line {} of {shown} is not {form}", number + 1))
-                    .note(why.to_owned()),
+                Diagnostic::input(format!(
+                    "line {} of {display_path} is not {expected_format}",
+                    number + 1
+                ))
+                .note(why.to_owned()),
             )
         };
         match words[..] {
             [] => {}
             [name, key] => {
                 let key = BASE64.decode(key.as_bytes()).ok().filter(|key| key.len() == 32);
-                let key =
-                    key.ok_or_else(|| wrong("a key is 44 characters long and ends with `=`"))?;
-                all.push(KeyLine { name: checked_name(name)?.to_owned(), key });
+                let key = key.ok_or_else(|| {
+                    invalid_line_error("a key is 44 characters long and ends with `=`")
+                })?;
+                key_lines.push(KeyLine { name: checked_name(name)?.to_owned(), key });
             }
-            _ => return Err(wrong("the line must have exactly two words")),
+            _ => return Err(invalid_line_error("the line must have exactly two words")),
         }
     }
-    Ok(all)
+    Ok(key_lines)
 }
 
 /// Returns `name` if it is valid on the bus, else an error. It becomes part of a NATS subject,
 /// where dots separate parts and `*` and `>` are wildcards.
 pub fn checked_name(name: &str) -> Result<&str> {
-    let fits = |c: char| c.is_ascii_alphanumeric() || "-_.:@".contains(c);
-    if name.is_empty() || name.len() > 255 || !name.chars().all(fits) {
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-_.:@".contains(c);
+    if name.is_empty() || name.len() > 255 || !name.chars().all(is_allowed) {
         let error =
             Diagnostic::input(format!("`{}` cannot be a name on the bus", name.escape_debug()));
         return Err(Box::new(error.hint("use letters, digits, and `-`, `_`, `.`, `:`, `@`")));

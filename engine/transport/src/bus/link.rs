@@ -34,11 +34,11 @@ pub(super) struct Link {
     worker: String,
     features: Features,
     tunnel: Arc<Tunnel>,
-    numbers: AtomicU32,
+    next_number: AtomicU32,
     /// The callers waiting for the result of a `Connect` or `Start` request.
-    answers: Mutex<HashMap<u32, oneshot::Sender<Option<WorkerError>>>>,
+    pending_replies: Mutex<HashMap<u32, oneshot::Sender<Option<WorkerError>>>>,
     channels: Mutex<HashMap<u32, RemoteCommand>>,
-    sent: tokio::sync::Mutex<SentChunks>,
+    sent_chunks: tokio::sync::Mutex<SentChunks>,
 }
 
 /// A command that is running on a host.
@@ -72,66 +72,70 @@ impl std::fmt::Debug for Route {
 impl Link {
     /// Opens a tunnel to a worker by a Noise handshake, which proves that the worker holds the
     /// trusted key.
-    pub(super) async fn begin(
+    pub(super) async fn open(
         client: &Client,
-        own: &KeyPair,
+        own_key: &KeyPair,
         worker: &KeyLine,
     ) -> Result<Arc<Link>> {
         let name = &worker.name;
-        let unreachable = |why: String| {
+        let unreachable_error = |why: String| {
             Box::new(
                 Diagnostic::new(Kind::Unreachable, format!("worker `{name}` cannot be used"))
                     .note(why),
             )
         };
-        let system = |why: &dyn std::fmt::Display| unreachable(why.to_string());
+        let to_error = |why: &dyn std::fmt::Display| unreachable_error(why.to_string());
         let mut random = [0; 16];
-        SystemRandom::new()
-            .fill(&mut random)
-            .map_err(|_| unreachable("cannot generate random numbers on this machine".into()))?;
+        SystemRandom::new().fill(&mut random).map_err(|_| {
+            unreachable_error("cannot generate random numbers on this machine".into())
+        })?;
         let id = data_encoding::HEXLOWER.encode(&random);
-        let builder = snow::Builder::new(NOISE.parse().map_err(|e: snow::Error| system(&e))?);
-        let keyed = builder
-            .local_private_key(&own.private)
+        let builder = snow::Builder::new(NOISE.parse().map_err(|e: snow::Error| to_error(&e))?);
+        let keyed_builder = builder
+            .local_private_key(&own_key.private)
             .and_then(|b| b.remote_public_key(&worker.key))
             .and_then(|b| b.prologue(id.as_bytes()));
         let mut handshake =
-            keyed.and_then(snow::Builder::build_initiator).map_err(|e| system(&e))?;
+            keyed_builder.and_then(snow::Builder::build_initiator).map_err(|e| to_error(&e))?;
         let mut noise = vec![0; 1024];
-        let length = handshake.write_message(&[], &mut noise).map_err(|e| system(&e))?;
+        let length = handshake.write_message(&[], &mut noise).map_err(|e| to_error(&e))?;
         noise.truncate(length);
         // Subscribe before the handshake, so that no message is missed.
         let inbox =
-            client.subscribe(format!("engine.tunnel.{id}.out")).await.map_err(|e| system(&e))?;
+            client.subscribe(format!("engine.tunnel.{id}.out")).await.map_err(|e| to_error(&e))?;
         let hello = encode(&Hello { id: id.clone(), protocol: PROTOCOL, noise }).into();
-        let greeting = client.request(format!("engine.worker.{}", subject_token(name)), hello);
-        let answer = tokio::time::timeout(HANDSHAKE_TIMEOUT, greeting).await;
+        let hello_request = client.request(format!("engine.worker.{}", subject_token(name)), hello);
+        let answer = tokio::time::timeout(HANDSHAKE_TIMEOUT, hello_request).await;
         let answer = answer
-            .map_err(|_| unreachable("it does not answer".into()))?
-            .map_err(|e| system(&e))?;
+            .map_err(|_| unreachable_error("it does not answer".into()))?
+            .map_err(|e| to_error(&e))?;
         let features: Features = match decode(&answer.payload) {
             Some(Welcome::Accepted(noise)) => {
                 let mut payload = vec![0; noise.len()];
-                let proven = handshake.read_message(&noise, &mut payload);
-                let length = proven.map_err(|_| {
-                    unreachable("the responder with that name does not have the trusted key".into())
+                let verified = handshake.read_message(&noise, &mut payload);
+                let length = verified.map_err(|_| {
+                    unreachable_error(
+                        "the responder with that name does not have the trusted key".into(),
+                    )
                 })?;
                 decode(&payload[..length]).unwrap_or_default()
             }
-            Some(Welcome::Refused(why)) => return Err(unreachable(why)),
-            None => return Err(unreachable("it uses a different protocol".into())),
+            Some(Welcome::Refused(why)) => return Err(unreachable_error(why)),
+            None => return Err(unreachable_error("it uses a different protocol".into())),
         };
-        let [to, from] = ["in", "out"].map(|end| format!("engine.tunnel.{id}.{end}"));
+        let [send_subject, receive_subject] =
+            ["in", "out"].map(|end| format!("engine.tunnel.{id}.{end}"));
         let (tunnel, messages) =
-            Tunnel::begin(client.clone(), handshake, inbox, to, from).map_err(|e| system(&e))?;
+            Tunnel::open(client.clone(), handshake, inbox, send_subject, receive_subject)
+                .map_err(|e| to_error(&e))?;
         let link = Arc::new(Link {
             worker: name.clone(),
             features,
             tunnel,
-            numbers: AtomicU32::new(0),
-            answers: Mutex::default(),
+            next_number: AtomicU32::new(0),
+            pending_replies: Mutex::default(),
             channels: Mutex::default(),
-            sent: tokio::sync::Mutex::default(),
+            sent_chunks: tokio::sync::Mutex::default(),
         });
         tracing::debug!(worker = name, "the tunnel is open");
         tokio::spawn(Link::listen(Arc::downgrade(&link), messages));
@@ -174,7 +178,7 @@ impl Link {
 
     /// Allocates the next number for a route or channel.
     fn number(&self) -> u32 {
-        self.numbers.fetch_add(1, Ordering::Relaxed)
+        self.next_number.fetch_add(1, Ordering::Relaxed)
     }
 
     /// Sends a message to the worker. Returns false if the tunnel is closed.
@@ -187,14 +191,14 @@ impl Link {
     async fn send_request(&self, host: &str, number: u32, message: ToWorker) -> Result<()> {
         let worker_lost_error =
             || Box::new(lost(host).note(format!("worker `{}` is gone", self.worker)));
-        let (reply, answer) = oneshot::channel();
-        lock(&self.answers).insert(number, reply);
+        let (reply, receiver) = oneshot::channel();
+        lock(&self.pending_replies).insert(number, reply);
         if !self.send_to_worker(&message).await {
             return Err(worker_lost_error());
         }
-        match tokio::time::timeout(REQUEST_TIMEOUT, answer).await {
+        match tokio::time::timeout(REQUEST_TIMEOUT, receiver).await {
             Ok(Ok(None)) => Ok(()),
-            Ok(Ok(Some(trouble))) => Err(Box::new(trouble.into_diagnostic(&self.worker))),
+            Ok(Ok(Some(worker_error))) => Err(Box::new(worker_error.into_diagnostic(&self.worker))),
             Ok(Err(_)) => Err(worker_lost_error()),
             Err(_) => Err(Box::new(lost(host).note(format!(
                 "worker `{}` has not connected to it in {} s",
@@ -214,7 +218,7 @@ impl Link {
         }
         if let Some(link) = link.upgrade() {
             // Dropping the senders wakes all waiting callers.
-            lock(&link.answers).clear();
+            lock(&link.pending_replies).clear();
             lock(&link.channels).clear();
         }
     }
@@ -224,25 +228,25 @@ impl Link {
         let mut channels = lock(&self.channels);
         match message {
             FromWorker::Answer { number, trouble } => {
-                if let Some(reply) = lock(&self.answers).remove(&number) {
+                if let Some(reply) = lock(&self.pending_replies).remove(&number) {
                     // The caller may have timed out.
                     let _ = reply.send(trouble);
                 }
             }
             FromWorker::Output { channel, stream, data } => {
-                if let Some(running) = channels.get(&channel) {
+                if let Some(command) = channels.get(&channel) {
                     // The reader may have been dropped.
-                    let _ = running.stream(stream).send(data);
+                    let _ = command.stream(stream).send(data);
                 }
             }
             FromWorker::OutputEnd { channel, stream } => {
-                if let Some(running) = channels.get_mut(&channel) {
+                if let Some(command) = channels.get_mut(&channel) {
                     // Dropping the old sender signals end of stream to the reader.
                     let (closed, _) = mpsc::unbounded_channel();
                     *if stream == Stream::Output {
-                        &mut running.output
+                        &mut command.output
                     } else {
-                        &mut running.errors
+                        &mut command.errors
                     } = closed;
                 }
             }
@@ -250,13 +254,13 @@ impl Link {
                 channels
                     .get(&channel)
                     .into_iter()
-                    .for_each(|running| running.send_window.add_permits(bytes as usize));
+                    .for_each(|command| command.send_window.add_permits(bytes as usize));
             }
             FromWorker::Ended { channel, code, lost: is_lost } => {
-                if let Some(running) = channels.get_mut(&channel)
-                    && let Some(ending) = running.ending.take()
+                if let Some(command) = channels.get_mut(&channel)
+                    && let Some(ending) = command.ending.take()
                 {
-                    running.is_lost.fetch_or(is_lost, Ordering::Relaxed);
+                    command.is_lost.fetch_or(is_lost, Ordering::Relaxed);
                     let _ = ending.send(code);
                 }
             }
@@ -277,8 +281,8 @@ impl Link {
             };
             permit.into_iter().for_each(tokio::sync::SemaphorePermit::forget);
             // Hold the lock while sending, because the worker numbers chunks in order of arrival.
-            let mut sent = self.sent.lock().await;
-            let piece = sent.piece(data);
+            let mut sent_chunks = self.sent_chunks.lock().await;
+            let piece = sent_chunks.piece(data);
             if !self.send_to_worker(&ToWorker::Input { channel, piece }).await {
                 return;
             }
@@ -286,23 +290,28 @@ impl Link {
         self.send_to_worker(&ToWorker::InputEnd { channel }).await;
     }
 
-    /// Copies a program's stdout or stderr from the worker into `to`, and grants the worker
+    /// Copies a program's stdout or stderr from the worker into `writer`, and grants the worker
     /// flow-control credit for what was consumed.
     async fn forward_output(
         self: Arc<Self>,
         channel: u32,
         stream: Stream,
-        mut pieces: mpsc::UnboundedReceiver<Vec<u8>>,
-        mut to: DuplexStream,
+        mut chunks: mpsc::UnboundedReceiver<Vec<u8>>,
+        mut writer: DuplexStream,
     ) {
-        let mut taken = 0;
-        while let Some(piece) = pieces.recv().await {
+        let mut consumed_bytes = 0;
+        while let Some(chunk) = chunks.recv().await {
             // Keep granting credit even if the reader is gone, so that the command does not block.
-            let _ = to.write_all(&piece).await;
-            taken += piece.len();
-            if taken >= CREDIT_BATCH_BYTES {
-                self.send_to_worker(&ToWorker::Room { channel, stream, bytes: taken as u32 }).await;
-                taken = 0;
+            let _ = writer.write_all(&chunk).await;
+            consumed_bytes += chunk.len();
+            if consumed_bytes >= CREDIT_BATCH_BYTES {
+                self.send_to_worker(&ToWorker::Room {
+                    channel,
+                    stream,
+                    bytes: consumed_bytes as u32,
+                })
+                .await;
+                consumed_bytes = 0;
             }
         }
     }
@@ -350,9 +359,9 @@ impl Route {
     /// Starts `sh -c SCRIPT` on the host.
     pub(crate) async fn start(&self, host: &str, script: &str) -> Result<Channel, StartError> {
         let (link, channel) = (&self.link, self.link.number());
-        let (output, output_pieces) = mpsc::unbounded_channel();
-        let (errors, errors_pieces) = mpsc::unbounded_channel();
-        let (ending, ended) = oneshot::channel();
+        let (output, stdout_chunks) = mpsc::unbounded_channel();
+        let (errors, stderr_chunks) = mpsc::unbounded_channel();
+        let (ending, exit_receiver) = oneshot::channel();
         let send_window = Arc::new(Semaphore::new(STREAM_WINDOW_BYTES));
         lock(&link.channels).insert(
             channel,
@@ -380,27 +389,27 @@ impl Route {
             });
         }
         let (stdin, input) = Input::new();
-        let [(stdout, to_output), (stderr, to_errors)] =
+        let [(stdout, stdout_writer), (stderr, stderr_writer)] =
             [(); 2].map(|()| tokio::io::duplex(64 << 10));
         tokio::spawn(link.clone().forward_stdin(channel, input, send_window));
-        let reading = tokio::spawn(link.clone().forward_output(
+        let stdout_task = tokio::spawn(link.clone().forward_output(
             channel,
             Stream::Output,
-            output_pieces,
-            to_output,
+            stdout_chunks,
+            stdout_writer,
         ));
         tokio::spawn(link.clone().forward_output(
             channel,
             Stream::Errors,
-            errors_pieces,
-            to_errors,
+            stderr_chunks,
+            stderr_writer,
         ));
         let link = link.clone();
         let ending = Box::pin(async move {
-            let code = ended.await.unwrap_or(255);
+            let code = exit_receiver.await.unwrap_or(255);
             // Keep the channel until its remaining output has been read.
             tokio::spawn(async move {
-                let _ = reading.await;
+                let _ = stdout_task.await;
                 lock(&link.channels).remove(&channel);
             });
             code

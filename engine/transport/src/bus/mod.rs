@@ -54,11 +54,11 @@ pub use crate::compat::bus::*;
 pub struct Bus {
     address: BusAddress,
     /// The client lasts only as long as the run that created it, like its tasks.
-    joined: tokio::sync::Mutex<Option<Arc<BusConnection>>>,
+    bus_connection: tokio::sync::Mutex<Option<Arc<BusConnection>>>,
     /// Each host's site, from `engine_site`.
     sites: Mutex<HashMap<String, String>>,
     /// Workers that disappeared while they held connections.
-    gone: Mutex<BTreeSet<String>>,
+    disconnected_workers: Mutex<BTreeSet<String>>,
 }
 
 /// A controller's connection to the bus.
@@ -75,9 +75,9 @@ impl Bus {
     pub fn new(address: BusAddress) -> Bus {
         Bus {
             address,
-            joined: tokio::sync::Mutex::default(),
+            bus_connection: tokio::sync::Mutex::default(),
             sites: Mutex::default(),
-            gone: Mutex::default(),
+            disconnected_workers: Mutex::default(),
         }
     }
 
@@ -93,69 +93,79 @@ impl Bus {
 
     /// Makes a worker connect to a host.
     pub async fn open(&self, connection: &Connection) -> Result<Transport> {
-        let joined = self.joined().await?;
+        let bus_connection = self.bus_connection().await?;
         let site = self
             .sites
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .get(&connection.host)
             .cloned();
-        let mut tried = Vec::new();
+        let mut failed_workers = Vec::new();
         loop {
             let worker = match &connection.kind {
-                ConnectionKind::Bus(outward) => {
-                    joined
+                ConnectionKind::Bus(bus_host) => {
+                    bus_connection
                         .directory
-                        .host(&joined.client, outward.name_on_bus(), &connection.host)
+                        .host(&bus_connection.client, bus_host.name_on_bus(), &connection.host)
                         .await?
                 }
                 _ => {
-                    joined
+                    bus_connection
                         .directory
-                        .worker(&joined.client, &connection.host, site.as_deref(), &tried)
+                        .worker(
+                            &bus_connection.client,
+                            &connection.host,
+                            site.as_deref(),
+                            &failed_workers,
+                        )
                         .await?
                 }
             };
-            match joined.link(&worker).await {
+            match bus_connection.link(&worker).await {
                 Ok(link) => return link.connect(connection).await.map(Transport::Bus),
                 // The worker may have died since discovery, so try another if possible.
                 Err(error)
-                    if tried.contains(&worker.name)
+                    if failed_workers.contains(&worker.name)
                         || matches!(connection.kind, ConnectionKind::Bus(_)) =>
                 {
                     return Err(error);
                 }
-                Err(_) => tried.push(worker.name),
+                Err(_) => failed_workers.push(worker.name),
             }
         }
     }
 
     /// Notifies all workers that the controller is done.
     pub async fn leave(&self) {
-        let Some(joined) = self.joined.lock().await.take() else { return };
-        let links: Vec<(String, Arc<Link>)> = joined.links.lock().await.drain().collect();
+        let Some(bus_connection) = self.bus_connection.lock().await.take() else { return };
+        let links: Vec<(String, Arc<Link>)> = bus_connection.links.lock().await.drain().collect();
         let lost_workers = links
             .iter()
-            .filter(|(name, link)| !link.alive() && joined.directory.has_served(name))
+            .filter(|(name, link)| !link.alive() && bus_connection.directory.has_served(name))
             .map(|(name, _)| name.clone());
-        self.gone.lock().unwrap_or_else(PoisonError::into_inner).extend(lost_workers);
+        self.disconnected_workers
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .extend(lost_workers);
         futures::future::join_all(links.iter().map(|(_, link)| link.leave())).await;
         // Buffered messages would be lost when this process exits.
-        let _ = joined.client.flush().await;
+        let _ = bus_connection.client.flush().await;
     }
 
     /// Takes the workers that disappeared during the run while they held connections. Each is
     /// returned once.
     pub fn take_disconnected_workers(&self) -> BTreeSet<String> {
-        std::mem::take(&mut self.gone.lock().unwrap_or_else(PoisonError::into_inner))
+        std::mem::take(
+            &mut self.disconnected_workers.lock().unwrap_or_else(PoisonError::into_inner),
+        )
     }
 
     /// Returns the connection to the bus, connecting on first use.
-    async fn joined(&self) -> Result<Arc<BusConnection>> {
-        let mut joined = self.joined.lock().await;
-        Ok(match &*joined {
-            Some(joined) => joined.clone(),
-            None => joined.insert(Arc::new(self.join().await?)).clone(),
+    async fn bus_connection(&self) -> Result<Arc<BusConnection>> {
+        let mut bus_connection = self.bus_connection.lock().await;
+        Ok(match &*bus_connection {
+            Some(bus_connection) => bus_connection.clone(),
+            None => bus_connection.insert(Arc::new(self.join().await?)).clone(),
         })
     }
 
@@ -175,7 +185,7 @@ impl BusConnection {
         if let Some(link) = links.get(&worker.name).filter(|link| link.alive()) {
             return Ok(link.clone());
         }
-        let link = Link::begin(&self.client, &self.key, worker).await?;
+        let link = Link::open(&self.client, &self.key, worker).await?;
         links.insert(worker.name.clone(), link.clone());
         Ok(link)
     }

@@ -87,15 +87,15 @@ struct RecordPlaintext {
 
 /// The value of an entry: one encrypted copy per peer.
 #[derive(Debug, Default, Serialize, Deserialize)]
-struct EncryptedCopies(Vec<Sealed>);
+struct EncryptedCopies(Vec<Ciphertext>);
 
 #[derive(Debug, Serialize, Deserialize)]
-struct Sealed(#[serde(with = "protocol::messages::bytes")] Vec<u8>);
+struct Ciphertext(#[serde(with = "protocol::messages::bytes")] Vec<u8>);
 
 /// A run whose heartbeat is being sent, until it is stopped or dropped.
 pub struct KeptRun {
     entry: Arc<Entry>,
-    beats: AbortHandle,
+    heartbeat_task: AbortHandle,
 }
 
 struct Entry {
@@ -142,24 +142,24 @@ impl Bus {
         if peers.is_empty() {
             return Ok(None);
         }
-        let joined = self.joined().await?;
-        let bucket = bucket(&joined.client).await?;
+        let bus_connection = self.bus_connection().await?;
+        let bucket = bucket(&bus_connection.client).await?;
         let entry = Arc::new(Entry {
             bucket,
-            key: joined.key.clone(),
+            key: bus_connection.key.clone(),
             peers,
             record: tokio::sync::Mutex::new(Some(record)),
         });
         entry.write().await?;
-        let beating = entry.clone();
-        let beats = tokio::spawn(async move {
+        let heartbeat_entry = entry.clone();
+        let heartbeat_task = tokio::spawn(async move {
             loop {
                 tokio::time::sleep(HEARTBEAT_INTERVAL).await;
                 // While the bus is down, no peer can take over the run either.
-                let _ = beating.write().await;
+                let _ = heartbeat_entry.write().await;
             }
         });
-        Ok(Some(KeptRun { entry, beats: beats.abort_handle() }))
+        Ok(Some(KeptRun { entry, heartbeat_task: heartbeat_task.abort_handle() }))
     }
 
     /// Returns the record that a peer has stored for a run, if there is one.
@@ -167,11 +167,11 @@ impl Bus {
     /// # Errors
     /// The bus cannot be queried.
     pub async fn find_run(&self, run: &str) -> Result<Option<RunRecord>> {
-        let joined = self.joined().await?;
+        let bus_connection = self.bus_connection().await?;
         let peers = self.address.folder.peers()?;
-        let bucket = bucket(&joined.client).await?;
+        let bucket = bucket(&bus_connection.client).await?;
         let value = bucket.get(run).await.map_err(|e| jetstream_error(&e))?;
-        Ok(value.and_then(|value| decrypt_record(&value, run, &joined.key, &peers)))
+        Ok(value.and_then(|value| decrypt_record(&value, run, &bus_connection.key, &peers)))
     }
 
     /// Returns the runs of peers whose heartbeat has stopped. Waits for `HEARTBEAT_TIMEOUT` to be
@@ -180,21 +180,21 @@ impl Bus {
     /// # Errors
     /// The bus cannot be queried.
     pub async fn abandoned_runs(&self) -> Result<Vec<AbandonedRun>> {
-        let joined = self.joined().await?;
+        let bus_connection = self.bus_connection().await?;
         let peers = self.address.folder.peers()?;
-        let bucket = bucket(&joined.client).await?;
+        let bucket = bucket(&bus_connection.client).await?;
         let before = entries(&bucket).await?;
         if before.is_empty() {
             return Ok(Vec::new());
         }
         tokio::time::sleep(HEARTBEAT_TIMEOUT).await;
-        let now = entries(&bucket).await?;
+        let after = entries(&bucket).await?;
         // A replica that lags behind may answer with an old revision. Claiming the run then fails.
-        let same = now.into_iter().filter(|entry| {
+        let unchanged = after.into_iter().filter(|entry| {
             before.iter().any(|old| (&old.key, old.revision) == (&entry.key, entry.revision))
         });
-        let opened = same.filter_map(|entry| {
-            let record = decrypt_record(&entry.value, &entry.key, &joined.key, &peers)?;
+        let abandoned = unchanged.filter_map(|entry| {
+            let record = decrypt_record(&entry.value, &entry.key, &bus_connection.key, &peers)?;
             Some(AbandonedRun {
                 record,
                 bucket: bucket.clone(),
@@ -202,7 +202,7 @@ impl Bus {
                 revision: entry.revision,
             })
         });
-        Ok(opened.collect())
+        Ok(abandoned.collect())
     }
 }
 
@@ -249,13 +249,13 @@ async fn create_bucket(context: &jetstream::Context, num_replicas: usize) -> Res
 
 /// Returns the bucket's current entries, without deleted ones.
 async fn entries(bucket: &kv::Store) -> Result<Vec<kv::Entry>> {
-    let all = bucket
+    let subject_stream = bucket
         .stream
         .info_with_subjects(format!("{}>", bucket.prefix))
         .await
         .map_err(|e| jetstream_error(&e))?;
     let subjects: Vec<(String, usize)> =
-        all.try_collect().await.map_err(|e| jetstream_error(&e))?;
+        subject_stream.try_collect().await.map_err(|e| jetstream_error(&e))?;
     let mut entries = Vec::new();
     for (subject, _) in subjects {
         let key = subject.strip_prefix(&bucket.prefix).unwrap_or(&subject);
@@ -280,13 +280,13 @@ impl KeptRun {
     /// Stops the heartbeat and purges the run's record, retrying for a while, so that no peer takes
     /// over a run that has ended.
     pub async fn forget(&self) {
-        self.beats.abort();
+        self.heartbeat_task.abort();
         let Some(record) = self.entry.record.lock().await.take() else { return };
-        let began = Instant::now();
+        let started_at = Instant::now();
         // A cluster that has lost a server needs time to elect a leader. If the record remains, a
         // peer takes over the run and finds it finished.
         while self.entry.bucket.purge(&record.run).await.is_err()
-            && began.elapsed() < HEARTBEAT_TIMEOUT
+            && started_at.elapsed() < HEARTBEAT_TIMEOUT
         {
             tokio::time::sleep(RETRY_DELAY).await;
         }
@@ -295,7 +295,7 @@ impl KeptRun {
 
 impl Drop for KeptRun {
     fn drop(&mut self) {
-        self.beats.abort();
+        self.heartbeat_task.abort();
     }
 }
 
@@ -322,54 +322,60 @@ fn now() -> u64 {
 /// Returns a Noise builder with this machine's private key, bound to the run's ID.
 fn builder<'a>(
     run: &'a str,
-    own: &'a KeyPair,
+    own_key: &'a KeyPair,
 ) -> std::result::Result<snow::Builder<'a>, snow::Error> {
     // Bind the ciphertext to its entry, so that the bus cannot move it to another.
-    snow::Builder::new(NOISE.parse()?).local_private_key(&own.private)?.prologue(run.as_bytes())
+    snow::Builder::new(NOISE.parse()?).local_private_key(&own_key.private)?.prologue(run.as_bytes())
 }
 
 /// Encrypts a run record once for each peer, and returns the encoded value of its bucket entry.
-fn encrypt_record(record: &RunRecord, own: &KeyPair, peers: &[KeyLine]) -> Result<Vec<u8>> {
-    let letter =
+fn encrypt_record(record: &RunRecord, own_key: &KeyPair, peers: &[KeyLine]) -> Result<Vec<u8>> {
+    let plaintext =
         encode(&RecordPlaintext { protocol: PROTOCOL, written: now(), record: record.clone() });
-    if letter.len() > MAX_RECORD_BYTES {
+    if plaintext.len() > MAX_RECORD_BYTES {
         return Err(jetstream_error(&format!(
             "the record of the command and its inputs has {} bytes, but the limit is {MAX_RECORD_BYTES}",
-            letter.len()
+            plaintext.len()
         )));
     }
-    let one = |peer: &KeyLine| {
+    let encrypt_for = |peer: &KeyLine| {
         let mut noise =
-            builder(&record.run, own)?.remote_public_key(&peer.key)?.build_initiator()?;
-        let mut sealed = vec![0; letter.len() + 512];
-        let length = noise.write_message(&letter, &mut sealed)?;
-        sealed.truncate(length);
-        Ok(Sealed(sealed))
+            builder(&record.run, own_key)?.remote_public_key(&peer.key)?.build_initiator()?;
+        let mut ciphertext = vec![0; plaintext.len() + 512];
+        let length = noise.write_message(&plaintext, &mut ciphertext)?;
+        ciphertext.truncate(length);
+        Ok(Ciphertext(ciphertext))
     };
-    let letters = peers
+    let copies = peers
         .iter()
-        .map(one)
-        .collect::<std::result::Result<Vec<Sealed>, snow::Error>>()
+        .map(encrypt_for)
+        .collect::<std::result::Result<Vec<Ciphertext>, snow::Error>>()
         .map_err(|e| jetstream_error(&e))?;
-    Ok(encode(&EncryptedCopies(letters)))
+    Ok(encode(&EncryptedCopies(copies)))
 }
 
 /// Decrypts this machine's copy of a run record from a bucket entry. Returns `None` unless a peer
 /// wrote it, for this run and protocol version, within `MAX_RECORD_AGE`.
-fn decrypt_record(value: &[u8], run: &str, own: &KeyPair, peers: &[KeyLine]) -> Option<RunRecord> {
-    let EncryptedCopies(letters) = decode(value)?;
-    let letter = letters.iter().find_map(|Sealed(sealed)| {
-        let mut noise = builder(run, own).ok()?.build_responder().ok()?;
-        let mut letter = vec![0; sealed.len()];
-        let length = noise.read_message(sealed, &mut letter).ok()?;
-        let writer = noise.get_remote_static()?;
+fn decrypt_record(
+    value: &[u8],
+    run: &str,
+    own_key: &KeyPair,
+    peers: &[KeyLine],
+) -> Option<RunRecord> {
+    let EncryptedCopies(copies) = decode(value)?;
+    let plaintext = copies.iter().find_map(|Ciphertext(ciphertext)| {
+        let mut noise = builder(run, own_key).ok()?.build_responder().ok()?;
+        let mut plaintext = vec![0; ciphertext.len()];
+        let length = noise.read_message(ciphertext, &mut plaintext).ok()?;
+        let sender_key = noise.get_remote_static()?;
         peers
             .iter()
-            .any(|peer| peer.key == writer)
-            .then(|| decode::<RecordPlaintext>(&letter[..length]))?
+            .any(|peer| peer.key == sender_key)
+            .then(|| decode::<RecordPlaintext>(&plaintext[..length]))?
     })?;
-    let is_fresh = now().abs_diff(letter.written) <= MAX_RECORD_AGE.as_secs();
-    (letter.protocol == PROTOCOL && is_fresh && letter.record.run == run).then_some(letter.record)
+    let is_fresh = now().abs_diff(plaintext.written) <= MAX_RECORD_AGE.as_secs();
+    (plaintext.protocol == PROTOCOL && is_fresh && plaintext.record.run == run)
+        .then_some(plaintext.record)
 }
 
 #[cfg(test)]
@@ -400,8 +406,8 @@ mod tests {
         };
         let value = encrypt_record(&record, &desk, &[line(&spare), line(&other)]).unwrap();
         assert!(!value.windows(6).any(|part| part == b"secret"));
-        let read = |own: &KeyPair, run: &str, from: &KeyPair| {
-            decrypt_record(&value, run, own, &[line(from)])
+        let read = |own_key: &KeyPair, run: &str, from: &KeyPair| {
+            decrypt_record(&value, run, own_key, &[line(from)])
         };
         assert_eq!(read(&spare, &record.run, &desk), Some(record.clone()));
         assert_eq!(read(&other, &record.run, &desk), Some(record.clone()));

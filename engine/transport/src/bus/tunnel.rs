@@ -28,41 +28,41 @@ const PUBLISH_TIMEOUT: Duration = Duration::from_secs(10);
 pub(super) struct Tunnel {
     client: Client,
     /// The subjects that the peer and this end subscribe to.
-    to: String,
-    own: String,
+    peer_subject: String,
+    reply_subject: String,
     cipher: StatelessTransportState,
     /// Ensures that packets are published in sequence order.
-    turn: tokio::sync::Mutex<()>,
+    publish_lock: tokio::sync::Mutex<()>,
     delivery: Mutex<Delivery>,
     send_window: Semaphore,
-    over: watch::Sender<bool>,
+    closed: watch::Sender<bool>,
 }
 
 impl Tunnel {
-    /// Starts a tunnel from a finished Noise handshake, publishing to the subject `to` and
-    /// listening on `own`. Also returns the receiver of incoming messages, which closes with the
-    /// tunnel.
-    pub(super) fn begin(
+    /// Starts a tunnel from a finished Noise handshake, publishing to the subject `peer_subject`
+    /// and listening on `reply_subject`. Also returns the receiver of incoming messages, which
+    /// closes with the tunnel.
+    pub(super) fn open(
         client: Client,
         handshake: HandshakeState,
         inbox: Subscriber,
-        to: String,
-        own: String,
+        peer_subject: String,
+        reply_subject: String,
     ) -> Result<(Arc<Tunnel>, mpsc::UnboundedReceiver<Vec<u8>>), snow::Error> {
         let tunnel = Arc::new(Tunnel {
             client,
-            to,
-            own,
+            peer_subject,
+            reply_subject,
             cipher: handshake.into_stateless_transport_mode()?,
-            turn: tokio::sync::Mutex::default(),
+            publish_lock: tokio::sync::Mutex::default(),
             delivery: Mutex::new(Delivery::new(Instant::now())),
             send_window: Semaphore::new(WINDOW_BYTES),
-            over: watch::Sender::new(false),
+            closed: watch::Sender::new(false),
         });
         // An unbounded channel is safe, because each stream's flow control limits what can queue
         // here.
-        let (deliver, messages) = mpsc::unbounded_channel();
-        tokio::spawn(receive(tunnel.clone(), inbox, deliver));
+        let (message_sender, messages) = mpsc::unbounded_channel();
+        tokio::spawn(receive(tunnel.clone(), inbox, message_sender));
         tokio::spawn(maintain(tunnel.clone()));
         Ok((tunnel, messages))
     }
@@ -86,28 +86,28 @@ impl Tunnel {
 
     /// Publishes a message as the next packet, which holds `permit` until it is acknowledged.
     async fn publish(&self, message: &[u8], permit: Option<SemaphorePermit<'_>>) -> bool {
-        let _turn = self.turn.lock().await;
+        let _turn = self.publish_lock.lock().await;
         let number = lock(&self.delivery).next_number();
         let Some(packet) = self.encrypt_packet(number, message) else { return false };
         let window_bytes = permit.as_ref().map_or(0, SemaphorePermit::num_permits);
         lock(&self.delivery).record_sent(packet.clone(), window_bytes, Instant::now());
         permit.into_iter().for_each(SemaphorePermit::forget);
-        self.client.publish(self.to.clone(), packet).await.is_ok()
+        self.client.publish(self.peer_subject.clone(), packet).await.is_ok()
     }
 
     /// Waits until the tunnel is closed.
     pub(super) async fn wait_closed(&self) {
         // The sender lives as long as the tunnel.
-        let _ = self.over.subscribe().wait_for(|over| *over).await;
+        let _ = self.closed.subscribe().wait_for(|closed| *closed).await;
     }
 
     pub(super) fn is_closed(&self) -> bool {
-        *self.over.borrow()
+        *self.closed.borrow()
     }
 
     /// Closes this end of the tunnel; the other side notices by timeout.
     pub(super) fn close(&self) {
-        self.over.send_replace(true);
+        self.closed.send_replace(true);
     }
 
     /// Encrypts a message into a packet that begins with its sequence number, which is also the
@@ -123,10 +123,10 @@ impl Tunnel {
     /// Decrypts a packet into its sequence number and message. Returns `None` if it fails
     /// authentication.
     fn decrypt_packet(&self, packet: &[u8]) -> Option<(u64, Vec<u8>)> {
-        let (number, sealed) = packet.split_first_chunk::<8>()?;
+        let (number, ciphertext) = packet.split_first_chunk::<8>()?;
         let number = u64::from_le_bytes(*number);
-        let mut message = vec![0; sealed.len()];
-        let length = self.cipher.read_message(number, sealed, &mut message).ok()?;
+        let mut message = vec![0; ciphertext.len()];
+        let length = self.cipher.read_message(number, ciphertext, &mut message).ok()?;
         message.truncate(length);
         Some((number, message))
     }
@@ -136,17 +136,21 @@ impl Tunnel {
         let due = lock(&self.delivery).take_due_ack(Instant::now());
         if let Some(packet) = due.and_then(|(number, ack)| self.encrypt_packet(number, &ack)) {
             // Acknowledgements are cumulative, so losing one is harmless.
-            let _ = self.client.publish(self.to.clone(), packet).await;
+            let _ = self.client.publish(self.peer_subject.clone(), packet).await;
         }
     }
 
     /// Publishes packets again. Returns false if the NATS client is closed.
     async fn retransmit(&self, packets: Vec<Bytes>) -> bool {
         tracing::debug!(packets = packets.len(), "retransmitting unacknowledged packets");
-        let _turn = self.turn.lock().await;
+        let _turn = self.publish_lock.lock().await;
         for packet in packets {
             // With a reply subject, NATS reports if there are no responders.
-            let sent = self.client.publish_with_reply(self.to.clone(), self.own.clone(), packet);
+            let sent = self.client.publish_with_reply(
+                self.peer_subject.clone(),
+                self.reply_subject.clone(),
+                packet,
+            );
             if sent.await.is_err() {
                 return false;
             }
@@ -160,7 +164,7 @@ impl Tunnel {
 async fn receive(
     tunnel: Arc<Tunnel>,
     mut inbox: Subscriber,
-    deliver: mpsc::UnboundedSender<Vec<u8>>,
+    message_sender: mpsc::UnboundedSender<Vec<u8>>,
 ) {
     let receive_all = async {
         loop {
@@ -183,7 +187,7 @@ async fn receive(
             let received = lock(&tunnel.delivery).receive(number, &message, Instant::now());
             match received {
                 Received::Message => {
-                    if deliver.send(message).is_err() {
+                    if message_sender.send(message).is_err() {
                         break;
                     }
                 }

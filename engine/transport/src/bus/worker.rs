@@ -73,14 +73,14 @@ pub async fn serve(options: WorkerOptions, ready: impl FnOnce()) -> Result<()> {
     let key = folder.key()?;
     folder.controllers()?;
     let client = options.address.connect(&options.name).await?;
-    let system = |e: async_nats::SubscribeError| {
+    let subscribe_error = |e: async_nats::SubscribeError| {
         Box::new(Diagnostic::new(Kind::System, "the bus refuses this worker").note(e.to_string()))
     };
-    let mut asked = client.subscribe(WORKERS).await.map_err(system)?;
+    let mut asked = client.subscribe(WORKERS).await.map_err(subscribe_error)?;
     let mut greeted = client
         .subscribe(format!("engine.worker.{}", subject_token(&options.name)))
         .await
-        .map_err(system)?;
+        .map_err(subscribe_error)?;
     let program = std::env::current_exe().unwrap_or_default();
     let worker = Arc::new(Worker {
         name: options.name,
@@ -107,8 +107,8 @@ pub async fn serve(options: WorkerOptions, ready: impl FnOnce()) -> Result<()> {
 
 impl Worker {
     /// Replies to a controller's discovery query with this worker's name, public key and site.
-    async fn announce(&self, question: Message) {
-        let Some(reply) = question.reply else { return };
+    async fn announce(&self, query: Message) {
+        let Some(reply) = query.reply else { return };
         let (site, is_host) = match &self.reach {
             ServedHosts::Site(site) => (site.clone(), false),
             ServedHosts::ThisHost => (None, true),
@@ -125,26 +125,27 @@ impl Worker {
     }
 
     /// Answers a controller's handshake, and serves the controller if it is trusted.
-    async fn answer_handshake(self: Arc<Self>, greeting: Message) {
-        let Some(reply) = greeting.reply else { return };
-        let accepted = self.accept(&greeting.payload);
+    async fn answer_handshake(self: Arc<Self>, hello: Message) {
+        let Some(reply) = hello.reply else { return };
+        let accepted = self.accept(&hello.payload);
         tracing::debug!(refusal = accepted.as_ref().err(), "a controller requested a tunnel");
-        let (welcome, begun) = match accepted {
+        let (welcome, session) = match accepted {
             Ok((id, noise, handshake)) => (Welcome::Accepted(noise), Some((id, handshake))),
             Err(why) => (Welcome::Refused(why), None),
         };
-        let Some((id, handshake)) = begun else {
+        let Some((id, handshake)) = session else {
             let _ = self.client.publish(reply, encode(&welcome).into()).await;
             return;
         };
         // Subscribe before replying, so that no message is missed.
-        let [own, to] = ["in", "out"].map(|end| format!("engine.tunnel.{id}.{end}"));
-        let Ok(inbox) = self.client.subscribe(own.clone()).await else { return };
+        let [receive_subject, send_subject] =
+            ["in", "out"].map(|end| format!("engine.tunnel.{id}.{end}"));
+        let Ok(inbox) = self.client.subscribe(receive_subject.clone()).await else { return };
         if self.client.publish(reply, encode(&welcome).into()).await.is_err() {
             return;
         }
         if let Ok((tunnel, messages)) =
-            Tunnel::begin(self.client.clone(), handshake, inbox, to, own)
+            Tunnel::open(self.client.clone(), handshake, inbox, send_subject, receive_subject)
         {
             ControllerSession::new(self, tunnel).listen(messages).await;
         }
@@ -164,18 +165,19 @@ impl Worker {
         if hello.id.len() != 32 || !hello.id.bytes().all(|b| b.is_ascii_hexdigit()) {
             return Err("it does not understand this controller".into());
         }
-        let refuse = |e: snow::Error| {
+        let handshake_error = |e: snow::Error| {
             format!(
                 "it cannot decrypt the handshake ({e}): does this controller have its current key?"
             )
         };
-        let builder = snow::Builder::new(NOISE.parse().map_err(refuse)?);
-        let keyed = builder
+        let builder = snow::Builder::new(NOISE.parse().map_err(handshake_error)?);
+        let keyed_builder = builder
             .local_private_key(&self.key.private)
             .and_then(|b| b.prologue(hello.id.as_bytes()));
-        let mut handshake = keyed.and_then(snow::Builder::build_responder).map_err(refuse)?;
-        let mut nothing = vec![0; hello.noise.len()];
-        handshake.read_message(&hello.noise, &mut nothing).map_err(refuse)?;
+        let mut handshake =
+            keyed_builder.and_then(snow::Builder::build_responder).map_err(handshake_error)?;
+        let mut empty_payload = vec![0; hello.noise.len()];
+        handshake.read_message(&hello.noise, &mut empty_payload).map_err(handshake_error)?;
         let key = handshake.get_remote_static().unwrap_or_default().to_vec();
         // Reread the file each time, so that removing a key revokes it for new connections.
         let trusted = self.address.folder.controllers().map_err(|e| e.summary.clone())?;
@@ -187,7 +189,7 @@ impl Worker {
         }
         let mut noise = vec![0; 1024];
         let features = encode(&Features { tests_new_connections: true });
-        let length = handshake.write_message(&features, &mut noise).map_err(refuse)?;
+        let length = handshake.write_message(&features, &mut noise).map_err(handshake_error)?;
         noise.truncate(length);
         Ok((hello.id, noise, handshake))
     }
@@ -257,7 +259,7 @@ impl ControllerSession {
 
     /// Handles the controller's messages until it leaves or the tunnel closes.
     async fn listen(self: Arc<Self>, mut messages: mpsc::UnboundedReceiver<Vec<u8>>) {
-        let mut received = ReceivedChunks::default();
+        let mut received_chunks = ReceivedChunks::default();
         let mut closing: HashMap<Connection, JoinHandle<()>> = HashMap::new();
         while let Some(message) = messages.recv().await {
             match decode(&message) {
@@ -267,17 +269,17 @@ impl ControllerSession {
                 }
                 Some(ToWorker::Start { route, channel, script }) => {
                     // Input may arrive before the command has started.
-                    let (input, pieces) = mpsc::unbounded_channel();
+                    let (input, chunks) = mpsc::unbounded_channel();
                     let send_windows =
                         [(); 2].map(|()| Arc::new(Semaphore::new(STREAM_WINDOW_BYTES)));
                     lock(&self.channels).insert(
                         channel,
                         Program { input: Some(input), send_windows: send_windows.clone() },
                     );
-                    tokio::spawn(self.clone().start(route, channel, script, pieces, send_windows));
+                    tokio::spawn(self.clone().start(route, channel, script, chunks, send_windows));
                 }
                 Some(ToWorker::Input { channel, piece }) => {
-                    let Some(data) = received.bytes(piece) else { break };
+                    let Some(data) = received_chunks.bytes(piece) else { break };
                     if let Some(input) = lock(&self.channels)
                         .get(&channel)
                         .and_then(|program| program.input.as_ref())
@@ -301,9 +303,9 @@ impl ControllerSession {
                 Some(ToWorker::Shut { route }) => {
                     if let Some(host_connection) = lock(&self.routes).remove(&route) {
                         let connection = host_connection.connection.clone();
-                        let shut =
+                        let shutdown =
                             async move { host_connection.transport.lock().await.shut().await };
-                        closing.insert(connection, tokio::spawn(shut));
+                        closing.insert(connection, tokio::spawn(shutdown));
                     }
                 }
                 Some(ToWorker::Leave) | None => break,
@@ -321,8 +323,8 @@ impl ControllerSession {
 
     /// Sends the controller the outcome of the `Connect` or `Start` request with this number.
     async fn send_outcome(&self, number: u32, result: Result<()>) {
-        let trouble = result.err().map(|error| WorkerError::of(&error));
-        self.send_to_controller(&FromWorker::Answer { number, trouble }).await;
+        let worker_error = result.err().map(|error| WorkerError::of(&error));
+        self.send_to_controller(&FromWorker::Answer { number, trouble: worker_error }).await;
     }
 
     /// Connects to a host, stores the connection under `route`, and reports the outcome to the
@@ -356,19 +358,19 @@ impl ControllerSession {
         route: u32,
         channel: u32,
         script: String,
-        pieces: mpsc::UnboundedReceiver<Vec<u8>>,
+        chunks: mpsc::UnboundedReceiver<Vec<u8>>,
         send_windows: [Arc<Semaphore>; 2],
     ) {
         let host_connection = lock(&self.routes).get(&route).cloned();
-        let begun = match host_connection {
-            Some(host_connection) => self.begin(&host_connection, &script).await,
+        let started = match host_connection {
+            Some(host_connection) => self.open_channel(&host_connection, &script).await,
             None => Err(Box::new(Diagnostic::new(
                 Kind::Unreachable,
                 "there is no connection to this host",
             ))),
         };
-        let (transport, program) = match begun {
-            Ok(begun) => begun,
+        let (transport, program) = match started {
+            Ok(started) => started,
             Err(error) => {
                 lock(&self.channels).remove(&channel);
                 return self.send_outcome(channel, Err(error)).await;
@@ -377,7 +379,7 @@ impl ControllerSession {
         self.send_outcome(channel, Ok(())).await;
         let Channel { stdin, stdout, stderr, ending } = program;
         let output_seen = Arc::new(Notify::new());
-        tokio::spawn(self.clone().write(channel, pieces, stdin));
+        tokio::spawn(self.clone().write(channel, chunks, stdin));
         let [output_window, errors_window] = send_windows;
         let output = tokio::spawn(self.clone().read(
             channel,
@@ -415,7 +417,7 @@ impl ControllerSession {
     }
 
     /// Starts a command, reconnecting if the existing connection is dead.
-    async fn begin(
+    async fn open_channel(
         &self,
         host_connection: &HostConnection,
         script: &str,
@@ -438,16 +440,16 @@ impl ControllerSession {
     async fn write(
         self: Arc<Self>,
         channel: u32,
-        mut pieces: mpsc::UnboundedReceiver<Vec<u8>>,
+        mut chunks: mpsc::UnboundedReceiver<Vec<u8>>,
         mut stdin: impl AsyncWrite + Unpin,
     ) {
-        while let Some(piece) = pieces.recv().await {
+        while let Some(chunk) = chunks.recv().await {
             // If the command has stopped reading, its exit status reports why.
-            let _ = stdin.write_all(&piece).await;
-            if pieces.is_empty() {
+            let _ = stdin.write_all(&chunk).await;
+            if chunks.is_empty() {
                 let _ = stdin.flush().await;
             }
-            self.send_to_controller(&FromWorker::Room { channel, bytes: piece.len() as u32 }).await;
+            self.send_to_controller(&FromWorker::Room { channel, bytes: chunk.len() as u32 }).await;
         }
         let _ = stdin.shutdown().await;
     }
@@ -458,12 +460,12 @@ impl ControllerSession {
         self: Arc<Self>,
         channel: u32,
         stream: Stream,
-        mut from: impl AsyncRead + Unpin,
+        mut reader: impl AsyncRead + Unpin,
         send_window: Arc<Semaphore>,
         output_seen: Arc<Notify>,
     ) {
         let mut buffer = vec![0; MAX_CHUNK_BYTES];
-        while let Ok(length @ 1..) = from.read(&mut buffer).await {
+        while let Ok(length @ 1..) = reader.read(&mut buffer).await {
             output_seen.notify_one();
             let permit = tokio::select! {
                 permit = send_window.acquire_many(length as u32) => permit,

@@ -1,8 +1,8 @@
 //! The `x509_certificate` module: manages certificates signed with a key on the host.
 
 use super::{
-    Key, converge_generated_file, openssl, remove_output_file, require_input_file, returned,
-    sort_extension_values,
+    Key, content_return_value, converge_generated_file, openssl, remove_output_file,
+    require_input_file, sort_extension_values,
 };
 use crate::x509::certificate::{describe, resolve_time};
 use contract::{arguments, module};
@@ -123,7 +123,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         (Some(existing), Some(generated)) => is_equivalent(args, existing, generated, host)?,
         _ => false,
     };
-    let make = |_: &mut Host| Ok(generated.unwrap_or_default());
+    let generate_content = |_: &mut Host| Ok(generated.unwrap_or_default());
     let outcome = converge_generated_file(
         &path,
         args.desired(),
@@ -131,10 +131,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         args.backup,
         outcome,
         host,
-        make,
+        generate_content,
     )?;
     let outcome = if args.return_content {
-        outcome.with("certificate", returned(&path, host)?)
+        outcome.with("certificate", content_return_value(&path, host)?)
     } else {
         outcome
     };
@@ -261,14 +261,14 @@ pub(super) fn sign_candidate(
     } else {
         args.ownca_create_subject_key_identifier
     };
-    let provided = super::csr::text(request.clone(), host)?
+    let csr_has_key_id = super::csr::text(request.clone(), host)?
         .unwrap_or_default()
         .contains("Subject Key Identifier");
     let mut extensions = Vec::new();
     match names {
         KeyName::Always => extensions.push("subjectKeyIdentifier=hash"),
-        KeyName::IfNotProvided if !provided => extensions.push("subjectKeyIdentifier=hash"),
-        KeyName::Never if !provided => {
+        KeyName::IfNotProvided if !csr_has_key_id => extensions.push("subjectKeyIdentifier=hash"),
+        KeyName::Never if !csr_has_key_id => {
             extensions.extend(suppress_key_identifier("subjectKeyIdentifier=none", host)?)
         }
         KeyName::IfNotProvided | KeyName::Never => {}
@@ -287,7 +287,7 @@ pub(super) fn sign_candidate(
     };
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as i64;
     let (from, to) = (resolve_time(from, now)?, resolve_time(to, now)?);
-    key.with(host, |host, key_file, pass| {
+    key.with_key_file(host, |host, key_file, pass| {
         with_ca_config(&extensions, host, |host, config| {
             let mut openssl_args = vec![
                 "ca",
@@ -384,7 +384,7 @@ fn load_csr(
         ));
     }
     let config = "[req]\nprompt=no\ndistinguished_name=dn\n[dn]\n";
-    key.with(host, |host, file, pass| {
+    key.with_key_file(host, |host, file, pass| {
         host.with_private_file("request.cnf", config.as_bytes(), |host, config| {
             let config = config.display().to_string();
             let openssl_args: Vec<&str> =
@@ -436,20 +436,21 @@ fn is_signed_by(args: &Args, certificate: &[u8], host: &mut Host) -> Result<bool
             ];
             let output = host.query(&openssl(&openssl_args, None, None))?;
             let errors = output.errors();
-            let mut troubles = errors.lines().filter(|line| line.contains(" lookup:")).peekable();
+            let mut verify_errors =
+                errors.lines().filter(|line| line.contains(" lookup:")).peekable();
             // It also does not matter whether the signing certificate is marked as a CA.
-            let only_that = troubles.peek().is_some()
-                && troubles.all(|line| line.ends_with("invalid CA certificate"));
-            Ok(output.success() || only_that)
+            let only_invalid_ca_errors = verify_errors.peek().is_some()
+                && verify_errors.all(|line| line.ends_with("invalid CA certificate"));
+            Ok(output.success() || only_invalid_ca_errors)
         })
     })
 }
 
 /// Returns the normalised text form of a certificate, without the serial number, the signature and,
-/// if `timeless`, the validity. Returns `None` if it cannot be parsed.
+/// if `ignore_timestamps`, the validity. Returns `None` if it cannot be parsed.
 fn normalized_text(
     certificate: Vec<u8>,
-    timeless: bool,
+    ignore_timestamps: bool,
     host: &mut Host,
 ) -> Result<Option<String>, ModuleError> {
     let output = host.query(&openssl(
@@ -457,7 +458,9 @@ fn normalized_text(
         None,
         Some(certificate),
     ))?;
-    Ok(output.success().then(|| normalize(&sort_extension_values(&output.text()), timeless)))
+    Ok(output
+        .success()
+        .then(|| normalize(&sort_extension_values(&output.text()), ignore_timestamps)))
 }
 
 /// Normalises the output of `openssl x509 -text` for comparing: drops the serial number, the

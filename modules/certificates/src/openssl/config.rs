@@ -16,14 +16,14 @@ pub(super) fn request(
     names: &[String],
 ) -> Result<String, ModuleError> {
     let mut extensions: Vec<String> = Vec::new();
-    let critical = |on: bool| if on { "critical," } else { "" };
+    let critical = |is_critical: bool| if is_critical { "critical," } else { "" };
     // Extensions that contain names are given as raw DER, since openssl's syntax cannot express
     // every kind of name.
-    let written = |name: &str, on: bool, value: Vec<u8>| {
-        format!("{name}={}DER:{}", critical(on), colon_hex(&value))
+    let der_extension_line = |name: &str, is_critical: bool, value: Vec<u8>| {
+        format!("{name}={}DER:{}", critical(is_critical), colon_hex(&value))
     };
     if !names.is_empty() {
-        extensions.push(written(
+        extensions.push(der_extension_line(
             "subjectAltName",
             args.subject_alt_name_critical,
             general_names(SEQUENCE, names)?,
@@ -69,15 +69,21 @@ pub(super) fn request(
         (None, false) => {}
     }
     extensions.extend(
-        name_constraints_der(args)?
-            .map(|value| written("nameConstraints", args.name_constraints_critical, value)),
+        name_constraints_der(args)?.map(|value| {
+            der_extension_line("nameConstraints", args.name_constraints_critical, value)
+        }),
     );
     extensions.extend(
-        authority_key_id_der(args)?.map(|value| written("authorityKeyIdentifier", false, value)),
+        authority_key_id_der(args)?
+            .map(|value| der_extension_line("authorityKeyIdentifier", false, value)),
     );
     if let Some(points) = &args.crl_distribution_points {
         let points = points.iter().map(distribution_point_der).collect::<Result<Vec<_>, _>>()?;
-        extensions.push(written("crlDistributionPoints", false, constructed(SEQUENCE, points)));
+        extensions.push(der_extension_line(
+            "crlDistributionPoints",
+            false,
+            constructed(SEQUENCE, points),
+        ));
     }
     let mut text =
         String::from("[req]\nprompt=no\nutf8=yes\nstring_mask=utf8only\ndistinguished_name=dn\n");

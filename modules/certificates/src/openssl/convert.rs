@@ -77,8 +77,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         (Some(existing), Some((form, key, _))) => contains_key(existing, form, key, host)?,
         _ => host.is_generated_during_apply(&path),
     };
-    let make = |_: &mut Host| Ok(generated.map(|(.., written)| written).unwrap_or_default());
-    converge_generated_file(&path, desired, same, args.backup, Outcome::new(), host, make)
+    let generate_content =
+        |_: &mut Host| Ok(generated.map(|(.., encoded_key)| encoded_key).unwrap_or_default());
+    converge_generated_file(
+        &path,
+        desired,
+        same,
+        args.backup,
+        Outcome::new(),
+        host,
+        generate_content,
+    )
 }
 
 /// Converts a private key as the task asks. Returns the target form, the key as unencrypted PKCS

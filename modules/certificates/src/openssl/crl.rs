@@ -166,7 +166,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         content: args.privatekey_content.as_deref(),
         passphrase: args.privatekey_passphrase.as_deref(),
     };
-    let public = match key.public(host) {
+    let public = match key.public_key_pem(host) {
         // The plan has yet to create the key, so the CRL is unknown too.
         Err(ModuleError::Unknown(_))
             if args
@@ -208,7 +208,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(with_unknown_crl(args, outcome));
     };
     let list = build_unsigned(args, &issuer, old.as_deref(), &public, host)?;
-    let stays = match &old {
+    let keep_existing = match &old {
         _ if planned => true,
         Some(old) => {
             !args.force
@@ -221,24 +221,24 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         if args.format == Format::Pem { pem("X509 CRL", &der).into_bytes() } else { der }
     };
     let is_text = existing.as_deref().is_some_and(|existing| existing.starts_with(b"-----BEGIN"));
-    let make = |host: &mut Host| match old.filter(|_| stays) {
+    let generate_content = |host: &mut Host| match old.filter(|_| keep_existing) {
         Some(old) => Ok(form(old)),
         None => {
-            let signature = host.with_private_file("list", &list.signed, |host, file| {
+            let signature = host.with_private_file("list", &list.tbs_der, |host, file| {
                 sign(&key, &args.digest, file, host)
             })?;
             Ok(form(list.to_der(&signature)))
         }
     };
-    let is_settled = planned || stays && is_text == (args.format == Format::Pem);
+    let keep_content = planned || keep_existing && is_text == (args.format == Format::Pem);
     let outcome = converge_generated_file(
         &path,
         args.desired(),
-        is_settled,
+        keep_content,
         args.backup,
         outcome,
         host,
-        make,
+        generate_content,
     )?;
     if host.is_generated_during_apply(&path) {
         return Ok(with_unknown_crl(args, outcome));
@@ -298,7 +298,7 @@ fn check(args: &Args) -> Result<Vec<(String, String)>, ModuleError> {
 /// An unsigned CRL.
 struct List {
     /// The bytes to sign (`TBSCertList`).
-    signed: Vec<u8>,
+    tbs_der: Vec<u8>,
     algorithm: Vec<u8>,
     entries: Vec<Entry>,
 }
@@ -307,7 +307,7 @@ impl List {
     /// Returns the complete CRL as DER, with this signature.
     fn to_der(&self, signature: &[u8]) -> Vec<u8> {
         let signature = element(BITS, &[&[0], signature].concat());
-        constructed(SEQUENCE, [self.signed.clone(), self.algorithm.clone(), signature])
+        constructed(SEQUENCE, [self.tbs_der.clone(), self.algorithm.clone(), signature])
     }
 }
 
@@ -338,10 +338,13 @@ fn build_unsigned(
             });
             entry = same.cloned().unwrap_or(entry);
         }
-        let whose = |entry: &Entry| {
+        let serial_and_issuer = |entry: &Entry| {
             ["serial_number", "issuer"].map(|name| entry.description.get(name).cloned())
         };
-        match listed.iter_mut().find(|old_entry| whose(old_entry) == whose(&entry)) {
+        match listed
+            .iter_mut()
+            .find(|old_entry| serial_and_issuer(old_entry) == serial_and_issuer(&entry))
+        {
             Some(old_entry) => *old_entry = entry,
             None => listed.push(entry),
         }
@@ -358,7 +361,7 @@ fn build_unsigned(
     if !listed.is_empty() {
         parts.push(constructed(SEQUENCE, listed.iter().map(|entry| entry.der.clone())));
     }
-    Ok(List { signed: constructed(SEQUENCE, parts), algorithm, entries: listed })
+    Ok(List { tbs_der: constructed(SEQUENCE, parts), algorithm, entries: listed })
 }
 
 /// Returns the fields of a CRL entry without `revocation_date`.
@@ -388,8 +391,8 @@ fn algorithm(kind: &str, digest: &str) -> Result<Vec<u8>, ModuleError> {
         Failure::new(format!("The digest \"{digest}\" is not supported"))
             .hint(format!("{kind} keys sign with sha256, sha384 or sha512"))
     })?;
-    let nothing = if kind == "RSA" { element(0x05, &[]) } else { Vec::new() };
-    Ok(constructed(SEQUENCE, [oid, nothing]))
+    let null_parameters = if kind == "RSA" { element(0x05, &[]) } else { Vec::new() };
+    Ok(constructed(SEQUENCE, [oid, null_parameters]))
 }
 
 /// Builds the CRL entry for one revoked certificate (RFC 5280, section 5.3). `at` is its index, for
@@ -444,8 +447,9 @@ fn serial(
     at: usize,
     host: &mut Host,
 ) -> Result<Vec<u8>, ModuleError> {
-    let wrong = |what: &str| ModuleError::failed(format!("revoked_certificates[{at}]: {what}"));
-    let of_certificate = |content: &[u8]| -> Result<Value, ModuleError> {
+    let invalid_entry =
+        |what: &str| ModuleError::failed(format!("revoked_certificates[{at}]: {what}"));
+    let certificate_serial = |content: &[u8]| -> Result<Value, ModuleError> {
         let description = certificate::describe(content)?;
         Ok(description
             .into_iter()
@@ -455,22 +459,28 @@ fn serial(
     };
     let (number, is_hex) = match (&revoked.path, &revoked.content, &revoked.serial_number) {
         (Some(path), None, None) => {
-            (of_certificate(&super::content(path, "certificate", host)?)?, false)
+            (certificate_serial(&super::content(path, "certificate", host)?)?, false)
         }
-        (None, Some(content), None) => (of_certificate(content.as_bytes())?, false),
+        (None, Some(content), None) => (certificate_serial(content.as_bytes())?, false),
         (None, None, Some(number)) => {
             (number.clone(), args.serial_numbers == Serials::HexOctets && number.as_int().is_none())
         }
         (None, None, None) => {
-            return Err(wrong("one of the following is required: path, content, serial_number"));
+            return Err(invalid_entry(
+                "one of the following is required: path, content, serial_number",
+            ));
         }
-        _ => return Err(wrong("parameters are mutually exclusive: path|content|serial_number")),
+        _ => {
+            return Err(invalid_entry(
+                "parameters are mutually exclusive: path|content|serial_number",
+            ));
+        }
     };
     let text = number.to_string();
-    let written = if is_hex { Some(text.clone()) } else { serials::written(&text) };
-    written
+    let hex_serial = if is_hex { Some(text.clone()) } else { serials::written(&text) };
+    hex_serial
         .and_then(|text| hex(&text).ok())
-        .ok_or_else(|| wrong(&format!("serial_number: {text:?} is not a number")))
+        .ok_or_else(|| invalid_entry(&format!("serial_number: {text:?} is not a number")))
 }
 
 /// Returns true if the existing CRL has the same content as the new one.

@@ -1,7 +1,7 @@
 //! The `openssl_csr` module: manages certificate signing requests (CSRs).
 
 use super::config::request;
-use super::{Key, converge_generated_file, openssl, remove_output_file, returned};
+use super::{Key, content_return_value, converge_generated_file, openssl, remove_output_file};
 use crate::x509::Description;
 use crate::x509::csr::describe;
 use contract::{arguments, module};
@@ -139,7 +139,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         (Some(existing), Some(generated)) => is_equivalent(args, existing, generated, host)?,
         _ => false,
     };
-    let make = |_: &mut Host| Ok(generated.unwrap_or_default());
+    let generate_content = |_: &mut Host| Ok(generated.unwrap_or_default());
     let outcome = converge_generated_file(
         &path,
         args.desired(),
@@ -147,9 +147,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         args.backup,
         outcome,
         host,
-        make,
+        generate_content,
     )?;
-    Ok(if args.return_content { outcome.with("csr", returned(&path, host)?) } else { outcome })
+    Ok(if args.return_content {
+        outcome.with("csr", content_return_value(&path, host)?)
+    } else {
+        outcome
+    })
 }
 
 /// Returns an outcome with the return values that follow from the arguments alone: subject,
@@ -202,7 +206,7 @@ pub(super) fn generate_csr(args: &Args, host: &mut Host) -> Result<Option<Vec<u8
         content: args.privatekey_content.as_deref(),
         passphrase: args.privatekey_passphrase.as_deref(),
     };
-    let generated = key.with(host, |host, file, pass| {
+    let generated = key.with_key_file(host, |host, file, pass| {
         host.with_private_file("request.cnf", config.as_bytes(), |host, config| {
             let config = config.display().to_string();
             let digest = format!("-{}", args.digest);
@@ -270,7 +274,7 @@ fn normalize(args: &Args, description: Description) -> Vec<(&'static str, Value)
             value.as_list().unwrap_or_default().iter().map(ToString::to_string).collect();
         Value::from(all.into_iter().collect::<Vec<_>>())
     };
-    let counts = |(name, value): (&'static str, Value)| {
+    let comparable_field = |(name, value): (&'static str, Value)| {
         let value = match name {
             "signature_valid" | "subject" => return None,
             "subject_ordered" if args.subject_ordered.is_some() => value,
@@ -287,7 +291,7 @@ fn normalize(args: &Args, description: Description) -> Vec<(&'static str, Value)
         };
         Some((name, value))
     };
-    description.into_iter().filter_map(counts).collect()
+    description.into_iter().filter_map(comparable_field).collect()
 }
 
 /// Returns the output of `openssl req -text` for a CSR; `None` if it cannot be parsed or its

@@ -1,6 +1,6 @@
 //! The `openssl_dhparam` module: manages Diffie-Hellman parameters.
 
-use super::{converge_generated_file, openssl, remove_output_file, returned};
+use super::{content_return_value, converge_generated_file, openssl, remove_output_file};
 use contract::{arguments, module};
 use host::Host;
 use protocol::choices;
@@ -52,9 +52,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let outcome =
         Outcome::new().with("filename", path.display().to_string()).with("size", args.size);
-    let fits = host.is_generated_during_apply(&path) || has_requested_size(args, &path, host)?;
+    let is_up_to_date =
+        host.is_generated_during_apply(&path) || has_requested_size(args, &path, host)?;
     let size = args.size.to_string();
-    let make = |host: &mut Host| {
+    let generate_content = |host: &mut Host| {
         Ok(host
             .perform(&openssl(&["dhparam", &size], None, None))?
             .unwrap_or_default()
@@ -64,13 +65,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let outcome = converge_generated_file(
         &path,
         args.desired(),
-        fits && !args.force,
+        is_up_to_date && !args.force,
         args.backup,
         outcome,
         host,
-        make,
+        generate_content,
     )?;
-    Ok(if args.return_content { outcome.with("dhparams", returned(&path, host)?) } else { outcome })
+    Ok(if args.return_content {
+        outcome.with("dhparams", content_return_value(&path, host)?)
+    } else {
+        outcome
+    })
 }
 
 /// Returns true if the file holds parameters of the requested size.

@@ -1,6 +1,8 @@
 //! The `openssl_privatekey` module: manages private keys.
 
-use super::{converge_generated_file, openssl, remove_output_file, returned, with_mode};
+use super::{
+    content_return_value, converge_generated_file, openssl, remove_output_file, with_mode,
+};
 use crate::openssl::pipe::forms::{
     Format, KeyFormat, KeyProperties, Kind, decrypt_to_pkcs8, from_raw,
 };
@@ -97,13 +99,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(base_outcome(args).with("filename", display_name).with_unknown("fingerprint"));
     }
     let existing = host.files().read(&path)?;
-    let step = step(args, existing.as_deref(), host)?;
-    let (stays, old) = (matches!(step, KeyAction::Stay), existing.unwrap_or_default());
+    let key_action = choose_action(args, existing.as_deref(), host)?;
+    let (keep_existing, old) =
+        (matches!(key_action, KeyAction::Keep), existing.unwrap_or_default());
     let outcome = base_outcome(args).with("filename", display_name);
-    let mut outcome =
-        converge_generated_file(&path, desired, stays, args.backup, outcome, host, |host| {
-            step.key(args, &old, host)
-        })?;
+    let mut outcome = converge_generated_file(
+        &path,
+        desired,
+        keep_existing,
+        args.backup,
+        outcome,
+        host,
+        |host| key_action.produce_key(args, &old, host),
+    )?;
     if args.return_content {
         let planned = host.is_generated_during_apply(&path);
         let raw = if planned {
@@ -111,8 +119,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         } else {
             host.files().read(&path)?.filter(|key| !key.starts_with(b"-----"))
         };
-        let key =
-            raw.map_or_else(|| returned(&path, host), |key| Ok(STANDARD.encode(key).into()))?;
+        let key = raw.map_or_else(
+            || content_return_value(&path, host),
+            |key| Ok(STANDARD.encode(key).into()),
+        )?;
         outcome = outcome.with("privatekey", key.into_secret());
     }
     if host.is_generated_during_apply(&path) {
@@ -127,11 +137,11 @@ pub(super) fn check(args: &Args) -> Result<(), ModuleError> {
     if args.kind == Kind::Ecc && args.curve.is_none() {
         return Err(ModuleError::failed("type is ECC but all of the following are missing: curve"));
     }
-    args.form().check()
+    args.key_format().check()
 }
 
 impl Args {
-    fn form(&self) -> KeyFormat<'_> {
+    fn key_format(&self) -> KeyFormat<'_> {
         KeyFormat::new(self.kind, self.format, self.passphrase.as_deref())
     }
 }
@@ -147,55 +157,56 @@ pub(super) fn base_outcome(args: &Args) -> Outcome {
 
 /// The action that a key needs.
 pub(super) enum KeyAction {
-    Stay,
+    Keep,
     Convert,
-    Make,
+    Generate,
 }
 
 impl KeyAction {
-    /// Carries out the step and returns the resulting private key: `old` unchanged, `old`
+    /// Carries out the action and returns the resulting private key: `old` unchanged, `old`
     /// converted, or a new one.
-    pub(super) fn key(
+    pub(super) fn produce_key(
         &self,
         args: &Args,
         old: &[u8],
         host: &mut Host,
     ) -> Result<Vec<u8>, ModuleError> {
         let key = match self {
-            KeyAction::Stay => return Ok(old.to_vec()),
+            KeyAction::Keep => return Ok(old.to_vec()),
             KeyAction::Convert => {
                 decrypt_to_pkcs8(args.kind, old, args.passphrase.as_deref(), host)?
             }
-            KeyAction::Make => generate_key(args, host)?,
+            KeyAction::Generate => generate_key(args, host)?,
         };
-        args.form().write(key, host)
+        args.key_format().write(key, host)
     }
 }
 
 /// Decides whether the existing key `existing` is kept, converted or regenerated. Fails if it is
 /// unreadable or does not match and `regenerate` forbids replacing it.
-pub(super) fn step(
+pub(super) fn choose_action(
     args: &Args,
     existing: Option<&[u8]>,
     host: &mut Host,
 ) -> Result<KeyAction, ModuleError> {
-    let Some(content) = existing else { return Ok(KeyAction::Make) };
+    let Some(content) = existing else { return Ok(KeyAction::Generate) };
     if args.force || args.regenerate == Regenerate::Always {
-        return Ok(KeyAction::Make);
+        return Ok(KeyAction::Generate);
     }
     let text = String::from_utf8_lossy(content);
     let locked = text.contains("ENCRYPTED");
     let properties = KeyProperties::of(content, args.passphrase.as_deref(), Some(args.kind), host)?;
-    let Some(properties) = properties.filter(|_| locked == args.form().passphrase.is_some()) else {
+    let Some(properties) = properties.filter(|_| locked == args.key_format().passphrase.is_some())
+    else {
         let message = "Unable to read the key. The key is protected with a another passphrase / no passphrase or broken. Will not proceed.";
         return match args.regenerate {
-            Regenerate::Full => Ok(KeyAction::Make),
+            Regenerate::Full => Ok(KeyAction::Generate),
             _ => Err(Failure::new(message)
                 .hint("`regenerate: full_idempotence` regenerates the key")
                 .into()),
         };
     };
-    let wrong = if args.regenerate == Regenerate::Never {
+    let mismatch = if args.regenerate == Regenerate::Never {
         None
     } else if properties.kind != Some(args.kind) {
         Some("type")
@@ -206,25 +217,25 @@ pub(super) fn step(
         (matches!(args.kind, Kind::Rsa | Kind::Dsa) && properties.size != args.size)
             .then_some("size")
     };
-    if let Some(wrong) = wrong {
+    if let Some(mismatch) = mismatch {
         return match args.regenerate {
             Regenerate::Fail => {
                 let failure = Failure::new(format!(
-                    "Key has wrong type and/or size. Will not proceed. Its {wrong} differs."
+                    "Key has wrong type and/or size. Will not proceed. Its {mismatch} differs."
                 ));
                 Err(failure.hint("`regenerate: partial_idempotence` regenerates the key").into())
             }
-            _ => Ok(KeyAction::Make),
+            _ => Ok(KeyAction::Generate),
         };
     }
-    Ok(match (args.form().matches_key(content), args.format_mismatch) {
-        (true, _) => KeyAction::Stay,
-        (false, Mismatch::Regenerate) if args.regenerate == Regenerate::Never => KeyAction::Stay,
+    Ok(match (args.key_format().matches_key(content), args.format_mismatch) {
+        (true, _) => KeyAction::Keep,
+        (false, Mismatch::Regenerate) if args.regenerate == Regenerate::Never => KeyAction::Keep,
         (false, Mismatch::Convert) => KeyAction::Convert,
         (false, Mismatch::Regenerate) if args.regenerate == Regenerate::Fail => {
             return Err(ModuleError::failed("Key has wrong format. Will not proceed."));
         }
-        (false, Mismatch::Regenerate) => KeyAction::Make,
+        (false, Mismatch::Regenerate) => KeyAction::Generate,
     })
 }
 

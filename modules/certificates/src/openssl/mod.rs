@@ -67,7 +67,7 @@ impl Key<'_> {
 
     /// Calls `work` with the path of the key file and the openssl arguments that supply its
     /// passphrase.
-    fn with<T>(
+    fn with_key_file<T>(
         &self,
         host: &mut Host,
         work: impl FnOnce(&mut Host, &str, &[&str]) -> Result<T, ModuleError>,
@@ -84,7 +84,7 @@ impl Key<'_> {
     }
 
     /// Returns the public key as PEM.
-    fn public(&self, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
+    fn public_key_pem(&self, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
         let key = self.read(host)?;
         let openssl_args: &[&str] = &["pkey", "-pubout", "-passin", "env:ENGINE_PASSPHRASE"];
         let output = host.query(&openssl(
@@ -164,8 +164,9 @@ fn content(path: &Path, what: &str, host: &mut Host) -> Result<Vec<u8>, ModuleEr
     Ok(host.files().read(path)?.unwrap_or_default())
 }
 
-/// Writes what `make` generates to a file without showing the content; with `keep_content`, only
-/// sets its attributes. Returns `outcome` with the backup's name added, if one was made.
+/// Writes what `generate_content` generates to a file without showing the content; with
+/// `keep_content`, only sets its attributes. Returns `outcome` with the backup's name added, if one
+/// was made.
 fn converge_generated_file(
     path: &Path,
     desired: Desired,
@@ -173,11 +174,11 @@ fn converge_generated_file(
     backup: bool,
     outcome: Outcome,
     host: &mut Host,
-    make: impl FnOnce(&mut Host) -> Result<Vec<u8>, ModuleError>,
+    generate_content: impl FnOnce(&mut Host) -> Result<Vec<u8>, ModuleError>,
 ) -> Result<Outcome, ModuleError> {
     let backup_path = match keep_content {
         true => host.files().converge(path, &desired).map(|_| None)?,
-        false => host.write_generated(path, desired, backup, "openssl", make)?,
+        false => host.write_generated(path, desired, backup, "openssl", generate_content)?,
     };
     Ok(host.with_copy(outcome, backup_path))
 }
@@ -209,7 +210,7 @@ fn with_mode(mut desired: Desired, mode: u32) -> Desired {
 
 /// Returns the file's content as a return value, which is unknown if the plan has yet to write the
 /// file.
-fn returned(path: &Path, host: &mut Host) -> Result<Value, ModuleError> {
+fn content_return_value(path: &Path, host: &mut Host) -> Result<Value, ModuleError> {
     if host.is_generated_during_apply(path) {
         return Ok(Value::unknown(path.display().to_string()));
     }

@@ -127,7 +127,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         outcome = outcome.with("privatekey_path", key.display().to_string());
     }
     let wanted = wanted.unwrap_or_default();
-    let make = |host: &mut Host| {
+    let generate_content = |host: &mut Host| {
         if args.action == Action::Parse {
             Ok(wanted.text().into_bytes())
         } else {
@@ -141,7 +141,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         args.backup,
         outcome,
         host,
-        make,
+        generate_content,
     )?;
     if let Some(stat) = host.files().stat_followed(&path)? {
         outcome = outcome.with("mode", format!("{:04o}", stat.mode));
@@ -172,20 +172,22 @@ fn wanted_contents(args: &Args, host: &mut Host) -> Result<ArchiveContents, Modu
         let source = args.src.as_ref().ok_or_else(|| {
             ModuleError::failed("action is parse but all of the following are missing: src")
         })?;
-        let packed = unpack(&content(source, "file", host)?, args.passphrase.as_deref(), host)?;
-        let mut packed = packed.ok_or_else(|| {
+        let source_contents =
+            unpack(&content(source, "file", host)?, args.passphrase.as_deref(), host)?;
+        let mut source_contents = source_contents.ok_or_else(|| {
             Failure::new("Invalid password or PKCS12 data")
                 .hint("`passphrase` must be the passphrase of that file")
         })?;
-        if let Some(key) = packed.key.take() {
+        if let Some(key) = source_contents.key.take() {
             // Use the same format as `openssl_privatekey`.
             let kind = KeyProperties::of(key.as_bytes(), None, None, host)?
                 .and_then(|properties| properties.kind)
                 .unwrap_or(Kind::Ecc);
-            let written = KeyFormat::new(kind, Format::Auto, None).write(key.into_bytes(), host)?;
-            packed.key = Some(String::from_utf8_lossy(&written).into_owned());
+            let encoded_key =
+                KeyFormat::new(kind, Format::Auto, None).write(key.into_bytes(), host)?;
+            source_contents.key = Some(String::from_utf8_lossy(&encoded_key).into_owned());
         }
-        return Ok(packed);
+        return Ok(source_contents);
     }
     let exclusive = [
         (
@@ -201,7 +203,7 @@ fn wanted_contents(args: &Args, host: &mut Host) -> Result<ArchiveContents, Modu
             "other_certificates|other_certificates_content",
         ),
     ];
-    if let Some((_, names)) = exclusive.iter().find(|(both, _)| *both) {
+    if let Some((_, names)) = exclusive.iter().find(|(both_given, _)| *both_given) {
         return Err(ModuleError::failed(format!("parameters are mutually exclusive: {names}")));
     }
     let name = args
@@ -303,9 +305,11 @@ fn pack(args: &Args, wanted: &ArchiveContents, host: &mut Host) -> Result<Vec<u8
             ["-keypbe", "PBE-SHA1-3DES", "-certpbe", "PBE-SHA1-3DES", "-macalg", "sha1"]
         }
     });
-    let knows_iterations =
+    let supports_iterations =
         !host.query(&openssl(&["version"], None, None))?.text().starts_with("OpenSSL 1.");
-    if args.encryption_level == Level::Compatibility2022 && passphrase.is_some() && knows_iterations
+    if args.encryption_level == Level::Compatibility2022
+        && passphrase.is_some()
+        && supports_iterations
     {
         openssl_args.extend(["-iter", &iterations]);
     }
@@ -375,10 +379,10 @@ impl ArchiveContents {
         }
         // The key's certificate has a `localKeyID`. Without a key, use the certificate that has a
         // friendly name.
-        let is_own = |(_, name, is_numbered): &(String, Option<String>, bool)| {
+        let is_main_certificate = |(_, name, is_numbered): &(String, Option<String>, bool)| {
             *is_numbered || packed.key.is_none() && name.is_some()
         };
-        if let Some(at) = certificates.iter().position(is_own) {
+        if let Some(at) = certificates.iter().position(is_main_certificate) {
             let (certificate, name, _) = certificates.remove(at);
             packed.certificate = Some(certificate);
             packed.name = packed.name.or(name);

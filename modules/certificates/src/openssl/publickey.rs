@@ -47,8 +47,9 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = host.resolve(&args.path)?;
-    let private = args.privatekey_path.as_ref().map(|path| path.display().to_string());
-    let outcome = Outcome::new().with("format", args.format.word()).with("privatekey", private);
+    let private_key_path = args.privatekey_path.as_ref().map(|path| path.display().to_string());
+    let outcome =
+        Outcome::new().with("format", args.format.word()).with("privatekey", private_key_path);
     if args.state == State::Absent {
         return remove_output_file(
             &path,
@@ -75,7 +76,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let same = public.as_ref().is_some_and(|(_, public)| {
         existing.is_some_and(|existing| is_same(args.format, &existing, public))
     });
-    let make =
+    let generate_content =
         |_: &mut Host| Ok(public.as_ref().map(|(_, public)| public.clone()).unwrap_or_default());
     let outcome = converge_generated_file(
         &path,
@@ -84,7 +85,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         args.backup,
         outcome,
         host,
-        make,
+        generate_content,
     )?;
     let unknown = || Value::unknown(path.display().to_string());
     let (fingerprint, public) = public.map_or_else(
@@ -104,7 +105,7 @@ fn public(args: &Args, host: &mut Host) -> Result<(Value, Vec<u8>), ModuleError>
         content: args.privatekey_content.as_deref(),
         passphrase: args.privatekey_passphrase.as_deref(),
     };
-    let public = key.public(host)?;
+    let public = key.public_key_pem(host)?;
     let fingerprint = describe(&public)?
         .into_iter()
         .find(|(name, _)| *name == "fingerprints")
@@ -112,15 +113,15 @@ fn public(args: &Args, host: &mut Host) -> Result<(Value, Vec<u8>), ModuleError>
     if args.format == Format::Pem {
         return Ok((fingerprint, public));
     }
-    if let Some(written) = ed25519_to_openssh(&public) {
-        return Ok((fingerprint, written.into_bytes()));
+    if let Some(openssh_key) = ed25519_to_openssh(&public) {
+        return Ok((fingerprint, openssh_key.into_bytes()));
     }
-    let written = host.with_private_file("key.pub", &public, |host, file| {
+    let openssh_key = host.with_private_file("key.pub", &public, |host, file| {
         let file = file.display().to_string();
         let output = host.query(&Command::new(["ssh-keygen", "-i", "-m", "PKCS8", "-f", &file]))?;
         Ok(output.require("ssh-keygen cannot write the key")?.stdout)
     })?;
-    Ok((fingerprint, written.trim_ascii_end().to_vec()))
+    Ok((fingerprint, openssh_key.trim_ascii_end().to_vec()))
 }
 
 /// Converts an Ed25519 key to OpenSSH format (RFC 8709, section 4), since `ssh-keygen` cannot

@@ -69,9 +69,9 @@ pub(super) fn sign(
     file: &Path,
     host: &mut Host,
 ) -> Result<Vec<u8>, ModuleError> {
-    let kind = kind(&key.public(host)?)?;
+    let kind = kind(&key.public_key_pem(host)?)?;
     let (digest, file) = (format!("-{digest}"), file.display().to_string());
-    key.with(host, |host, key_file, pass| {
+    key.with_key_file(host, |host, key_file, pass| {
         let openssl_args = match hashes_internally(&kind) {
             true => vec!["pkeyutl", "-sign", "-rawin", "-inkey", key_file, "-in", &file],
             false => vec!["dgst", &digest, "-sign", key_file],

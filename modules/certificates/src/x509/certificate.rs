@@ -51,9 +51,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let (from, to) = (end("not_before").to_string(), end("not_after").to_string());
     let mut valid = Vec::new();
-    for (name, when) in &args.valid_at {
-        let moment = resolve_time(&when.to_string(), now)?;
-        valid.push((name.to_string(), Value::Bool(from <= moment && moment <= to)));
+    for (name, time_spec) in &args.valid_at {
+        let timestamp = resolve_time(&time_spec.to_string(), now)?;
+        valid.push((name.to_string(), Value::Bool(from <= timestamp && timestamp <= to)));
     }
     let outcome = description.into_iter().fold(Outcome::new(), |outcome, (name, value)| {
         outcome.with(name, args.name_encoding.apply(value))
@@ -122,33 +122,33 @@ fn format_timestamp(seconds: i64) -> String {
 /// # Errors
 /// [`Unreadable::Time`], if the text has neither form.
 pub(crate) fn resolve_time(text: &str, now: i64) -> Result<String, Unreadable> {
-    let wrong = || Unreadable::Time(text.to_string());
+    let invalid_time = || Unreadable::Time(text.to_string());
     let Some((sign, rest)) = text
         .strip_prefix('+')
         .map(|rest| (1, rest))
         .or(text.strip_prefix('-').map(|rest| (-1, rest)))
     else {
-        let is_moment = text.len() == 15
+        let is_absolute = text.len() == 15
             && text.ends_with('Z')
             && text[..14].bytes().all(|byte| byte.is_ascii_digit());
-        return if is_moment { Ok(text.to_string()) } else { Err(wrong()) };
+        return if is_absolute { Ok(text.to_string()) } else { Err(invalid_time()) };
     };
     let (mut seconds, mut rest) = (0, rest);
     while !rest.is_empty() {
-        let digits = rest.find(|c: char| !c.is_ascii_digit()).ok_or_else(wrong)?;
+        let digits = rest.find(|c: char| !c.is_ascii_digit()).ok_or_else(invalid_time)?;
         let unit = match rest.as_bytes()[digits] {
             b'w' => 604_800,
             b'd' => 86_400,
             b'h' => 3600,
             b'm' => 60,
             b's' => 1,
-            _ => return Err(wrong()),
+            _ => return Err(invalid_time()),
         };
         seconds += rest[..digits]
             .parse::<i64>()
             .ok()
             .and_then(|count| count.checked_mul(unit))
-            .ok_or_else(wrong)?;
+            .ok_or_else(invalid_time)?;
         rest = &rest[digits + 1..];
     }
     Ok(format_timestamp(now + sign * seconds))

@@ -64,10 +64,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// # Errors
 /// [`Unreadable::Other`], if the input is not a CRL.
 pub fn describe(given: &[u8], entries: bool) -> Result<Description, Unreadable> {
-    let packed = STANDARD.decode(
+    let base64_decoded = STANDARD.decode(
         given.iter().copied().filter(|byte| !byte.is_ascii_whitespace()).collect::<Vec<u8>>(),
     );
-    let is_pem = packed.as_deref().unwrap_or(given).windows(11).any(|part| part == b"-----BEGIN ");
+    let is_pem =
+        base64_decoded.as_deref().unwrap_or(given).windows(11).any(|part| part == b"-----BEGIN ");
     let der = decoded(given, &["X509 CRL"]);
     let details = der
         .as_deref()
@@ -123,19 +124,19 @@ pub(crate) fn entries(der: &[u8]) -> Vec<(Value, Vec<u8>)> {
 /// issuer.
 pub(crate) fn parse_revocation(entry: &Element<'_>) -> Option<Value> {
     let mut row = entry.children();
-    let (serial, when) = (row.take_if(INTEGER)?, row.next()?);
+    let (serial, revocation_date) = (row.take_if(INTEGER)?, row.next()?);
     let extensions = Extensions::of(row.next());
-    let ((reason, reason_critical), (since, since_critical)) =
+    let ((reason, reason_critical), (invalidity_date, invalidity_date_critical)) =
         (extensions.value("2.5.29.21"), extensions.value("2.5.29.24"));
     let (issuer, issuer_critical) = extensions.value("2.5.29.29");
     let reason = reason.and_then(|reason| REASONS.get(usize::from(*reason.content.first()?)));
     Some(Value::map([
         ("serial_number", number(serial.content)),
-        ("revocation_date", time(&when).into()),
+        ("revocation_date", time(&revocation_date).into()),
         ("reason", reason.map_or(Value::Null, Value::str)),
         ("reason_critical", Value::Bool(reason_critical)),
-        ("invalidity_date", since.map(|since| time(&since)).into()),
-        ("invalidity_date_critical", Value::Bool(since_critical)),
+        ("invalidity_date", invalidity_date.map(|invalidity_date| time(&invalidity_date)).into()),
+        ("invalidity_date_critical", Value::Bool(invalidity_date_critical)),
         (
             "issuer",
             issuer.map_or(Value::Null, |issuer| names::decode_general_names(issuer.children())),

@@ -78,8 +78,8 @@ fn describe(args: &Args, key: Vec<u8>, host: &mut Host) -> Result<Description, M
         ));
     }
     if args.check_consistency {
-        let fits = run_openssl(&["-noout", "-check"])?.success();
-        if !fits {
+        let is_consistent = run_openssl(&["-noout", "-check"])?.success();
+        if !is_consistent {
             let failure = Failure::new("the private key's components are inconsistent");
             return Err(details
                 .into_iter()

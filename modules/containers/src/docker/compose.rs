@@ -234,21 +234,21 @@ fn build_change(args: &Args) -> Option<Change> {
 
 /// Returns true if the apply may pull or build an image that differs from the one on the host.
 fn may_get_new_images(args: &Args, model: &Json, host: &mut Host) -> bool {
-    let replaces =
+    let may_recreate =
         matches!(args.state, State::Present | State::Stopped) && args.recreate != Recreate::Never;
     // A newer image in the registry is not drift.
-    if !replaces || host.is_remembering() {
+    if !may_recreate || host.is_remembering() {
         return false;
     }
     let mut services = model["services"].as_object().into_iter().flat_map(|all| all.values());
-    let refreshes = |service: &Json| {
+    let policy_pulls = |service: &Json| {
         service["pull_policy"]
             .as_str()
             .is_some_and(|policy| !matches!(policy, "never" | "missing" | "if_not_present"))
     };
     args.pull == Pull::Always
         || args.build == Build::Always
-        || args.pull == Pull::Policy && services.any(refreshes)
+        || args.pull == Pull::Policy && services.any(policy_pulls)
         || !host.planned_resources("image").is_empty()
 }
 

@@ -123,8 +123,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(Outcome::new().with("exec_id", id));
     }
     let (out, err) = if args.tty { (answer.body, Vec::new()) } else { streams(&answer.body) };
-    let ended = host.docker_get(&engine, &format!("/exec/{id}/json"))?.unwrap_or_default();
-    let rc = ended["ExitCode"].as_i64().unwrap_or(0);
+    let exec_inspection =
+        host.docker_get(&engine, &format!("/exec/{id}/json"))?.unwrap_or_default();
+    let rc = exec_inspection["ExitCode"].as_i64().unwrap_or(0);
     let shown = |bytes: Vec<u8>| {
         let text = String::from_utf8_lossy(&bytes).into_owned();
         Value::from(if args.strip_empty_ends {

@@ -124,8 +124,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         image_name(repository, tag.unwrap_or(&args.tag))
     };
     if args.state == State::Absent {
-        return remove(&name, args.force_absent, true, &engine, host)
-            .map(|gone| Outcome::new().with("image", gone.image).with("actions", gone.actions));
+        return remove(&name, args.force_absent, true, &engine, host).map(|removed| {
+            Outcome::new().with("image", removed.image).with("actions", removed.actions)
+        });
     }
     let Some(source) = args.source else {
         return Err(ModuleError::failed(
@@ -134,14 +135,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let mut output = None;
     let mut image = match source {
-        Source::Local => {
-            ensure_pulled(&name, None, Policy::Never, &engine, host).map_err(|halt| match halt {
+        Source::Local => ensure_pulled(&name, None, Policy::Never, &engine, host).map_err(
+            |error| match error {
                 ModuleError::Failed(_) => {
                     ModuleError::failed(format!("Cannot find the image {name} locally."))
                 }
                 unknown => unknown,
-            })?
-        }
+            },
+        )?,
         Source::Pull => {
             let platform = args.pull.as_ref().and_then(|map| suboption(map, "platform")).map(text);
             let policy = if args.force_source {
@@ -400,8 +401,8 @@ fn archive(
 ) -> Result<(), ModuleError> {
     let shown = path.display().to_string();
     let id = image.and_then(|i| i["Id"].as_str()).map(str::to_string);
-    if let (Some(id), Some(kept)) = (&id, host.files().read(path)?) {
-        let (ids, names) = archive_contents(&kept);
+    if let (Some(id), Some(existing_archive)) = (&id, host.files().read(path)?) {
+        let (ids, names) = archive_contents(&existing_archive);
         if ids.iter().any(|other| other == id.trim_start_matches("sha256:"))
             && names.iter().any(|other| other == name)
         {
@@ -442,18 +443,18 @@ fn archive_contents(content: &[u8]) -> (Vec<String>, Vec<String>) {
         if std::io::Read::read_to_string(&mut entry, &mut text).is_err() {
             break;
         }
-        let described: Json = serde_json::from_str(&text).unwrap_or_default();
+        let metadata: Json = serde_json::from_str(&text).unwrap_or_default();
         let list = |json: &Json| json.as_array().cloned().unwrap_or_default();
-        let plain = |id: &str| {
+        let bare_id = |id: &str| {
             id.trim_end_matches(".json").rsplit(['/', ':']).next().unwrap_or_default().to_string()
         };
         ids.extend(
-            list(&described["manifests"])
+            list(&metadata["manifests"])
                 .iter()
-                .filter_map(|one| Some(plain(one["digest"].as_str()?))),
+                .filter_map(|manifest| Some(bare_id(manifest["digest"].as_str()?))),
         );
-        for image in list(&described) {
-            ids.extend(image["Config"].as_str().map(plain));
+        for image in list(&metadata) {
+            ids.extend(image["Config"].as_str().map(bare_id));
             names.extend(
                 list(&image["RepoTags"]).iter().filter_map(|tag| tag.as_str().map(str::to_string)),
             );
@@ -619,12 +620,12 @@ fn require_unused(
 ) -> Result<(), ModuleError> {
     let planned = host.planned_resources("container");
     let listed = host.docker_get(engine, "/containers/json?all=1")?.unwrap_or_default();
-    let using = listed
+    let containers_using_image = listed
         .as_array()
         .into_iter()
         .flatten()
         .filter(|container| container["ImageID"] == image["Id"]);
-    let names = using
+    let names = containers_using_image
         .filter_map(|container| container["Names"][0].as_str())
         .map(|name| name.trim_start_matches('/'));
     match names.into_iter().find(|name| !planned.iter().any(|(other, _)| other == name)) {

@@ -164,21 +164,21 @@ fn store_or_erase_login(
 /// Returns the path of Docker's client configuration: `given`, else `$DOCKER_CONFIG/config.json`,
 /// else `~/.docker/config.json`.
 pub(crate) fn config_file(host: &Host, given: Option<&str>) -> PathBuf {
-    let own = || {
+    let path_from_env = || {
         host.variable("DOCKER_CONFIG")
             .filter(|v| !v.is_empty())
             .map(|folder| Path::new(&folder).join("config.json"))
     };
     match given {
         Some(path) => host.expand_home(path),
-        None => own().unwrap_or_else(|| host.expand_home("~/.docker/config.json")),
+        None => path_from_env().unwrap_or_else(|| host.expand_home("~/.docker/config.json")),
     }
 }
 
 /// Returns the user name and password stored for a registry under `auths` in Docker's
 /// configuration.
 pub(crate) fn stored_login(config: &Json, registry: &str) -> Option<(String, String)> {
-    let plain = |name: &str| {
+    let normalize_registry = |name: &str| {
         name.trim_start_matches("https://")
             .trim_start_matches("http://")
             .trim_end_matches('/')
@@ -186,7 +186,9 @@ pub(crate) fn stored_login(config: &Json, registry: &str) -> Option<(String, Str
     };
     let all = config["auths"].as_object()?;
     let found = all.get(registry).or_else(|| {
-        all.iter().find(|(name, _)| plain(name) == plain(registry)).map(|(_, entry)| entry)
+        all.iter()
+            .find(|(name, _)| normalize_registry(name) == normalize_registry(registry))
+            .map(|(_, entry)| entry)
     })?;
     let decoded = STANDARD.decode(found["auth"].as_str()?).ok()?;
     let text = String::from_utf8(decoded).ok()?;

@@ -61,7 +61,7 @@ impl Connection {
         let is_named = address.is_some();
         let address = address.unwrap_or_else(|| "unix:///var/run/docker.sock".into());
         let folder = set("DOCKER_CERT_PATH").map(PathBuf::from);
-        let beneath = |name: &str| folder.as_ref().map(|f| f.join(name));
+        let cert_file = |name: &str| folder.as_ref().map(|f| f.join(name));
         let version = self
             .api_version
             .or_else(|| host.variable("DOCKER_API_VERSION"))
@@ -74,11 +74,11 @@ impl Connection {
             tls: self.tls.unwrap_or_else(|| env_flag("DOCKER_TLS")),
             validate_certs: self.validate_certs.unwrap_or_else(|| env_flag("DOCKER_TLS_VERIFY")),
             tls_hostname: self.tls_hostname.or_else(|| set("DOCKER_TLS_HOSTNAME")),
-            ca_path: self.ca_path.or_else(|| beneath("ca.pem")),
+            ca_path: self.ca_path.or_else(|| cert_file("ca.pem")),
             client_certificate: self
                 .client_cert
-                .or_else(|| beneath("cert.pem"))
-                .map(|cert| (cert, self.client_key.or_else(|| beneath("key.pem")))),
+                .or_else(|| cert_file("cert.pem"))
+                .map(|cert| (cert, self.client_key.or_else(|| cert_file("key.pem")))),
             address,
         };
         // An explicit address takes precedence over the context, as in the Docker CLI.
@@ -102,7 +102,7 @@ pub(crate) fn api_minor(engine: &Engine, host: &mut Host) -> Result<u32, ModuleE
 /// Parses a size such as `512M` into bytes. The units `B`, `K`, `M`, `G`, `T` and `P` are powers
 /// of 1024. `option` is for the error message.
 pub(crate) fn parse_bytes(option: &str, text: &str) -> Result<i64, ModuleError> {
-    let wrong = || {
+    let invalid_size = || {
         ModuleError::failed(format!(
             "Failed to convert {option} to bytes: {text:?} is not a size such as 512M"
         ))
@@ -113,9 +113,9 @@ pub(crate) fn parse_bytes(option: &str, text: &str) -> Result<i64, ModuleError> 
     let power = if unit.is_empty() {
         0
     } else {
-        "KMGTP".find(unit).filter(|_| unit.len() == 1).ok_or_else(wrong)? as i32 + 1
+        "KMGTP".find(unit).filter(|_| unit.len() == 1).ok_or_else(invalid_size)? as i32 + 1
     };
-    let number: f64 = digits.trim().parse().map_err(|_| wrong())?;
+    let number: f64 = digits.trim().parse().map_err(|_| invalid_size())?;
     Ok((number * 1024f64.powi(power)) as i64)
 }
 

@@ -96,14 +96,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         None => host.docker_get(&engine, &path)?.unwrap_or_default(),
     };
     let old = running_containers(&existing);
-    let is = |(id, name): &(String, String), wanted: &str| {
+    let matches_container = |(id, name): &(String, String), wanted: &str| {
         name == wanted || id == wanted || wanted.len() >= 12 && id.starts_with(wanted)
     };
-    let leave =
+    let disconnect_container =
         |host: &mut Host, container_ref: &str| disconnect(&args.name, container_ref, &engine, host);
     let remove = |host: &mut Host| {
         for (_, name) in &old {
-            leave(host, name)?;
+            disconnect_container(host, name)?;
         }
         let answer = host.docker_modify(&engine, &Call::new("DELETE", path.as_str()))?;
         answer
@@ -140,7 +140,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let remaining: Vec<&(String, String)> =
         if must_recreate || existing.is_null() { Vec::new() } else { old.iter().collect() };
     let mut joining = Vec::new();
-    for name in args.connected.iter().filter(|name| !remaining.iter().any(|m| is(m, name))) {
+    for name in
+        args.connected.iter().filter(|name| !remaining.iter().any(|m| matches_container(m, name)))
+    {
         if container_exists(name, &engine, host)? {
             joining.push(name);
         } else {
@@ -152,19 +154,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     // Reconnect the containers of a recreated network, unless the task lists its members
     // exhaustively.
-    let kept = |m: &&(String, String)| {
+    let should_rejoin = |m: &&(String, String)| {
         must_recreate
             && (args.connected.is_empty() || args.appends)
-            && !joining.iter().any(|name| is(m, name))
+            && !joining.iter().any(|name| matches_container(m, name))
     };
-    let rejoining: Vec<&String> = old.iter().filter(kept).map(|(_, name)| name).collect();
+    let rejoining: Vec<&String> = old.iter().filter(should_rejoin).map(|(_, name)| name).collect();
     joining.extend(rejoining);
     let leaving: Vec<&String> = remaining
         .iter()
         .filter(|m| {
             !args.appends
                 && !args.connected.is_empty()
-                && !args.connected.iter().any(|name| is(m, name))
+                && !args.connected.iter().any(|name| matches_container(m, name))
         })
         .map(|(_, name)| name)
         .collect();
@@ -187,10 +189,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     for (option, before, after) in &differing {
         change = change.field(option, value(before), value(after));
     }
-    let moved: Vec<String> =
+    let addresses_outside: Vec<String> =
         members.iter().flat_map(|member| member.addresses_outside_subnets(&body)).collect();
-    if !moved.is_empty() {
-        change = change.field("addresses", moved, Value::Null);
+    if !addresses_outside.is_empty() {
+        change = change.field("addresses", addresses_outside, Value::Null);
     }
     if must_recreate {
         change = change.field("recreated", false, true);
@@ -212,9 +214,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 let joining: Vec<(&str, Json)> = joining
                     .iter()
                     .map(|name| {
-                        let member = members
-                            .iter()
-                            .find(|member| is(&(member.id.clone(), member.name.clone()), name));
+                        let member = members.iter().find(|member| {
+                            matches_container(&(member.id.clone(), member.name.clone()), name)
+                        });
                         (
                             name.as_str(),
                             member.map_or_else(|| json!({}), |member| member.endpoint_for(&body)),
@@ -227,7 +229,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 create_network(&body, &engine, host)?;
             }
             for name in leaving.iter().chain(&[]) {
-                leave(host, name)?;
+                disconnect_container(host, name)?;
             }
             joining.iter().try_for_each(|name| connect(&args.name, name, &json!({}), &engine, host))
         })?;

@@ -59,38 +59,44 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let minor = api_minor(&engine, host)?;
-    let (east, _) = host.time_zone();
+    let (utc_offset_minutes, _) = host.time_zone();
     let read = |option: &str, given: &Option<Map>, known: &[&str]| {
-        Filters::read(option, given.as_ref(), known, east)
+        Filters::read(option, given.as_ref(), known, utc_offset_minutes)
     };
-    let of_containers =
+    let container_filters =
         read("containers_filters", &args.containers_filters, &["until", "label", "label!"])?;
-    let of_images =
+    let image_filters =
         read("images_filters", &args.images_filters, &["dangling", "until", "label", "label!"])?;
-    let of_networks =
+    let network_filters =
         read("networks_filters", &args.networks_filters, &["until", "label", "label!"])?;
-    let of_volumes = read("volumes_filters", &args.volumes_filters, &["all", "label", "label!"])?;
+    let volume_filters =
+        read("volumes_filters", &args.volumes_filters, &["all", "label", "label!"])?;
     let sizes = Sizes::query_disk_usage(minor, &engine, host)?;
     let mut outcome = Outcome::new();
     // Order matters: removing a container can leave its image, networks and volumes unused.
     if args.containers {
-        let prunable = Containers::list(&engine, host)?.prunable(&of_containers, &sizes);
+        let prunable = Containers::list(&engine, host)?.prunable(&container_filters, &sizes);
         outcome = remove("container", prunable, &engine, host)?.add_to_outcome(outcome, true);
     }
     if args.images {
-        let prunable =
-            unused::images(&Containers::list(&engine, host)?, &of_images, &sizes, &engine, host)?;
+        let prunable = unused::images(
+            &Containers::list(&engine, host)?,
+            &image_filters,
+            &sizes,
+            &engine,
+            host,
+        )?;
         outcome = remove("image", prunable, &engine, host)?.add_to_outcome(outcome, true);
     }
     if args.networks {
         let prunable =
-            unused::networks(&Containers::list(&engine, host)?, &of_networks, &engine, host)?;
+            unused::networks(&Containers::list(&engine, host)?, &network_filters, &engine, host)?;
         outcome = remove("network", prunable, &engine, host)?.add_to_outcome(outcome, false);
     }
     if args.volumes {
         let prunable = unused::volumes(
             &Containers::list(&engine, host)?,
-            &of_volumes,
+            &volume_filters,
             &sizes,
             minor,
             &engine,
@@ -107,16 +113,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// The removed objects of one kind.
 struct Removed {
     kind: &'static str,
-    shown: Vec<Json>,
+    result_entries: Vec<Json>,
     size: i64,
 }
 
 impl Removed {
-    /// Adds the removed objects to the return values and, if `sized`, the space reclaimed.
-    fn add_to_outcome(self, outcome: Outcome, sized: bool) -> Outcome {
+    /// Adds the removed objects to the return values and, if `report_size`, the space reclaimed.
+    fn add_to_outcome(self, outcome: Outcome, report_size: bool) -> Outcome {
         let kind = format!("{}s", self.kind);
-        let outcome = outcome.with(&kind, Value::list(self.shown.iter().map(value)));
-        if sized { outcome.with(&format!("{kind}_space_reclaimed"), self.size) } else { outcome }
+        let outcome = outcome.with(&kind, Value::list(self.result_entries.iter().map(value)));
+        if report_size {
+            outcome.with(&format!("{kind}_space_reclaimed"), self.size)
+        } else {
+            outcome
+        }
     }
 }
 
@@ -128,42 +138,43 @@ fn remove(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<Removed, ModuleError> {
-    let mut gone = Removed { kind, shown: Vec::new(), size: 0 };
-    for one in prunable {
-        let shown_size = one.size.map_or(Value::str("present"), |bytes| Value::from(size(bytes)));
-        let field = if one.size.is_some() { "size" } else { "state" };
-        let change = Change::new(Action::Delete, kind, one.name.as_str()).field(
+    let mut removed = Removed { kind, result_entries: Vec::new(), size: 0 };
+    for object in prunable {
+        let shown_size =
+            object.size.map_or(Value::str("present"), |bytes| Value::from(size(bytes)));
+        let field = if object.size.is_some() { "size" } else { "state" };
+        let change = Change::new(Action::Delete, kind, object.name.as_str()).field(
             field,
             shown_size,
             Value::Null,
         );
-        let mut taken = None;
+        let mut conflict_message = None;
         host.perform_change(change, Value::Null, |host| {
-            for path in &one.paths {
+            for path in &object.paths {
                 let answer = host
                     .docker_modify(engine, &Call::new("DELETE", path.as_str()))?
                     .unwrap_or_default();
                 if answer.status == 409 {
-                    taken = Some(answer.message());
+                    conflict_message = Some(answer.message());
                     return Ok(());
                 }
                 // Another client may already have removed it.
                 if answer.status != 404 {
-                    answer.require(&format!("cannot remove the {kind} {}", one.name))?;
+                    answer.require(&format!("cannot remove the {kind} {}", object.name))?;
                 }
             }
             Ok(())
         })?;
-        if let Some(why) = taken {
+        if let Some(why) = conflict_message {
             // The object has come into use since it was listed.
             host.discard_last_change();
-            host.warn(format!("the {kind} {} stays: {why}", one.name));
+            host.warn(format!("the {kind} {} stays: {why}", object.name));
             continue;
         }
-        gone.size += one.size.unwrap_or(0);
-        gone.shown.extend(one.shown);
+        removed.size += object.size.unwrap_or(0);
+        removed.result_entries.extend(object.result_entries);
     }
-    Ok(gone)
+    Ok(removed)
 }
 
 /// Prunes the build cache and adds the return values to `outcome`. The change shows only its size,
@@ -191,8 +202,9 @@ fn builder_cache(
         patience: Some(engine.timeout.max(Duration::from_secs(600))),
         ..Call::new("POST", path)
     };
-    let partly = args.builder_cache_filters.is_some() || args.builder_cache_keep_storage.is_some();
-    let shown_size = format!("{}{}", if partly { "up to " } else { "" }, size(unused));
+    let is_partial =
+        args.builder_cache_filters.is_some() || args.builder_cache_keep_storage.is_some();
+    let shown_size = format!("{}{}", if is_partial { "up to " } else { "" }, size(unused));
     let change = Change::new(Action::Run, "command", "prune build cache").field(
         "size",
         shown_size,

@@ -102,15 +102,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 // trial volume to check that the new one is valid. With drivers other than `local`,
                 // deleting the trial could delete data that both volumes point to, so omit the
                 // options and check only that the driver exists.
-                let trial = format!("{name}.successor-{}", std::process::id());
-                let mut tried = with_name(&body, &trial);
+                let trial_name = format!("{name}.successor-{}", std::process::id());
+                let mut trial_body = with_name(&body, &trial_name);
                 if args.driver != "local" {
-                    tried["DriverOpts"] = json!({});
+                    trial_body["DriverOpts"] = json!({});
                 }
-                let answer = host.docker_modify(&engine, &Call::post("/volumes/create", &tried))?.unwrap_or_default();
+                let answer = host.docker_modify(&engine, &Call::post("/volumes/create", &trial_body))?.unwrap_or_default();
                 if answer.status < 400 {
-                    let gone = host.docker_modify(&engine, &Call::new("DELETE", format!("/volumes/{}", escaped(&trial))))?;
-                    gone.map(|a| a.require(&format!("cannot remove the volume {trial}"))).transpose()?;
+                    let delete_response = host.docker_modify(&engine, &Call::new("DELETE", format!("/volumes/{}", escaped(&trial_name))))?;
+                    delete_response.map(|a| a.require(&format!("cannot remove the volume {trial_name}"))).transpose()?;
                 } else if args.driver == "local" || answer.status == 404 {
                     host.discard_last_change();
                     return answer.require(&format!("cannot create a volume with these settings, so {name} is unchanged")).map(|_| ());

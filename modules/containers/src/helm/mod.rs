@@ -61,7 +61,7 @@ impl Helm {
                 kubeconfig_text.as_bytes(),
                 |host, path| {
                     // Clear the variables that would override the kubeconfig.
-                    let silent = [
+                    let cleared_variables = [
                         "KUBECONTEXT",
                         "KUBETOKEN",
                         "KUBEAPISERVER",
@@ -70,23 +70,24 @@ impl Helm {
                         "KUBEASGROUPS",
                         "KUBETLS_SERVER_NAME",
                     ];
-                    let helm = silent.iter().fold(self, |helm, name| {
+                    let helm = cleared_variables.iter().fold(self, |helm, name| {
                         helm.with_variable(&format!("HELM_{name}"), Some(String::new()))
                     });
                     work(host, &helm.with("--kubeconfig", Some(path.display().to_string())))
                 },
             );
         }
-        let given = |own: Option<&str>, name: &str, host: &Host| {
-            let own = own.map(str::to_string).filter(|text| !text.is_empty());
-            own.or_else(|| host.variable(&format!("K8S_AUTH_{name}")))
+        let argument_or_env = |argument: Option<&str>, name: &str, host: &Host| {
+            let argument = argument.map(str::to_string).filter(|text| !text.is_empty());
+            argument
+                .or_else(|| host.variable(&format!("K8S_AUTH_{name}")))
                 .filter(|text| !text.is_empty())
         };
-        let authorities = cluster.ca_cert.map(|path| path.display().to_string());
+        let ca_file = cluster.ca_cert.map(|path| path.display().to_string());
         let helm = self
-            .with("--kube-context", given(cluster.context, "CONTEXT", host))
-            .with("--kube-apiserver", given(cluster.host, "HOST", host))
-            .with("--kube-ca-file", given(authorities.as_deref(), "SSL_CA_CERT", host))
+            .with("--kube-context", argument_or_env(cluster.context, "CONTEXT", host))
+            .with("--kube-apiserver", argument_or_env(cluster.host, "HOST", host))
+            .with("--kube-ca-file", argument_or_env(ca_file.as_deref(), "SSL_CA_CERT", host))
             .with_variable(
                 "HELM_KUBEINSECURE_SKIP_TLS_VERIFY",
                 (cluster.validate_certs == Some(false)).then(|| "true".to_string()),
@@ -101,13 +102,13 @@ impl Helm {
             .kubeconfig
             .map(|path| path.reveal().to_string())
             .filter(|path| !path.is_empty());
-        let ambient = || {
+        let kubeconfig_from_env = || {
             host.paths_of_variable("K8S_AUTH_KUBECONFIG")
                 .or_else(|| host.paths_of_variable("KUBECONFIG"))
         };
         let paths = match path {
             Some(path) => kubeconfig_paths(&path, host)?,
-            None => ambient().unwrap_or_default(),
+            None => kubeconfig_from_env().unwrap_or_default(),
         };
         let paths: Vec<String> = paths.iter().map(|path| path.display().to_string()).collect();
         let helm = match paths.as_slice() {

@@ -193,8 +193,8 @@ fn uninstall(
     name: &str,
     before: &Value,
 ) -> Result<Outcome, ModuleError> {
-    let remembered = before.get("status") == Some(&Value::str("uninstalled"));
-    if matches!(before, Value::Null) || remembered && !args.purge {
+    let has_only_history = before.get("status") == Some(&Value::str("uninstalled"));
+    if matches!(before, Value::Null) || has_only_history && !args.purge {
         return Ok(Outcome::new());
     }
     let mut words = vec!["uninstall".to_string(), args.release_name.clone()];
@@ -300,11 +300,11 @@ fn desired_state(
         .map_err(|e| {
             ModuleError::failed(format!("the output of Helm's dry run is not JSON: {e}"))
         })?;
-    let of = &json["chart"]["metadata"];
+    let metadata = &json["chart"]["metadata"];
     let label = format!(
         "{}-{}",
-        of["name"].as_str().unwrap_or_default(),
-        of["version"].as_str().unwrap_or_default()
+        metadata["name"].as_str().unwrap_or_default(),
+        metadata["version"].as_str().unwrap_or_default()
     );
     let mut values = values_or_none(Value::from_json(&json["config"]));
     if !args.reset_values && (args.reuse_values == Some(true) || args.reset_then_reuse_values) {
@@ -319,9 +319,11 @@ fn desired_state(
 
 /// Merges `overrides` recursively into `base`, as Helm merges values.
 fn merged(base: Value, overrides: Value) -> Value {
-    let (Some(below), Some(above)) = (base.as_map(), overrides.as_map()) else { return overrides };
-    let mut all = below.clone();
-    for (key, value) in above {
+    let (Some(base_map), Some(override_map)) = (base.as_map(), overrides.as_map()) else {
+        return overrides;
+    };
+    let mut all = base_map.clone();
+    for (key, value) in override_map {
         let known = all.get(key).cloned().unwrap_or_default();
         all.insert(key.clone(), merged(known, value.clone()));
     }
@@ -350,13 +352,13 @@ fn chart_arguments(args: &Args) -> Vec<String> {
         };
         option(set_flag, text("value").as_ref());
     }
-    for (on, name) in [
+    for (enabled, name) in [
         (args.skip_crds, "--skip-crds"),
         (args.skip_schema_validation, "--skip-schema-validation"),
         (args.plain_http, "--plain-http"),
         (args.insecure_skip_tls_verify, "--insecure-skip-tls-verify"),
     ] {
-        words.extend(on.then(|| name.to_string()));
+        words.extend(enabled.then(|| name.to_string()));
     }
     words
 }

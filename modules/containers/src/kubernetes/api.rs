@@ -59,7 +59,7 @@ impl Kind {
         [&self.kind, &self.plural]
             .into_iter()
             .chain(&self.names)
-            .any(|own| own.eq_ignore_ascii_case(name))
+            .any(|known_name| known_name.eq_ignore_ascii_case(name))
     }
 }
 
@@ -386,15 +386,22 @@ impl Api {
         }
     }
 
-    /// Builds the HTTP request that writes an object; `dry` makes it a server-side dry run.
-    fn write_request(&self, object: &Object, write: Write<'_>, body: &Json, dry: bool) -> Request {
-        let place = if write.method == "POST" {
+    /// Builds the HTTP request that writes an object; `dry_run` makes it a server-side dry run.
+    fn write_request(
+        &self,
+        object: &Object,
+        write: Write<'_>,
+        body: &Json,
+        dry_run: bool,
+    ) -> Request {
+        let resource_path = if write.method == "POST" {
             collection_path(&object.kind, &object.namespace)
         } else {
             path(object)
         };
-        let dry = if dry { "&dryRun=All" } else { "" };
-        let mut request = self.request(write.method, &format!("{place}?{}{dry}", write.query));
+        let dry_run = if dry_run { "&dryRun=All" } else { "" };
+        let mut request =
+            self.request(write.method, &format!("{resource_path}?{}{dry_run}", write.query));
         request.body = Some(body.to_string().into_bytes());
         request.headers.push(("Content-Type".into(), write.media.into()));
         request
@@ -463,13 +470,15 @@ fn report_warnings(answer: &Response, host: &mut Host) {
 pub(super) fn is_defined(definition: &Json, api_version: &str, kind: &str) -> bool {
     let spec = &definition["spec"];
     let Some((group, version)) = api_version.split_once('/') else { return false };
-    let is_served = |one: &Json| one["name"] == version && one["served"] != false;
-    let is_called = |field: &&str| {
-        spec["names"][*field].as_str().is_some_and(|own| own.eq_ignore_ascii_case(kind))
+    let is_served = |entry: &Json| entry["name"] == version && entry["served"] != false;
+    let matches_kind = |field: &&str| {
+        spec["names"][*field]
+            .as_str()
+            .is_some_and(|defined_name| defined_name.eq_ignore_ascii_case(kind))
     };
     spec["group"] == group
         && spec["versions"].as_array().into_iter().flatten().any(is_served)
-        && ["kind", "plural", "singular"].iter().any(is_called)
+        && ["kind", "plural", "singular"].iter().any(matches_kind)
 }
 
 /// Returns the URL path of an API version: `/api/v1`, or `/apis/GROUP/VERSION`.

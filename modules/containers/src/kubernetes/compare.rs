@@ -129,7 +129,7 @@ fn collect_differences<'a>(
     after: &'a Json,
     out: &mut Vec<(String, &'a Json, &'a Json)>,
 ) {
-    let beneath =
+    let child_path =
         |name: &str| if path.is_empty() { name.to_string() } else { format!("{path}.{name}") };
     match (before, after) {
         (Json::Object(old), Json::Object(new)) => {
@@ -139,8 +139,8 @@ fn collect_differences<'a>(
                     || path == "metadata" && SERVER_MANAGED_FIELDS.contains(&name.as_str()))
             }) {
                 let part =
-                    |of: &'a serde_json::Map<String, Json>| of.get(name).unwrap_or(&Json::Null);
-                collect_differences(&beneath(name), part(old), part(new), out);
+                    |map: &'a serde_json::Map<String, Json>| map.get(name).unwrap_or(&Json::Null);
+                collect_differences(&child_path(name), part(old), part(new), out);
             }
         }
         (Json::Array(old), Json::Array(new))
@@ -198,22 +198,25 @@ pub(crate) fn is_object_ready(object: &Json, condition: Option<&Condition>) -> b
         return condition.is_met_by(object);
     }
     let (status, number) = (&object["status"], |json: &Json| json.as_i64().unwrap_or(0));
-    let seen = number(&status["observedGeneration"]) >= number(&object["metadata"]["generation"]);
+    let is_generation_observed =
+        number(&status["observedGeneration"]) >= number(&object["metadata"]["generation"]);
     let wanted = object["spec"]["replicas"].as_i64().unwrap_or(1);
     match object["kind"].as_str().unwrap_or_default() {
         "Deployment" => {
-            seen && ["updatedReplicas", "availableReplicas", "replicas"]
-                .iter()
-                .all(|n| number(&status[*n]) == wanted)
+            is_generation_observed
+                && ["updatedReplicas", "availableReplicas", "replicas"]
+                    .iter()
+                    .all(|n| number(&status[*n]) == wanted)
         }
         "StatefulSet" => {
             let partitioned = object["spec"]["updateStrategy"]["type"] == "OnDelete"
                 || number(&status["updatedReplicas"]) == wanted;
-            seen && number(&status["readyReplicas"]) == wanted && partitioned
+            is_generation_observed && number(&status["readyReplicas"]) == wanted && partitioned
         }
         "DaemonSet" => {
             let wanted = status["desiredNumberScheduled"].as_i64();
-            seen && wanted.is_some()
+            is_generation_observed
+                && wanted.is_some()
                 && ["updatedNumberScheduled", "numberAvailable"]
                     .iter()
                     .all(|n| Some(number(&status[*n])) == wanted)

@@ -125,19 +125,23 @@ impl ConnectionArgs<'_> {
         };
         let password = argument_or_env(self.password, "PASSWORD", host);
         let key = path(self.client_key).or_else(|| variable("KEY_FILE", host).map(PathBuf::from));
-        let of =
+        let build_login =
             |token: Option<String>, user: Option<String>, certificate: Option<PathBuf>| Login {
                 token,
                 password: user.map(|user| (user, password.clone().unwrap_or_default())),
                 certificate: certificate.map(|certificate| (certificate, key.clone())),
             };
-        let mut login = of(text(self.api_key), text(self.username), path(self.client_cert));
+        let mut login =
+            build_login(text(self.api_key), text(self.username), path(self.client_cert));
         if login.is_empty() {
             let user = variable("USERNAME", host).filter(|_| password.is_some());
-            login =
-                of(variable("API_KEY", host), user, variable("CERT_FILE", host).map(PathBuf::from));
+            login = build_login(
+                variable("API_KEY", host),
+                user,
+                variable("CERT_FILE", host).map(PathBuf::from),
+            );
         }
-        for (is_alone, what, other) in [
+        for (lacks_counterpart, what, other) in [
             (text(self.password).is_some() && login.password.is_none(), "password", "username"),
             (
                 path(self.client_key).is_some() && login.certificate.is_none(),
@@ -145,7 +149,7 @@ impl ConnectionArgs<'_> {
                 "client_cert",
             ),
         ] {
-            if is_alone {
+            if lacks_counterpart {
                 return Err(ModuleError::failed(format!("k8s: `{what}` needs `{other}`")));
             }
         }
@@ -162,10 +166,11 @@ impl ConnectionArgs<'_> {
             || host.variable("KUBECONFIG").is_some_and(|paths| !paths.is_empty());
         let overrides_server =
             argument_or_env(self.host, "HOST", host).is_some() && !names_kubeconfig;
-        let acts = self.impersonation(Impersonation::default(), host) != Impersonation::default();
+        let impersonates =
+            self.impersonation(Impersonation::default(), host) != Impersonation::default();
         let has_proxy = argument_or_env(self.proxy, "PROXY", host).is_some()
             || argument_or_env(self.no_proxy, "NO_PROXY", host).is_some();
-        Ok(overrides_server || acts || has_proxy || self.login(host)?.is_some())
+        Ok(overrides_server || impersonates || has_proxy || self.login(host)?.is_some())
     }
 
     /// Loads the kubeconfig and returns the context to use. Returns `None` if the task's URL or
@@ -195,14 +200,14 @@ impl ConnectionArgs<'_> {
         if given.is_none() && has_address && has_login {
             return Ok(None);
         }
-        let ambient = host
+        let paths_from_env = host
             .paths_of_variable("K8S_AUTH_KUBECONFIG")
             .or_else(|| host.paths_of_variable("KUBECONFIG"));
-        let is_explicit = given.is_some() || ambient.is_some() || name.is_some();
+        let is_explicit = given.is_some() || paths_from_env.is_some() || name.is_some();
         if has_address && !is_explicit {
             return Ok(None);
         }
-        let paths = match (given, ambient) {
+        let paths = match (given, paths_from_env) {
             (Some(list), _) => kubeconfig_paths(&list, host)?,
             (None, Some(paths)) => paths,
             (None, None) => vec![host.expand_home("~/.kube/config")],
@@ -225,7 +230,7 @@ impl ConnectionArgs<'_> {
             let missing = || Failure::new(format!("there is no kubeconfig at {all}"));
             return if is_explicit { Err(host.defer_failure(missing())) } else { Ok(None) };
         }
-        config.context(name).map(Some).map_err(|halt| match halt {
+        config.context(name).map(Some).map_err(|error| match error {
             ModuleError::Failed(mut failure) => {
                 failure.message = format!("{all}: {}", failure.message);
                 ModuleError::Failed(failure)
@@ -256,12 +261,12 @@ impl ConnectionArgs<'_> {
 
     /// Applies `proxy` and `no_proxy` to the base request. Fails on credentials in `proxy_headers`.
     fn apply_proxy_settings(&self, base: &mut Request, host: &Host) -> Result<(), ModuleError> {
-        let logs_in = |name: &str| {
+        let has_proxy_header = |name: &str| {
             let given =
                 self.proxy_headers.and_then(|headers| headers.get(name)).is_some_and(Value::truthy);
             given || variable(&format!("PROXY_HEADERS_{}", name.to_uppercase()), host).is_some()
         };
-        if logs_in("basic_auth") || logs_in("proxy_basic_auth") {
+        if has_proxy_header("basic_auth") || has_proxy_header("proxy_basic_auth") {
             let failure = Failure::new("k8s: logins in `proxy_headers` are not supported");
             return Err(failure
                 .hint("put the credentials in the URL: `proxy: http://USER:PASSWORD@HOST:PORT`")
@@ -285,8 +290,8 @@ impl ConnectionArgs<'_> {
     }
 
     /// Returns the user and groups to impersonate: those of the task or environment, else the
-    /// kubeconfig's (`otherwise`).
-    fn impersonation(&self, otherwise: Impersonation, host: &Host) -> Impersonation {
+    /// kubeconfig's (`fallback`).
+    fn impersonation(&self, fallback: Impersonation, host: &Host) -> Impersonation {
         let (user, groups) = self.impersonate;
         let listed = || {
             variable("IMPERSONATE_GROUPS", host)
@@ -300,9 +305,7 @@ impl ConnectionArgs<'_> {
                 groups: groups.unwrap_or_default(),
                 ..Impersonation::default()
             },
-            None => {
-                Impersonation { groups: groups.unwrap_or(otherwise.groups.clone()), ..otherwise }
-            }
+            None => Impersonation { groups: groups.unwrap_or(fallback.groups.clone()), ..fallback },
         }
     }
 }
@@ -347,9 +350,9 @@ impl Impersonation {
 /// Splits a `kubeconfig` argument into paths at colons, expanding `~`, unless a file of the whole
 /// name exists.
 pub(crate) fn kubeconfig_paths(list: &str, host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
-    let whole = host.expand_home(list);
-    if !list.contains(':') || host.files().stat_followed(&whole)?.is_some() {
-        return Ok(vec![whole]);
+    let expanded = host.expand_home(list);
+    if !list.contains(':') || host.files().stat_followed(&expanded)?.is_some() {
+        return Ok(vec![expanded]);
     }
     Ok(list.split(':').filter(|path| !path.is_empty()).map(|path| host.expand_home(path)).collect())
 }
@@ -412,8 +415,8 @@ mod tests {
         - {name: c, cluster: {server: 'https://c:6443/', certificate-authority-data: Q0E=}}\nusers:\n- {name: u, user: {token: t0k}}\n\
         - {name: x, user: {exec: {command: aws}}}\n- {name: k, user: {client-certificate-data: QQ==, client-key-data: Qg==}}\n";
 
-    fn said(halt: ModuleError) -> String {
-        match halt {
+    fn said(error: ModuleError) -> String {
+        match error {
             ModuleError::Failed(failure) => failure.message,
             ModuleError::Unknown(why) => why,
         }
@@ -523,7 +526,7 @@ mod tests {
         bench.host.begin(true, environment);
         let cluster = match task.cluster(&mut bench.host) {
             Ok(cluster) => cluster,
-            Err(halt) => return said(halt).replace(&home, "/scratch/"),
+            Err(error) => return said(error).replace(&home, "/scratch/"),
         };
         let base = cluster.base;
         let headers = base.headers.iter().map(|(_, value)| value.clone());

@@ -14,8 +14,8 @@ use std::collections::BTreeMap;
 /// Returns the task's object definitions.
 pub(super) fn load_definitions(args: &Args, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
     let mut found = Vec::new();
-    let documents = |text: &str, place: &str| {
-        yaml(text).map_err(|why| ModuleError::failed(format!("{place}: {why}")))
+    let documents = |text: &str, origin: &str| {
+        yaml(text).map_err(|why| ModuleError::failed(format!("{origin}: {why}")))
     };
     match (&args.resource_definition, &args.src) {
         (Some(_), Some(_)) => {
@@ -70,7 +70,7 @@ fn items(document: Json) -> Vec<Json> {
     let (Some(kind), Some(items)) = (kind, document["items"].as_array()) else {
         return vec![document];
     };
-    let whole = |item: &Json| {
+    let complete_item = |item: &Json| {
         let mut item = item.clone();
         if !kind.is_empty() && item["kind"].is_null() {
             item["kind"] = kind.into();
@@ -78,7 +78,7 @@ fn items(document: Json) -> Vec<Json> {
         }
         item
     };
-    items.iter().map(whole).collect()
+    items.iter().map(complete_item).collect()
 }
 
 /// Returns the JSON string, or `None` if it is empty or not a string.
@@ -117,8 +117,9 @@ pub(super) fn digest(kind: &str, name: &str, definition: &Json) -> String {
         }
     }
     let hex = host::formats::digest::hex("sha256", ascii.as_bytes()).unwrap_or_default();
-    let safe = |c: char| "013ae".find(c).and_then(|at| "ghkmt".chars().nth(at)).unwrap_or(c);
-    hex.chars().take(10).map(safe).collect()
+    let encode_hash_char =
+        |c: char| "013ae".find(c).and_then(|at| "ghkmt".chars().nth(at)).unwrap_or(c);
+    hex.chars().take(10).map(encode_hash_char).collect()
 }
 
 /// Moves a Secret's `stringData` into `data`, Base64-encoded. The server does not track ownership
@@ -131,9 +132,9 @@ pub(super) fn encode_string_data(
     if kind != "Secret" || !body["stringData"].is_object() {
         return Ok(());
     }
-    let plain =
+    let string_data =
         body.as_object_mut().and_then(|body| body.shift_remove("stringData")).unwrap_or_default();
-    for (key, value) in plain.as_object().into_iter().flatten() {
+    for (key, value) in string_data.as_object().into_iter().flatten() {
         let Some(text) = value.as_str() else {
             let failure =
                 Failure::new(format!("Secret {title}: `stringData.{key}` must be a string"));
@@ -148,7 +149,7 @@ pub(super) fn encode_string_data(
 }
 
 /// Redacts the values of the Secret `body`, plain and Base64, from a message of the server.
-pub(super) fn redact_secret_values(words: &str, body: &Json) -> String {
+pub(super) fn redact_secret_values(message: &str, body: &Json) -> String {
     let mut content = Vec::new();
     for value in ["data", "stringData"]
         .iter()
@@ -160,13 +161,13 @@ pub(super) fn redact_secret_values(words: &str, body: &Json) -> String {
         content.push(text);
     }
     content.sort_by_key(|text| std::cmp::Reverse(text.len()));
-    let cover = |words: String, text: &String| match text.trim() {
-        "" => words,
+    let redact = |redacted: String, text: &String| match text.trim() {
+        "" => redacted,
         // A short value would also match inside unrelated words.
-        short if short.len() < 4 => words
+        short if short.len() < 4 => redacted
             .replace(&format!("Value:{short}}}"), "Value:(sensitive)}")
             .replace(&format!("{short:?}"), "(sensitive)"),
-        long => words.replace(long, "(sensitive)"),
+        long => redacted.replace(long, "(sensitive)"),
     };
-    content.iter().fold(words.to_string(), cover)
+    content.iter().fold(message.to_string(), redact)
 }

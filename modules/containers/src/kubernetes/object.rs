@@ -163,11 +163,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let declared = load_definitions(args, host)?;
     let mut api = Api::new(args.cluster(host)?);
-    let (mut results, mut failures, mut kept, mut open) =
+    let (mut results, mut failures, mut declared_objects, mut unknown_reason) =
         (Vec::new(), Vec::new(), Vec::new(), None);
     for definition in &declared {
-        let began = Instant::now();
-        let done = match generate_name_prefix(args, definition) {
+        let started_at = Instant::now();
+        let object_result = match generate_name_prefix(args, definition) {
             Some(prefix) => create_with_generated_name(args, definition, &prefix, &mut api, host),
             None => object(args, definition, &mut api, host).and_then(|object| {
                 // If the kind does not exist, neither does the object.
@@ -179,11 +179,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 if object.kind.defines_kinds() {
                     api.clear_discovery_cache();
                 }
-                kept.push(object);
+                declared_objects.push(object);
                 Ok(result)
             }),
         };
-        match done {
+        match object_result {
             // In a plan, the result for an object with a generated name is unknown.
             Ok(result) if result.first_unknown().is_some() => results.push(result),
             Ok(result) => {
@@ -191,7 +191,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 if args.wait {
                     result.insert(
                         Value::str("duration"),
-                        Value::Int(began.elapsed().as_secs() as i64),
+                        Value::Int(started_at.elapsed().as_secs() as i64),
                     );
                 }
                 results.push(Value::from(result));
@@ -200,18 +200,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 failures.push(failure.message)
             }
             // Continue planning the remaining objects.
-            Err(ModuleError::Unknown(why)) => drop(open.get_or_insert(why)),
-            Err(halt) => return Err(halt),
+            Err(ModuleError::Unknown(why)) => drop(unknown_reason.get_or_insert(why)),
+            Err(error) => return Err(error),
         }
     }
     if !failures.is_empty() {
         return Err(ModuleError::failed(failures.join("\n")));
     }
-    if let Some(why) = open {
+    if let Some(why) = unknown_reason {
         return Err(ModuleError::Unknown(why));
     }
     if args.prune {
-        prune(args, &kept, &mut api, host)?;
+        prune(args, &declared_objects, &mut api, host)?;
     }
     let result = if results.len() == 1 {
         results.remove(0)
@@ -366,15 +366,15 @@ fn converge_object(
         known.is_none() && namespace_plan == NamespaceChange::Unchanged && !object.kind.is_planned;
     let mut live_object =
         if should_fetch { api.object(object, host)?.unwrap_or_default() } else { Json::Null };
-    let mut now = live_object.clone();
+    let mut current = live_object.clone();
     if let Some(known) = &known {
-        (live_object, now) = (known.live_object.clone(), known.now.clone());
+        (live_object, current) = (known.live_object.clone(), known.planned_state.clone());
     }
     if args.state == State::Absent {
         // Declare it absent even if it is deleted along with its namespace.
         host.declare(kind, title, true);
-        if !now.is_null()
-            && !is_being_deleted(&now)
+        if !current.is_null()
+            && !is_being_deleted(&current)
             && !is_deleted_with_namespace(object, api, host)
         {
             remove(args, object, &live_object, api, host)?;
@@ -382,12 +382,12 @@ fn converge_object(
         wait_until_deleted(args, object, api, host)?;
         return Ok(Value::map::<&str>([]));
     }
-    if !now.is_null() || args.state != State::Patched {
+    if !current.is_null() || args.state != State::Patched {
         host.declare(kind, title.clone(), false);
     }
     // An existing object that will be deleted first would distort the dry run of its replacement.
-    let mut awaits_deletion = known.is_some() && !live_object.is_null() && now.is_null();
-    if is_being_deleted(&now) {
+    let mut awaits_deletion = known.is_some() && !live_object.is_null() && current.is_null();
+    if is_being_deleted(&current) {
         host.warn(format!("{kind} {title} is being removed: it will be recreated afterwards"));
         if !wait(args, host, "whether it is gone", |host| {
             Ok(api.object(object, host)?.is_none().then_some(()))
@@ -395,7 +395,7 @@ fn converge_object(
             return Err(deletion_timeout_error(args, object));
         }
         awaits_deletion = api.object(object, host)?.is_some();
-        (live_object, now) = (Json::Null, Json::Null);
+        (live_object, current) = (Json::Null, Json::Null);
     }
     let mut body = definition.clone();
     body["apiVersion"] = json!(object.kind.api_version);
@@ -405,12 +405,12 @@ fn converge_object(
         body["metadata"]["namespace"] = json!(object.namespace);
     }
     encode_string_data(kind, &title, &mut body)?;
-    if now.is_null() && args.state == State::Patched {
+    if current.is_null() && args.state == State::Patched {
         host.warn(format!("{kind} {title} does not exist, so it is not patched"));
         return Ok(Value::map::<&str>([]));
     }
     let query = query(args, &live_object, &body, host);
-    let mut write = write_method(args, &now, &query);
+    let mut write = write_method(args, &current, &query);
     if write.method == "PUT" {
         body["metadata"]["resourceVersion"] = live_object["metadata"]["resourceVersion"].clone();
     }
@@ -418,28 +418,32 @@ fn converge_object(
     // The server cannot dry-run an object that depends on planned changes.
     let skip_dry_run = is_new && (!should_fetch || awaits_deletion);
     let after = match (skip_dry_run, is_new) {
-        (true, _) => merged(&now, &body),
+        (true, _) => merged(&current, &body),
         // Show only what the task declares, without the server's defaults.
         (false, true) => {
             api.dry_run(object, write, &body, host)?;
             body.clone()
         }
         (false, false) => {
-            let mut tried = api.dry_run(object, write, &body, host);
+            let mut dry_run_result = api.dry_run(object, write, &body, host);
             for media in
                 patch_media_types(args).into_iter().skip(1).filter(|_| args.state == State::Patched)
             {
-                if matches!(&tried, Err(ModuleError::Failed(failure)) if failure.returns.get("status") == Some(&Value::Int(415)))
+                if matches!(&dry_run_result, Err(ModuleError::Failed(failure)) if failure.returns.get("status") == Some(&Value::Int(415)))
                 {
                     write.media = media;
-                    tried = api.dry_run(object, write, &body, host);
+                    dry_run_result = api.dry_run(object, write, &body, host);
                 }
             }
-            three_way_merge(&live_object, &without_allocated(tried?, &live_object, &body), &now)
+            three_way_merge(
+                &live_object,
+                &without_allocated(dry_run_result?, &live_object, &body),
+                &current,
+            )
         }
     };
-    let mut latest = if now.is_null() { after.clone() } else { now.clone() };
-    if let Some(change) = change(kind, &title, &now, &after) {
+    let mut latest = if current.is_null() { after.clone() } else { current.clone() };
+    if let Some(change) = change(kind, &title, &current, &after) {
         latest = after.clone();
         host.perform_change(change, Value::str("(planned)"), |host| {
             latest = api.write(object, write, &body, host)?.unwrap_or_default();
@@ -482,7 +486,7 @@ fn converge_object(
 /// real apply picks others.
 fn without_allocated(mut tried: Json, live_object: &Json, body: &Json) -> Json {
     let is_server_allocated =
-        |place: &str| live_object.pointer(place).is_none() && body.pointer(place).is_none();
+        |pointer: &str| live_object.pointer(pointer).is_none() && body.pointer(pointer).is_none();
     if tried["kind"] == "Service" {
         let count = tried["spec"]["ports"].as_array().map_or(0, Vec::len);
         let ports = (0..count).map(|index| (format!("/spec/ports/{index}"), "nodePort"));
@@ -521,8 +525,8 @@ fn await_kinds(definition: &Json, api: &Api, host: &mut Host) -> Result<(), Modu
             Ok(api.serves(&version, name, host)?.then_some(()))
         });
         // Ignore a timeout: an object of this kind will report its own error. A plan does not wait.
-        if let Err(halt @ ModuleError::Failed(_)) = served {
-            return Err(halt);
+        if let Err(error @ ModuleError::Failed(_)) = served {
+            return Err(error);
         }
     }
     Ok(())
@@ -536,11 +540,11 @@ fn query(args: &Args, live_object: &Json, body: &Json, host: &Host) -> String {
         .map_or_else(|| manager(&host.declarer, live_object, body), ToString::to_string);
     let force =
         args.server_side_apply.is_none() || given("force_conflicts").is_some_and(Value::truthy);
-    let applies = args.state == State::Present && !args.force;
+    let is_apply = args.state == State::Present && !args.force;
     format!(
         "fieldManager={}{}",
         escaped(&manager),
-        if applies && force { "&force=true" } else { "" }
+        if is_apply && force { "&force=true" } else { "" }
     )
 }
 
@@ -585,7 +589,7 @@ fn wait(
     match host.wait_until(Polling { delay: Duration::ZERO, timeout, interval }, what, check) {
         Ok(found) => Ok(found.is_some()),
         Err(ModuleError::Unknown(_)) => Ok(true),
-        Err(halt) => Err(halt),
+        Err(error) => Err(error),
     }
 }
 

@@ -17,7 +17,7 @@ pub(super) fn is_task_manager(manager: &str) -> bool {
 /// `engine-DECLARER`. A renamed or moved task adopts an existing manager if it declares most of
 /// that manager's fields; otherwise the fields that it drops would never be removed.
 pub(super) fn manager(declarer: &str, live_object: &Json, body: &Json) -> String {
-    let own =
+    let task_manager =
         if declarer.is_empty() { MANAGER.to_string() } else { format!("{MANAGER}-{declarer}") };
     let all = live_object["metadata"]["managedFields"].as_array().into_iter().flatten();
     let tasks: Vec<(&str, &Json)> = all
@@ -29,15 +29,15 @@ pub(super) fn manager(declarer: &str, live_object: &Json, body: &Json) -> String
             ))
         })
         .collect();
-    if tasks.iter().any(|(manager, _)| *manager == own) {
-        return own;
+    if tasks.iter().any(|(manager, _)| *manager == task_manager) {
+        return task_manager;
     }
-    let shares =
+    let field_counts =
         tasks.into_iter().map(|(manager, fields)| (manager, count_declared_fields(fields, body)));
-    let best_match = shares
+    let best_match = field_counts
         .filter(|(_, (declared, all))| declared * 2 > *all)
         .max_by_key(|(_, (declared, _))| *declared);
-    best_match.map_or(own, |(manager, _)| manager.to_string())
+    best_match.map_or(task_manager, |(manager, _)| manager.to_string())
 }
 
 /// Returns how many of a manager's fields `body` declares, and how many the manager owns. Metadata
@@ -56,17 +56,17 @@ fn count_declared_fields(fields: &Json, body: &Json) -> (usize, usize) {
 /// Returns how many leaves of a `fieldsV1` tree exist in `declared`, and how many leaves there are
 /// in all.
 fn count_declared_leaves(fields: &Map<String, Json>, declared: Option<&Json>) -> (usize, usize) {
-    let (mut shared, mut all) = (0, 0);
-    for (step, below) in fields.iter().filter(|(step, _)| *step != ".") {
+    let (mut declared_count, mut all) = (0, 0);
+    for (step, children) in fields.iter().filter(|(step, _)| *step != ".") {
         let part = declared.and_then(|declared| follow_field_step(declared, step));
-        let (more, total) =
-            match below.as_object().filter(|below| below.keys().any(|step| step != ".")) {
-                Some(below) => count_declared_leaves(below, part),
+        let (child_declared, total) =
+            match children.as_object().filter(|children| children.keys().any(|step| step != ".")) {
+                Some(children) => count_declared_leaves(children, part),
                 None => (usize::from(part.is_some()), 1),
             };
-        (shared, all) = (shared + more, all + total);
+        (declared_count, all) = (declared_count + child_declared, all + total);
     }
-    (shared, all)
+    (declared_count, all)
 }
 
 /// Follows one `fieldsV1` path step into a value: `f:NAME` is a field, `k:KEYS` the list item with

@@ -10,7 +10,7 @@ pub(super) struct PlannedObject {
     /// The live state; null if the plan creates the object.
     pub(super) live_object: Json,
     /// The planned state; null if the plan deletes the object.
-    pub(super) now: Json,
+    pub(super) planned_state: Json,
 }
 
 /// What the plan does to an object's namespace.
@@ -33,7 +33,7 @@ fn overlay_key(kind: &Kind, api: &Api) -> String {
 /// Converts what `keep` stored back into the object's live and planned state.
 fn read(known: &Value) -> PlannedObject {
     let known = known.revealed().to_json();
-    PlannedObject { live_object: known["there"].clone(), now: known["now"].clone() }
+    PlannedObject { live_object: known["there"].clone(), planned_state: known["now"].clone() }
 }
 
 /// Returns an object's live and planned state if earlier tasks of this plan change it, otherwise
@@ -42,9 +42,16 @@ pub(super) fn lookup(object: &Object, api: &Api, host: &mut Host) -> Option<Plan
     host.remembered(&overlay_key(&object.kind, api), &object.title()).map(|known| read(&known))
 }
 
-/// Stores an object's live state `live_object` and planned state `now`, for later tasks of the plan.
-pub(super) fn record(object: &Object, api: &Api, host: &mut Host, live_object: &Json, now: &Json) {
-    let known = Value::from_json(&json!({"there": live_object, "now": now})).into_secret();
+/// Stores an object's live and planned states for later tasks of the plan.
+pub(super) fn record(
+    object: &Object,
+    api: &Api,
+    host: &mut Host,
+    live_object: &Json,
+    planned_state: &Json,
+) {
+    let known =
+        Value::from_json(&json!({"there": live_object, "now": planned_state})).into_secret();
     host.set_planned_state(&overlay_key(&object.kind, api), &object.title(), known);
 }
 
@@ -54,7 +61,7 @@ pub(super) fn namespace_change(object: &Object, api: &Api, host: &mut Host) -> N
         return NamespaceChange::Unchanged;
     }
     match lookup(&Object::namespace(&object.namespace), api, host) {
-        Some(known) if known.now.is_null() => NamespaceChange::Deleted,
+        Some(known) if known.planned_state.is_null() => NamespaceChange::Deleted,
         Some(known) if known.live_object.is_null() => NamespaceChange::Created,
         _ => NamespaceChange::Unchanged,
     }
@@ -92,7 +99,8 @@ pub(super) fn changes_any(
 /// Returns the kind with this name if this plan creates or changes its CustomResourceDefinition.
 pub(super) fn kind(api_version: &str, name: &str, api: &Api, host: &mut Host) -> Option<Kind> {
     let definitions = overlay_key(&Kind::definition(), api);
-    let mut all = host.overlay().states_of(&definitions).map(|(_, known)| read(known).now);
+    let mut all =
+        host.overlay().states_of(&definitions).map(|(_, known)| read(known).planned_state);
     let definition = all.find(|definition| is_defined(definition, api_version, name))?;
     let (spec, names) = (&definition["spec"], &definition["spec"]["names"]);
     Some(Kind::planned(
@@ -107,22 +115,26 @@ pub(super) fn kind(api_version: &str, name: &str, api: &Api, host: &mut Host) ->
 pub(super) fn is_kind_deleted(api_version: &str, name: &str, api: &Api, host: &mut Host) -> bool {
     let definitions = overlay_key(&Kind::definition(), api);
     let is_removed = |known: PlannedObject| {
-        known.now.is_null() && is_defined(&known.live_object, api_version, name)
+        known.planned_state.is_null() && is_defined(&known.live_object, api_version, name)
     };
     api.is_definition_deleted(api_version, name)
         || host.overlay().states_of(&definitions).any(|(_, known)| is_removed(read(known)))
 }
 
 /// Predicts an object by a three-way merge: applies what the dry run changed from the live `live_object`
-/// to `tried` onto `now`, its state after earlier tasks of the plan.
-pub(super) fn three_way_merge(live_object: &Json, tried: &Json, now: &Json) -> Json {
-    if live_object == now || now.is_null() {
-        return tried.clone();
+/// to `dry_run_result` onto `planned_state`, its state after earlier tasks of the plan.
+pub(super) fn three_way_merge(
+    live_object: &Json,
+    dry_run_result: &Json,
+    planned_state: &Json,
+) -> Json {
+    if live_object == planned_state || planned_state.is_null() {
+        return dry_run_result.clone();
     }
-    if live_object == tried {
-        return now.clone();
+    if live_object == dry_run_result {
+        return planned_state.clone();
     }
-    match (live_object, tried, now) {
+    match (live_object, dry_run_result, planned_state) {
         (Json::Object(old), Json::Object(new), Json::Object(planned)) => {
             let names =
                 planned.keys().chain(new.keys().filter(|name| !planned.contains_key(*name)));
@@ -159,7 +171,7 @@ pub(super) fn three_way_merge(live_object: &Json, tried: &Json, now: &Json) -> J
             );
             all.into()
         }
-        _ => tried.clone(),
+        _ => dry_run_result.clone(),
     }
 }
 

@@ -30,17 +30,17 @@ fn definition(given: &Value, kind: Option<&str>) -> Value {
         Value::Str(text) if text.contains("Secret") => match yaml(text) {
             Ok(all) => {
                 let all =
-                    Value::list(all.iter().map(|one| definition(&Value::from_json(one), kind)));
+                    Value::list(all.iter().map(|item| definition(&Value::from_json(item), kind)));
                 // Keep YAML that contains no Secret unchanged.
                 if all.has_secret() { all } else { given.clone() }
             }
             Err(_) => given.clone().into_secret(),
         },
-        Value::List(all) => Value::list(all.iter().map(|one| definition(one, kind))),
+        Value::List(all) => Value::list(all.iter().map(|item| definition(item, kind))),
         Value::Map(fields) => {
-            let own =
+            let object_kind =
                 fields.get("kind").and_then(|kind| kind.as_str()).or(kind).unwrap_or_default();
-            let is_secret = ["secret", "secrets"].contains(&own.to_lowercase().as_str());
+            let is_secret = ["secret", "secrets"].contains(&object_kind.to_lowercase().as_str());
             let mark = |(name, value): (&Value, &Value)| {
                 let value = match name.as_str() {
                     Some("data" | "stringData")
@@ -48,8 +48,8 @@ fn definition(given: &Value, kind: Option<&str>) -> Value {
                     {
                         value.clone().into_secret()
                     }
-                    Some("items") if own.ends_with("List") => {
-                        definition(value, own.strip_suffix("List"))
+                    Some("items") if object_kind.ends_with("List") => {
+                        definition(value, object_kind.strip_suffix("List"))
                     }
                     _ => value.clone(),
                 };

@@ -125,11 +125,11 @@ fn discovery_document(path: &str, store: &mut Store) -> Option<Json> {
                 object["spec"]["versions"][0]["name"].as_str().unwrap_or_default()
             ) == version
     })?;
-    let asked = definition["status"]["asked"].as_u64().unwrap_or(0);
-    definition["status"]["asked"] = json!(asked + 1);
+    let request_count = definition["status"]["asked"].as_u64().unwrap_or(0);
+    definition["status"]["asked"] = json!(request_count + 1);
     let names = &definition["spec"]["names"];
     let kind = json!({"name": names["plural"], "kind": names["kind"], "namespaced": definition["spec"]["scope"] == "Namespaced"});
-    (asked > 1).then(|| json!({"resources": [kind]}))
+    (request_count > 1).then(|| json!({"resources": [kind]}))
 }
 
 /// Returns an error response: the status code and a Kubernetes `Status` body.
@@ -197,9 +197,9 @@ fn answer(
             .unwrap_or_default()
             .replace("%3D", "=");
         let (key, value) = label.split_once('=').unwrap_or_default();
-        let beneath = format!("{path}/");
+        let child_prefix = format!("{path}/");
         let found = store.iter().filter(|(at, object)| {
-            at.starts_with(&beneath)
+            at.starts_with(&child_prefix)
                 && (key.is_empty() || object["metadata"]["labels"][key] == value)
         });
         return (
@@ -207,7 +207,7 @@ fn answer(
             json!({"items": found.map(|(_, object)| object.clone()).collect::<Vec<_>>()}),
         );
     }
-    let dry = query.contains("dryRun=All");
+    let is_dry_run = query.contains("dryRun=All");
     match method {
         "GET" => store
             .get(path)
@@ -221,12 +221,13 @@ fn answer(
             }
             Some(object) => {
                 let object = object.clone();
-                let inside = format!(
+                let namespace_segment = format!(
                     "/namespaces/{}/",
                     object["metadata"]["name"].as_str().unwrap_or_default()
                 );
                 store.retain(|name, _| {
-                    name != path && !(object["kind"] == "Namespace" && name.contains(&inside))
+                    name != path
+                        && !(object["kind"] == "Namespace" && name.contains(&namespace_segment))
                 });
                 (200, object)
             }
@@ -243,7 +244,7 @@ fn answer(
                 str::to_string,
             );
             object["metadata"]["name"] = json!(name);
-            if !dry {
+            if !is_dry_run {
                 store.insert(format!("{path}/{name}"), object.clone());
             }
             (201, object)
@@ -274,7 +275,7 @@ fn answer(
                 }
             });
             match simulate_patch(live_object.as_ref(), query, media, body) {
-                Ok(object) if dry => (200, object),
+                Ok(object) if is_dry_run => (200, object),
                 Ok(object) => {
                     store.insert(path.to_string(), object.clone());
                     (200, object)
@@ -295,9 +296,10 @@ fn simulate_patch(
     body: Json,
 ) -> Result<Json, (u16, String)> {
     // A real server reports schema violations as status 500 without a reason.
-    let typed = |why: &str| Err((500, format!("failed to create typed patch object: {why}")));
+    let typed_patch_error =
+        |why: &str| Err((500, format!("failed to create typed patch object: {why}")));
     if body["spec"]["replicas"].is_string() {
-        return typed(
+        return typed_patch_error(
             ".spec.replicas: expected numeric, got &value.valueUnstructured{Value:\"two\"}",
         );
     }
@@ -308,7 +310,7 @@ fn simulate_patch(
         .map(|(_, value)| value)
         .find(|value| value.is_number())
     {
-        return typed(&format!(
+        return typed_patch_error(&format!(
             ".data: expected string, got &value.valueUnstructured{{Value:{number}}}"
         ));
     }

@@ -63,7 +63,8 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let family = ObjectKind { uri: &args.uri, prefix: "", kind: KIND, noun: "virtual machine" };
+    let object_kind =
+        ObjectKind { uri: &args.uri, prefix: "", kind: KIND, noun: "virtual machine" };
     let name = || {
         args.name
             .as_deref()
@@ -71,12 +72,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let mut outcome = Outcome::new();
     match (args.command, args.state) {
-        (Some(verb), _) => outcome.returns = run_command(&family, host, verb, args)?,
-        (None, Some(state)) => set_power_state(&family, host, name()?, state)?,
+        (Some(verb), _) => outcome.returns = run_command(&object_kind, host, verb, args)?,
+        (None, Some(state)) => set_power_state(&object_kind, host, name()?, state)?,
         (None, None) if args.autostart.is_none() => {
             return Err(ModuleError::failed("expected state or command parameter to be specified"));
         }
-        (None, None) => family.require(host, name()?)?,
+        (None, None) => object_kind.require(host, name()?)?,
     }
     if let Some(wanted) =
         args.autostart.filter(|_| matches!(args.command, None | Some(Verb::Define)))
@@ -85,7 +86,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .name
             .clone()
             .or_else(|| args.xml.as_deref().and_then(|xml| domain_name(&read(xml).ok()?)));
-        family.set_autostart(host, name.as_deref().map_or_else(missing_name_error, Ok)?, wanted)?;
+        object_kind.set_autostart(
+            host,
+            name.as_deref().map_or_else(missing_name_error, Ok)?,
+            wanted,
+        )?;
     }
     Ok(outcome)
 }
@@ -115,15 +120,15 @@ fn child(tree: &Tree, id: Id, name: &str) -> Option<Id> {
 
 /// Returns the machine's current or planned state, such as `running`, `paused` or `shutdown`. Fails
 /// if it is not defined.
-fn state(family: &ObjectKind<'_>, host: &mut Host, name: &str) -> Result<String, ModuleError> {
+fn state(object_kind: &ObjectKind<'_>, host: &mut Host, name: &str) -> Result<String, ModuleError> {
     if let Some(planned) = host.remembered(KIND, &format!("{name} state")) {
         return Ok(planned.to_string());
     }
-    family.require(host, name)?;
+    object_kind.require(host, name)?;
     if host.remembered(KIND, &format!("{name} definition")).is_some() {
         return Ok("shutdown".into());
     }
-    let text = family
+    let text = object_kind
         .query_virsh(host, "domstate", &[name])?
         .require(&format!("cannot inspect {name}"))?
         .text();
@@ -137,32 +142,32 @@ fn state(family: &ObjectKind<'_>, host: &mut Host, name: &str) -> Result<String,
 /// Starts, resumes, pauses, shuts down or destroys the machine to reach the wanted state, unless it
 /// is in it.
 fn set_power_state(
-    family: &ObjectKind<'_>,
+    object_kind: &ObjectKind<'_>,
     host: &mut Host,
     name: &str,
     wanted: State,
 ) -> Result<(), ModuleError> {
-    let is = state(family, host, name)?;
-    let off = is == "shutdown" || is == "crashed";
+    let current_state = state(object_kind, host, name)?;
+    let is_off = current_state == "shutdown" || current_state == "crashed";
     let (verb, new_state) = match wanted {
-        State::Running if is == "running" => return Ok(()),
-        State::Running if is == "paused" => ("resume", "running"),
+        State::Running if current_state == "running" => return Ok(()),
+        State::Running if current_state == "paused" => ("resume", "running"),
         State::Running => ("start", "running"),
-        State::Paused if is == "paused" => return Ok(()),
+        State::Paused if current_state == "paused" => return Ok(()),
         State::Paused => ("suspend", "paused"),
-        State::Shutdown | State::Destroyed if off => return Ok(()),
+        State::Shutdown | State::Destroyed if is_off => return Ok(()),
         State::Shutdown => ("shutdown", "shutdown"),
         State::Destroyed => ("destroy", "shutdown"),
     };
-    let change = Change::new(Action::Update, KIND, name).field("state", is, new_state);
+    let change = Change::new(Action::Update, KIND, name).field("state", current_state, new_state);
     host.record(change);
     host.set_planned_state(KIND, &format!("{name} state"), Value::str(new_state));
-    host.run_unrecorded(&[family.command(verb, [name])])
+    host.run_unrecorded(&[object_kind.command(verb, [name])])
 }
 
 /// Carries out the module's `command` and returns its return values.
 fn run_command(
-    family: &ObjectKind<'_>,
+    object_kind: &ObjectKind<'_>,
     host: &mut Host,
     verb: Verb,
     args: &Args,
@@ -173,14 +178,14 @@ fn run_command(
         })
     };
     let answer = match verb {
-        Verb::Define => return define(family, host, args),
+        Verb::Define => return define(object_kind, host, args),
         Verb::List => {
-            let mut names = family.names(host)?;
+            let mut names = object_kind.names(host)?;
             if let Some(wanted) = args.state {
                 let word = if wanted == State::Destroyed { "shutdown" } else { wanted.word() };
                 let mut kept = Vec::new();
                 for name in names {
-                    kept.extend((state(family, host, &name)? == word).then_some(name));
+                    kept.extend((state(object_kind, host, &name)? == word).then_some(name));
                 }
                 names = kept;
             }
@@ -190,14 +195,14 @@ fn run_command(
             let names = args
                 .name
                 .as_ref()
-                .map_or_else(|| family.names(host), |name| Ok(vec![name.clone()]))?;
+                .map_or_else(|| object_kind.names(host), |name| Ok(vec![name.clone()]))?;
             return names
                 .into_iter()
-                .map(|name| Ok((Value::str(&name), info(family, host, &name)?)))
+                .map(|name| Ok((Value::str(&name), info(object_kind, host, &name)?)))
                 .collect();
         }
         Verb::FreeMemory => {
-            let text = family
+            let text = object_kind
                 .query_virsh(host, "freecell", &[])?
                 .require("cannot query free memory")?
                 .text();
@@ -206,9 +211,9 @@ fn run_command(
                     * 1024,
             )
         }
-        Verb::NodeInfo => return node_info(family, host),
+        Verb::NodeInfo => return node_info(object_kind, host),
         Verb::VirtType => {
-            let text = family
+            let text = object_kind
                 .query_virsh(host, "version", &[])?
                 .require("cannot query the version")?
                 .text();
@@ -218,51 +223,51 @@ fn run_command(
                 .unwrap_or_default();
             Value::str(line.split(' ').next().unwrap_or_default())
         }
-        Verb::Status => Value::from(state(family, host, name()?)?),
+        Verb::Status => Value::from(state(object_kind, host, name()?)?),
         Verb::GetXml => {
-            family.require(host, name()?)?;
-            Value::from(family.xml(host, name()?)?)
+            object_kind.require(host, name()?)?;
+            Value::from(object_kind.xml(host, name()?)?)
         }
         Verb::GetInterfaces => {
-            family.require(host, name()?)?;
+            object_kind.require(host, name()?)?;
             return Ok([(
                 Value::str("network_interfaces"),
-                interfaces(&read(&family.xml(host, name()?)?)?),
+                interfaces(&read(&object_kind.xml(host, name()?)?)?),
             )]
             .into_iter()
             .collect());
         }
         Verb::Uuid => {
-            family.require(host, name()?)?;
-            field(&family.info(host, name()?)?, "UUID").map_or(Value::Null, Value::str)
+            object_kind.require(host, name()?)?;
+            field(&object_kind.info(host, name()?)?, "UUID").map_or(Value::Null, Value::str)
         }
         Verb::Undefine => {
-            undefine(family, host, name()?, args)?;
+            undefine(object_kind, host, name()?, args)?;
             return Ok([(Value::str("command"), Value::Int(0))].into_iter().collect());
         }
         Verb::Create | Verb::Start | Verb::Unpause => {
-            set_power_state(family, host, name()?, State::Running)?;
+            set_power_state(object_kind, host, name()?, State::Running)?;
             Value::Int(0)
         }
         Verb::Pause => {
-            set_power_state(family, host, name()?, State::Paused)?;
+            set_power_state(object_kind, host, name()?, State::Paused)?;
             Value::Int(0)
         }
         Verb::Shutdown | Verb::Stop => {
-            set_power_state(family, host, name()?, State::Shutdown)?;
+            set_power_state(object_kind, host, name()?, State::Shutdown)?;
             Value::Int(0)
         }
         Verb::Destroy => {
-            set_power_state(family, host, name()?, State::Destroyed)?;
+            set_power_state(object_kind, host, name()?, State::Destroyed)?;
             Value::Int(0)
         }
     };
     Ok([(Value::str(verb.word()), answer)].into_iter().collect())
 }
 
-fn info(family: &ObjectKind<'_>, host: &mut Host, name: &str) -> Result<Value, ModuleError> {
-    let (state, known) = (state(family, host, name)?, family.info(host, name)?);
-    let text = family
+fn info(object_kind: &ObjectKind<'_>, host: &mut Host, name: &str) -> Result<Value, ModuleError> {
+    let (state, known) = (state(object_kind, host, name)?, object_kind.info(host, name)?);
+    let text = object_kind
         .query_virsh(host, "domstats", &[name])?
         .require(&format!("cannot inspect {name}"))?
         .text();
@@ -283,8 +288,8 @@ fn info(family: &ObjectKind<'_>, host: &mut Host, name: &str) -> Result<Value, M
 }
 
 /// Returns the hypervisor host's CPU and memory details from `virsh nodeinfo`.
-fn node_info(family: &ObjectKind<'_>, host: &mut Host) -> Result<Map, ModuleError> {
-    let text = family
+fn node_info(object_kind: &ObjectKind<'_>, host: &mut Host) -> Result<Map, ModuleError> {
+    let text = object_kind
         .query_virsh(host, "nodeinfo", &[])?
         .require("cannot query the host's hardware")?
         .text();
@@ -312,33 +317,34 @@ fn node_info(family: &ObjectKind<'_>, host: &mut Host) -> Result<Map, ModuleErro
 
 /// Returns the network interfaces in a machine's XML, keyed by target device or else MAC address.
 fn interfaces(tree: &Tree) -> Value {
-    let of = |id: Id, element: &str, key: &str| {
+    let child_attribute = |id: Id, element: &str, key: &str| {
         child(tree, id, element).and_then(|id| super::attribute(tree, id, key)).map(str::to_string)
     };
     let all = elements(tree, "interface").into_iter().map(|id| {
         let kind = super::attribute(tree, id, "type").unwrap_or_default();
-        let network = of(id, "source", kind)
-            .or_else(|| of(id, "source", "network"))
-            .or_else(|| of(id, "source", "bridge"));
-        let (mac, model) = (of(id, "mac", "address"), of(id, "model", "type"));
+        let network = child_attribute(id, "source", kind)
+            .or_else(|| child_attribute(id, "source", "network"))
+            .or_else(|| child_attribute(id, "source", "bridge"));
+        let (mac, model) =
+            (child_attribute(id, "mac", "address"), child_attribute(id, "model", "type"));
         let described = Value::map([
             ("mac", mac.clone().into()),
             ("type", Value::str(kind)),
             ("source", network.into()),
             ("model", model.into()),
         ]);
-        (of(id, "target", "dev").or(mac).unwrap_or_default(), described)
+        (child_attribute(id, "target", "dev").or(mac).unwrap_or_default(), described)
     });
     Value::map(all)
 }
 
 fn undefine(
-    family: &ObjectKind<'_>,
+    object_kind: &ObjectKind<'_>,
     host: &mut Host,
     name: &str,
     args: &Args,
 ) -> Result<(), ModuleError> {
-    family.require(host, name)?;
+    object_kind.require(host, name)?;
     let all = [Flag::ManagedSave, Flag::Snapshots, Flag::Checkpoints, Flag::Nvram];
     let flags: &[Flag] = if args.force == Some(true) { &all } else { &args.flags };
     let options = flags.iter().map(|flag| match flag {
@@ -349,7 +355,7 @@ fn undefine(
         Flag::KeepNvram => "--keep-nvram",
         Flag::Volumes => "--remove-all-storage",
     });
-    let command = family.command("undefine", std::iter::once(name).chain(options));
+    let command = object_kind.command("undefine", std::iter::once(name).chain(options));
     host.record(Change::new(Action::Delete, KIND, name).field(
         "definition",
         "defined",
@@ -361,7 +367,7 @@ fn undefine(
 
 /// Defines the machine from `xml`, or redefines it unless its definition already contains all of
 /// that. Returns `created` or `change_reason`, or nothing if unchanged.
-fn define(family: &ObjectKind<'_>, host: &mut Host, args: &Args) -> Result<Map, ModuleError> {
+fn define(object_kind: &ObjectKind<'_>, host: &mut Host, args: &Args) -> Result<Map, ModuleError> {
     let Some(xml) = &args.xml else {
         return Err(ModuleError::failed("define requires xml argument"));
     };
@@ -378,17 +384,17 @@ fn define(family: &ObjectKind<'_>, host: &mut Host, args: &Args) -> Result<Map, 
     }
     let command = |xml: String| Command {
         stdin: Some(xml.into_bytes()),
-        ..family.command("define", ["/dev/stdin"])
+        ..object_kind.command("define", ["/dev/stdin"])
     };
-    if !family.is_defined(host, &name)? {
-        family.define(host, &name, Some(xml))?;
+    if !object_kind.is_defined(host, &name)? {
+        object_kind.define(host, &name, Some(xml))?;
         return Ok([(Value::str("created"), Value::from(name))].into_iter().collect());
     }
     if host.remembered(KIND, &format!("{name} definition")).is_some() {
         return Ok(Map::default());
     }
     let inactive = |host: &mut Host| {
-        family
+        object_kind
             .query_virsh(host, "dumpxml", &["--inactive", &name])?
             .require("cannot read the definition")
             .map(|o| o.text())

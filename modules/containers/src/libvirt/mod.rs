@@ -175,13 +175,14 @@ impl ObjectKind<'_> {
                 self.noun
             )));
         };
-        let named = Tree::parse(xml, ParseOptions::default())
+        let tree = Tree::parse(xml, ParseOptions::default())
             .map_err(|why| ModuleError::failed(format!("the XML of {name}: {why}")))?;
-        let inner = elements(&named, "name").first().map(|id| named.string(*id).trim().to_string());
-        if inner.as_deref().is_some_and(|inner| inner != name) {
+        let xml_name =
+            elements(&tree, "name").first().map(|id| tree.string(*id).trim().to_string());
+        if xml_name.as_deref().is_some_and(|xml_name| xml_name != name) {
             return Err(ModuleError::failed(format!(
                 "the XML defines `{}`, not `{name}`",
-                inner.unwrap_or_default()
+                xml_name.unwrap_or_default()
             )));
         }
         let command = Command {
@@ -199,11 +200,18 @@ impl ObjectKind<'_> {
     }
 
     /// Starts the object if `active`, otherwise stops it, unless it is already so.
-    pub(crate) fn run(&self, host: &mut Host, name: &str, active: bool) -> Result<(), ModuleError> {
+    pub(crate) fn set_active(
+        &self,
+        host: &mut Host,
+        name: &str,
+        active: bool,
+    ) -> Result<(), ModuleError> {
         let word = |active: bool| Value::str(if active { "active" } else { "inactive" });
         let observe = |host: &mut Host| Ok(word(is_active(&self.info(host, name)?)));
-        let act = |_: &Value| vec![self.command(if active { "start" } else { "destroy" }, [name])];
-        host.converge_setting(self.setting(name, "state"), &word(active), observe, act).map(drop)
+        let commands =
+            |_: &Value| vec![self.command(if active { "start" } else { "destroy" }, [name])];
+        host.converge_setting(self.setting(name, "state"), &word(active), observe, commands)
+            .map(drop)
     }
 
     /// Enables or disables the object's autostart.
@@ -232,27 +240,27 @@ impl ObjectKind<'_> {
         if !self.is_defined(host, name)? {
             return Ok(());
         }
-        self.run(host, name, false)?;
+        self.set_active(host, name, false)?;
         let observe = |host: &mut Host| self.definition(host, name);
         let steps = before.into_iter().chain([self.command("undefine", [name])]).collect();
         host.converge_setting(self.setting(name, "definition"), &Value::Null, observe, |_| steps)
             .map(drop)
     }
 
-    /// Brings the object to the state `goal`. Returns the return values: `created` if it was newly
+    /// Brings the object to `desired_state`. Returns the return values: `created` if it was newly
     /// defined.
     pub(crate) fn converge(
         &self,
         host: &mut Host,
         name: &str,
-        goal: DesiredState,
+        desired_state: DesiredState,
         xml: Option<&str>,
     ) -> Result<Map, ModuleError> {
         let mut returns = Map::default();
-        match goal {
+        match desired_state {
             DesiredState::Active | DesiredState::Inactive => {
                 self.require(host, name)?;
-                self.run(host, name, goal == DesiredState::Active)?;
+                self.set_active(host, name, desired_state == DesiredState::Active)?;
             }
             DesiredState::Absent => self.undefine(host, name, None)?,
             DesiredState::Present => {
@@ -296,14 +304,14 @@ pub(crate) fn attribute<'t>(tree: &'t Tree, id: Id, name: &str) -> Option<&'t st
 /// Returns the facts of every object of this kind, by name: the common ones plus those that
 /// `describe` adds.
 pub(crate) fn facts_of_all(
-    family: &ObjectKind<'_>,
+    object_kind: &ObjectKind<'_>,
     host: &mut Host,
     describe: impl Fn(&mut Host, &str, &[(String, String)], &Tree) -> Result<Map, ModuleError>,
 ) -> Result<Value, ModuleError> {
     let mut found = Map::default();
-    for name in family.names(host)? {
-        let info = family.info(host, &name)?;
-        let text = family.xml(host, &name)?;
+    for name in object_kind.names(host)? {
+        let info = object_kind.info(host, &name)?;
+        let text = object_kind.xml(host, &name)?;
         let tree = Tree::parse(&text, ParseOptions::default()).map_err(ModuleError::failed)?;
         let mut map: Map =
             [("autostart", "Autostart"), ("persistent", "Persistent"), ("uuid", "UUID")]

@@ -52,7 +52,7 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let family =
+    let object_kind =
         ObjectKind { uri: &args.uri, prefix: "net", kind: "libvirt network", noun: "network" };
     let name = || {
         args.name
@@ -63,29 +63,29 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut returns = Map::default();
     match (args.state, args.command) {
         (Some(state), _) => {
-            let goal = match state {
+            let desired_state = match state {
                 State::Active => DesiredState::Active,
                 State::Inactive => DesiredState::Inactive,
                 State::Present => DesiredState::Present,
                 State::Absent => DesiredState::Absent,
             };
-            returns = family.converge(host, name()?, goal, xml)?;
+            returns = object_kind.converge(host, name()?, desired_state, xml)?;
         }
-        (None, Some(verb)) => returns = run_command(&family, host, verb, args)?,
+        (None, Some(verb)) => returns = run_command(&object_kind, host, verb, args)?,
         (None, None) if args.autostart.is_none() => {
             return Err(ModuleError::failed("expected state or command parameter to be specified"));
         }
-        (None, None) => family.require(host, name()?)?,
+        (None, None) => object_kind.require(host, name()?)?,
     }
     if let Some(wanted) = args.autostart.filter(|_| args.state != Some(State::Absent)) {
-        family.set_autostart(host, name()?, wanted)?;
+        object_kind.set_autostart(host, name()?, wanted)?;
     }
     Ok(Outcome { returns, ..Outcome::new() })
 }
 
 /// Carries out the module's `command` and returns its return values.
 fn run_command(
-    family: &ObjectKind<'_>,
+    object_kind: &ObjectKind<'_>,
     host: &mut Host,
     verb: Verb,
     args: &Args,
@@ -96,10 +96,10 @@ fn run_command(
         })
     };
     let answer = match verb {
-        Verb::List => Value::from(family.names(host)?),
+        Verb::List => Value::from(object_kind.names(host)?),
         Verb::Info | Verb::Facts => {
-            let found = facts_of_all(family, host, |host, name, info, tree| {
-                describe(family, host, name, info, tree)
+            let found = facts_of_all(object_kind, host, |host, name, info, tree| {
+                describe(object_kind, host, name, info, tree)
             })?;
             let facts = Value::map([("ansible_libvirt_networks", found.clone())]);
             let (key, value) =
@@ -107,31 +107,31 @@ fn run_command(
             return Ok([(Value::str(key), value)].into_iter().collect());
         }
         Verb::Define => {
-            return family.converge(host, name()?, DesiredState::Present, args.xml.as_deref());
+            return object_kind.converge(host, name()?, DesiredState::Present, args.xml.as_deref());
         }
         Verb::Modify => {
             let xml = args
                 .xml
                 .as_deref()
                 .ok_or_else(|| ModuleError::failed("network requires xml argument"))?;
-            modify(family, host, name()?, xml)?;
+            modify(object_kind, host, name()?, xml)?;
             return Ok([(Value::str("modified"), Value::str(name()?))].into_iter().collect());
         }
         Verb::Undefine => {
-            family.undefine(host, name()?, None)?;
+            object_kind.undefine(host, name()?, None)?;
             Value::Int(0)
         }
         Verb::Create | Verb::Start | Verb::Stop | Verb::Destroy => {
-            family.require(host, name()?)?;
-            family.run(host, name()?, matches!(verb, Verb::Create | Verb::Start))?;
+            object_kind.require(host, name()?)?;
+            object_kind.set_active(host, name()?, matches!(verb, Verb::Create | Verb::Start))?;
             Value::Int(0)
         }
         Verb::GetXml | Verb::Status => {
-            family.require(host, name()?)?;
+            object_kind.require(host, name()?)?;
             if verb == Verb::GetXml {
-                Value::from(family.xml(host, name()?)?)
+                Value::from(object_kind.xml(host, name()?)?)
             } else {
-                let info = family.info(host, name()?)?;
+                let info = object_kind.info(host, name()?)?;
                 Value::str(if field(&info, "Active") == Some("yes") {
                     "active"
                 } else {
@@ -146,18 +146,18 @@ fn run_command(
 /// Adds or updates the network's static DHCP `host` entry with the MAC address in `xml`, live too
 /// if the network is active.
 fn modify(
-    family: &ObjectKind<'_>,
+    object_kind: &ObjectKind<'_>,
     host: &mut Host,
     name: &str,
     xml: &str,
 ) -> Result<(), ModuleError> {
-    family.require(host, name)?;
-    let text = family.xml(host, name)?;
+    object_kind.require(host, name)?;
+    let text = object_kind.xml(host, name)?;
     let read = |text: &str| {
         Tree::parse(text, ParseOptions::default())
             .map_err(|why| ModuleError::failed(format!("the XML: {why}")))
     };
-    let (now, wanted) = (read(&text)?, read(xml)?);
+    let (current, wanted) = (read(&text)?, read(xml)?);
     let entry = wanted.root();
     if wanted.name(entry).is_none_or(|name| name.local != "host") {
         return Err(ModuleError::failed(
@@ -168,9 +168,9 @@ fn modify(
         ["mac", "name", "ip"].map(|key| attribute(tree, id, key).map(str::to_lowercase))
     };
     let after = host_attributes(&wanted, entry);
-    let before = elements(&now, "host")
+    let before = elements(&current, "host")
         .into_iter()
-        .map(|id| host_attributes(&now, id))
+        .map(|id| host_attributes(&current, id))
         .find(|known| known[0] == after[0]);
     if before.as_ref() == Some(&after) {
         return Ok(());
@@ -178,39 +178,39 @@ fn modify(
     let shown = |entry: &[Option<String>; 3]| {
         Value::from(entry.iter().flatten().cloned().collect::<Vec<_>>().join(" "))
     };
-    let change = Change::new(Action::Update, family.kind, name).field(
+    let change = Change::new(Action::Update, object_kind.kind, name).field(
         "host",
         before.as_ref().map_or(Value::Null, shown),
         shown(&after),
     );
     let update_command = if before.is_some() { "modify" } else { "add-last" };
-    let info = family.info(host, name)?;
+    let info = object_kind.info(host, name)?;
     let live = (field(&info, "Active") == Some("yes")).then_some("--live");
     let words = [name, update_command, "ip-dhcp-host", xml, "--config"].into_iter().chain(live);
-    host.apply_with_commands(change, &[family.command("update", words)])
+    host.apply_with_commands(change, &[object_kind.command("update", words)])
 }
 
 /// Returns a network's own facts: bridge, forward mode, MAC address, domain and DHCP leases.
 fn describe(
-    family: &ObjectKind<'_>,
+    object_kind: &ObjectKind<'_>,
     host: &mut Host,
     name: &str,
     info: &[(String, String)],
     tree: &Tree,
 ) -> Result<Map, ModuleError> {
-    let of = |element: &str, key: &str| {
+    let element_attribute = |element: &str, key: &str| {
         elements(tree, element).into_iter().find_map(|id| attribute(tree, id, key)).map(Value::str)
     };
     let leases = if field(info, "Active") == Some("yes") {
-        family.query_virsh(host, "dhcp-leases", &[name])?.text()
+        object_kind.query_virsh(host, "dhcp-leases", &[name])?.text()
     } else {
         String::new()
     };
     let facts = [
         ("bridge", field(info, "Bridge").map(Value::str)),
-        ("forward_mode", of("forward", "mode")),
-        ("macaddress", of("mac", "address")),
-        ("domain", of("domain", "name")),
+        ("forward_mode", element_attribute("forward", "mode")),
+        ("macaddress", element_attribute("mac", "address")),
+        ("domain", element_attribute("domain", "name")),
         ("dhcp_leases", Some(Value::list(leases.lines().filter_map(lease)))),
     ];
     Ok(facts.into_iter().filter_map(|(key, value)| Some((Value::str(key), value?))).collect())

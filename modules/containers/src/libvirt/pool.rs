@@ -60,7 +60,7 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let family =
+    let object_kind =
         ObjectKind { uri: &args.uri, prefix: "pool", kind: "libvirt pool", noun: "storage pool" };
     let name = || {
         args.name
@@ -71,34 +71,34 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut returns = Map::default();
     match (args.state, args.command) {
         (Some(State::Deleted), _) => {
-            family.undefine(host, name()?, Some(family.command("delete", [name()?])))?
+            object_kind.undefine(host, name()?, Some(object_kind.command("delete", [name()?])))?
         }
         (Some(state), _) => {
-            let goal = match state {
+            let desired_state = match state {
                 State::Active => DesiredState::Active,
                 State::Inactive => DesiredState::Inactive,
                 State::Present => DesiredState::Present,
                 State::Absent | State::Deleted => DesiredState::Absent,
             };
-            returns = family.converge(host, name()?, goal, xml)?;
+            returns = object_kind.converge(host, name()?, desired_state, xml)?;
         }
-        (None, Some(verb)) => returns = run_command(&family, host, verb, args)?,
+        (None, Some(verb)) => returns = run_command(&object_kind, host, verb, args)?,
         (None, None) if args.autostart.is_none() => {
             return Err(ModuleError::failed("expected state or command parameter to be specified"));
         }
-        (None, None) => family.require(host, name()?)?,
+        (None, None) => object_kind.require(host, name()?)?,
     }
     if let Some(wanted) =
         args.autostart.filter(|_| !matches!(args.state, Some(State::Absent | State::Deleted)))
     {
-        family.set_autostart(host, name()?, wanted)?;
+        object_kind.set_autostart(host, name()?, wanted)?;
     }
     Ok(Outcome { returns, ..Outcome::new() })
 }
 
 /// Carries out the module's `command` and returns its return values.
 fn run_command(
-    family: &ObjectKind<'_>,
+    object_kind: &ObjectKind<'_>,
     host: &mut Host,
     verb: Verb,
     args: &Args,
@@ -109,13 +109,13 @@ fn run_command(
         })
     };
     if !matches!(verb, Verb::List | Verb::Info | Verb::Facts | Verb::Define) {
-        family.require(host, name()?)?;
+        object_kind.require(host, name()?)?;
     }
     let answer = match verb {
-        Verb::List => Value::from(family.names(host)?),
+        Verb::List => Value::from(object_kind.names(host)?),
         Verb::Info | Verb::Facts => {
-            let found = facts_of_all(family, host, |host, name, info, tree| {
-                describe(family, host, name, info, tree)
+            let found = facts_of_all(object_kind, host, |host, name, info, tree| {
+                describe(object_kind, host, name, info, tree)
             })?;
             let facts = Value::map([("ansible_libvirt_pools", found.clone())]);
             let (key, value) =
@@ -123,34 +123,34 @@ fn run_command(
             return Ok([(Value::str(key), value)].into_iter().collect());
         }
         Verb::Define => {
-            return family.converge(host, name()?, DesiredState::Present, args.xml.as_deref());
+            return object_kind.converge(host, name()?, DesiredState::Present, args.xml.as_deref());
         }
         Verb::Build => {
-            build(family, host, args, name()?)?;
+            build(object_kind, host, args, name()?)?;
             Value::Int(0)
         }
         Verb::Delete => {
-            host.execute(&family.command("delete", [name()?]))?
+            host.execute(&object_kind.command("delete", [name()?]))?
                 .map(|o| o.require("cannot delete the pool"))
                 .transpose()?;
             Value::Int(0)
         }
         Verb::Refresh => {
             // A refresh only rescans the volumes, so it is not a change.
-            host.run_unrecorded(&[family.command("refresh", [name()?])])?;
+            host.run_unrecorded(&[object_kind.command("refresh", [name()?])])?;
             Value::Int(0)
         }
         Verb::Undefine => {
-            family.undefine(host, name()?, None)?;
+            object_kind.undefine(host, name()?, None)?;
             Value::Int(0)
         }
         Verb::Create | Verb::Start | Verb::Stop | Verb::Destroy => {
-            family.run(host, name()?, matches!(verb, Verb::Create | Verb::Start))?;
+            object_kind.set_active(host, name()?, matches!(verb, Verb::Create | Verb::Start))?;
             Value::Int(0)
         }
-        Verb::GetXml => Value::from(family.xml(host, name()?)?),
+        Verb::GetXml => Value::from(object_kind.xml(host, name()?)?),
         Verb::Status => {
-            let info = family.info(host, name()?)?;
+            let info = object_kind.info(host, name()?)?;
             Value::str(if field(&info, "State") == Some("running") { "active" } else { "inactive" })
         }
     };
@@ -160,7 +160,7 @@ fn run_command(
 /// Runs `virsh pool-build`, which creates the pool's underlying directory, file system or volume
 /// group.
 fn build(
-    family: &ObjectKind<'_>,
+    object_kind: &ObjectKind<'_>,
     host: &mut Host,
     args: &Args,
     name: &str,
@@ -176,7 +176,7 @@ fn build(
             )));
         }
     };
-    let command = family.command("build", std::iter::once(name).chain(option));
+    let command = object_kind.command("build", std::iter::once(name).chain(option));
     host.execute(&command)?
         .map(|output| output.require("cannot build the pool"))
         .transpose()
@@ -185,7 +185,7 @@ fn build(
 
 /// Returns a pool's own facts: status, type, path, sizes and volumes.
 fn describe(
-    family: &ObjectKind<'_>,
+    object_kind: &ObjectKind<'_>,
     host: &mut Host,
     name: &str,
     info: &[(String, String)],
@@ -195,7 +195,7 @@ fn describe(
         elements(tree, element).first().map(|id| Value::from(tree.string(*id).trim().to_string()))
     };
     let state = field(info, "State").unwrap_or("inactive");
-    let volumes = if state == "running" { volumes(family, host, name)? } else { Vec::new() };
+    let volumes = if state == "running" { volumes(object_kind, host, name)? } else { Vec::new() };
     let facts = [
         ("status", Some(Value::str(state))),
         (
@@ -217,11 +217,13 @@ fn describe(
 
 /// Returns the names of the volumes in an active pool.
 fn volumes(
-    family: &ObjectKind<'_>,
+    object_kind: &ObjectKind<'_>,
     host: &mut Host,
     pool: &str,
 ) -> Result<Vec<String>, ModuleError> {
-    let text =
-        host.query(&family.virsh("vol-list", [pool]))?.require("cannot list the volumes")?.text();
+    let text = host
+        .query(&object_kind.virsh("vol-list", [pool]))?
+        .require("cannot list the volumes")?
+        .text();
     Ok(text.lines().filter_map(|line| line.split_whitespace().next()).map(str::to_string).collect())
 }

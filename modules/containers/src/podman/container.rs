@@ -166,18 +166,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return absent(args, host, &before);
     }
     let mut actions = Vec::new();
-    let runs = before.get("running").is_some_and(Value::truthy);
+    let is_running = before.get("running").is_some_and(Value::truthy);
     let should_run = match own.state {
         State::Started => true,
         State::Stopped | State::Absent | State::Quadlet => false,
-        State::Present | State::Created => runs,
+        State::Present | State::Created => is_running,
     };
     let wanted = desired_state(args, should_run);
-    let different = difference(args, &before, &wanted);
-    let make = matches!(before, Value::Null) || own.recreate || !different.is_empty();
+    let differences = difference(args, &before, &wanted);
+    let must_create = matches!(before, Value::Null) || own.recreate || !differences.is_empty();
     let mut steps = Vec::new();
     let mut replacement = None;
-    if make {
+    if must_create {
         let Some(image) = &own.image else {
             let verb = if should_run { "start" } else { "create" };
             return Err(ModuleError::failed(format!(
@@ -205,16 +205,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 args,
                 image,
                 current_name,
-                was_running: runs,
+                was_running: is_running,
                 should_run,
                 volumes: volumes.clone(),
             }
         });
     if replacement.is_some() {
         // The replacement starts and stops the containers itself.
-    } else if should_run && (make || !runs) {
+    } else if should_run && (must_create || !is_running) {
         steps.push(podman(args, ["start", &own.name]));
-        actions.extend((!make).then(|| format!("started {}", own.name)));
+        actions.extend((!must_create).then(|| format!("started {}", own.name)));
     } else if should_run && own.force_restart {
         let time = own.restart_time.iter().map(|time| format!("--time={time}"));
         steps.push(podman(
@@ -222,7 +222,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             ["restart".to_string()].into_iter().chain(time).chain([own.name.clone()]),
         ));
         actions.push(format!("restarted {}", own.name));
-    } else if !should_run && runs && !make {
+    } else if !should_run && is_running && !must_create {
         let time = own.stop_time.iter().map(|time| format!("--time={time}"));
         steps.push(podman(
             args,
@@ -233,19 +233,26 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !steps.is_empty() || replacement.is_some() {
         let action = if matches!(before, Value::Null) { Action::Create } else { Action::Update };
         let mut change = Change::new(action, KIND, own.name.as_str());
-        for (name, old, new) in different {
+        for (name, old, new) in differences {
             change = change.field(&name, old, new);
         }
-        let word = |runs: bool| if runs { "running" } else { "stopped" };
-        if runs != should_run {
+        let word = |is_running: bool| if is_running { "running" } else { "stopped" };
+        if is_running != should_run {
             change = change.field(
                 "state",
-                if matches!(before, Value::Null) { Value::Null } else { Value::str(word(runs)) },
+                if matches!(before, Value::Null) {
+                    Value::Null
+                } else {
+                    Value::str(word(is_running))
+                },
                 word(should_run),
             );
         } else if change.fields.is_empty() {
-            change =
-                change.field("state", word(runs), if make { "recreated" } else { "restarted" });
+            change = change.field(
+                "state",
+                word(is_running),
+                if must_create { "recreated" } else { "restarted" },
+            );
         }
         host.perform_change(change, wanted, |host| match &replacement {
             Some(replacement) => replacement.execute(host),
@@ -281,14 +288,15 @@ fn quadlet(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     options
         .extend(own.cmd_args.iter().cloned().chain(level).map(|word| ("global".to_string(), word)));
     let text = quadlet::text(&options, &own.quadlet_options);
-    let place = quadlet::QuadletFile {
+    let quadlet_file = quadlet::QuadletFile {
         folder: own.quadlet_dir.as_deref(),
         name: own.quadlet_filename.as_deref().unwrap_or(&own.name),
         mode: own.quadlet_file_mode.as_ref(),
         secret: Value::from(own.env.clone()).has_secret(),
     };
-    quadlet::write(&place, &text, host)?;
-    let text = if place.secret { Value::from(text).into_secret() } else { Value::from(text) };
+    quadlet::write(&quadlet_file, &text, host)?;
+    let text =
+        if quadlet_file.secret { Value::from(text).into_secret() } else { Value::from(text) };
     Ok(Outcome::new()
         .with("actions", Value::list([]))
         .with("container", Map::default())
@@ -368,12 +376,12 @@ pub(super) fn remove_command(args: &Args, name: &str) -> Command {
 /// Returns true if an environment variable of this name would affect Podman itself, so that its
 /// value cannot be passed through Podman's environment.
 fn affects_podman(name: &str) -> bool {
-    let begins =
+    let prefixes =
         ["CONTAINER", "DOCKER", "GO", "LD_", "LC_", "PODMAN", "REGISTRY", "SSL_", "XDG_", "_"];
     let lower = name.to_lowercase();
     lower.ends_with("_proxy")
         || matches!(name, "PATH" | "HOME" | "TMPDIR" | "LANG" | "USER")
-        || begins.iter().any(|b| name.starts_with(b))
+        || prefixes.iter().any(|b| name.starts_with(b))
 }
 
 /// Returns the anonymous volumes of the container `current_name` that its replacement should keep, as
@@ -395,19 +403,20 @@ fn anonymous_volumes(
     let pairs = volumes.filter_map(|mount| {
         Some((mount["Name"].as_str()?, mount["Destination"].as_str()?, mount["RW"] == false))
     });
-    let is_mounted_by_task = |place: &str| {
+    let is_mounted_by_task = |destination: &str| {
         let mounted = args.options.iter().filter(|option| {
             ["--volume=", "--mount=", "--tmpfs="].iter().any(|name| option.starts_with(name))
         });
         mounted.into_iter().any(|option| {
-            option.split(['=', ':', ',']).any(|part| part.trim_end_matches('/') == place)
+            option.split(['=', ':', ',']).any(|part| part.trim_end_matches('/') == destination)
         })
     };
-    let kept = pairs
-        .filter(|(name, place, _)| spec::is_anonymous_volume(name) && !is_mounted_by_task(place));
+    let kept = pairs.filter(|(name, destination, _)| {
+        spec::is_anonymous_volume(name) && !is_mounted_by_task(destination)
+    });
     Ok(kept
-        .map(|(name, place, read_only)| {
-            format!("{name}:{place}{}", if read_only { ":ro" } else { "" })
+        .map(|(name, destination, read_only)| {
+            format!("{name}:{destination}{}", if read_only { ":ro" } else { "" })
         })
         .collect())
 }
@@ -440,7 +449,7 @@ pub(super) fn create(args: &Args, image: &str, volumes: &[String]) -> Command {
 /// them.
 fn env_value(value: &Value) -> String {
     match value.reveal() {
-        Value::Bool(on) => if *on { "True" } else { "False" }.to_string(),
+        Value::Bool(flag) => if *flag { "True" } else { "False" }.to_string(),
         _ => text(value),
     }
 }
@@ -473,8 +482,8 @@ fn desired_state(args: &Args, running: bool) -> Value {
 fn inspect(args: &Args, name: &str, host: &mut Host) -> Result<Option<Json>, ModuleError> {
     let output = host.query(&podman(args, ["inspect", name]))?;
     if !output.success() {
-        let gone = output.errors().to_lowercase().contains("no such");
-        return if gone {
+        let is_missing = output.errors().to_lowercase().contains("no such");
+        return if is_missing {
             Ok(None)
         } else {
             output.require("Podman cannot inspect the container").map(|_| None)
@@ -508,10 +517,10 @@ fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
     let variables = list(&container["Config"]["Env"]);
     let pairs = variables.iter().filter_map(|line| line.split_once('='));
     let given = map.get("env").map(ToString::to_string).unwrap_or_default();
-    let counts =
+    let is_compared =
         |name: &str| args.own.env.contains_key(name) || given.split(' ').any(|known| known == name);
     let env: Map = pairs
-        .filter(|(name, _)| counts(name))
+        .filter(|(name, _)| is_compared(name))
         .map(|(name, value)| (Value::str(name), Value::str(value)))
         .collect();
     map.insert(Value::str("env"), env.into());

@@ -189,7 +189,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .push(Value::from(format!("{} image {name}", if builds { "Built" } else { "Pulled" })));
     }
     if args.push {
-        let (target, own) = (destination(args, &name), push_options(args)?);
+        let (target, push_args) = (destination(args, &name), push_options(args)?);
         host.record(Change::new(Action::Run, KIND, name.as_str()).field(
             "pushed",
             Value::Null,
@@ -199,7 +199,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             let argv = ["push".to_string()]
                 .into_iter()
                 .chain(options)
-                .chain(own)
+                .chain(push_args)
                 .chain([name.clone(), target.clone()]);
             host.run_unrecorded(&[podman(args, argv)])
         })?;
@@ -236,7 +236,7 @@ fn with_login(
     work: impl FnOnce(&mut Host, Vec<String>) -> Result<(), ModuleError>,
 ) -> Result<(), ModuleError> {
     let mut options: Vec<String> =
-        args.validate_certs.iter().map(|on| format!("--tls-verify={on}")).collect();
+        args.validate_certs.iter().map(|verify| format!("--tls-verify={verify}")).collect();
     options
         .extend(args.ca_cert_dir.iter().map(|folder| format!("--cert-dir={}", folder.display())));
     let Some((user, password)) =

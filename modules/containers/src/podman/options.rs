@@ -51,8 +51,8 @@ impl OptionSpec {
         ) -> Result<Option<T>, ArgumentError> {
             arguments::read(module, given, &row.argument())
         }
-        let pairs = |between: char, map: Map| {
-            map.iter().map(|(key, value)| format!("{key}{between}{}", value.reveal())).collect()
+        let pairs = |separator: char, map: Map| {
+            map.iter().map(|(key, value)| format!("{key}{separator}{}", value.reveal())).collect()
         };
         Ok(match self.2 {
             Shape::Text => read::<Value>(module, given, self)?.iter().map(text).collect(),
@@ -84,12 +84,12 @@ pub(super) fn parse_arguments<'r, Own: Arguments>(
     rows: impl IntoIterator<Item = &'r OptionSpec>,
 ) -> Result<(Own, Vec<String>), ArgumentError> {
     let declared = Own::declared();
-    let is_own = |name: &str| {
+    let is_declared = |name: &str| {
         declared.iter().any(|argument| argument.name == name || argument.aliases.contains(&name))
     };
-    let own = given.iter().filter(|(name, _)| name.as_str().is_some_and(is_own));
-    let own = own.map(|(name, value)| (name.clone(), value.clone())).collect();
-    Ok((Own::parse(module, &own)?, to_cli_options(module, given, rows)?))
+    let declared_args = given.iter().filter(|(name, _)| name.as_str().is_some_and(is_declared));
+    let declared_args = declared_args.map(|(name, value)| (name.clone(), value.clone())).collect();
+    Ok((Own::parse(module, &declared_args)?, to_cli_options(module, given, rows)?))
 }
 
 /// Converts a task's arguments to `--option=value` words for `podman`.
@@ -110,7 +110,7 @@ fn to_cli_options<'r>(
 /// Formats a value for `podman`, revealing secrets, with booleans as `true` and `false`.
 pub(super) fn text(value: &Value) -> String {
     match value.reveal() {
-        Value::Bool(on) => on.to_string(),
+        Value::Bool(flag) => flag.to_string(),
         other => other.to_string(),
     }
 }

@@ -160,8 +160,8 @@ const POD_OPTIONS: &[OptionSpec] = &[
 
 /// Returns the table of pod options: their own, and those shared with containers.
 fn option_specs() -> impl Iterator<Item = &'static OptionSpec> {
-    let shared = |row: &&OptionSpec| SHARED_OPTIONS.split_whitespace().any(|name| name == row.0);
-    POD_OPTIONS.iter().chain(OPTIONS.iter().filter(shared))
+    let is_shared = |row: &&OptionSpec| SHARED_OPTIONS.split_whitespace().any(|name| name == row.0);
+    POD_OPTIONS.iter().chain(OPTIONS.iter().filter(is_shared))
 }
 
 /// A task's arguments: the module's own, and those that map to `podman` options.
@@ -234,11 +234,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     );
     let wanted = spec::parse(&create.argv);
     // A task that stops, kills or unpauses a pod must not recreate it.
-    let only_ends = matches!(own.state, State::Stopped | State::Killed | State::Unpaused);
+    let never_recreates = matches!(own.state, State::Stopped | State::Killed | State::Unpaused);
     let differing: Vec<(String, Value, Value)> = match before.as_map() {
         // The positional argument, which is parsed as `image`, is only another way to name a pod.
-        Some(is) if !args.options.is_empty() && !only_ends => {
-            spec::difference(is, &wanted, &["state", "image"])
+        Some(actual) if !args.options.is_empty() && !never_recreates => {
+            spec::difference(actual, &wanted, &["state", "image"])
         }
         _ => Vec::new(),
     };
@@ -267,12 +267,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         for (option, old, new) in differing {
             change = change.field(&option, old, new);
         }
-        let was = before.get("state").cloned().unwrap_or_default();
-        if was.as_str() != Some(after) {
-            change = change.field("state", was, after);
+        let previous_state = before.get("state").cloned().unwrap_or_default();
+        if previous_state.as_str() != Some(after) {
+            change = change.field("state", previous_state, after);
         } else if change.fields.is_empty() {
-            change =
-                change.field("state", was, if must_create { "recreated" } else { "restarted" });
+            change = change.field(
+                "state",
+                previous_state,
+                if must_create { "recreated" } else { "restarted" },
+            );
         }
         let mut planned_state =
             if must_create { wanted } else { before.as_map().cloned().unwrap_or_default() };
@@ -284,17 +287,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome.with("actions", Value::list(actions)).with("podman_actions", lines))
 }
 
-/// Returns the `podman pod` verb that moves a pod from the state `is` to the wanted one, and the
+/// Returns the `podman pod` verb that moves a pod from `current_state` to the wanted one, and the
 /// state that Podman then reports; `None` if there is nothing to do.
-fn transition_verb(wanted: State, is: &str) -> Option<(&'static str, &'static str)> {
-    let runs = matches!(is, "Running" | "Degraded" | "Paused");
+fn transition_verb(wanted: State, current_state: &str) -> Option<(&'static str, &'static str)> {
+    let is_running = matches!(current_state, "Running" | "Degraded" | "Paused");
     match wanted {
-        State::Started => (is != "Running").then_some(("start", "Running")),
+        State::Started => (current_state != "Running").then_some(("start", "Running")),
         State::Restarted => Some(("restart", "Running")),
-        State::Stopped => runs.then_some(("stop", "Exited")),
-        State::Killed => runs.then_some(("kill", "Exited")),
-        State::Paused => (is != "Paused").then_some(("pause", "Paused")),
-        State::Unpaused => (is == "Paused").then_some(("unpause", "Running")),
+        State::Stopped => is_running.then_some(("stop", "Exited")),
+        State::Killed => is_running.then_some(("kill", "Exited")),
+        State::Paused => (current_state != "Paused").then_some(("pause", "Paused")),
+        State::Unpaused => (current_state == "Paused").then_some(("unpause", "Running")),
         State::Created | State::Absent => None,
     }
 }
@@ -311,8 +314,8 @@ fn pod<S: Into<String>>(args: &Args, tail: impl IntoIterator<Item = S>) -> Comma
 fn inspect(args: &Args, host: &mut Host) -> Result<Option<Json>, ModuleError> {
     let output = host.query(&pod(args, ["inspect", &args.own.name]))?;
     if !output.success() {
-        let gone = output.errors().to_lowercase().contains("no such");
-        return if gone {
+        let is_missing = output.errors().to_lowercase().contains("no such");
+        return if is_missing {
             Ok(None)
         } else {
             output.require("Podman cannot inspect the pod").map(|_| None)

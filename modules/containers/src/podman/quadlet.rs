@@ -151,16 +151,16 @@ fn podman_args_suffix(name: &str, value: &str) -> String {
 
 /// Writes a Quadlet file.
 pub(super) fn write(
-    place: &QuadletFile<'_>,
+    quadlet_file: &QuadletFile<'_>,
     text: &str,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let folder = match place.folder {
+    let folder = match quadlet_file.folder {
         Some(folder) => folder.to_path_buf(),
         None if rustix::process::geteuid().is_root() => PathBuf::from("/etc/containers/systemd"),
         None => host.expand_home("~/.config/containers/systemd"),
     };
-    let file = folder.join(format!("{}.container", place.name));
+    let file = folder.join(format!("{}.container", quadlet_file.name));
     let exists = host.files().stat(&file)?.is_some();
     let default_mode = (!exists).then_some(Mode::Bits(0o640));
     let entry = Some(Entry::File(Content::of(text.as_bytes().to_vec())));
@@ -168,8 +168,8 @@ pub(super) fn write(
         .converge(&folder, &Desired { entry: Some(Entry::Directory), ..Desired::default() })?;
     let desired = Desired {
         entry,
-        mode: place.mode.cloned().or(default_mode),
-        secret: place.secret,
+        mode: quadlet_file.mode.cloned().or(default_mode),
+        secret: quadlet_file.secret,
         ..Desired::default()
     };
     host.files().converge(&file, &desired).map(drop)

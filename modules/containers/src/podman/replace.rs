@@ -41,7 +41,7 @@ impl Replacement<'_> {
         let (name, backup_name) = (self.name(), old_container_name(self.name()));
         let keep = (self.current_name != backup_name)
             .then(|| podman(self.args, ["rename", name, &backup_name]));
-        let mut make = vec![create(self.args, self.image, &self.volumes)];
+        let mut create_commands = vec![create(self.args, self.image, &self.volumes)];
         if self.was_running {
             let own = &self.args.own;
             let time = own
@@ -49,13 +49,13 @@ impl Replacement<'_> {
                 .as_ref()
                 .or(own.stop_time.as_ref())
                 .map(|time| format!("--time={time}"));
-            make.push(podman(
+            create_commands.push(podman(
                 self.args,
                 ["stop".to_string()].into_iter().chain(time).chain([backup_name.clone()]),
             ));
         }
-        make.extend(self.should_run.then(|| podman(self.args, ["start", name])));
-        [keep.into_iter().collect(), make, vec![remove_command(self.args, &backup_name)]]
+        create_commands.extend(self.should_run.then(|| podman(self.args, ["start", name])));
+        [keep.into_iter().collect(), create_commands, vec![remove_command(self.args, &backup_name)]]
     }
 
     /// Returns the command lines of all phases, for `podman_actions`.

@@ -61,10 +61,10 @@ impl Source<'_> {
                 let word = |name: &str, default: &str| {
                     given.get(name).map_or_else(|| default.to_string(), ToString::to_string)
                 };
-                let (prefix, between) =
+                let (prefix, separator) =
                     (word(&format!("{}_prefix", self.kind), self.kind), word("separator", "-"));
                 self.write(
-                    &folder.join(format!("{prefix}{between}{}.service", self.name)),
+                    &folder.join(format!("{prefix}{separator}{}.service", self.name)),
                     String::new(),
                     host,
                 )?;
@@ -113,7 +113,7 @@ impl Source<'_> {
                 Value::List(items) => {
                     argv.extend(items.iter().map(|item| format!("--{option}={item}")))
                 }
-                Value::Bool(on) => argv.push(format!("--{option}={on}")),
+                Value::Bool(flag) => argv.push(format!("--{option}={flag}")),
                 other => argv.push(format!("--{option}={other}")),
             }
         }

@@ -106,7 +106,7 @@ fn converge_key(
     host: &mut Host,
     outcome: Outcome,
 ) -> Result<Outcome, ModuleError> {
-    let current = existing.iter().find(|one| one["Key"] == *args.key);
+    let current = existing.iter().find(|entry| entry["Key"] == *args.key);
     // Acquiring or releasing a lock keeps the current value.
     let current_value =
         || (args.state != State::Present).then(|| current.map(decoded_value).unwrap_or_default());
@@ -124,13 +124,13 @@ fn converge_key(
     if current.map(decoded_value).as_ref() != Some(wanted) {
         change = change.field("value", current.map(decoded_value), wanted.as_str());
     }
-    let flags = current.map(|one| one["Flags"].to_string());
+    let flags = current.map(|entry| entry["Flags"].to_string());
     if args.flags.is_some() && args.flags != flags {
         change = change.field("flags", flags.clone(), args.flags.clone());
     }
     // A write without flags resets them to 0, so resend the current ones.
     let flags = args.flags.clone().or(flags.filter(|flags| flags != "0" && flags != "null"));
-    let holder = current.and_then(|one| one["Session"].as_str()).map(str::to_string);
+    let holder = current.and_then(|entry| entry["Session"].as_str()).map(str::to_string);
     let wanted_holder = match args.state {
         State::Acquire => args.session.clone(),
         State::Release if holder == args.session => None,
@@ -152,9 +152,11 @@ fn converge_key(
 }
 
 /// Returns an entry's `Value`, decoded from Base64.
-fn decoded_value(one: &Json) -> String {
-    let bytes =
-        one["Value"].as_str().and_then(|coded| STANDARD.decode(coded).ok()).unwrap_or_default();
+fn decoded_value(entry: &Json) -> String {
+    let bytes = entry["Value"]
+        .as_str()
+        .and_then(|encoded| STANDARD.decode(encoded).ok())
+        .unwrap_or_default();
     byte_text::lossless(&bytes)
 }
 

@@ -167,8 +167,8 @@ fn read(args: &Args, token: Option<&str>, host: &mut Host) -> Result<Option<Stri
     let found = json["kvs"]
         .as_array()
         .and_then(|all| all.first())
-        .map(|one| one["value"].as_str().unwrap_or_default().to_string());
-    Ok(found.map(|coded| byte_text::lossless(&STANDARD.decode(coded).unwrap_or_default())))
+        .map(|entry| entry["value"].as_str().unwrap_or_default().to_string());
+    Ok(found.map(|encoded| byte_text::lossless(&STANDARD.decode(encoded).unwrap_or_default())))
 }
 
 #[cfg(test)]

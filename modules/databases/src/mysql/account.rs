@@ -73,9 +73,12 @@ impl Account {
     /// Returns true if the account is unlocked and may manage others: it has `GRANT OPTION` and
     /// `ALL` or `CREATE USER` on `*.*`.
     pub(super) fn is_administrator(&self) -> bool {
-        let everywhere = self.grants.get("*.*");
-        let may = |privilege: &str| everywhere.is_some_and(|all| all.contains(privilege));
-        !self.locked && may("GRANT") && (may("ALL") || may("CREATE USER"))
+        let global_grants = self.grants.get("*.*");
+        let has_privilege =
+            |privilege: &str| global_grants.is_some_and(|all| all.contains(privilege));
+        !self.locked
+            && has_privilege("GRANT")
+            && (has_privilege("ALL") || has_privilege("CREATE USER"))
     }
 
     /// Returns all authentication methods, the primary one first, as pairs of plugin and stored
@@ -180,15 +183,17 @@ fn decode_credential((word, quoted): (&str, bool)) -> String {
 fn read_grant(line: &str, case_sensitive: bool, grants: &mut Grants) {
     let Some(rest) = line.strip_prefix("GRANT ") else { return };
     let Some((privileges, rest)) = rest.split_once(" ON ") else { return };
-    let Some((on, rest)) = rest.split_once(" TO ") else { return };
-    let is_object = plain_object(on).contains('.') && !on.contains('@');
+    let Some((grant_target, rest)) = rest.split_once(" TO ") else { return };
+    let is_object = plain_object(grant_target).contains('.') && !grant_target.contains('@');
     if !is_object || privileges.trim().eq_ignore_ascii_case("PROXY") {
         return;
     }
-    let set = grants.entry(plain_object(on)).or_default();
+    let set = grants.entry(plain_object(grant_target)).or_default();
     set.extend(privileges_of(privileges, case_sensitive));
     if rest.contains("WITH GRANT OPTION")
-        || rest.rsplit_once(" WITH ").is_some_and(|(_, with)| with.starts_with("GRANT OPTION"))
+        || rest
+            .rsplit_once(" WITH ")
+            .is_some_and(|(_, with_clause)| with_clause.starts_with("GRANT OPTION"))
     {
         set.insert("GRANT".into());
     }
@@ -235,11 +240,12 @@ pub(super) fn covers_all_privileges(
     const TABLE_PRIVILEGES: &str = "SELECT,INSERT,UPDATE,DELETE,CREATE,DROP,REFERENCES,INDEX,ALTER,CREATE VIEW,SHOW VIEW,TRIGGER";
     const DATABASE_PRIVILEGES: &str =
         "CREATE TEMPORARY TABLES,LOCK TABLES,EXECUTE,CREATE ROUTINE,ALTER ROUTINE,EVENT";
-    let has = |names: &str| names.split(',').all(|name| privileges.contains(name));
+    let has_all = |names: &str| names.split(',').all(|name| privileges.contains(name));
     let is_mariadb_since = |major, minor| client.is_mariadb() && client.is_at_least(major, minor);
-    let on_tables = has(TABLE_PRIVILEGES) && (has("DELETE HISTORY") || !is_mariadb_since(10, 3));
-    let on_database =
-        has(DATABASE_PRIVILEGES) && (has("SHOW CREATE ROUTINE") || !is_mariadb_since(11, 3));
+    let on_tables =
+        has_all(TABLE_PRIVILEGES) && (has_all("DELETE HISTORY") || !is_mariadb_since(10, 3));
+    let on_database = has_all(DATABASE_PRIVILEGES)
+        && (has_all("SHOW CREATE ROUTINE") || !is_mariadb_since(11, 3));
     on != "*.*" && on_tables && (on_database || !on.ends_with(".*"))
 }
 
@@ -260,11 +266,11 @@ pub fn privileges_of(text: &str, case_sensitive: bool) -> BTreeSet<String> {
         }
     }
     parts.push(&text[from..]);
-    let one = |part: &str| {
+    let parse_privilege = |part: &str| {
         let part = part.trim().replace('`', "");
         match part.split_once('(') {
             Some((name, columns)) => {
-                let fit = |column: &str| {
+                let normalize_column = |column: &str| {
                     if case_sensitive {
                         column.trim().to_string()
                     } else {
@@ -272,7 +278,7 @@ pub fn privileges_of(text: &str, case_sensitive: bool) -> BTreeSet<String> {
                     }
                 };
                 let mut columns: Vec<String> =
-                    columns.trim_end_matches(')').split(',').map(fit).collect();
+                    columns.trim_end_matches(')').split(',').map(normalize_column).collect();
                 columns.sort();
                 format!("{} ({})", name.trim().to_uppercase(), columns.join(", "))
             }
@@ -294,22 +300,22 @@ pub fn privileges_of(text: &str, case_sensitive: bool) -> BTreeSet<String> {
             }
         }
     };
-    parts.into_iter().map(one).filter(|p| !p.is_empty() && p != "USAGE").collect()
+    parts.into_iter().map(parse_privilege).filter(|p| !p.is_empty() && p != "USAGE").collect()
 }
 
 /// Parses a task's `priv`, either `app.*:SELECT,INSERT/other.*:ALL` or a dictionary, into grants.
 pub fn parse_requested_grants(priv_: &Value, case_sensitive: bool) -> Result<Grants, ModuleError> {
     let mut out = Grants::new();
-    let mut add = |on: &str, privileges: &str| {
-        let wrong = || {
+    let mut add = |grant_target: &str, privileges: &str| {
+        let invalid_privileges = || {
             Failure::new(format!(
-                "invalid privileges string: {on:?} is not of the form database.table"
+                "invalid privileges string: {grant_target:?} is not of the form database.table"
             ))
         };
-        if !on.contains('.') {
-            return Err(ModuleError::from(wrong()));
+        if !grant_target.contains('.') {
+            return Err(ModuleError::from(invalid_privileges()));
         }
-        let set = out.entry(plain_object(on)).or_default();
+        let set = out.entry(plain_object(grant_target)).or_default();
         set.extend(privileges_of(privileges, case_sensitive));
         Ok(())
     };
@@ -317,12 +323,12 @@ pub fn parse_requested_grants(priv_: &Value, case_sensitive: bool) -> Result<Gra
         Value::Map(map) => add_grants_from_map(map, &mut add)?,
         other => {
             for part in other.to_string().trim().split('/').filter(|p| !p.trim().is_empty()) {
-                let Some((on, privileges)) = part.trim().rsplit_once(':') else {
+                let Some((grant_target, privileges)) = part.trim().rsplit_once(':') else {
                     return Err(ModuleError::failed(format!(
                         "invalid privileges string: {part:?} has no colon"
                     )));
                 };
-                add(on, privileges)?;
+                add(grant_target, privileges)?;
             }
         }
     }

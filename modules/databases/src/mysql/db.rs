@@ -89,11 +89,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.state == State::Import && args.name.len() > 1 {
         return Err(ModuleError::failed("Multiple databases are not supported with state=import"));
     }
-    let mut first = PLAIN_MODE.to_string();
+    let mut session_setup = PLAIN_MODE.to_string();
     if !args.sql_log_bin {
-        first += "SET SESSION sql_log_bin=0;\n";
+        session_setup += "SET SESSION sql_log_bin=0;\n";
     }
-    let login = args.login(first, args.check_implicit_admin);
+    let login = args.login(session_setup, args.check_implicit_admin);
     let client = login.open(host)?;
     let exists = |name: &str, host: &mut Host| match host.remembered("database", name) {
         Some(known) => Ok(!matches!(known, Value::Null)),
@@ -123,7 +123,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                     "database",
                     name.as_str(),
                 );
-                let state = |on: bool| if on { Value::str("present") } else { Value::Null };
+                let state =
+                    |is_present: bool| if is_present { Value::str("present") } else { Value::Null };
                 let change = change.field("state", state(!wanted), state(wanted));
                 host.perform_change(change, state(wanted), |host| {
                     let output = client.execute(&format!("{sql};"), None, host)?;
@@ -294,7 +295,7 @@ fn run_dump_or_import(
             compression_commands(target).map(|(_, unpack)| unpack),
         )?;
     }
-    let done = client.with(host, |host, file| {
+    let done = client.with_option_file(host, |host, file| {
         let mut argv = vec![
             "sh".to_string(),
             "-c".into(),

@@ -53,7 +53,7 @@ pub struct Login {
 pub(crate) struct Client {
     program: &'static str,
     options: String,
-    first: String,
+    session_setup: String,
     /// The server's version string, e.g. `10.11.18-MariaDB`.
     pub(crate) version: String,
     /// True if the plan assumes a server that does not exist yet and is therefore empty.
@@ -85,7 +85,7 @@ impl Login {
             let mut client = Client {
                 program,
                 options,
-                first: String::new(),
+                session_setup: String::new(),
                 version: String::new(),
                 is_pending: false,
             };
@@ -104,7 +104,7 @@ impl Login {
                 return Ok(Client { is_pending: true, ..client });
             }
             if output.success() {
-                client.first = self.first.clone();
+                client.session_setup = self.first.clone();
                 client.version =
                     tables(&output.text()).first().and_then(Table::single).unwrap_or_default();
                 return Ok(client);
@@ -175,7 +175,7 @@ impl Client {
         if let Some(database) = database {
             argv.push(format!("--database={database}"));
         }
-        let sql = format!("{}{sql}", self.first);
+        let sql = format!("{}{sql}", self.session_setup);
         Command { stdin: Some(sql.into_bytes()), ..Command::new(argv) }
     }
 
@@ -215,7 +215,7 @@ impl Client {
 
     /// Calls `work` with the path of a private option file that holds this login, for other client
     /// programs such as `mysqldump`.
-    pub(crate) fn with<T>(
+    pub(crate) fn with_option_file<T>(
         &self,
         host: &mut Host,
         work: impl FnOnce(&mut Host, &Path) -> Result<T, ModuleError>,

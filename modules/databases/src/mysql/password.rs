@@ -91,7 +91,7 @@ pub(super) fn password(
 fn is_up_to_date(args: &Args, current: &[AuthMethod], wanted: &DesiredAuth) -> bool {
     let stored_credential = |method: &AuthMethod| method.1.clone().unwrap_or_default();
     if let (None, Some(password)) = (&args.plugin, &args.password) {
-        let fits = |method: &AuthMethod| match method.0.as_str() {
+        let matches_method = |method: &AuthMethod| match method.0.as_str() {
             SHA2 => {
                 !args.encrypted
                     && caching_sha2::matches_password(password, &stored_credential(method))
@@ -99,7 +99,7 @@ fn is_up_to_date(args: &Args, current: &[AuthMethod], wanted: &DesiredAuth) -> b
             NATIVE => stored_credential(method) == desired_native_hash(args, password),
             _ => false,
         };
-        return current.iter().any(fits);
+        return current.iter().any(matches_method);
     }
     match (current.first(), wanted.auth_methods.first()) {
         // Without the expected stored credential, only the plugin could check for a match.
@@ -144,12 +144,12 @@ fn mariadb_auth(
     client: &Client,
 ) -> DesiredAuth {
     let native_method = (NATIVE.to_string(), Some(desired_native_hash(args, password)));
-    let keeps = |method: &AuthMethod| {
+    let is_preserved = |method: &AuthMethod| {
         PASSWORDLESS_PLUGINS.contains(&method.0.as_str()) && client.is_at_least(10, 4)
     };
     let mut auth_methods: Vec<AuthMethod> = Vec::new();
     for method in current {
-        if keeps(method) {
+        if is_preserved(method) {
             auth_methods.push(method.clone());
         } else if !auth_methods.contains(&native_method) {
             auth_methods.push(native_method.clone());
@@ -158,12 +158,12 @@ fn mariadb_auth(
     if !auth_methods.contains(&native_method) {
         auth_methods.push(native_method);
     }
-    let one = |(plugin, stored): &AuthMethod| {
-        let using = stored
+    let method_clause = |(plugin, stored): &AuthMethod| {
+        let using_clause = stored
             .as_ref()
             .filter(|stored| !stored.is_empty())
             .map_or(String::new(), |stored| format!(" USING {}", literal(stored)));
-        format!("{plugin}{using}")
+        format!("{plugin}{using_clause}")
     };
     let clause = match &auth_methods[..] {
         [(_, stored)] => {
@@ -172,7 +172,7 @@ fn mariadb_auth(
         auth_methods => {
             format!(
                 " IDENTIFIED VIA {}",
-                auth_methods.iter().map(one).collect::<Vec<_>>().join(" OR ")
+                auth_methods.iter().map(method_clause).collect::<Vec<_>>().join(" OR ")
             )
         }
     };

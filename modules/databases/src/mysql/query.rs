@@ -51,28 +51,28 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let queries =
         given.iter().map(|query| with_arguments(query, args)).collect::<Result<Vec<_>, _>>()?;
-    let mut first = String::new();
+    let mut session_setup = String::new();
     for (name, value) in args.session_vars.iter().flatten() {
-        first += &format!(
+        session_setup += &format!(
             "SET SESSION {}={};\n",
             super::identifier(&name.to_string()),
             sql_literal(value)
         );
     }
-    let client = args.login(first, false).open(host)?;
-    let mut reads = queries.iter().all(|query| is_read_only(query));
+    let client = args.login(session_setup, false).open(host)?;
+    let mut read_only = queries.iter().all(|query| is_read_only(query));
     let started = Instant::now();
     let database = args.login_db.as_deref();
     let change = || Change::new(Action::Run, "query", queries.join("; "));
     let mut output = None;
-    if reads {
+    if read_only {
         let read_only_output = client.query(&build_script(args, &queries, true), database, host)?;
         // The query may call a function that writes. If so, run it as a write.
-        reads = read_only_output.success()
+        read_only = read_only_output.success()
             || !read_only_output.errors().contains("READ ONLY transaction");
-        output = Some(read_only_output).filter(|_| reads);
+        output = Some(read_only_output).filter(|_| read_only);
     }
-    if !reads {
+    if !read_only {
         output = client.execute(&build_script(args, &queries, false), database, host)?;
     }
     let outcome = Outcome::new().with("executed_queries", queries.clone());
@@ -91,26 +91,27 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             output.errors().trim()
         );
         // In a plan, an earlier task may still create what the query reads.
-        return Err(if reads {
+        return Err(if read_only {
             host.defer_failure(Failure::new(message))
         } else {
             Failure::new(message).into()
         });
     }
-    let answers = statement_results(&tables(&output.text()));
+    let query_results = statement_results(&tables(&output.text()));
     let changed = queries
         .iter()
-        .zip(&answers)
+        .zip(&query_results)
         .any(|(query, (_, rows))| !is_read_only(query) && (is_ddl(query) || *rows > 0));
     if changed {
         host.unpredicted(change());
     }
-    let time = started.elapsed().as_secs_f64() * 1000.0 / answers.len().max(1) as f64;
-    let results = answers.iter().map(|(table, _)| Value::list(table.iter().map(|r| row_to_map(r))));
+    let time = started.elapsed().as_secs_f64() * 1000.0 / query_results.len().max(1) as f64;
+    let results =
+        query_results.iter().map(|(table, _)| Value::list(table.iter().map(|r| row_to_map(r))));
     Ok(outcome
         .with("query_result", Value::list(results))
-        .with("rowcount", Value::list(answers.iter().map(|(_, rows)| (*rows).into())))
-        .with("execution_time_ms", Value::list(answers.iter().map(|_| time.into()))))
+        .with("rowcount", Value::list(query_results.iter().map(|(_, rows)| (*rows).into())))
+        .with("execution_time_ms", Value::list(query_results.iter().map(|_| time.into()))))
 }
 
 /// Joins the queries into one script, each followed by a query for its row count. `reads` puts them
@@ -174,8 +175,9 @@ fn is_read_only(query: &str) -> bool {
     let (upper, words) =
         (query.trim_start_matches(['(', ' ', '\n', '\t']).to_uppercase(), spaced_words(query));
     let word = upper.split(|c: char| !c.is_ascii_alphabetic()).next().unwrap_or_default();
-    let one = !query.trim().trim_end_matches(';').contains(';');
-    one && matches!(word, "SELECT" | "SHOW" | "DESCRIBE" | "DESC" | "EXPLAIN" | "TABLE" | "VALUES")
+    let is_single_statement = !query.trim().trim_end_matches(';').contains(';');
+    is_single_statement
+        && matches!(word, "SELECT" | "SHOW" | "DESCRIBE" | "DESC" | "EXPLAIN" | "TABLE" | "VALUES")
         && !words.contains(" INTO ")
         && !words.contains(" FOR UPDATE ")
 }
@@ -196,7 +198,7 @@ fn with_arguments(query: &str, args: &Args) -> Result<String, ModuleError> {
     if args.positional_args.is_none() && args.named_args.is_none() {
         return Ok(query.to_string());
     }
-    let wrong = |why: &str| ModuleError::failed(format!("Cannot execute SQL '{query}': {why}"));
+    let sql_error = |why: &str| ModuleError::failed(format!("Cannot execute SQL '{query}': {why}"));
     let mut values = args.positional_args.iter().flatten();
     let mut out = String::new();
     let mut rest = query;
@@ -208,7 +210,7 @@ fn with_arguments(query: &str, args: &Args) -> Result<String, ModuleError> {
             rest = tail;
         } else if let Some(tail) = after.strip_prefix('s') {
             out += &sql_literal(
-                values.next().ok_or_else(|| wrong("not enough arguments for format string"))?,
+                values.next().ok_or_else(|| sql_error("not enough arguments for format string"))?,
             );
             rest = tail;
         } else if let Some((name, tail)) =
@@ -218,11 +220,11 @@ fn with_arguments(query: &str, args: &Args) -> Result<String, ModuleError> {
                 .named_args
                 .as_ref()
                 .and_then(|map| map.get(name))
-                .ok_or_else(|| wrong(&format!("no argument {name}")))?;
+                .ok_or_else(|| sql_error(&format!("no argument {name}")))?;
             out += &sql_literal(value);
             rest = tail;
         } else {
-            return Err(wrong("unsupported format character; a literal % is written %%"));
+            return Err(sql_error("unsupported format character; a literal % is written %%"));
         }
     }
     Ok(out + rest)

@@ -106,7 +106,7 @@ impl Keywords {
                 .unwrap_or(0)
         };
         let version = (number(0), number(1), number(2));
-        let logs = if !client.is_mariadb() && version >= (8, 4, 0) {
+        let binlog_statements = if !client.is_mariadb() && version >= (8, 4, 0) {
             ("SHOW BINARY LOG STATUS", "RESET BINARY LOGS AND GTIDS")
         } else {
             ("SHOW MASTER STATUS", "RESET MASTER")
@@ -116,8 +116,8 @@ impl Keywords {
             replica: if new { "REPLICA" } else { "SLAVE" },
             change: if new { "CHANGE REPLICATION SOURCE" } else { "CHANGE MASTER" },
             prefix: if new { "SOURCE" } else { "MASTER" },
-            primary_status: logs.0,
-            reset_primary: logs.1,
+            primary_status: binlog_statements.0,
+            reset_primary: binlog_statements.1,
         }
     }
 }
@@ -157,14 +157,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     };
     let run =
-        |field: &str, before: Value, after: &str, becomes: Map, sql: String, host: &mut Host| {
+        |field: &str, before: Value, after: &str, new_state: Map, sql: String, host: &mut Host| {
             let change = Change::new(
                 if before == Value::Null { Action::Create } else { Action::Update },
                 KIND,
                 name,
             )
             .field(field, before, after);
-            host.perform_change(change, becomes.into(), |host| {
+            host.perform_change(change, new_state.into(), |host| {
                 let mut output =
                     client.execute(&format!("{sql};"), None, host)?.unwrap_or_default();
                 if let Some(password) = &args.primary_password {
@@ -207,23 +207,24 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             if differing.is_empty() {
                 return Ok(Outcome::new().with("queries", Value::list([])));
             }
-            let list = |hide: bool| {
+            let list = |redact: bool| {
                 differing
                     .iter()
-                    .map(|setting| setting.sql(keywords.prefix, hide))
+                    .map(|setting| setting.sql(keywords.prefix, redact))
                     .collect::<Vec<_>>()
                     .join(",")
             };
-            let sql =
-                |hide: bool| format!("{}{connection} TO {}{channel}", keywords.change, list(hide));
+            let sql = |redact: bool| {
+                format!("{}{connection} TO {}{channel}", keywords.change, list(redact))
+            };
             let before = status
                 .get("Master_Host")
                 .or_else(|| status.get("Source_Host"))
                 .cloned()
                 .unwrap_or_default();
-            let mut becomes = status.clone();
+            let mut new_state = status.clone();
             for setting in &differing {
-                becomes.extend(
+                new_state.extend(
                     setting.column.map(|column| (Value::str(column), Value::str(&setting.shown))),
                 );
             }
@@ -240,7 +241,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             } else {
                 display_name
             };
-            run("primary", before, &display_name, becomes, sql(false), host)?;
+            run("primary", before, &display_name, new_state, sql(false), host)?;
             Ok(Outcome::new().with("queries", vec![sql(true)]))
         }
         Mode::StartReplica | Mode::StopReplica => {
@@ -265,7 +266,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 "Replica_IO_Running",
                 "Replica_SQL_Running",
             ];
-            let runs = threads
+            let is_running = threads
                 .iter()
                 .filter_map(|column| status.get(*column))
                 .all(|value| value.as_str() != Some("No"));
@@ -273,7 +274,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .iter()
                 .filter_map(|column| status.get(*column))
                 .all(|value| value.as_str() == Some("No"));
-            if if start { runs } else { is_stopped } {
+            if if start { is_running } else { is_stopped } {
                 let state_name = if start { "started" } else { "stopped" };
                 return Ok(Outcome::new()
                     .with("msg", format!("Replica already {state_name}"))
@@ -287,7 +288,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             {
                 status.insert(Value::str(column), Value::str(if start { "Yes" } else { "No" }));
             }
-            let state_name = |on: bool| if on { "started" } else { "stopped" };
+            let state_name = |is_started: bool| if is_started { "started" } else { "stopped" };
             run(
                 "state",
                 Value::str(state_name(!start)),
@@ -380,13 +381,13 @@ fn password_from_master_info<'a>(info: &'a str, status: &Map) -> Option<&'a str>
 }
 
 /// Returns a status row as return values. `flag` is true if there is a row; if not, `msg` is
-/// `otherwise`.
-fn status_outcome(status: Map, flag: &str, otherwise: &str) -> Outcome {
+/// `fallback_message`.
+fn status_outcome(status: Map, flag: &str, fallback_message: &str) -> Outcome {
     let has_status = !status.is_empty();
     let outcome = Outcome { returns: status, ..Outcome::new() }
         .with(flag, has_status)
         .with("queries", Value::list([]));
-    if has_status { outcome } else { outcome.with("msg", otherwise) }
+    if has_status { outcome } else { outcome.with("msg", fallback_message) }
 }
 
 /// One option of `CHANGE MASTER`.
@@ -426,10 +427,10 @@ fn settings_to_send<'a>(
     if is_new || runs && settings.iter().all(Setting::is_log_position) {
         return settings.iter().collect();
     }
-    let places = changed.iter().any(|setting| setting.name.contains("LOG"));
+    let position_changed = changed.iter().any(|setting| setting.name.contains("LOG"));
     settings
         .iter()
-        .filter(|setting| differs(setting) || places && setting.name.contains("LOG"))
+        .filter(|setting| differs(setting) || position_changed && setting.name.contains("LOG"))
         .collect()
 }
 

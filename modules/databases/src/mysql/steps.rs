@@ -162,14 +162,14 @@ fn add_grants(
     client: &Client,
     steps: &mut Steps,
 ) -> Result<(), ModuleError> {
-    let asked = parse_requested_grants(given, args.column_case_sensitive == Some(true))?;
+    let requested = parse_requested_grants(given, args.column_case_sensitive == Some(true))?;
     let empty = BTreeSet::new();
-    let nothing = Grants::new();
-    let current = existing.map_or(&nothing, |t| &t.grants);
+    let no_grants = Grants::new();
+    let current = existing.map_or(&no_grants, |t| &t.grants);
     let mut after = current.clone();
-    for (on, wanted) in &asked {
-        let actual = current.get(on).unwrap_or(&empty);
-        let set = after.entry(on.clone()).or_default();
+    for (grant_target, wanted) in &requested {
+        let actual = current.get(grant_target).unwrap_or(&empty);
+        let set = after.entry(grant_target.clone()).or_default();
         if args.subtract_privs {
             set.retain(|p| !wanted.contains(p) && !wanted.contains("ALL"));
         } else if args.append_privs {
@@ -181,7 +181,7 @@ fn add_grants(
             *set = wanted.clone();
         }
         *set = merge_columns(set);
-        if actual.contains("ALL") && covers_all_privileges(on, set, client) {
+        if actual.contains("ALL") && covers_all_privileges(grant_target, set, client) {
             set.retain(|p| p == "GRANT");
             set.insert("ALL".into());
         }
@@ -195,22 +195,22 @@ fn add_grants(
         }
     }
     if !args.append_privs && !args.subtract_privs {
-        for (on, set) in &mut after {
-            if !asked.contains_key(on) {
+        for (grant_target, set) in &mut after {
+            if !requested.contains_key(grant_target) {
                 set.clear();
             }
         }
     }
     let before = steps.sql.len();
-    for (on, set) in &after {
-        let actual = current.get(on).unwrap_or(&empty);
+    for (grant_target, set) in &after {
+        let actual = current.get(grant_target).unwrap_or(&empty);
         let list = |set: &mut dyn Iterator<Item = &String>| {
             let words = set.map(|p| {
                 if p == "GRANT" { "GRANT OPTION".to_string() } else { statement_privilege(p) }
             });
             words.collect::<Vec<_>>().join(", ")
         };
-        let object = quoted_object(on);
+        let object = quoted_object(grant_target);
         let removed = list(&mut actual.difference(set));
         if !removed.is_empty() {
             // `GRANT OPTION` cannot be revoked in the same statement as `ALL`.
@@ -310,7 +310,7 @@ mod tests {
         let client = Client {
             program: "mysql",
             options: String::new(),
-            first: String::new(),
+            session_setup: String::new(),
             version: version.into(),
             is_pending: false,
         };

@@ -106,21 +106,21 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.host_all && args.state == State::Present && args.host != "localhost" {
         return Err(ModuleError::failed("host_all and host cannot be given together"));
     }
-    let mut first = PLAIN_MODE.to_string();
+    let mut session_setup = PLAIN_MODE.to_string();
     if !args.sql_log_bin {
-        first += "SET SESSION sql_log_bin=0;\n";
+        session_setup += "SET SESSION sql_log_bin=0;\n";
     }
     for (name, value) in args.session_vars.iter().flatten() {
         let value = match value.reveal() {
             Value::Str(text) => literal(text),
             other => other.to_string(),
         };
-        first += &format!("SET SESSION {}={value};\n", identifier(&name.to_string()));
+        session_setup += &format!("SET SESSION {}={value};\n", identifier(&name.to_string()));
     }
     if args.force_context {
-        first += "USE `mysql`;\n";
+        session_setup += "USE `mysql`;\n";
     }
-    let mut client = args.login(first, args.check_implicit_admin).open(host)?;
+    let mut client = args.login(session_setup, args.check_implicit_admin).open(host)?;
     let hosts = account_hosts(args, &client, host)?;
     for from in &hosts {
         converge_account(args, from, &mut client, host)?;
@@ -231,13 +231,13 @@ fn converge_account(
         }
         return Ok(());
     }
-    let elsewhere = match existing {
+    let shared_credential_args = match existing {
         None if args.update_password == UpdatePassword::OnNewUsername => {
             args_with_shared_credentials(args, client, host)?
         }
         _ => None,
     };
-    let args = elsewhere.as_ref().unwrap_or(args);
+    let args = shared_credential_args.as_ref().unwrap_or(args);
     let steps = steps(args, &account_sql, existing.as_ref(), client, host)?;
     if steps.sql.is_empty() {
         return Ok(());
@@ -253,10 +253,10 @@ fn converge_account(
     for (field, before, after) in steps.fields {
         change = change.field(field, before, after);
     }
-    let becomes = serde_json::to_value(&steps.account)
+    let new_state = serde_json::to_value(&steps.account)
         .map(|json| Value::from_json(&json))
         .unwrap_or_default();
-    host.perform_change(change, becomes, |host| {
+    host.perform_change(change, new_state, |host| {
         // Read the account back in the same session, because the change may affect the task's own
         // login.
         let after = match client.execute(

@@ -72,10 +72,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Mode::Persist => "PERSIST",
         Mode::PersistOnly => "PERSIST_ONLY",
     };
-    let plain = wanted.parse::<i64>().is_ok() || wanted.parse::<f64>().is_ok();
+    let is_numeric = wanted.parse::<i64>().is_ok() || wanted.parse::<f64>().is_ok();
     let name_of = name.split('.').map(identifier).collect::<Vec<_>>().join(".");
-    let sql =
-        format!("SET {scope} {name_of} = {}", if plain { wanted.clone() } else { literal(wanted) });
+    let sql = format!(
+        "SET {scope} {name_of} = {}",
+        if is_numeric { wanted.clone() } else { literal(wanted) }
+    );
     let change = Change::new(Action::Update, "database variable", name.as_str()).field(
         "value",
         current.clone(),

@@ -222,7 +222,7 @@ fn converge_present(
         "database",
         args.name.as_str(),
     );
-    let mut becomes = existing.clone().unwrap_or_else(|| json!({}));
+    let mut new_state = existing.clone().unwrap_or_else(|| json!({}));
     let creation_settings = [
         ("encoding", &args.encoding, "ENCODING"),
         ("lc_collate", &args.lc_collate, "LC_COLLATE"),
@@ -243,7 +243,7 @@ fn converge_present(
             {
                 text += &format!(" {keyword} {}", literal(value));
                 change = change.field(field, Value::Null, value.as_str());
-                becomes[*field] = json!(value);
+                new_state[*field] = json!(value);
             }
             for (value, keyword) in
                 [(&args.icu_locale, "ICU_LOCALE"), (&args.locale_provider, "LOCALE_PROVIDER")]
@@ -261,15 +261,16 @@ fn converge_present(
             sql.push(text);
         }
         Some(current) => {
-            let plain = |text: &str| text.to_lowercase().replace(['-', '_'], "");
-            let fixed = creation_settings.iter().map(|(field, value, _)| (field, *value));
-            let fixed = fixed.chain([
+            let normalize = |text: &str| text.to_lowercase().replace(['-', '_'], "");
+            let immutable_settings =
+                creation_settings.iter().map(|(field, value, _)| (field, *value));
+            let immutable_settings = immutable_settings.chain([
                 (&"icu_locale", &args.icu_locale),
                 (&"locale_provider", &args.locale_provider),
             ]);
-            for (field, value) in fixed.filter(|(_, value)| !value.is_empty()) {
+            for (field, value) in immutable_settings.filter(|(_, value)| !value.is_empty()) {
                 let actual = current[*field].as_str().unwrap_or_default();
-                if plain(actual) != plain(value) {
+                if normalize(actual) != normalize(value) {
                     let message = format!(
                         "Changing {field} is not supported. Current {field}: {actual}, wanted: {value}"
                     );
@@ -306,23 +307,23 @@ fn converge_present(
             if existing.is_none() {
                 change = change.field(key, Value::Null, value.as_str());
             }
-            becomes[key] = json!(value);
+            new_state[key] = json!(value);
         }
     }
     if let Some(limit) = limit {
-        becomes["conn_limit"] = json!(limit);
+        new_state["conn_limit"] = json!(limit);
     }
     if let Some(comment) =
-        args.comment.as_ref().filter(|c| becomes["comment"].as_str().unwrap_or_default() != *c)
+        args.comment.as_ref().filter(|c| new_state["comment"].as_str().unwrap_or_default() != *c)
     {
         sql.push(comment_on(&format!("DATABASE {name}"), comment));
-        change = change.field("comment", Value::from_json(&becomes["comment"]), comment.as_str());
-        becomes["comment"] = json!(comment);
+        change = change.field("comment", Value::from_json(&new_state["comment"]), comment.as_str());
+        new_state["comment"] = json!(comment);
     }
     if sql.is_empty() {
         return Ok(());
     }
-    host.perform_change(change, Value::from_json(&becomes), |host| {
+    host.perform_change(change, Value::from_json(&new_state), |host| {
         client.execute_without_transaction(sql, host)
     })
 }
@@ -330,7 +331,7 @@ fn converge_present(
 /// Returns the extra options that make a restore stop at the first error and run in one
 /// transaction, as far as the task's `options` allow.
 fn atomic_restore_options(program: &str, options: &[String]) -> Vec<&'static str> {
-    let has = |names: &[&str]| {
+    let has_option = |names: &[&str]| {
         options.iter().any(|option| names.iter().any(|name| option.starts_with(name)))
     };
     match program {
@@ -339,7 +340,7 @@ fn atomic_restore_options(program: &str, options: &[String]) -> Vec<&'static str
         "psql" => vec!["--set=ON_ERROR_STOP=1", "--single-transaction"],
         // A restore that creates databases or uses several connections cannot run in one
         // transaction.
-        _ if has(&["-C", "--create", "-j", "--jobs", "--transaction-size"]) => {
+        _ if has_option(&["-C", "--create", "-j", "--jobs", "--transaction-size"]) => {
             vec!["--exit-on-error"]
         }
         _ => vec!["--exit-on-error", "--single-transaction"],
@@ -360,10 +361,10 @@ fn dump_or_restore(
             .map_err(|why| ModuleError::failed(format!("{name}: {why}")))
     };
     let mut options = split_arguments(&args.target_opts, "target_opts")?;
-    let ends = |end: &str| target.ends_with(end);
-    let packed = [(".gz", "gzip"), (".bz2", "bzip2"), (".xz", "xz")]
+    let has_extension = |end: &str| target.ends_with(end);
+    let compressor = [(".gz", "gzip"), (".bz2", "bzip2"), (".xz", "xz")]
         .into_iter()
-        .find(|(end, _)| ends(end))
+        .find(|(end, _)| has_extension(end))
         .map(|(_, program)| program);
     let dump = args.state == State::Dump;
     if dump {
@@ -374,7 +375,7 @@ fn dump_or_restore(
     }
     let format = [(".tar", "tar"), (".pgc", "custom"), (".dir", "directory")]
         .into_iter()
-        .find(|(end, _)| ends(end))
+        .find(|(end, _)| has_extension(end))
         .map(|(_, name)| name);
     let program = match (dump, format) {
         (true, _) => "pg_dump",
@@ -394,11 +395,11 @@ fn dump_or_restore(
             .filter(|_| program != "psql")
             .map(|role| format!("--role={role}")),
     );
-    let careful = if dump { Vec::new() } else { atomic_restore_options(program, &options) };
-    let script = match (dump, packed, format) {
+    let atomic_options = if dump { Vec::new() } else { atomic_restore_options(program, &options) };
+    let script = match (dump, compressor, format) {
         (true, _, Some("directory")) => into_folder("toc.dat"),
-        (true, packed, _) => {
-            into_file(&packed.map_or("cat".to_string(), |program| format!("{program} -c")))
+        (true, compressor, _) => {
+            into_file(&compressor.map_or("cat".to_string(), |program| format!("{program} -c")))
         }
         (false, Some(unpack), _) => format!("{unpack} -dc -- \"$0\" | \"$@\""),
         (false, None, Some("directory")) => "exec \"$@\" \"$0\"".to_string(),
@@ -406,14 +407,14 @@ fn dump_or_restore(
         // With `--file`, psql reports the file and line of an error.
         (false, None, None) => "exec \"$@\" --file=\"$0\"".to_string(),
     };
-    let with = |careful: &[&str]| {
+    let command_line_with = |atomic_options: &[&str]| {
         line.iter()
             .cloned()
-            .chain(careful.iter().map(ToString::to_string))
+            .chain(atomic_options.iter().map(ToString::to_string))
             .chain(options.iter().cloned())
             .collect::<Vec<_>>()
     };
-    sql.push(with(&careful).join(" "));
+    sql.push(command_line_with(&atomic_options).join(" "));
     host.unpredicted(Change::new(
         Action::Run,
         "command",
@@ -423,24 +424,24 @@ fn dump_or_restore(
     if host.is_live() && program == "psql" {
         host.require_whole_dump(
             &location,
-            packed.map(|program| format!("{program} -dc")).as_deref(),
+            compressor.map(|program| format!("{program} -dc")).as_deref(),
         )?;
     }
-    let run = |careful: &[&str], host: &mut Host| {
+    let run = |atomic_options: &[&str], host: &mut Host| {
         let argv = ["sh", "-c", &script, &location.display().to_string()]
             .map(str::to_string)
             .into_iter()
-            .chain(with(careful));
+            .chain(command_line_with(atomic_options));
         let command: Command = client.program(argv.collect()).whole();
         host.perform(&command)
     };
-    let Some(mut output) = run(&careful, host)? else { return Ok(Outcome::new()) };
+    let Some(mut output) = run(&atomic_options, host)? else { return Ok(Outcome::new()) };
     if !output.success() && output.errors().contains("cannot run inside a transaction block") {
         // The dump was rolled back because it cannot run in a transaction, e.g. it creates a
         // database. Retry without one.
-        let careful: Vec<&str> =
-            careful.into_iter().filter(|option| *option != "--single-transaction").collect();
-        output = run(&careful, host)?.unwrap_or_default();
+        let atomic_options: Vec<&str> =
+            atomic_options.into_iter().filter(|option| *option != "--single-transaction").collect();
+        output = run(&atomic_options, host)?.unwrap_or_default();
     }
     if !output.success() && !dump {
         let (stderr, code) = (output.errors(), output.code);

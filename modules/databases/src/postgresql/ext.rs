@@ -88,7 +88,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some("latest") => Some(newest.clone()),
         other => other.map(str::to_string),
     };
-    let mut becomes =
+    let mut new_state =
         existing.clone().unwrap_or_else(|| json!({"version": newest, "schema": args.schema}));
     let mut change = Change::new(
         if existing.is_some() { Action::Update } else { Action::Create },
@@ -102,37 +102,40 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .map_or(String::new(), |s| format!(" WITH SCHEMA {}", identifier(s)));
         let version = wanted.as_ref().map_or(String::new(), |v| format!(" VERSION {}", literal(v)));
         sql.push(format!("CREATE EXTENSION {name}{schema}{version}{cascade}"));
-        becomes["version"] = json!(wanted.clone().unwrap_or(newest));
-        change = change.field("version", Value::Null, Value::from_json(&becomes["version"]));
+        new_state["version"] = json!(wanted.clone().unwrap_or(newest));
+        change = change.field("version", Value::Null, Value::from_json(&new_state["version"]));
     } else {
-        if let Some(version) = wanted.filter(|v| becomes["version"] != json!(v)) {
+        if let Some(version) = wanted.filter(|v| new_state["version"] != json!(v)) {
             sql.push(format!("ALTER EXTENSION {name} UPDATE TO {}", literal(&version)));
             change =
-                change.field("version", Value::from_json(&becomes["version"]), version.as_str());
-            becomes["version"] = json!(version);
+                change.field("version", Value::from_json(&new_state["version"]), version.as_str());
+            new_state["version"] = json!(version);
         }
         if let Some(schema) = args
             .schema
             .as_ref()
-            .filter(|s| becomes["moves"] == true && becomes["schema"] != json!(s))
+            .filter(|s| new_state["moves"] == true && new_state["schema"] != json!(s))
         {
             sql.push(format!("ALTER EXTENSION {name} SET SCHEMA {}", identifier(schema)));
-            change = change.field("schema", Value::from_json(&becomes["schema"]), schema.as_str());
-            becomes["schema"] = json!(schema);
+            change =
+                change.field("schema", Value::from_json(&new_state["schema"]), schema.as_str());
+            new_state["schema"] = json!(schema);
         }
     }
     // A new extension has its own comment, so only a different comment is a change.
     let comment_of = |json: &Json| json["comment"].as_str().unwrap_or_default().to_string();
-    if let Some(comment) = args.comment.as_ref().filter(|c| comment_of(&becomes) != **c) {
+    if let Some(comment) = args.comment.as_ref().filter(|c| comment_of(&new_state) != **c) {
         sql.push(comment_on(&format!("EXTENSION {name}"), comment));
-        change = change.field("comment", Value::from_json(&becomes["comment"]), comment.as_str());
-        becomes["comment"] = json!(comment);
+        change = change.field("comment", Value::from_json(&new_state["comment"]), comment.as_str());
+        new_state["comment"] = json!(comment);
     }
     if !sql.is_empty() {
-        host.perform_change(change, Value::from_json(&becomes), |host| client.execute(&sql, host))?;
+        host.perform_change(change, Value::from_json(&new_state), |host| {
+            client.execute(&sql, host)
+        })?;
     }
     Ok(outcome
         .with("prev_version", previous)
-        .with("version", Value::from_json(&becomes["version"]))
+        .with("version", Value::from_json(&new_state["version"]))
         .with("queries", sql))
 }

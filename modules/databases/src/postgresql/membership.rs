@@ -74,31 +74,34 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
          JOIN pg_catalog.pg_roles m ON m.oid = a.member WHERE m.rolname IN ({}) ORDER BY 1, 2",
         listed(&members)
     );
-    let is_so: Vec<(String, String)> = client
+    let memberships: Vec<(String, String)> = client
         .rows(&query, host)?
         .iter()
         .map(|row| (text(row, "group"), text(row, "member")))
         .collect();
-    let belongs = |group: &str, member: &str, host: &mut Host| match host
+    let is_member = |group: &str, member: &str, host: &mut Host| match host
         .remembered("database membership", &name(group, member))
     {
         Some(known) => !matches!(known, Value::Null),
-        None => is_so.iter().any(|(g, m)| g == group && m == member),
+        None => memberships.iter().any(|(g, m)| g == group && m == member),
     };
     let mut steps: Vec<(String, String, bool)> = Vec::new();
     for group in &groups {
         for member in &members {
-            if belongs(group, member, host) == (args.state == State::Absent) {
+            if is_member(group, member, host) == (args.state == State::Absent) {
                 steps.push((group.clone(), member.clone(), args.state != State::Absent));
             }
         }
     }
     if args.state == State::Exact {
-        let others: BTreeSet<&String> =
-            is_so.iter().map(|(group, _)| group).filter(|group| !groups.contains(group)).collect();
+        let others: BTreeSet<&String> = memberships
+            .iter()
+            .map(|(group, _)| group)
+            .filter(|group| !groups.contains(group))
+            .collect();
         for group in others {
             let leaving: Vec<&String> =
-                members.iter().filter(|member| belongs(group, member, host)).collect();
+                members.iter().filter(|member| is_member(group, member, host)).collect();
             steps.extend(leaving.into_iter().map(|member| (group.clone(), member.clone(), false)));
         }
     }
@@ -118,8 +121,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "database membership",
             name(group, member),
         );
-        let becomes = if *grants { Value::Bool(true) } else { Value::Null };
-        host.perform_change(change, becomes, |host| client.execute(&sql, host))?;
+        let new_state = if *grants { Value::Bool(true) } else { Value::Null };
+        host.perform_change(change, new_state, |host| client.execute(&sql, host))?;
         queries.extend(sql);
     }
     Ok(build_outcome(args, outcome, &groups, &members, &steps, queries))
@@ -140,9 +143,9 @@ fn build_outcome(
     steps: &[(String, String, bool)],
     queries: Vec<String>,
 ) -> Outcome {
-    let of = |grants: bool| {
-        let named = if args.state == State::Exact { &[] } else { groups };
-        let mut all: Vec<&String> = named
+    let members_by_group = |grants: bool| {
+        let listed_groups = if args.state == State::Exact { &[] } else { groups };
+        let mut all: Vec<&String> = listed_groups
             .iter()
             .chain(steps.iter().filter(|step| step.2 == grants).map(|step| &step.0))
             .collect();
@@ -161,9 +164,15 @@ fn build_outcome(
         .with("state", args.state.word())
         .with("groups", groups.to_vec())
         .with("target_roles", members.to_vec());
-    let outcome =
-        if args.state == State::Absent { outcome } else { outcome.with("granted", of(true)) };
-    let outcome =
-        if args.state == State::Present { outcome } else { outcome.with("revoked", of(false)) };
+    let outcome = if args.state == State::Absent {
+        outcome
+    } else {
+        outcome.with("granted", members_by_group(true))
+    };
+    let outcome = if args.state == State::Present {
+        outcome
+    } else {
+        outcome.with("revoked", members_by_group(false))
+    };
     outcome.with("queries", queries)
 }

@@ -53,7 +53,7 @@ const LOGIN_ERROR_PREFIX: &str = "unable to connect to database: ";
 #[derive(Debug, Clone)]
 pub(crate) struct Client {
     environment: Vec<(String, String)>,
-    first: String,
+    session_setup: String,
     /// The version as one number, e.g. `150018`.
     pub(crate) version: i64,
     /// True if the plan assumes a server that does not exist yet and is therefore empty.
@@ -101,7 +101,7 @@ impl Login {
             return Err(host.defer_failure(Failure::new(message).hint(hint)));
         }
         client.version = output.text().trim().parse().unwrap_or(0);
-        client.first = self
+        client.session_setup = self
             .session_role
             .as_ref()
             .map(|role| format!("SET SESSION ROLE {};\n", identifier(role)))
@@ -129,8 +129,9 @@ impl Login {
             set("PGPASSWORD", &self.password);
         }
         // Ansible roles often set both `localhost` and a socket, and mean the socket.
-        let by_socket = self.host.is_empty() || self.host == "localhost" && !self.socket.is_empty();
-        let location = if by_socket { &self.socket } else { &self.host };
+        let uses_socket =
+            self.host.is_empty() || self.host == "localhost" && !self.socket.is_empty();
+        let location = if uses_socket { &self.socket } else { &self.host };
         if !location.is_empty() {
             set("PGHOST", location);
         }
@@ -150,7 +151,7 @@ impl Login {
             };
             set(&variable, &value.to_string());
         }
-        Client { environment, first: String::new(), version: 0, is_pending: false }
+        Client { environment, session_setup: String::new(), version: 0, is_pending: false }
     }
 }
 
@@ -164,10 +165,10 @@ fn psql_error_text(output: &Output) -> String {
 pub(crate) fn is_suspicious(text: &str) -> bool {
     let lower = text.to_lowercase();
     let Some((_, rest)) = lower.split_once(['\'', '"']) else { return false };
-    let then = |first: &str, second: &str| {
+    let contains_in_order = |first: &str, second: &str| {
         rest.split_once(first).is_some_and(|(_, rest)| rest.contains(second))
     };
-    rest.contains("--") || then("union", "select") || then("or", "=")
+    rest.contains("--") || contains_in_order("union", "select") || contains_in_order("or", "=")
 }
 
 impl Client {
@@ -175,10 +176,10 @@ impl Client {
     /// defaults, as PostgreSQL's own programs do, and appends its `PGOPTIONS`.
     fn apply_environment(&mut self, host: &Host) {
         for (name, value) in &mut self.environment {
-            let usual = [("PGUSER", "postgres"), ("PGPORT", "5432")]
+            let is_default = [("PGUSER", "postgres"), ("PGPORT", "5432")]
                 .contains(&(name.as_str(), value.as_str()));
             match host.variable(name) {
-                Some(other) if usual => *value = other,
+                Some(other) if is_default => *value = other,
                 Some(other) if name == "PGOPTIONS" => *value = format!("{value} {other}"),
                 _ => {}
             }
@@ -195,7 +196,7 @@ impl Client {
             "--tuples-only",
             "--set=ON_ERROR_STOP=1",
         ];
-        let stdin = format!("{}{sql}\n", self.first).into_bytes();
+        let stdin = format!("{}{sql}\n", self.session_setup).into_bytes();
         Command {
             stdin: Some(stdin),
             environment: self.environment.clone(),
@@ -312,9 +313,9 @@ pub(crate) fn revoke_membership_sql(
     let all = |names: &[String], quote_with: fn(&str) -> String| {
         names.iter().map(|name| quote_with(name)).collect::<Vec<_>>().join(", ")
     };
-    let plain = format!("REVOKE {} FROM {}", all(groups, identifier), all(members, role));
+    let simple_revoke = format!("REVOKE {} FROM {}", all(groups, identifier), all(members, role));
     if client.version < 160_000 {
-        return Ok(vec![plain]);
+        return Ok(vec![simple_revoke]);
     }
     let query = format!(
         "SELECT pg_catalog.format('REVOKE %I FROM %I GRANTED BY %I', g.rolname, m.rolname, pg_catalog.pg_get_userbyid(a.grantor)) AS sql \
@@ -329,7 +330,7 @@ pub(crate) fn revoke_membership_sql(
         .filter_map(|row| row["sql"].as_str().map(str::to_string))
         .collect();
     // A plan may include groups that do not exist on the server yet.
-    Ok(if found.is_empty() { vec![plain] } else { found })
+    Ok(if found.is_empty() { vec![simple_revoke] } else { found })
 }
 
 /// Quotes text as an SQL string literal, dropping NUL characters.

@@ -40,11 +40,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .with("conn_err_msg", ""))
         }
         Err(ModuleError::Failed(failure)) => {
-            let none = Value::map::<&str>([]);
+            let empty_map = Value::map::<&str>([]);
             let why = failure.message.trim_start_matches(LOGIN_ERROR_PREFIX).to_string();
             Ok(Outcome::new()
                 .with("is_available", false)
-                .with("server_version", none)
+                .with("server_version", empty_map)
                 .with("conn_err_msg", why))
         }
         Err(unknown) => Err(unknown),

@@ -240,7 +240,7 @@ impl PrivilegeTask<'_> {
                 schema()
             )
         };
-        let plain = |table: &str, name: &str, acl: &str, owner: &str, letter: &str| {
+        let catalog_query = |table: &str, name: &str, acl: &str, owner: &str, letter: &str| {
             let default = if owner.is_empty() {
                 acl.to_string()
             } else {
@@ -259,14 +259,18 @@ impl PrivilegeTask<'_> {
         Ok(match self.args.kind {
             Kind::Table => class("'r','v','m','f','p'", "r"),
             Kind::Sequence => class("'S'", "s"),
-            Kind::Database => plain("pg_database", "datname", "datacl", "datdba", "d"),
-            Kind::Schema => plain("pg_namespace", "nspname", "nspacl", "nspowner", "n"),
-            Kind::Language => plain("pg_language", "lanname", "lanacl", "lanowner", "l"),
-            Kind::Tablespace => plain("pg_tablespace", "spcname", "spcacl", "spcowner", "t"),
-            Kind::ForeignDataWrapper => {
-                plain("pg_foreign_data_wrapper", "fdwname", "fdwacl", "fdwowner", "F")
+            Kind::Database => catalog_query("pg_database", "datname", "datacl", "datdba", "d"),
+            Kind::Schema => catalog_query("pg_namespace", "nspname", "nspacl", "nspowner", "n"),
+            Kind::Language => catalog_query("pg_language", "lanname", "lanacl", "lanowner", "l"),
+            Kind::Tablespace => {
+                catalog_query("pg_tablespace", "spcname", "spcacl", "spcowner", "t")
             }
-            Kind::ForeignServer => plain("pg_foreign_server", "srvname", "srvacl", "srvowner", "S"),
+            Kind::ForeignDataWrapper => {
+                catalog_query("pg_foreign_data_wrapper", "fdwname", "fdwacl", "fdwowner", "F")
+            }
+            Kind::ForeignServer => {
+                catalog_query("pg_foreign_server", "srvname", "srvacl", "srvowner", "S")
+            }
             Kind::Parameter => {
                 let list: Vec<String> =
                     self.objects.iter().map(|name| format!("({})", literal(name))).collect();
@@ -424,7 +428,7 @@ impl PrivilegeTask<'_> {
             for name in self.roles {
                 for privilege in privileges {
                     let grantee = self.role_name(name);
-                    let has = |grantable: bool| {
+                    let has_entry = |grantable: bool| {
                         existing.contains(&(
                             key.clone(),
                             grantee.clone(),
@@ -432,16 +436,17 @@ impl PrivilegeTask<'_> {
                             grantable,
                         ))
                     };
-                    let (any, grantable) = (has(true) || has(false), has(true));
+                    let (is_granted, grantable) =
+                        (has_entry(true) || has_entry(false), has_entry(true));
                     let differs = match (self.args.state, self.args.grant_option) {
-                        (State::Absent, _) => any,
+                        (State::Absent, _) => is_granted,
                         (State::Present, Some(true)) => !grantable,
                         (State::Present, Some(false)) => {
                             revoke_grant_option |= grantable;
-                            grant |= !any;
-                            !any || grantable
+                            grant |= !is_granted;
+                            !is_granted || grantable
                         }
-                        (State::Present, None) => !any,
+                        (State::Present, None) => !is_granted,
                     };
                     grant |= differs && self.args.grant_option != Some(false);
                     if differs {
@@ -477,8 +482,8 @@ impl PrivilegeTask<'_> {
         host.perform_change(change, Value::Bool(true), |host| {
             self.client.execute(&statements, host)?;
             match left(self, host)?.first() {
-                Some(one) => Err(Failure::new(format!(
-                    "privileges did not converge: {one}, though the server reported no error"
+                Some(remaining_difference) => Err(Failure::new(format!(
+                    "privileges did not converge: {remaining_difference}, though the server reported no error"
                 ))
                 .hint("it may come from another role, from PUBLIC, or from the owner's own rights")
                 .into()),
@@ -526,16 +531,16 @@ impl PrivilegeTask<'_> {
     }
 
     /// Runs `ALTER DEFAULT PRIVILEGES` for the role `target` and one type of object if needed, and
-    /// returns the statements. `of` is the type's `defaclobjtype` letter and its keyword, e.g.
-    /// `TABLES`.
+    /// returns the statements. `object_type` is the type's `defaclobjtype` letter and its keyword,
+    /// e.g. `TABLES`.
     fn converge_default_privileges(
         &self,
         target: &str,
-        of: (char, &str),
+        object_type: (char, &str),
         privileges: &[String],
         host: &mut Host,
     ) -> Result<Vec<String>, ModuleError> {
-        let (letter, plural) = of;
+        let (letter, plural) = object_type;
         let schema = self.schema().filter(|_| letter != 'n');
         let schema_filter = schema
             .map_or("d.defaclnamespace = 0".to_string(), |s| format!("n.nspname = {}", literal(s)));
@@ -549,26 +554,29 @@ impl PrivilegeTask<'_> {
         );
         let keys = [plural.to_string()];
         let existing = entries_of(&self.client.rows(&query, host)?);
-        let ((grant, stop), differences) = self.compare_acls(privileges, &keys, &existing);
+        let ((grant, revoke_grant_option), differences) =
+            self.compare_acls(privileges, &keys, &existing);
         if differences.is_empty() {
             return Ok(Vec::new());
         }
         let roles = self.roles.iter().map(|name| role(name)).collect::<Vec<_>>().join(", ");
         let schema_filter =
             schema.map_or(String::new(), |s| format!(" IN SCHEMA {}", identifier(s)));
-        let front = format!("ALTER DEFAULT PRIVILEGES FOR ROLE {}{schema_filter}", role(target));
+        let alter_prefix =
+            format!("ALTER DEFAULT PRIVILEGES FOR ROLE {}{schema_filter}", role(target));
         let list = privileges.join(", ");
         let mut sql = Vec::new();
         if self.args.state == State::Absent {
-            sql.push(format!("{front} REVOKE {list} ON {plural} FROM {roles}"));
+            sql.push(format!("{alter_prefix} REVOKE {list} ON {plural} FROM {roles}"));
         } else {
             let option =
                 if self.args.grant_option == Some(true) { " WITH GRANT OPTION" } else { "" };
             sql.extend(
-                grant.then(|| format!("{front} GRANT {list} ON {plural} TO {roles}{option}")),
+                grant
+                    .then(|| format!("{alter_prefix} GRANT {list} ON {plural} TO {roles}{option}")),
             );
-            sql.extend(stop.then(|| {
-                format!("{front} REVOKE GRANT OPTION FOR {list} ON {plural} FROM {roles}")
+            sql.extend(revoke_grant_option.then(|| {
+                format!("{alter_prefix} REVOKE GRANT OPTION FOR {list} ON {plural} FROM {roles}")
             }));
         }
         self.apply_and_verify(sql.clone(), &differences, host, |job, host| {
@@ -611,12 +619,12 @@ fn statements(
     match args.state {
         State::Absent => vec![format!("REVOKE {what} FROM {roles};")],
         State::Present => {
-            let passes = if args.grant_option == Some(true) {
+            let grant_option_clause = if args.grant_option == Some(true) {
                 format!(" WITH {option}")
             } else {
                 String::new()
             };
-            let grant = grant.then(|| format!("GRANT {what} TO {roles}{passes};"));
+            let grant = grant.then(|| format!("GRANT {what} TO {roles}{grant_option_clause};"));
             grant
                 .into_iter()
                 .chain(stop.then(|| format!("REVOKE {option} FOR {what} FROM {roles};")))

@@ -60,18 +60,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         reject_meta_commands(query)?;
     }
     let client = args.login().open(&args.login_db, host)?;
-    let mut reads = queries.iter().all(|query| is_read_only(query));
+    let mut read_only = queries.iter().all(|query| is_read_only(query));
     let started = Instant::now();
     let change = || Change::new(Action::Run, "query", given.join("; "));
     let mut output = None;
-    if reads {
+    if read_only {
         let read_only_output = host.query(&client.command(&script(args, &queries, true)))?;
         // The query may call a function that writes. If so, run it as a write.
-        reads = read_only_output.success()
+        read_only = read_only_output.success()
             || !read_only_output.errors().contains("read-only transaction");
-        output = Some(read_only_output).filter(|_| reads);
+        output = Some(read_only_output).filter(|_| read_only);
     }
-    if !reads {
+    if !read_only {
         output = host.perform(&client.command(&script(args, &queries, false)))?;
     }
     let outcome =
@@ -88,25 +88,28 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             given.join("; "),
             super::psql_error_text(&output)
         );
-        return Err(if reads {
+        return Err(if read_only {
             host.defer_failure(Failure::new(message))
         } else {
             Failure::new(message).into()
         });
     }
-    let answers: Vec<StatementResult> = StatementResult::all(&output.text(), &queries);
-    let count: i64 = answers.iter().map(|a| a.count).sum();
-    if answers.iter().any(StatementResult::changes) {
+    let query_results: Vec<StatementResult> = StatementResult::all(&output.text(), &queries);
+    let count: i64 = query_results.iter().map(|a| a.count).sum();
+    if query_results.iter().any(StatementResult::changes) {
         host.unpredicted(change());
     }
-    let time = started.elapsed().as_secs_f64() * 1000.0 / answers.len().max(1) as f64;
-    let last = answers.last();
+    let time = started.elapsed().as_secs_f64() * 1000.0 / query_results.len().max(1) as f64;
+    let last = query_results.last();
     Ok(outcome
         .with("query_result", last.map_or(Value::list([]), StatementResult::rows_value))
-        .with("query_all_results", Value::list(answers.iter().map(StatementResult::rows_value)))
+        .with(
+            "query_all_results",
+            Value::list(query_results.iter().map(StatementResult::rows_value)),
+        )
         .with("rowcount", count)
         .with("statusmessage", last.map(|a| a.status.clone()).unwrap_or_default())
-        .with("execution_time_ms", Value::list(answers.iter().map(|_| time.into()))))
+        .with("execution_time_ms", Value::list(query_results.iter().map(|_| time.into()))))
 }
 
 /// Builds the `psql` script that runs the queries with CSV output, markers between the results and
@@ -172,8 +175,8 @@ impl StatementResult {
     }
 
     /// Parses one statement's CSV output, typing its values by `types`, the output of `\gdesc`.
-    /// `asks` marks a read-only query, whose output has no command tag.
-    fn read(types: &str, text: &str, asks: bool) -> StatementResult {
+    /// `read_only` marks a read-only query, whose output has no command tag.
+    fn read(types: &str, text: &str, read_only: bool) -> StatementResult {
         let types: Vec<String> = parse_csv(types)
             .into_iter()
             .skip(1)
@@ -182,7 +185,7 @@ impl StatementResult {
         let text = text.strip_suffix('\n').unwrap_or(text);
         // A command that changes rows prints a tag, after its rows if it returns any.
         let (table, tag) = match text.rsplit_once('\n') {
-            _ if asks => (text, None),
+            _ if read_only => (text, None),
             Some((table, tag)) if is_tag(tag) => (table, Some(tag)),
             None if is_tag(text) => ("", Some(text)),
             _ => (text, None),
@@ -203,8 +206,8 @@ impl StatementResult {
                 }))
             })
             .collect();
-        let counted = tag.and_then(|tag| tag.rsplit(' ').next()?.parse().ok());
-        let count = counted.unwrap_or(rows.len() as i64);
+        let tag_row_count = tag.and_then(|tag| tag.rsplit(' ').next()?.parse().ok());
+        let count = tag_row_count.unwrap_or(rows.len() as i64);
         let status = tag.map_or_else(|| format!("SELECT {}", rows.len()), str::to_string);
         StatementResult { rows: has_rows.then_some(rows), count, status }
     }
@@ -307,7 +310,7 @@ fn parse_array(text: &str, kind: &str) -> Value {
     };
     let (mut all, mut word, mut depth, mut quoted, mut was_quoted) =
         (Vec::new(), String::new(), 0, false, false);
-    let one = |word: &str, was_quoted: bool| match word {
+    let parse_element = |word: &str, was_quoted: bool| match word {
         "NULL" if !was_quoted => Value::Null,
         nested if !was_quoted && nested.starts_with('{') => parse_array(nested, kind),
         word => typed_value(word, kind),
@@ -323,7 +326,7 @@ fn parse_array(text: &str, kind: &str) -> Value {
                 if depth > 0 { word.push(c) } else { was_quoted = true }
             }
             ',' if depth == 0 && !quoted => {
-                all.push(one(&std::mem::take(&mut word), std::mem::take(&mut was_quoted)))
+                all.push(parse_element(&std::mem::take(&mut word), std::mem::take(&mut was_quoted)))
             }
             c => {
                 depth += if quoted { 0 } else { i32::from(c == '{') - i32::from(c == '}') };
@@ -332,7 +335,7 @@ fn parse_array(text: &str, kind: &str) -> Value {
         }
     }
     if !inner.is_empty() {
-        all.push(one(&word, was_quoted));
+        all.push(parse_element(&word, was_quoted));
     }
     Value::list(all)
 }
@@ -371,7 +374,7 @@ fn parse_csv(text: &str) -> Vec<Vec<Option<String>>> {
     let mut rows = Vec::new();
     let (mut row, mut cell, mut quoted) = (Vec::new(), String::new(), false);
     let mut chars = text.chars().peekable();
-    let none = |cell: String| if cell == NULL_MARKER { None } else { Some(cell) };
+    let nullable = |cell: String| if cell == NULL_MARKER { None } else { Some(cell) };
     while let Some(c) = chars.next() {
         match c {
             '"' if quoted && chars.peek() == Some(&'"') => {
@@ -379,16 +382,16 @@ fn parse_csv(text: &str) -> Vec<Vec<Option<String>>> {
                 cell.push('"');
             }
             '"' => quoted = !quoted,
-            ',' if !quoted => row.push(none(std::mem::take(&mut cell))),
+            ',' if !quoted => row.push(nullable(std::mem::take(&mut cell))),
             '\n' if !quoted => {
-                row.push(none(std::mem::take(&mut cell)));
+                row.push(nullable(std::mem::take(&mut cell)));
                 rows.push(std::mem::take(&mut row));
             }
             c => cell.push(c),
         }
     }
     if !cell.is_empty() || !row.is_empty() {
-        row.push(none(cell));
+        row.push(nullable(cell));
         rows.push(row);
     }
     rows
@@ -434,7 +437,9 @@ fn is_read_only(query: &str) -> bool {
     let word = upper.split(|c: char| !c.is_ascii_alphabetic()).next().unwrap_or_default();
     let one = !query.trim().trim_end_matches(';').contains(';');
     one && matches!(word, "SELECT" | "SHOW" | "VALUES" | "TABLE")
-        && !SIDE_EFFECT_KEYWORDS.iter().any(|act| upper.contains(act) || words.contains(act))
+        && !SIDE_EFFECT_KEYWORDS
+            .iter()
+            .any(|keyword| upper.contains(keyword) || words.contains(keyword))
 }
 
 /// Rejects a backslash outside quotes, which `psql` would treat as a meta-command.
@@ -482,7 +487,7 @@ fn with_arguments(query: &str, args: &Args) -> Result<String, ModuleError> {
     if args.positional_args.is_none() && args.named_args.is_none() {
         return Ok(query.to_string());
     }
-    let wrong = |why: &str| ModuleError::failed(format!("Cannot execute SQL '{query}': {why}"));
+    let sql_error = |why: &str| ModuleError::failed(format!("Cannot execute SQL '{query}': {why}"));
     let mut values = args.positional_args.iter().flatten();
     let (mut out, mut rest) = (String::new(), query);
     while let Some(at) = rest.find('%') {
@@ -492,7 +497,7 @@ fn with_arguments(query: &str, args: &Args) -> Result<String, ModuleError> {
             out.push('%');
             rest = tail;
         } else if let Some(tail) = after.strip_prefix('s') {
-            out += &quoted(values.next().ok_or_else(|| wrong("not enough arguments"))?);
+            out += &quoted(values.next().ok_or_else(|| sql_error("not enough arguments"))?);
             rest = tail;
         } else if let Some((name, tail)) =
             after.strip_prefix('(').and_then(|inner| inner.split_once(")s"))
@@ -501,11 +506,11 @@ fn with_arguments(query: &str, args: &Args) -> Result<String, ModuleError> {
                 args.named_args
                     .as_ref()
                     .and_then(|map| map.get(name))
-                    .ok_or_else(|| wrong(&format!("no argument {name}")))?,
+                    .ok_or_else(|| sql_error(&format!("no argument {name}")))?,
             );
             rest = tail;
         } else {
-            return Err(wrong("a literal % is written %%"));
+            return Err(sql_error("a literal % is written %%"));
         }
     }
     Ok(out + rest)
@@ -542,7 +547,12 @@ fn quoted(value: &Value) -> String {
 impl Client {
     #[cfg(test)]
     fn none() -> Client {
-        Client { environment: Vec::new(), first: String::new(), version: 0, is_pending: false }
+        Client {
+            environment: Vec::new(),
+            session_setup: String::new(),
+            version: 0,
+            is_pending: false,
+        }
     }
 }
 

@@ -64,7 +64,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         "database schema",
         key.as_str(),
     );
-    let mut becomes = existing.clone().unwrap_or_else(|| json!({}));
+    let mut new_state = existing.clone().unwrap_or_else(|| json!({}));
     if args.state == State::Absent {
         if existing.is_some() {
             sql.push(format!(
@@ -80,7 +80,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         return Ok(Outcome::new().with("schema", args.name.as_str()).with("queries", sql));
     }
-    let owner = becomes["owner"].clone();
+    let owner = new_state["owner"].clone();
     if existing.is_none() {
         let clause = if args.owner.is_empty() {
             String::new()
@@ -94,17 +94,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         change = change.field("owner", Value::from_json(&owner), args.owner.as_str());
     }
     if !args.owner.is_empty() {
-        becomes["owner"] = json!(args.owner);
+        new_state["owner"] = json!(args.owner);
     }
     if let Some(comment) =
-        args.comment.as_ref().filter(|c| becomes["comment"].as_str().unwrap_or_default() != *c)
+        args.comment.as_ref().filter(|c| new_state["comment"].as_str().unwrap_or_default() != *c)
     {
         sql.push(comment_on(&format!("SCHEMA {name}"), comment));
-        change = change.field("comment", Value::from_json(&becomes["comment"]), comment.as_str());
-        becomes["comment"] = json!(comment);
+        change = change.field("comment", Value::from_json(&new_state["comment"]), comment.as_str());
+        new_state["comment"] = json!(comment);
     }
     if !sql.is_empty() {
-        host.perform_change(change, Value::from_json(&becomes), |host| client.execute(&sql, host))?;
+        host.perform_change(change, Value::from_json(&new_state), |host| {
+            client.execute(&sql, host)
+        })?;
     }
     Ok(Outcome::new().with("schema", args.name.as_str()).with("queries", sql))
 }

@@ -115,8 +115,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                         drop_error = Some(failure.message);
                         Ok(())
                     }
-                    other => other.map_err(|halt| {
-                        halt.returning(format!("Unable to remove user {}", args.name))
+                    other => other.map_err(|error| {
+                        error.returning(format!("Unable to remove user {}", args.name))
                     }),
                 }
             })?;
@@ -131,7 +131,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let steps = plan_steps(args, &flags, existing.as_ref());
     if !steps.sql.is_empty() {
-        require_administrator(args, existing.as_ref(), Some(&steps.becomes), &client, host)?;
+        require_administrator(args, existing.as_ref(), Some(&steps.new_state), &client, host)?;
         let mut change = Change::new(
             if existing.is_some() { Action::Update } else { Action::Create },
             "database role",
@@ -141,7 +141,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             change = change.field(field, before.clone(), after.clone());
         }
         let query = role_query(args, &client, host)?;
-        host.perform_change(change, Value::from_json(&steps.becomes), |host| {
+        host.perform_change(change, Value::from_json(&steps.new_state), |host| {
             let after = client.execute_and_query(&steps.sql, &query, host)?;
             let is_hidden = |field: &str| {
                 field == "password"
@@ -164,7 +164,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     // Redact the password in the returned queries.
     let redacted_sql =
         steps.sql.iter().map(|sql| match (&args.password, sql.split_once(" PASSWORD ")) {
-            (Some(_), Some((front, _))) => format!("{front} PASSWORD ********"),
+            (Some(_), Some((before_password, _))) => format!("{before_password} PASSWORD ********"),
             _ => sql.clone(),
         });
     Ok(outcome.with("queries", redacted_sql.collect::<Vec<_>>()))
@@ -179,9 +179,9 @@ fn require_administrator(
     client: &Client,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let administers =
+    let is_login_superuser =
         |role: &Json| role["rolsuper"] == json!(true) && role["rolcanlogin"] == json!(true);
-    if !existing.is_some_and(administers) || after.is_some_and(administers) {
+    if !existing.is_some_and(is_login_superuser) || after.is_some_and(is_login_superuser) {
         return Ok(());
     }
     let name = literal(&args.name);
@@ -235,11 +235,13 @@ fn read_role(args: &Args, client: &Client, host: &mut Host) -> Result<Option<Jso
 /// Returns the SQL query for the role's attributes. It includes the password hash only if that is
 /// to be compared and, as a check on the server shows, may be read.
 fn role_query(args: &Args, client: &Client, host: &mut Host) -> Result<String, ModuleError> {
-    let compares = args.password.is_some() && !args.no_password_changes;
+    let compare_password = args.password.is_some() && !args.no_password_changes;
     // Only a superuser may read the password hashes.
-    let may = "SELECT pg_catalog.has_table_privilege('pg_catalog.pg_authid', 'SELECT') AS may";
-    let hidden = compares && client.row(may, host)?.is_none_or(|row| row["may"] != json!(true));
-    let password = match compares && !hidden {
+    let privilege_query =
+        "SELECT pg_catalog.has_table_privilege('pg_catalog.pg_authid', 'SELECT') AS may";
+    let hidden = compare_password
+        && client.row(privilege_query, host)?.is_none_or(|row| row["may"] != json!(true));
+    let password = match compare_password && !hidden {
         true => "(SELECT a.rolpassword FROM pg_catalog.pg_authid a WHERE a.oid = r.oid)",
         false => "NULL::text",
     };
@@ -259,7 +261,7 @@ fn role_query(args: &Args, client: &Client, host: &mut Host) -> Result<String, M
 struct Steps {
     sql: Vec<String>,
     fields: Vec<(String, Value, Value)>,
-    becomes: Json,
+    new_state: Json,
 }
 
 /// Works out, without running it, the SQL that turns the role `existing` into what the task wants,
@@ -269,7 +271,7 @@ fn plan_steps(args: &Args, flags: &[(&str, &str, bool)], existing: Option<&Json>
     let mut steps = Steps {
         sql: Vec::new(),
         fields: Vec::new(),
-        becomes: existing.cloned().unwrap_or_else(
+        new_state: existing.cloned().unwrap_or_else(
             || json!({"rolcanlogin": true, "rolinherit": true, "rolconnlimit": -1}),
         ),
     };
@@ -279,15 +281,15 @@ fn plan_steps(args: &Args, flags: &[(&str, &str, bool)], existing: Option<&Json>
     if existing.is_none() {
         steps.fields.push(("state".into(), Value::Null, "present".into()));
     }
-    for (flag, column, on) in flags {
-        if current[*column] != json!(on) {
-            clauses.push(format!("{}{flag}", if *on { "" } else { "NO" }));
+    for (flag, column, enabled) in flags {
+        if current[*column] != json!(enabled) {
+            clauses.push(format!("{}{flag}", if *enabled { "" } else { "NO" }));
             steps.fields.push((
                 flag.to_lowercase(),
                 Value::from_json(&current[*column]),
-                (*on).into(),
+                (*enabled).into(),
             ));
-            steps.becomes[*column] = json!(on);
+            steps.new_state[*column] = json!(enabled);
         }
     }
     if let Some(limit) = args.conn_limit
@@ -299,7 +301,7 @@ fn plan_steps(args: &Args, flags: &[(&str, &str, bool)], existing: Option<&Json>
             Value::from_json(&current["rolconnlimit"]),
             limit.into(),
         ));
-        steps.becomes["rolconnlimit"] = json!(limit);
+        steps.new_state["rolconnlimit"] = json!(limit);
     }
     if let Some(expires) = &args.expires
         && current["expires_so"] != json!(true)
@@ -310,7 +312,7 @@ fn plan_steps(args: &Args, flags: &[(&str, &str, bool)], existing: Option<&Json>
             Value::from_json(&current["rolvaliduntil"]),
             expires.as_str().into(),
         ));
-        steps.becomes["expires_so"] = json!(true);
+        steps.new_state["expires_so"] = json!(true);
     }
     if let Some(password) = &args.password
         && (existing.is_none()
@@ -328,13 +330,13 @@ fn plan_steps(args: &Args, flags: &[(&str, &str, bool)], existing: Option<&Json>
             Value::from_json(&current["password"]).into_secret(),
             Value::str(password).into_secret(),
         ));
-        steps.becomes["password"] = json!(placeholder_hash(&args.name, password));
+        steps.new_state["password"] = json!(placeholder_hash(&args.name, password));
     }
-    let with =
+    let with_clause =
         if clauses.is_empty() { String::new() } else { format!(" WITH {}", clauses.join(" ")) };
     match existing {
-        None => steps.sql.push(format!("CREATE USER {name}{with}")),
-        Some(_) if !clauses.is_empty() => steps.sql.push(format!("ALTER USER {name}{with}")),
+        None => steps.sql.push(format!("CREATE USER {name}{with_clause}")),
+        Some(_) if !clauses.is_empty() => steps.sql.push(format!("ALTER USER {name}{with_clause}")),
         Some(_) => {}
     }
     if let Some(comment) = &args.comment
@@ -346,7 +348,7 @@ fn plan_steps(args: &Args, flags: &[(&str, &str, bool)], existing: Option<&Json>
             Value::from_json(&current["comment"]),
             comment.as_str().into(),
         ));
-        steps.becomes["comment"] = json!(comment);
+        steps.new_state["comment"] = json!(comment);
     }
     add_configuration(args, &name, current, &mut steps);
     steps
@@ -360,7 +362,7 @@ fn add_configuration(args: &Args, name: &str, role_row: &Json, steps: &mut Steps
         .map(|(k, v)| (k.to_string(), v.to_string()))
         .collect();
     let mut after = current.clone();
-    let of = |key: &str| {
+    let current_setting = |key: &str| {
         current.iter().find(|(k, _)| k.eq_ignore_ascii_case(key)).map(|(_, v)| v.clone())
     };
     let mut push = |sql: String, key: &str, before: Option<String>, value: Value| {
@@ -375,7 +377,7 @@ fn add_configuration(args: &Args, name: &str, role_row: &Json, steps: &mut Steps
         };
         let quoted = key.split('.').map(identifier).collect::<Vec<_>>().join(".");
         after.retain(|(k, _)| !k.eq_ignore_ascii_case(&key));
-        match (value.reveal(), of(&key)) {
+        match (value.reveal(), current_setting(&key)) {
             (Value::Null, None) => {}
             (Value::Null, before) => {
                 push(format!("ALTER USER {name} RESET {quoted}"), &key, before, Value::Null)
@@ -407,17 +409,17 @@ fn add_configuration(args: &Args, name: &str, role_row: &Json, steps: &mut Steps
             }
         }
     }
-    steps.becomes["config"] =
+    steps.new_state["config"] =
         json!(after.iter().map(|(k, v)| format!("{k}={v}")).collect::<Vec<_>>());
 }
 
 /// Returns true if two values of a parameter are equal apart from whitespace and quotes, which the
 /// server rewrites in lists.
 fn same_setting(stored: &str, wanted: &str) -> bool {
-    let plain = |text: &str| {
+    let normalize = |text: &str| {
         text.chars().filter(|c| !c.is_whitespace() && !matches!(c, '"' | '\'')).collect::<String>()
     };
-    stored == wanted || plain(stored) == plain(wanted)
+    stored == wanted || normalize(stored) == normalize(wanted)
 }
 
 fn md5_of(user: &str, password: &str) -> String {

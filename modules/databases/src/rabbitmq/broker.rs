@@ -19,9 +19,9 @@ use std::collections::BTreeSet;
 #[derive(Debug, Clone)]
 pub(super) enum Broker {
     /// Through `rabbitmqctl`, with this node name.
-    Program(String),
+    Rabbitmqctl(String),
     /// Through the management API, with this base request, which has no path.
-    Interface(Box<Request>),
+    ManagementApi(Box<Request>),
 }
 
 /// The resources that a broker can list. Each item is a map of properties.
@@ -65,11 +65,11 @@ pub(super) enum Operation<'a> {
     SetPassword(&'a str, &'a str),
     SetTags(&'a str, &'a BTreeSet<String>),
     /// Sets a user's configure, write and read permissions in a virtual host.
-    Permit(&'a str, &'a str, &'a [String; 3]),
-    Forbid(&'a str, &'a str),
+    SetPermissions(&'a str, &'a str, &'a [String; 3]),
+    ClearPermissions(&'a str, &'a str),
     /// Sets a user's write and read permissions for a topic exchange in a virtual host.
-    PermitTopic(&'a str, &'a str, &'a str, &'a [String; 2]),
-    ForbidTopic(&'a str, &'a str, &'a str),
+    SetTopicPermissions(&'a str, &'a str, &'a str, &'a [String; 2]),
+    ClearTopicPermissions(&'a str, &'a str, &'a str),
 }
 
 impl Broker {
@@ -80,7 +80,7 @@ impl Broker {
         host: &mut Host,
     ) -> Result<Broker, ModuleError> {
         if let Some(api) = api {
-            return Ok(Broker::Interface(Box::new(api)));
+            return Ok(Broker::ManagementApi(Box::new(api)));
         }
         if !host.has_program("rabbitmqctl") {
             return Err(host.missing_program(
@@ -88,15 +88,15 @@ impl Broker {
                 "install the package `rabbitmq-server`, or set `login_host` to use the management API",
             ));
         }
-        Ok(Broker::Program(node.to_string()))
+        Ok(Broker::Rabbitmqctl(node.to_string()))
     }
 
     /// Returns a resource's name for changes, with the broker's URL appended if it is reached
     /// through the management API.
     pub(super) fn resource_name(&self, name: &str) -> String {
         match self {
-            Broker::Program(_) => name.to_string(),
-            Broker::Interface(request) => format!("{name} at {}", request.url),
+            Broker::Rabbitmqctl(_) => name.to_string(),
+            Broker::ManagementApi(request) => format!("{name} at {}", request.url),
         }
     }
 
@@ -122,8 +122,8 @@ impl Broker {
             ),
         };
         let json = match self {
-            Broker::Interface(request) => api_get(request, &path, host)?,
-            Broker::Program(node) => {
+            Broker::ManagementApi(request) => api_get(request, &path, host)?,
+            Broker::Rabbitmqctl(node) => {
                 let options: Vec<&str> =
                     options.iter().copied().chain(["--formatter=json"]).collect();
                 let output = host.query(&rabbitmqctl(node, verb, &options, operands))?;
@@ -150,13 +150,13 @@ impl Broker {
         host: &mut Host,
     ) -> Result<bool, ModuleError> {
         match self {
-            Broker::Program(node) => Ok(host
+            Broker::Rabbitmqctl(node) => Ok(host
                 .query(&with_password(
                     rabbitmqctl(node, "authenticate_user", &[], &[user]),
                     password,
                 ))?
                 .success()),
-            Broker::Interface(request) => {
+            Broker::ManagementApi(request) => {
                 Ok(password_matches(&api_get(request, &["users", user], host)?, password))
             }
         }
@@ -164,18 +164,18 @@ impl Broker {
 
     /// Returns true if the task logs in to the management API as this user.
     pub(super) fn is_login(&self, user: &str) -> bool {
-        matches!(self, Broker::Interface(request) if request.login.as_ref().is_some_and(|(login_user, _)| login_user == user))
+        matches!(self, Broker::ManagementApi(request) if request.login.as_ref().is_some_and(|(login_user, _)| login_user == user))
     }
 
     /// Returns a copy of this broker that logs in to the management API with another password.
     pub(super) fn with_password(&self, password: &str) -> Broker {
         match self {
-            Broker::Interface(request) => {
+            Broker::ManagementApi(request) => {
                 let login =
                     request.login.as_ref().map(|(user, _)| (user.clone(), password.to_string()));
-                Broker::Interface(Box::new(Request { login, ..(**request).clone() }))
+                Broker::ManagementApi(Box::new(Request { login, ..(**request).clone() }))
             }
-            Broker::Program(_) => self.clone(),
+            Broker::Rabbitmqctl(_) => self.clone(),
         }
     }
 
@@ -189,8 +189,8 @@ impl Broker {
         let mut broker = self.clone();
         for operation in operations {
             match &broker {
-                Broker::Program(node) => host.run_unrecorded(&operation.commands(node))?,
-                Broker::Interface(request) => operation.send(request, host)?,
+                Broker::Rabbitmqctl(node) => host.run_unrecorded(&operation.commands(node))?,
+                Broker::ManagementApi(request) => operation.send(request, host)?,
             }
             // Later requests need the new password.
             if let Operation::SetPassword(user, password) = operation
@@ -209,7 +209,7 @@ impl Operation<'_> {
         let run = |verb: &str, options: &[&str], operands: &[&str]| {
             rabbitmqctl(node, verb, options, operands)
         };
-        let one = match self {
+        let command = match self {
             Operation::AddVhost(name) => run("add_vhost", &[], &[name]),
             Operation::DeleteVhost(name) => run("delete_vhost", &[], &[name]),
             Operation::Trace { vhost, on } => {
@@ -242,23 +242,26 @@ impl Operation<'_> {
                     .chain(tags.iter().map(String::as_str))
                     .collect::<Vec<_>>(),
             ),
-            Operation::Permit(vhost, user, [configure, write, read]) => {
+            Operation::SetPermissions(vhost, user, [configure, write, read]) => {
                 run("set_permissions", &["-p", vhost], &[user, configure, write, read])
             }
-            Operation::Forbid(vhost, user) => run("clear_permissions", &["-p", vhost], &[user]),
-            Operation::PermitTopic(vhost, user, exchange, [write, read]) => {
+            Operation::ClearPermissions(vhost, user) => {
+                run("clear_permissions", &["-p", vhost], &[user])
+            }
+            Operation::SetTopicPermissions(vhost, user, exchange, [write, read]) => {
                 run("set_topic_permissions", &["-p", vhost], &[user, exchange, write, read])
             }
-            Operation::ForbidTopic(vhost, user, exchange) => {
+            Operation::ClearTopicPermissions(vhost, user, exchange) => {
                 run("clear_topic_permissions", &["-p", vhost], &[user, exchange])
             }
         };
-        vec![one]
+        vec![command]
     }
 
     /// Runs this operation through the management API.
-    fn send(&self, to: &Request, host: &mut Host) -> Result<(), ModuleError> {
-        let mut put = |path: &[&str], body: Json| api_write(to, "PUT", path, Some(body), host);
+    fn send(&self, base_request: &Request, host: &mut Host) -> Result<(), ModuleError> {
+        let mut put =
+            |path: &[&str], body: Json| api_write(base_request, "PUT", path, Some(body), host);
         match self {
             Operation::AddVhost(name) => put(&["vhosts", name], json!({})),
             Operation::Trace { vhost, on } => put(&["vhosts", vhost], json!({"tracing": on})),
@@ -269,11 +272,11 @@ impl Operation<'_> {
                 let body = json!({"pattern": pattern, "apply-to": apply_to, "priority": priority, "definition": definition});
                 put(&["policies", vhost, name], body)
             }
-            Operation::Permit(vhost, user, [configure, write, read]) => put(
+            Operation::SetPermissions(vhost, user, [configure, write, read]) => put(
                 &["permissions", vhost, user],
                 json!({"configure": configure, "write": write, "read": read}),
             ),
-            Operation::PermitTopic(vhost, user, exchange, [write, read]) => put(
+            Operation::SetTopicPermissions(vhost, user, exchange, [write, read]) => put(
                 &["topic-permissions", vhost, user],
                 json!({"exchange": exchange, "write": write, "read": read}),
             ),
@@ -285,27 +288,37 @@ impl Operation<'_> {
             // A PUT replaces the whole user, so resend the current tags.
             Operation::SetPassword(name, password) => {
                 let mut body = password_body(password);
-                body["tags"] =
-                    json!(tags(&Value::from_json(&api_get(to, &["users", name], host)?)).join(","));
-                api_write(to, "PUT", &["users", name], Some(body), host)
+                body["tags"] = json!(
+                    tags(&Value::from_json(&api_get(base_request, &["users", name], host)?))
+                        .join(",")
+                );
+                api_write(base_request, "PUT", &["users", name], Some(body), host)
             }
             Operation::SetTags(name, tags) => {
-                let user = api_get(to, &["users", name], host)?;
+                let user = api_get(base_request, &["users", name], host)?;
                 let tags = tags.iter().cloned().collect::<Vec<_>>().join(",");
                 let body = json!({"password_hash": user["password_hash"], "hashing_algorithm": user["hashing_algorithm"], "tags": tags});
-                api_write(to, "PUT", &["users", name], Some(body), host)
+                api_write(base_request, "PUT", &["users", name], Some(body), host)
             }
-            Operation::DeleteVhost(name) => api_write(to, "DELETE", &["vhosts", name], None, host),
+            Operation::DeleteVhost(name) => {
+                api_write(base_request, "DELETE", &["vhosts", name], None, host)
+            }
             Operation::ClearPolicy { vhost, name } => {
-                api_write(to, "DELETE", &["policies", vhost, name], None, host)
+                api_write(base_request, "DELETE", &["policies", vhost, name], None, host)
             }
-            Operation::DeleteUser(name) => api_write(to, "DELETE", &["users", name], None, host),
-            Operation::Forbid(vhost, user) => {
-                api_write(to, "DELETE", &["permissions", vhost, user], None, host)
+            Operation::DeleteUser(name) => {
+                api_write(base_request, "DELETE", &["users", name], None, host)
             }
-            Operation::ForbidTopic(vhost, user, exchange) => {
-                api_write(to, "DELETE", &["topic-permissions", vhost, user, exchange], None, host)
+            Operation::ClearPermissions(vhost, user) => {
+                api_write(base_request, "DELETE", &["permissions", vhost, user], None, host)
             }
+            Operation::ClearTopicPermissions(vhost, user, exchange) => api_write(
+                base_request,
+                "DELETE",
+                &["topic-permissions", vhost, user, exchange],
+                None,
+                host,
+            ),
         }
     }
 }
@@ -313,14 +326,16 @@ impl Operation<'_> {
 /// Parses the JSON list that `rabbitmqctl` printed, skipping the warnings that newer versions of
 /// Erlang put before it.
 fn parse_listing(output_text: &str) -> Result<Json, serde_json::Error> {
-    let whole = serde_json::from_str(output_text);
-    let mut starts = output_text
+    let parsed = serde_json::from_str(output_text);
+    let mut array_starts = output_text
         .match_indices('[')
         .map(|(at, _)| at)
         .filter(|at| *at == 0 || output_text.as_bytes()[at - 1] == b'\n');
-    match whole {
-        Err(why) => starts.find_map(|at| serde_json::from_str(&output_text[at..]).ok()).ok_or(why),
-        whole => whole,
+    match parsed {
+        Err(why) => {
+            array_starts.find_map(|at| serde_json::from_str(&output_text[at..]).ok()).ok_or(why)
+        }
+        parsed => parsed,
     }
 }
 

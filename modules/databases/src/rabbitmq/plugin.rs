@@ -38,19 +38,20 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let places = match &args.prefix {
+    let candidate_paths = match &args.prefix {
         Some(prefix) => {
             ["bin", "sbin"].map(|folder| format!("{prefix}/{folder}/rabbitmq-plugins")).to_vec()
         }
         None => vec!["rabbitmq-plugins".to_string()],
     };
-    let Some(program) = places.into_iter().find(|program| host.has_program(program)) else {
+    let Some(program) = candidate_paths.into_iter().find(|program| host.has_program(program))
+    else {
         return Err(
             host.missing_program("rabbitmq-plugins", "install the package `rabbitmq-server`")
         );
     };
     let currently_enabled = enabled_plugins(&program, host)?;
-    let (on, off): (Vec<String>, Vec<String>) = match args.state {
+    let (to_enable, to_disable): (Vec<String>, Vec<String>) = match args.state {
         State::Disabled => (
             Vec::new(),
             args.names.iter().filter(|name| currently_enabled.contains(name)).cloned().collect(),
@@ -70,7 +71,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     };
     // Enable first, so that an unknown name fails the task before any plugin is disabled.
-    for (verb, names, word) in [("enable", &on, "enabled"), ("disable", &off, "disabled")] {
+    for (verb, names, word) in
+        [("enable", &to_enable, "enabled"), ("disable", &to_disable, "disabled")]
+    {
         if names.is_empty() {
             continue;
         }
@@ -87,7 +90,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             &format!("cannot {verb} plugins"),
         )?;
     }
-    Ok(Outcome::new().with("enabled", on).with("disabled", off))
+    Ok(Outcome::new().with("enabled", to_enable).with("disabled", to_disable))
 }
 
 /// Returns the explicitly enabled plugins, without their dependencies, taking earlier tasks of a

@@ -236,8 +236,8 @@ fn read_account(
 /// Returns the account as the task wants it, keeping from `before` the permissions that the task
 /// does not replace.
 fn desired_account(args: &Args, before: &Account) -> Result<Account, ModuleError> {
-    let given = |map: &Map, field: &str, otherwise: &str| {
-        map.get(field).map_or_else(|| otherwise.to_string(), ToString::to_string)
+    let given = |map: &Map, field: &str, fallback: &str| {
+        map.get(field).map_or_else(|| fallback.to_string(), ToString::to_string)
     };
     let mut wanted = Account {
         tags: args.tags.iter().filter(|tag| !tag.is_empty()).cloned().collect(),
@@ -286,11 +286,11 @@ fn permission_operations<'a>(
     }
     for vhost in before.permissions.keys().filter(|vhost| !wanted.permissions.contains_key(*vhost))
     {
-        operations.push(Operation::Forbid(vhost, name));
+        operations.push(Operation::ClearPermissions(vhost, name));
     }
-    for (vhost, rights) in &wanted.permissions {
-        if before.permissions.get(vhost) != Some(rights) {
-            operations.push(Operation::Permit(vhost, name, rights));
+    for (vhost, patterns) in &wanted.permissions {
+        if before.permissions.get(vhost) != Some(patterns) {
+            operations.push(Operation::SetPermissions(vhost, name, patterns));
         }
     }
     for (vhost, exchanges) in &before.topics {
@@ -298,13 +298,13 @@ fn permission_operations<'a>(
         for exchange in exchanges.keys().filter(|exchange| {
             wanted_topics.is_none_or(|wanted_topics| !wanted_topics.contains_key(*exchange))
         }) {
-            operations.push(Operation::ForbidTopic(vhost, name, exchange));
+            operations.push(Operation::ClearTopicPermissions(vhost, name, exchange));
         }
     }
     for (vhost, exchanges) in &wanted.topics {
-        for (exchange, rights) in exchanges {
-            if before.topics.get(vhost).and_then(|known| known.get(exchange)) != Some(rights) {
-                operations.push(Operation::PermitTopic(vhost, name, exchange, rights));
+        for (exchange, patterns) in exchanges {
+            if before.topics.get(vhost).and_then(|known| known.get(exchange)) != Some(patterns) {
+                operations.push(Operation::SetTopicPermissions(vhost, name, exchange, patterns));
             }
         }
     }

@@ -38,11 +38,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let name = args.name.as_str();
     let display_name = broker.resource_name(name);
     let setting = |field| Setting { kind: "rabbitmq vhost", name: &display_name, field };
-    let look = |host: &mut Host| {
+    let find_vhost = |host: &mut Host| {
         let all = broker.list(Listing::Vhosts, host)?;
         Ok::<_, ModuleError>(all.into_iter().find(|vhost| text(vhost, "name") == name))
     };
-    let exists = |host: &mut Host| Ok(look(host)?.map_or(Value::Null, |_| Value::str("present")));
+    let exists =
+        |host: &mut Host| Ok(find_vhost(host)?.map_or(Value::Null, |_| Value::str("present")));
     let outcome = Outcome::new().with("name", name).with("state", args.state.word());
     if args.state == State::Absent {
         converge_setting(
@@ -63,9 +64,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Operation::AddVhost(name),
         host,
     )?;
-    let traces = |host: &mut Host| {
+    let observe_tracing = |host: &mut Host| {
         Ok(Value::Bool(
-            look(host)?.is_some_and(|vhost| vhost.get("tracing").is_some_and(Value::truthy)),
+            find_vhost(host)?.is_some_and(|vhost| vhost.get("tracing").is_some_and(Value::truthy)),
         ))
     };
     let operation = Operation::Trace { vhost: name, on: args.tracing };
@@ -73,7 +74,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         broker,
         setting("tracing"),
         &Value::Bool(args.tracing),
-        traces,
+        observe_tracing,
         operation,
         host,
     )?;

@@ -33,10 +33,10 @@ impl Accounts<'_> {
             flags: None,
             supposed: None,
         };
-        if let Some(by) = self.host.overlay().plausible_creator_of(&home).map(str::to_owned) {
+        if let Some(creator) = self.host.overlay().plausible_creator_of(&home).map(str::to_owned) {
             // `useradd` does not modify a home directory that already exists.
-            let supposed = Some(Supposed { by, mode: true, owner: true, group: true });
-            self.host.overlay().nodes.insert(home, Some(Node { supposed, ..node }));
+            let assumed = Some(Supposed { by: creator, mode: true, owner: true, group: true });
+            self.host.overlay().nodes.insert(home, Some(Node { supposed: assumed, ..node }));
             return Ok(());
         }
         for parent in home.ancestors().skip(1).collect::<Vec<_>>().into_iter().rev() {
@@ -68,11 +68,11 @@ impl Accounts<'_> {
         for name in self.host.files().names(from)?.unwrap_or_default() {
             let (source, target) = (from.join(&name), to.join(&name));
             let Some(stat) = self.host.files().stat_resolved(&source)? else { continue };
-            let unknown_because = self.host.overlay().open.get(&source).cloned();
+            let unknown_cause = self.host.overlay().open.get(&source).cloned();
             let kind = match stat.kind {
                 FileKind::Directory => NodeKind::Directory,
                 FileKind::Link => NodeKind::Link(stat.target.unwrap_or_default()),
-                FileKind::File if unknown_because.is_some() => {
+                FileKind::File if unknown_cause.is_some() => {
                     NodeKind::File(LargeContent::default())
                 }
                 FileKind::File => {
@@ -83,7 +83,7 @@ impl Accounts<'_> {
             self.host
                 .overlay()
                 .put(target.clone(), Node { kind, mode: stat.mode, ..owner.clone() });
-            self.host.overlay().open.extend(unknown_because.map(|why| (target.clone(), why)));
+            self.host.overlay().open.extend(unknown_cause.map(|why| (target.clone(), why)));
             self.predict_copy(&source, &target, owner)?;
         }
         Ok(())

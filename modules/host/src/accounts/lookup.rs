@@ -42,7 +42,7 @@ impl Kind {
     }
     /// Returns the overlay's kind for accounts that do not exist yet, but that an earlier task of
     /// the plan may create.
-    fn awaited(self) -> &'static str {
+    fn pending_kind(self) -> &'static str {
         if self == Kind::User { "awaited user" } else { "awaited group" }
     }
     fn parse(self, line: &str) -> Option<Account> {
@@ -110,7 +110,7 @@ impl<'a> Names<'a> {
     /// # Errors
     /// Fails if the user does not exist.
     pub fn owner(&mut self, user: &str) -> Result<u32, ModuleError> {
-        self.user_id(user)?.map_or_else(|| self.awaited(Kind::User, user), Ok)
+        self.user_id(user)?.map_or_else(|| self.missing_account_id(Kind::User, user), Ok)
     }
 
     /// Resolves a task's `group` to a GID.
@@ -118,39 +118,39 @@ impl<'a> Names<'a> {
     /// # Errors
     /// Fails if the group does not exist.
     pub fn owning_group(&mut self, group: &str) -> Result<u32, ModuleError> {
-        self.group_id(group)?.map_or_else(|| self.awaited(Kind::Group, group), Ok)
+        self.group_id(group)?.map_or_else(|| self.missing_account_id(Kind::Group, group), Ok)
     }
 
     /// Handles an account that the host lacks. In a plan where its name is unknown or an earlier
     /// task may create it, returns a placeholder ID or `ModuleError::Unknown`; otherwise fails.
-    fn awaited(&mut self, kind: Kind, name: &str) -> Result<u32, ModuleError> {
+    fn missing_account_id(&mut self, kind: Kind, name: &str) -> Result<u32, ModuleError> {
         // In a plan, the name itself may be known only after apply.
         if !self.host.live && name.contains(GAP) {
-            self.host.overlay.set_state(kind.awaited(), name, Value::Null);
+            self.host.overlay.set_state(kind.pending_kind(), name, Value::Null);
             return Ok(placeholder_id(name));
         }
-        let word = kind.label();
-        let thing =
+        let label = kind.label();
+        let object =
             if kind == Kind::User { HostObject::User(name) } else { HostObject::Group(name) };
-        match self.host.overlay.provider_of(thing).map(str::to_owned).filter(|_| !self.host.live) {
+        match self.host.overlay.provider_of(object).map(str::to_owned).filter(|_| !self.host.live) {
             Some(_) if self.host.is_guessing() => {
-                self.host.overlay.set_state(kind.awaited(), name, Value::Null);
+                self.host.overlay.set_state(kind.pending_kind(), name, Value::Null);
                 Ok(placeholder_id(name))
             }
             Some(what) => {
-                Err(ModuleError::Unknown(format!("the {word} `{name}` may be made by {what}")))
+                Err(ModuleError::Unknown(format!("the {label} `{name}` may be made by {what}")))
             }
-            None => Err(Names::missing(word, name)),
+            None => Err(Names::account_not_found(label, name)),
         }
     }
 
-    /// Returns the error that a user or group (`word`) does not exist, with Ansible's
+    /// Returns the error that a user or group (`label`) does not exist, with Ansible's
     /// `chown failed` or `chgrp failed` as `msg`.
-    fn missing(word: &str, name: &str) -> ModuleError {
-        let tool = if word == "user" { "chown" } else { "chgrp" };
-        Failure::new(format!("there is no {word} `{name}` on this host"))
-            .with("msg", format!("{tool} failed: failed to look up {word} {name}"))
-            .hint(format!("create it first with the module `{word}`, or give a number"))
+    fn account_not_found(label: &str, name: &str) -> ModuleError {
+        let tool = if label == "user" { "chown" } else { "chgrp" };
+        Failure::new(format!("there is no {label} `{name}` on this host"))
+            .with("msg", format!("{tool} failed: failed to look up {label} {name}"))
+            .hint(format!("create it first with the module `{label}`, or give a number"))
             .into()
     }
 
@@ -199,19 +199,20 @@ impl<'a> Names<'a> {
         let text = id.to_string();
         let key = if kind == Kind::User { "uid" } else { "gid" };
         let planned = |(name, state): (&str, &Value)| {
-            let same = state.get(key).and_then(Value::as_int) == Some(id.into())
+            let has_id = state.get(key).and_then(Value::as_int) == Some(id.into())
                 || placeholder_id(name) == id;
-            (same && !is_absent(state)).then(|| name.to_string())
+            (has_id && !is_absent(state)).then(|| name.to_string())
         };
         let overlay = &self.host.overlay;
-        let awaited = || {
+        let pending_name = || {
             overlay
-                .states_of(kind.awaited())
+                .states_of(kind.pending_kind())
                 .find(|(name, _)| placeholder_id(name) == id)
                 .map(|(name, _)| name.to_owned())
         };
         if !self.host.live
-            && let Some(name) = overlay.states_of(kind.label()).find_map(planned).or_else(awaited)
+            && let Some(name) =
+                overlay.states_of(kind.label()).find_map(planned).or_else(pending_name)
         {
             return Ok(name);
         }
@@ -233,17 +234,17 @@ impl<'a> Names<'a> {
         }
     }
 
-    /// Returns the first account in `/etc/passwd` or `/etc/group` whose line `is` accepts.
+    /// Returns the first account in `/etc/passwd` or `/etc/group` whose line `is_match` accepts.
     fn find_in_files(
         &mut self,
         kind: Kind,
-        is: impl Fn(&str) -> bool,
+        is_match: impl Fn(&str) -> bool,
     ) -> Result<Option<Account>, ModuleError> {
         let path = Path::new("/etc").join(kind.database());
         let text = self.host.files().read_if_exists(&path)?.unwrap_or_default();
         Ok(String::from_utf8_lossy(&text)
             .lines()
-            .filter(|line| is(line))
+            .filter(|line| is_match(line))
             .find_map(|line| kind.parse(line)))
     }
 

@@ -26,11 +26,11 @@ impl Accounts<'_> {
     ) -> Result<(), ModuleError> {
         let Some(number) = number.filter(|_| !shared) else { return Ok(()) };
         let field = if kind == USER { "uid" } else { "gid" };
-        let holder = self
+        let existing_account = self
             .account_ids(kind, field)?
             .into_iter()
-            .find(|(other, has)| *has == number && other != name);
-        let Some((other, _)) = holder else { return Ok(()) };
+            .find(|(other, existing_id)| *existing_id == number && other != name);
+        let Some((other, _)) = existing_account else { return Ok(()) };
         let failure = Failure::new(format!(
             "{} '{number}' already exists with {kind} '{other}'",
             field.to_uppercase()
@@ -42,7 +42,7 @@ impl Accounts<'_> {
     pub(super) fn require_not_primary_group(&mut self, group: &Group) -> Result<(), ModuleError> {
         let Some(gid) = group.gid else { return Ok(()) };
         let Some((user, _)) =
-            self.account_ids(USER, "gid")?.into_iter().find(|(_, has)| *has == gid)
+            self.account_ids(USER, "gid")?.into_iter().find(|(_, primary_gid)| *primary_gid == gid)
         else {
             return Ok(());
         };
@@ -106,8 +106,8 @@ impl Accounts<'_> {
         let number = |state: &Value| {
             state.get(field).and_then(Value::as_int).and_then(|number| u32::try_from(number).ok())
         };
-        let stays = existing.iter().filter(|(name, _)| !is_planned(name)).cloned();
-        Ok(stays
+        let unchanged = existing.iter().filter(|(name, _)| !is_planned(name)).cloned();
+        Ok(unchanged
             .chain(planned.iter().filter_map(|(name, state)| Some((name.clone(), number(state)?))))
             .collect())
     }

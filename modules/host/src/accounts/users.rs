@@ -193,16 +193,20 @@ impl Accounts<'_> {
             self.host.files().require_no_mounts(Path::new(&user.entry.home))?;
         }
         let error_context = format!("cannot change the user {name}");
-        for (means, local, usual) in
+        for (tool, libuser_program, shadow_program) in
             [(ChangeTool::Account, "lusermod", "usermod"), (ChangeTool::Ageing, "lchage", "chage")]
         {
             let options: Vec<String> = differences
                 .iter()
-                .filter(|d| d.means == means)
+                .filter(|d| d.tool == tool)
                 .flat_map(|d| d.options.clone())
                 .collect();
             if !options.is_empty() {
-                let program = if desired.local && has_program(local) { local } else { usual };
+                let program = if desired.local && has_program(libuser_program) {
+                    libuser_program
+                } else {
+                    shadow_program
+                };
                 self.run_account_tool(
                     std::iter::once(program.to_string())
                         .chain(options)
@@ -214,7 +218,7 @@ impl Accounts<'_> {
             }
         }
         for group in
-            differences.iter().filter(|d| d.means == ChangeTool::Groups).flat_map(|d| &d.options)
+            differences.iter().filter(|d| d.tool == ChangeTool::Groups).flat_map(|d| &d.options)
         {
             // Each option is `+GROUP` or `-GROUP`.
             let (sign, group) = group.split_at(1);
@@ -227,11 +231,11 @@ impl Accounts<'_> {
         }
         // Each `usermod -U` removes only one leading `!`.
         if differences.iter().any(|d| d.name == "password_lock" && d.after == Value::Bool(false)) {
-            let signs = user
+            let lock_prefix_length = user
                 .shadow
                 .as_ref()
                 .map_or(0, |shadow| shadow.hash.len() - without_lock_prefix(&shadow.hash).len());
-            (1..signs).try_for_each(|_| {
+            (1..lock_prefix_length).try_for_each(|_| {
                 self.run_account_tool(
                     vec!["usermod".into(), "-U".into(), name.into()],
                     None,
@@ -240,7 +244,7 @@ impl Accounts<'_> {
             })?;
         }
         // Pass the hash on stdin, because process arguments are visible to all users.
-        if differences.iter().any(|d| d.means == ChangeTool::Password) {
+        if differences.iter().any(|d| d.tool == ChangeTool::Password) {
             self.set_password(name, desired)?;
         }
         Ok(())
@@ -327,8 +331,8 @@ impl Accounts<'_> {
             &groups,
         );
         // Depending on its configuration, useradd also creates a mailbox.
-        let companions = [PathBuf::from(&home), Path::new("/var/mail").join(name)];
-        let missing: Vec<&PathBuf> = companions
+        let created_paths = [PathBuf::from(&home), Path::new("/var/mail").join(name)];
+        let missing: Vec<&PathBuf> = created_paths
             .iter()
             .filter(|path| self.host.is_live() && path.symlink_metadata().is_err())
             .collect();
@@ -354,7 +358,7 @@ impl Accounts<'_> {
                     Value::map([("gid", Value::Null)]),
                 );
             }
-            let blank = User {
+            let new_user = User {
                 planned: true,
                 planned_group: true,
                 groups,
@@ -370,7 +374,7 @@ impl Accounts<'_> {
             let group = desired.group.clone().or(shared_group).unwrap_or_else(|| name.to_owned());
             let user = self.predict(
                 name,
-                User { entry, ..blank },
+                User { entry, ..new_user },
                 &DesiredUser { group: Some(group), ..desired.clone() },
             );
             if desired.create_home {
@@ -390,9 +394,15 @@ impl Accounts<'_> {
                 .and_then(|days| days.parse().ok())
                 .filter(|days| *days >= 0 && !desired.system))
         };
-        let (least, most, warn) =
+        let (min_days, max_days, warn) =
             (days("PASS_MIN_DAYS")?, days("PASS_MAX_DAYS")?, days("PASS_WARN_AGE")?);
-        Ok(ShadowEntry { hash: "!".into(), least, most, warn, ..ShadowEntry::default() })
+        Ok(ShadowEntry {
+            hash: "!".into(),
+            least: min_days,
+            most: max_days,
+            warn,
+            ..ShadowEntry::default()
+        })
     }
 
     /// Returns a user's primary group: its number, or its name if a plan leaves the number to the
@@ -415,7 +425,7 @@ impl Accounts<'_> {
             .differences(&user, desired)?
             .into_iter()
             .filter(|d| {
-                d.means == ChangeTool::Ageing
+                d.tool == ChangeTool::Ageing
                     || matches!(d.name, "groups" | "password_expire_account_disable")
             })
             .collect();
@@ -497,14 +507,14 @@ impl Accounts<'_> {
         if let Some(uid) = desired.uid {
             (user.entry.uid, user.planned) = (uid, false);
         }
-        let take = |to: &mut String, from: &Option<String>| {
+        let set_if_given = |to: &mut String, from: &Option<String>| {
             if let Some(from) = from {
                 to.clone_from(from)
             }
         };
-        take(&mut user.entry.home, &desired.home);
-        take(&mut user.entry.shell, &desired.shell);
-        take(&mut user.entry.comment, &desired.comment);
+        set_if_given(&mut user.entry.home, &desired.home);
+        set_if_given(&mut user.entry.shell, &desired.shell);
+        set_if_given(&mut user.entry.comment, &desired.comment);
         if let Some(groups) = &desired.groups
             && let Ok(wanted) = self.wanted_groups(&user, desired, groups)
         {
@@ -513,10 +523,10 @@ impl Accounts<'_> {
         let shadow = user.shadow.get_or_insert_default();
         shadow.hash = desired.password.clone().unwrap_or(std::mem::take(&mut shadow.hash));
         if let Some(locked) = desired.locked {
-            let own = without_lock_prefix(&shadow.hash).to_string();
+            let unlocked_hash = without_lock_prefix(&shadow.hash).to_string();
             match locked {
-                true => shadow.hash = format!("!{own}"),
-                false if !own.is_empty() => shadow.hash = own,
+                true => shadow.hash = format!("!{unlocked_hash}"),
+                false if !unlocked_hash.is_empty() => shadow.hash = unlocked_hash,
                 false => {}
             }
         }
@@ -546,8 +556,9 @@ impl Accounts<'_> {
         let home = PathBuf::from(&user.entry.home);
         // Unless forced, `userdel` keeps a home directory that belongs to another user.
         let owner = self.host.files().stat(&home).ok().flatten().map(|stat| stat.uid);
-        let stays = !force && owner.is_some_and(|owner| owner != user.entry.uid) && !user.planned;
-        if with_home && stays {
+        let keeps_home =
+            !force && owner.is_some_and(|owner| owner != user.entry.uid) && !user.planned;
+        if with_home && keeps_home {
             self.host
                 .warn(format!("{} was not removed: it does not belong to {name}", home.display()));
         } else if with_home {
@@ -555,7 +566,7 @@ impl Accounts<'_> {
         }
         let mut change =
             Change::new(Action::Delete, USER, name).field("uid", user.entry.uid, Value::Null);
-        if with_home && !stays {
+        if with_home && !keeps_home {
             change = change.field("home", user.entry.home.as_str(), Value::Null);
         }
         self.host.record(change);
@@ -582,7 +593,7 @@ impl Accounts<'_> {
             self.predict_own_group_removed(name)?;
         } else if self.user(name)?.is_some() {
             return Err(did_not_converge("user", name, &["state".into()]));
-        } else if with_home && !stays && self.host.files().stat(&home)?.is_some() {
+        } else if with_home && !keeps_home && self.host.files().stat(&home)?.is_some() {
             let failure = Failure::new(format!(
                 "the user {name} was removed, but the home directory {} still exists",
                 home.display()

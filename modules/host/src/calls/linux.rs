@@ -64,12 +64,12 @@ pub(crate) fn no_atime_flag() -> i32 {
 /// Creates an unnamed file in a directory (`O_TMPFILE`). Returns `None` if the file system does not
 /// support that.
 pub(crate) fn open_unnamed_file(directory: &Path) -> Option<File> {
-    let without_name = OFlags::TMPFILE.bits().cast_signed();
+    let tmpfile_flag = OFlags::TMPFILE.bits().cast_signed();
     OpenOptions::new()
         .write(true)
         .read(true)
         .mode(0o600)
-        .custom_flags(without_name)
+        .custom_flags(tmpfile_flag)
         .open(directory)
         .ok()
 }
@@ -135,12 +135,12 @@ pub(crate) fn is_mounted(path: &Path) -> bool {
 
 /// Opens a subdirectory. Fails with `XDEV` if it is a mount point. Also fails if it is a symlink.
 pub(crate) fn open_subdirectory_on_same_mount(
-    above: BorrowedFd<'_>,
+    parent: BorrowedFd<'_>,
     name: &CStr,
 ) -> rustix::io::Result<OwnedFd> {
     let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
     match rustix::fs::openat2(
-        above,
+        parent,
         name,
         flags,
         Mode::empty(),
@@ -149,9 +149,10 @@ pub(crate) fn open_subdirectory_on_same_mount(
         // `openat2` is unavailable before Linux 5.6, and under container engines that do not
         // support it.
         Err(Errno::NOSYS | Errno::PERM) => {
-            let folder = rustix::fs::openat(above, name, flags, Mode::empty())?;
-            let same = rustix::fs::fstat(&folder)?.st_dev == rustix::fs::fstat(above)?.st_dev;
-            if same { Ok(folder) } else { Err(Errno::XDEV) }
+            let folder = rustix::fs::openat(parent, name, flags, Mode::empty())?;
+            let is_same_device =
+                rustix::fs::fstat(&folder)?.st_dev == rustix::fs::fstat(parent)?.st_dev;
+            if is_same_device { Ok(folder) } else { Err(Errno::XDEV) }
         }
         opened => opened,
     }
@@ -219,29 +220,29 @@ pub(crate) fn route_netlink_request(
 
 /// Sends a netfilter netlink request, which needs root, and returns the start of the first reply,
 /// or `None` on an error or timeout.
-pub(crate) fn netfilter_request(question: &[u8]) -> Option<Vec<u8>> {
-    netlink_request(netlink::NETFILTER, question)
+pub(crate) fn netfilter_request(request: &[u8]) -> Option<Vec<u8>> {
+    netlink_request(netlink::NETFILTER, request)
 }
 
 /// Sends a `sock_diag` netlink request and returns the start of the first reply, or `None` on an
 /// error or timeout.
-pub(crate) fn sock_diag_request(question: &[u8]) -> Option<Vec<u8>> {
-    netlink_request(netlink::SOCK_DIAG, question)
+pub(crate) fn sock_diag_request(request: &[u8]) -> Option<Vec<u8>> {
+    netlink_request(netlink::SOCK_DIAG, request)
 }
 
 /// Sends one netlink request and returns up to 256 bytes of the first reply. Returns `None` on an
 /// error or after one second.
-fn netlink_request(whom: rustix::net::Protocol, question: &[u8]) -> Option<Vec<u8>> {
+fn netlink_request(protocol: rustix::net::Protocol, request: &[u8]) -> Option<Vec<u8>> {
     use rustix::net::sockopt::{Timeout, set_socket_timeout};
     let socket =
-        socket_with(AddressFamily::NETLINK, SocketType::RAW, SocketFlags::CLOEXEC, Some(whom))
+        socket_with(AddressFamily::NETLINK, SocketType::RAW, SocketFlags::CLOEXEC, Some(protocol))
             .ok()?;
     set_socket_timeout(&socket, Timeout::Recv, Some(std::time::Duration::from_secs(1))).ok()?;
-    rustix::net::send(&socket, question, SendFlags::empty()).ok()?;
-    let mut answer = vec![0; 256];
-    let (length, _) = recv(&socket, &mut answer[..], RecvFlags::empty()).ok()?;
-    answer.truncate(length);
-    Some(answer)
+    rustix::net::send(&socket, request, SendFlags::empty()).ok()?;
+    let mut reply = vec![0; 256];
+    let (length, _) = recv(&socket, &mut reply[..], RecvFlags::empty()).ok()?;
+    reply.truncate(length);
+    Some(reply)
 }
 
 #[cfg(test)]

@@ -82,13 +82,13 @@ pub(crate) fn is_mounted(_path: &Path) -> bool {
 
 /// Opens a subdirectory. Fails with `XDEV` if it is a mount point. Also fails if it is a symlink.
 pub(crate) fn open_subdirectory_on_same_mount(
-    above: BorrowedFd<'_>,
+    parent: BorrowedFd<'_>,
     name: &CStr,
 ) -> rustix::io::Result<OwnedFd> {
     let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
-    let folder = rustix::fs::openat(above, name, flags, Mode::empty())?;
-    let same = rustix::fs::fstat(&folder)?.st_dev == rustix::fs::fstat(above)?.st_dev;
-    if same { Ok(folder) } else { Err(Errno::XDEV) }
+    let folder = rustix::fs::openat(parent, name, flags, Mode::empty())?;
+    let is_same_device = rustix::fs::fstat(&folder)?.st_dev == rustix::fs::fstat(parent)?.st_dev;
+    if is_same_device { Ok(folder) } else { Err(Errno::XDEV) }
 }
 
 /// Fails as unsupported: only Linux has `chattr` attributes.
@@ -114,9 +114,9 @@ pub(crate) fn allows_exec(folder: &Path) -> bool {
 /// Opens the master side of a new pseudo-terminal, with close-on-exec.
 pub(crate) fn new_terminal() -> rustix::io::Result<OwnedFd> {
     use rustix::pty::OpenptFlags;
-    let ours = rustix::pty::openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY)?;
-    rustix::io::fcntl_setfd(&ours, rustix::io::FdFlags::CLOEXEC)?;
-    Ok(ours)
+    let master = rustix::pty::openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY)?;
+    rustix::io::fcntl_setfd(&master, rustix::io::FdFlags::CLOEXEC)?;
+    Ok(master)
 }
 
 /// Builds a device number from its major and minor parts.

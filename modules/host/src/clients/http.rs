@@ -294,8 +294,8 @@ impl Host {
         }
     }
 
-    /// Converts a failure like `defer_failure`, except that it stays a failure for a check-mode task
-    /// within a real run.
+    /// Converts a failure like `defer_failure`, except that it stays a failure for a check-mode
+    /// task within a real run.
     pub fn defer_failure_in_plan(&self, failure: Failure) -> ModuleError {
         if self.task.is_check_only { failure.into() } else { self.defer_failure(failure) }
     }
@@ -345,8 +345,8 @@ pub enum HttpError {
     },
 }
 
-/// The reason in [`HttpError::Request`] if the host name has no address. The enum is released, so it
-/// cannot get a variant for that.
+/// The reason in [`HttpError::Request`] if the host name has no address. The enum is released, so
+/// it cannot get a variant for that.
 const HOST_NOT_FOUND: &str = "the host name is not known";
 
 impl HttpError {
@@ -411,10 +411,10 @@ pub fn ask(request: &Request) -> Result<Response, HttpError> {
         request,
         request.eager_login.then(|| authentication::basic_authorization(&user, &password)),
     )?;
-    let clean = without_password(&request.url);
+    let url_without_password = without_password(&request.url);
     // Do not send the password after a redirect to another origin.
-    let may_authenticate = redirects::same_place(&clean, &first.url)
-        && !(first.url != clean
+    let may_authenticate = redirects::same_place(&url_without_password, &first.url)
+        && !(first.url != url_without_password
             && request.unredirected.iter().any(|name| name.eq_ignore_ascii_case("authorization")));
     if first.status != Some(401) || !may_authenticate {
         return Ok(first);
@@ -439,7 +439,7 @@ pub fn ask(request: &Request) -> Result<Response, HttpError> {
 fn send(request: &Request, authorization: Option<String>) -> Result<Response, HttpError> {
     let mut request = Request { url: without_password(&request.url), ..request.clone() };
     request.headers.splice(0..0, authorization.map(|value| ("Authorization".to_owned(), value)));
-    let until = Instant::now() + request.timeout;
+    let deadline = Instant::now() + request.timeout;
     for _ in 0..=redirects::MAX_REDIRECTS {
         let started = Instant::now();
         let answer = exchange(&request);
@@ -456,7 +456,7 @@ fn send(request: &Request, authorization: Option<String>) -> Result<Response, Ht
             None => return Ok(answer),
             Some(next) => {
                 request =
-                    Request { timeout: until.saturating_duration_since(Instant::now()), ..next }
+                    Request { timeout: deadline.saturating_duration_since(Instant::now()), ..next }
             }
         }
     }
@@ -471,34 +471,34 @@ fn exchange(request: &Request) -> Result<Response, HttpError> {
     let proxy = environment::proxy(request, &uri)?;
     let proxied = proxy.as_ref().and_then(|proxy| proxy::ProxiedRequest::of(&uri, proxy));
     let proxy = proxy.filter(|_| proxied.is_none());
-    let kept = request
+    let pool = request
         .connections
         .as_ref()
         .filter(|_| proxied.is_none())
-        .map(|kept| (kept, PoolKey::of(request, &uri, proxy.as_ref())));
-    let (uri, more, whole) = proxied.map_or_else(
+        .map(|pool| (pool, PoolKey::of(request, &uri, proxy.as_ref())));
+    let (uri, proxy_headers, target_connector) = proxied.map_or_else(
         || (uri, Vec::new(), proxy::AbsoluteTargetConnector::default()),
-        |it| (it.uri, it.headers, it.whole),
+        |it| (it.uri, it.headers, it.target_connector),
     );
-    let mut built = HttpRequest::builder().method(request.method.as_str()).uri(uri);
-    let chosen =
+    let mut http_request = HttpRequest::builder().method(request.method.as_str()).uri(uri);
+    let has_accept_encoding =
         request.headers.iter().any(|(name, _)| name.eq_ignore_ascii_case("accept-encoding"));
-    if request.decompress && !chosen {
-        built = built.header("Accept-Encoding", "gzip");
+    if request.decompress && !has_accept_encoding {
+        http_request = http_request.header("Accept-Encoding", "gzip");
     }
     for (name, value) in &request.headers {
-        built = built.header(name, value);
+        http_request = http_request.header(name, value);
     }
     // A `Host` header set by the task takes precedence.
-    for (name, value) in more.iter().filter(|(name, _)| {
-        !request.headers.iter().any(|(given, _)| given.eq_ignore_ascii_case(name))
+    for (name, value) in proxy_headers.iter().filter(|(name, _)| {
+        !request.headers.iter().any(|(header_name, _)| header_name.eq_ignore_ascii_case(name))
     }) {
-        built = built.header(*name, value);
+        http_request = http_request.header(*name, value);
     }
-    let built = built.body(()).map_err(|e| e.to_string())?;
-    let new = || PooledClient::new(request, proxy.clone(), whole.clone());
-    let (line, mut answer) =
-        connections::answer(request, &built, kept.as_ref(), new).map_err(error_message)?;
+    let http_request = http_request.body(()).map_err(|e| e.to_string())?;
+    let new = || PooledClient::new(request, proxy.clone(), target_connector.clone());
+    let (line, mut answer) = connections::send_pooled(request, &http_request, pool.as_ref(), new)
+        .map_err(error_message)?;
     let headers = answer
         .headers()
         .iter()
@@ -513,20 +513,20 @@ fn exchange(request: &Request) -> Result<Response, HttpError> {
         headers: headers.collect(),
         body: LargeContent::default(),
     };
-    let broken = |why: String| HttpError::Broken { url: request.url.clone(), why };
+    let incomplete_read = |why: String| HttpError::Broken { url: request.url.clone(), why };
     let body = LargeContent::read(answer.body_mut().with_config().limit(request.limit).reader())
-        .map_err(|e| broken(error_message(e.into())))?;
-    let packed = request.decompress
+        .map_err(|e| incomplete_read(error_message(e.into())))?;
+    let is_gzipped = request.decompress
         && !body.is_empty()
         && response.header("content-encoding").is_some_and(|e| e.eq_ignore_ascii_case("gzip"));
-    response.body = if packed {
-        gunzip(&body, request.limit).map_err(|e| broken(e.to_string()))?
+    response.body = if is_gzipped {
+        gunzip(&body, request.limit).map_err(|e| incomplete_read(e.to_string()))?
     } else {
         body
     };
     drop(answer);
-    if let Some((kept, purpose)) = kept {
-        kept.return_to_pool(purpose, line);
+    if let Some((pool, pool_key)) = pool {
+        pool.return_to_pool(pool_key, line);
     }
     Ok(response)
 }

@@ -206,7 +206,7 @@ impl Session {
             return Ok(());
         }
         match path.rsplit_once('/') {
-            Some((above, _)) if !above.is_empty() => self.create(above, &[])?,
+            Some((parent, _)) if !parent.is_empty() => self.create(parent, &[])?,
             _ => {}
         }
         match self.create_one(path, data)? {
@@ -276,18 +276,18 @@ impl Session {
             .map_err(|error| operation_error("remove", path, &error))
     }
 
-    /// Sends the request with opcode `kind` for a path, with further fields written by `more`, and
-    /// returns the reply's payload, or `None` if there is no such node.
+    /// Sends the request with opcode `kind` for a path, with further fields written by
+    /// `write_body`, and returns the reply's payload, or `None` if there is no such node.
     fn send_request(
         &mut self,
         kind: i32,
         path: &str,
-        more: impl FnOnce(&mut RecordWriter),
+        write_body: impl FnOnce(&mut RecordWriter),
     ) -> Result<Option<Vec<u8>>, SessionError> {
         self.xid += 1;
         let mut record = RecordWriter::default();
         record.int(self.xid).int(kind).text(path);
-        more(&mut record);
+        write_body(&mut record);
         self.send(&record.0)?;
         match self.read_reply(self.xid)? {
             Ok(bytes) => Ok(Some(bytes)),
@@ -325,13 +325,13 @@ impl Session {
     /// Reads the reply with this `xid`, skipping unsolicited messages. The inner result is its
     /// payload, or the meaning of the server's error code.
     fn read_reply(&mut self, xid: i32) -> Result<Result<Vec<u8>, &'static str>, SessionError> {
-        let mut passed_over = 0;
+        let mut skipped = 0;
         for _ in 0..=MAX_UNSOLICITED_MESSAGES {
             let bytes = self.receive()?;
             let mut fields = RecordReader(&bytes);
             let head = (|| Some((fields.int()?, fields.long()?, fields.int()?)))();
-            let (given, _, code) = head.ok_or(SessionError::Answer)?;
-            if given == xid {
+            let (reply_xid, _, code) = head.ok_or(SessionError::Answer)?;
+            if reply_xid == xid {
                 return Ok(if code == 0 {
                     Ok(fields.0.to_vec())
                 } else {
@@ -339,8 +339,8 @@ impl Session {
                 });
             }
             // Events are small: a type, a state and a path.
-            passed_over += bytes.len();
-            if passed_over > MAX_UNSOLICITED_BYTES {
+            skipped += bytes.len();
+            if skipped > MAX_UNSOLICITED_BYTES {
                 break;
             }
         }

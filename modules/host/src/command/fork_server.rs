@@ -47,15 +47,15 @@ pub(crate) struct ForkedJob {
 
 impl ForkServer {
     /// Starts a server with the environment that any program of the task would have.
-    pub(crate) fn start(command: &Command, around: &CommandContext<'_>) -> io::Result<ForkServer> {
+    pub(crate) fn start(command: &Command, context: &CommandContext<'_>) -> io::Result<ForkServer> {
         let (program, arguments) = command.argv.split_first().ok_or(io::ErrorKind::InvalidInput)?;
         let (control, servers_end) = UnixStream::pair()?;
-        set_timeouts(&control, around)?;
-        let mut process = std::process::Command::new(program_path(command, around, program));
+        set_timeouts(&control, context)?;
+        let mut process = std::process::Command::new(program_path(command, context, program));
         process.arg0(program).args(arguments).stdin(OwnedFd::from(servers_end));
         // A runtime sets up its streams for the type of file that it finds, and jobs get pipes.
         process.stdout(Stdio::piped()).stderr(Stdio::piped());
-        set_environment(&mut process, command, around);
+        set_environment(&mut process, command, context);
         // The server must outlive a killed agent briefly, in order to kill the running job.
         detach_session(&mut process, None, false);
         let mut process = process.spawn()?;
@@ -70,14 +70,14 @@ impl ForkServer {
 
     /// Forks a process for a job, which is described by a line without its newline. The job has not
     /// started when this returns.
-    pub(crate) fn fork(&self, job: &str, around: &CommandContext<'_>) -> io::Result<ForkedJob> {
+    pub(crate) fn fork(&self, job: &str, context: &CommandContext<'_>) -> io::Result<ForkedJob> {
         let (mut socket, jobs_end) = UnixStream::pair()?;
-        set_timeouts(&socket, around)?;
+        set_timeouts(&socket, context)?;
         let ((stdout, stdout_writer), (stderr, stderr_writer)) = (io::pipe()?, io::pipe()?);
         {
             let descriptors = [jobs_end.as_fd(), stdout_writer.as_fd(), stderr_writer.as_fd()];
-            let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(3))];
-            let mut attached = SendAncillaryBuffer::new(&mut space);
+            let mut control_buffer = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(3))];
+            let mut attached = SendAncillaryBuffer::new(&mut control_buffer);
             attached.push(SendAncillaryMessage::ScmRights(&descriptors));
             sendmsg(&self.control, &[IoSlice::new(&[0])], &mut attached, SendFlags::empty())?;
         }
@@ -101,10 +101,10 @@ impl ForkedJob {
     pub(crate) fn run(
         self,
         name: &str,
-        around: &CommandContext<'_>,
+        context: &CommandContext<'_>,
     ) -> Result<Output, ModuleError> {
         let ForkedJob { pid, socket, stdout, stderr } = self;
-        let (started, children) = (Instant::now(), around.children);
+        let (started, children) = (Instant::now(), context.children);
         {
             // With this lock, `Children::end` either sees the job or prevents it from starting.
             let mut running = children.running();
@@ -125,7 +125,7 @@ impl ForkedJob {
                 Err(_) => Err(io::Error::other("the process that started it has been killed")),
             };
             let ended =
-                streams.watch_until(Some(socket.as_fd()), try_wait, around.deadline, children)?;
+                streams.watch_until(Some(socket.as_fd()), try_wait, context.deadline, children)?;
             Ok((ended, streams))
         });
         if ended.is_err() {
@@ -136,13 +136,13 @@ impl ForkedJob {
             // At shutdown, the server may be signalled before the agent.
             children.wait_for_shutdown();
         }
-        into_output(&Command::new([name]), around, started, ended)
+        into_output(&Command::new([name]), context, started, ended)
     }
 }
 
 /// Limits how long a read or write blocks, to the task's deadline at most.
-fn set_timeouts(socket: &UnixStream, around: &CommandContext<'_>) -> io::Result<()> {
-    let left = around.deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
+fn set_timeouts(socket: &UnixStream, context: &CommandContext<'_>) -> io::Result<()> {
+    let left = context.deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
     let timeout = left.unwrap_or(REPLY_TIMEOUT).clamp(Duration::from_millis(1), REPLY_TIMEOUT);
     socket.set_read_timeout(Some(timeout))?;
     socket.set_write_timeout(Some(timeout))

@@ -59,8 +59,8 @@ impl Gate {
         Some(Gate { report, answer, inherited })
     }
 
-    /// Returns the hook's shell command. It reports the output of `report_command`, which must contain no
-    /// empty lines, and succeeds if the gate is opened.
+    /// Returns the hook's shell command. It reports the output of `report_command`, which must
+    /// contain no empty lines, and succeeds if the gate is opened.
     pub(crate) fn script(&self, report_command: &str) -> String {
         let [report_writer, answer_reader] =
             self.inherited.each_ref().map(|end| format!("/proc/$PPID/fd/{}", end.as_raw_fd()));
@@ -73,10 +73,10 @@ impl Gate {
     pub(crate) fn start(
         self,
         command: &Command,
-        around: &CommandContext<'_>,
+        context: &CommandContext<'_>,
     ) -> Result<PausedProgram, ModuleError> {
         let Gate { mut report, answer, inherited } = self;
-        let broken = |e: io::Error| {
+        let status_error = |e: io::Error| {
             ModuleError::failed(format!(
                 "cannot read the status of `{}`: {}",
                 command.line(),
@@ -87,17 +87,19 @@ impl Gate {
         inherited
             .iter()
             .try_for_each(|end| fcntl_setfd(end, FdFlags::empty()))
-            .map_err(|e| broken(e.into()))?;
-        let mut started = unbreakable::start(command, around)?;
+            .map_err(|e| status_error(e.into()))?;
+        let mut started = unbreakable::start(command, context)?;
         drop(inherited);
         let received = read_report(&mut started, &mut report);
-        around.children.leave();
-        let mut waiting = PausedProgram { started, answer, report: None };
+        context.children.unregister();
+        let mut paused = PausedProgram { started, answer, report: None };
         match received {
-            Ok(received) => waiting.report = received,
-            Err(e) => return waiting.finish(false, command, around).and_then(|_| Err(broken(e))),
+            Ok(received) => paused.report = received,
+            Err(e) => {
+                return paused.finish(false, command, context).and_then(|_| Err(status_error(e)));
+            }
         }
-        Ok(waiting)
+        Ok(paused)
     }
 }
 
@@ -120,24 +122,27 @@ fn read_report(started: &mut StartedProgram, pipe: &mut PipeReader) -> io::Resul
 }
 
 impl PausedProgram {
-    /// Opens the gate if `opens` is true and refuses otherwise, then waits for the program to exit.
+    /// Opens the gate if `is_approved` is true and refuses otherwise, then waits for the program to
+    /// exit.
     pub(crate) fn finish(
         self,
-        opens: bool,
+        is_approved: bool,
         command: &Command,
-        around: &CommandContext<'_>,
+        context: &CommandContext<'_>,
     ) -> Result<(GateOutcome, Output), ModuleError> {
         let PausedProgram { started, mut answer, report } = self;
         // Register the program before opening the gate, so that `Children::end` either waits for it
         // or keeps the gate closed.
-        started.register_as_running(around.children);
-        let is_cut_off = around.children.are_ended();
-        let has_passed = opens && !is_cut_off && answer.write_all(b"\n").is_ok();
+        started.register_as_running(context.children);
+        let is_shutting_down = context.children.are_ended();
+        let has_passed = is_approved && !is_shutting_down && answer.write_all(b"\n").is_ok();
         drop(answer);
-        let output = started.finish(command, around, None)?;
+        let output = started.finish(command, context, None)?;
         match report {
             Some(_) if has_passed => Ok((GateOutcome::Passed, output)),
-            _ if is_cut_off => Err(ModuleError::failed("the connection to this host has ended")),
+            _ if is_shutting_down => {
+                Err(ModuleError::failed("the connection to this host has ended"))
+            }
             Some(_) => Ok((GateOutcome::Refused, output)),
             None => Ok((GateOutcome::NotReached, output)),
         }
@@ -157,11 +162,11 @@ mod tests {
         opens: impl FnOnce(&Children) -> bool,
     ) -> Option<(Option<String>, GateOutcome, String)> {
         let (gate, children) = (Gate::new().expect("pipes"), Children::default());
-        let around = CommandContext { environment: &[], deadline: None, children: &children };
+        let context = CommandContext { environment: &[], deadline: None, children: &children };
         let command = Command::new(["sh", "-c", program, &gate.script(report_command)]).whole();
-        let waiting = gate.start(&command, &around).expect("starts");
+        let waiting = gate.start(&command, &context).expect("starts");
         let report = waiting.report.clone();
-        let (passage, output) = waiting.finish(opens(&children), &command, &around).ok()?;
+        let (passage, output) = waiting.finish(opens(&children), &command, &context).ok()?;
         Some((report, passage, output.text()))
     }
 

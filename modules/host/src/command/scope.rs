@@ -65,15 +65,16 @@ fn request_scope() {
         .args(["ssa(sv)a(sa(sv))", &name, "fail"])
         .args(properties)
         .arg("0");
-    let asked = command
+    let exit_status = command
         .current_dir("/")
         .stdin(Stdio::null())
         .stdout(Stdio::null())
         .stderr(Stdio::null())
         .status();
-    let (is_asked, began) = (asked.is_ok_and(|status| status.success()), Instant::now());
+    let (is_requested, started_at) =
+        (exit_status.is_ok_and(|status| status.success()), Instant::now());
     // systemd replies before the move is complete.
-    while is_asked && !is_in_scope(&name) && began.elapsed() < SCOPE_TIMEOUT {
+    while is_requested && !is_in_scope(&name) && started_at.elapsed() < SCOPE_TIMEOUT {
         std::thread::sleep(Duration::from_millis(1));
     }
 }

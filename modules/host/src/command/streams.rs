@@ -22,7 +22,7 @@ const MAX_CONSECUTIVE_READS: usize = 16;
 #[derive(Default)]
 pub(super) struct Stream {
     from: Option<File>,
-    pub(super) kept: Vec<u8>,
+    pub(super) captured: Vec<u8>,
     /// True if the output was truncated.
     pub(super) cut: bool,
 }
@@ -43,9 +43,9 @@ impl Stream {
             let Some(from) = &mut self.from else { return };
             match from.read(buffer) {
                 Ok(length @ 1..) => {
-                    let room = length.min(MAX_OUTPUT_BYTES - self.kept.len());
-                    self.kept.extend_from_slice(&buffer[..room]);
-                    self.cut |= room < length;
+                    let bytes_to_keep = length.min(MAX_OUTPUT_BYTES - self.captured.len());
+                    self.captured.extend_from_slice(&buffer[..bytes_to_keep]);
+                    self.cut |= bytes_to_keep < length;
                 }
                 Err(e) if e.kind() == io::ErrorKind::Interrupted => {}
                 Err(e) if e.kind() == io::ErrorKind::WouldBlock => return,
@@ -59,9 +59,9 @@ impl Stream {
     fn discard_in_background(&mut self) {
         if let Some(mut from) = self.from.take() {
             std::thread::spawn(move || {
-                let waits = fcntl_getfl(&from)
+                let set_blocking = fcntl_getfl(&from)
                     .and_then(|flags| fcntl_setfl(&from, flags - OFlags::NONBLOCK));
-                waits.is_ok().then(|| io::copy(&mut from, &mut io::sink()))
+                set_blocking.is_ok().then(|| io::copy(&mut from, &mut io::sink()))
             });
         }
     }
@@ -117,7 +117,7 @@ impl Streams {
     ) -> io::Result<(ExitStatus, bool)> {
         let mut pause =
             if end.is_some() { Duration::from_secs(60) } else { Duration::from_micros(500) };
-        let mut late: Option<Instant> = None;
+        let mut terminated_at: Option<Instant> = None;
         let status = loop {
             // Check for exit before reading, so that everything written before the exit is already
             // in the pipes.
@@ -126,9 +126,9 @@ impl Streams {
             if let Some(status) = status {
                 break status;
             }
-            let next = match late {
+            let next = match terminated_at {
                 None => deadline,
-                Some(since) => Some(since + TERMINATION_GRACE),
+                Some(signalled_at) => Some(signalled_at + TERMINATION_GRACE),
             };
             let left = next
                 .map_or(pause, |next| next.saturating_duration_since(Instant::now()).min(pause));
@@ -136,18 +136,18 @@ impl Streams {
             if end.is_none() {
                 pause = (pause * 2).min(Duration::from_millis(20));
             }
-            match late {
+            match terminated_at {
                 None if deadline.is_some_and(|deadline| Instant::now() >= deadline) => {
-                    late = Some(Instant::now());
+                    terminated_at = Some(Instant::now());
                     children.signal(Signal::TERM);
                 }
-                Some(since) if since.elapsed() >= TERMINATION_GRACE => {
+                Some(signalled_at) if signalled_at.elapsed() >= TERMINATION_GRACE => {
                     children.signal(Signal::KILL)
                 }
                 _ => {}
             }
         };
-        if late.is_some() {
+        if terminated_at.is_some() {
             children.signal(Signal::KILL);
         }
         let ended = Instant::now();
@@ -159,7 +159,7 @@ impl Streams {
         }
         self.out.discard_in_background();
         self.err.discard_in_background();
-        Ok((status, late.is_some()))
+        Ok((status, terminated_at.is_some()))
     }
 
     fn read(&mut self) {

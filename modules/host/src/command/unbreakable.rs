@@ -29,7 +29,7 @@ struct OutputFile {
     read: u64,
     /// True if the bytes that were read have been freed by punching a hole.
     is_hole_punched: bool,
-    kept: Vec<u8>,
+    captured: Vec<u8>,
     cut: bool,
 }
 
@@ -48,7 +48,7 @@ impl OutputFile {
         // Scripts may reopen stderr by its path. Without append mode, the writers would overwrite
         // each other.
         fcntl_setfl(&file, fcntl_getfl(&file)? | OFlags::APPEND)?;
-        Ok(OutputFile { file, read: 0, is_hole_punched: false, kept: Vec::new(), cut: false })
+        Ok(OutputFile { file, read: 0, is_hole_punched: false, captured: Vec::new(), cut: false })
     }
 
     /// Returns a handle to the in-memory file, for use as the program's stdout or stderr.
@@ -56,8 +56,8 @@ impl OutputFile {
         self.file.try_clone().map(Stdio::from)
     }
 
-    /// Collects new output from the file, keeping at most `MAX_OUTPUT_BYTES` bytes in all, and frees the memory
-    /// of what was read.
+    /// Collects new output from the file, keeping at most `MAX_OUTPUT_BYTES` bytes in all, and
+    /// frees the memory of what was read.
     fn take(&mut self, buffer: &mut [u8]) {
         // Detect truncation, as caused by `>/dev/stderr`: the punched hole contains data again.
         let mut first = [0];
@@ -68,9 +68,9 @@ impl OutputFile {
         }
         let from = self.read;
         while let Ok(length @ 1..) = self.file.read_at(buffer, self.read) {
-            let room = length.min(MAX_OUTPUT_BYTES - self.kept.len());
-            self.kept.extend_from_slice(&buffer[..room]);
-            self.cut |= room < length;
+            let bytes_to_keep = length.min(MAX_OUTPUT_BYTES - self.captured.len());
+            self.captured.extend_from_slice(&buffer[..bytes_to_keep]);
+            self.cut |= bytes_to_keep < length;
             self.read += length as u64;
         }
         if self.read > from {
@@ -89,41 +89,42 @@ impl OutputFile {
 /// the program running.
 pub(super) fn run(
     command: &Command,
-    around: &CommandContext<'_>,
+    context: &CommandContext<'_>,
     deadline: Option<Instant>,
 ) -> Result<Output, ModuleError> {
     scope::enter();
-    start(command, around)?.finish(command, around, deadline)
+    start(command, context)?.finish(command, context, deadline)
 }
 
 /// An uninterruptible program that has been started.
 pub(super) struct StartedProgram {
     child: Child,
     /// The program's stdout and stderr.
-    pages: [OutputFile; 2],
-    since: Instant,
+    output_files: [OutputFile; 2],
+    started_at: Instant,
 }
 
 /// Starts an uninterruptible command and records it in the host's run lock, so that a later run
 /// waits for it.
 pub(super) fn start(
     command: &Command,
-    around: &CommandContext<'_>,
+    context: &CommandContext<'_>,
 ) -> Result<StartedProgram, ModuleError> {
-    let unready = |e: io::Error| {
+    let setup_error = |e: io::Error| {
         ModuleError::failed(format!("cannot run `{}`: {}", command.line(), io_error_message(&e)))
             .mark_not_started()
     };
-    let pages = [OutputFile::new().map_err(unready)?, OutputFile::new().map_err(unready)?];
+    let output_files =
+        [OutputFile::new().map_err(setup_error)?, OutputFile::new().map_err(setup_error)?];
     let files = [
-        input(command).map_err(unready)?,
-        pages[0].child_handle().map_err(unready)?,
-        pages[1].child_handle().map_err(unready)?,
+        input(command).map_err(setup_error)?,
+        output_files[0].child_handle().map_err(setup_error)?,
+        output_files[1].child_handle().map_err(setup_error)?,
     ];
     let child =
-        super::start(command, around, None, Some(files)).map_err(ModuleError::mark_not_started)?;
+        super::start(command, context, None, Some(files)).map_err(ModuleError::mark_not_started)?;
     run_lock::add_worker_process(child.id(), command.argv.first().map_or("", String::as_str));
-    Ok(StartedProgram { child, pages, since: Instant::now() })
+    Ok(StartedProgram { child, output_files, started_at: Instant::now() })
 }
 
 impl StartedProgram {
@@ -132,11 +133,11 @@ impl StartedProgram {
     pub(super) fn finish(
         mut self,
         command: &Command,
-        around: &CommandContext<'_>,
+        context: &CommandContext<'_>,
         deadline: Option<Instant>,
     ) -> Result<Output, ModuleError> {
         let ended = self.wait(deadline, None);
-        around.children.leave();
+        context.children.unregister();
         let status = ended.map_err(|e| {
             ModuleError::failed(format!(
                 "cannot wait for `{}`: {}",
@@ -144,12 +145,13 @@ impl StartedProgram {
                 io_error_message(&e)
             ))
         })?;
-        let StartedProgram { mut child, pages: [out, err], since } = self;
+        let StartedProgram { mut child, output_files: [out, err], started_at } = self;
         let id = child.id();
         let code = status.map_or(0, |status| {
             status.code().unwrap_or_else(|| 128 + status.signal().unwrap_or(0))
         });
-        let output = Output { code, stdout: out.kept, stderr: err.kept, cut: out.cut || err.cut };
+        let output =
+            Output { code, stdout: out.captured, stderr: err.captured, cut: out.cut || err.cut };
         if status.is_some() {
             run_lock::remove_worker_process(id);
             return Ok(output);
@@ -158,7 +160,7 @@ impl StartedProgram {
             let _ = child.wait();
             run_lock::remove_worker_process(id);
         });
-        let after = since.elapsed().as_secs_f64();
+        let after = started_at.elapsed().as_secs_f64();
         let failure = Failure::new(format!(
             "`{}` did not finish within the task's time limit of {after:.0} s",
             command.line()
@@ -191,9 +193,9 @@ impl StartedProgram {
         let tick = if end.is_some() { DRAIN_INTERVAL } else { EXIT_POLL_INTERVAL };
         loop {
             let status = self.child.try_wait()?;
-            self.pages.iter_mut().for_each(|page| page.take(&mut buffer));
+            self.output_files.iter_mut().for_each(|output_file| output_file.take(&mut buffer));
             if status.is_some() {
-                self.pages.iter().for_each(OutputFile::close);
+                self.output_files.iter().for_each(OutputFile::close);
                 return Ok(status);
             }
             let left = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
@@ -219,7 +221,7 @@ impl StartedProgram {
 
 impl Children {
     /// Unregisters the running program without killing it.
-    pub(super) fn leave(&self) {
+    pub(super) fn unregister(&self) {
         *self.running() = None;
     }
 }

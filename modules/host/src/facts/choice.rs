@@ -12,8 +12,11 @@ const DEPENDENCIES: [(&str, &[&str]); 4] = [
 ];
 
 /// Returns the parts of the `min` subset that the subset `name` depends on.
-pub(super) fn needs(name: &str) -> &'static [&'static str] {
-    DEPENDENCIES.iter().find(|(needy, _)| *needy == name).map_or(&[], |(_, needs)| needs)
+pub(super) fn prerequisites(name: &str) -> &'static [&'static str] {
+    DEPENDENCIES
+        .iter()
+        .find(|(dependent, _)| *dependent == name)
+        .map_or(&[], |(_, prerequisites)| prerequisites)
 }
 
 /// The selection of facts that `gather_subset` describes.
@@ -22,9 +25,9 @@ pub struct Choice {
     wanted: Vec<Subset>,
     /// The selected parts of the `min` subset, or `None` for all of them.
     parts: Option<Vec<String>>,
-    refused: Vec<String>,
+    excluded: Vec<String>,
     /// The parts of the `min` subset that other selected facts depend on.
-    needed: Vec<&'static str>,
+    dependencies: Vec<&'static str>,
 }
 
 impl Choice {
@@ -37,11 +40,11 @@ impl Choice {
         let parts = Subset::parts(names)
             .map(|parts| parts.into_iter().map(str::to_owned).collect::<Vec<_>>());
         // Including a name explicitly overrides its exclusion.
-        let refused = names
+        let excluded = names
             .iter()
             .filter_map(|name| name.strip_prefix('!'))
             .filter(|name| !names.iter().any(|other| other == name));
-        let refused: Vec<String> = refused
+        let excluded: Vec<String> = excluded
             .filter(|name| *name != "all" && !super::GROUPS.contains(name))
             .map(str::to_owned)
             .collect();
@@ -50,15 +53,15 @@ impl Choice {
             ("network", _) => wanted.contains(&Subset::Network),
             (name, Some(parts)) => parts.iter().any(|part| part == name),
             (name, None) => {
-                wanted.contains(&Subset::Min) && !refused.iter().any(|refused| refused == name)
+                wanted.contains(&Subset::Min) && !excluded.iter().any(|excluded| excluded == name)
             }
         };
-        let needed = DEPENDENCIES
+        let dependencies = DEPENDENCIES
             .iter()
             .filter(|(name, _)| is_found(name))
-            .flat_map(|(_, needs)| needs.iter().copied())
+            .flat_map(|(_, required_parts)| required_parts.iter().copied())
             .collect();
-        Ok(Choice { wanted, parts, refused, needed })
+        Ok(Choice { wanted, parts, excluded, dependencies })
     }
 
     /// Returns the subsets to gather. Filter their facts with [`Choice::holds`].
@@ -66,23 +69,27 @@ impl Choice {
         super::ALL
             .into_iter()
             .filter(|subset| {
-                self.wanted.contains(subset) || *subset == Subset::Min && !self.needed.is_empty()
+                self.wanted.contains(subset)
+                    || *subset == Subset::Min && !self.dependencies.is_empty()
             })
             .collect()
     }
 
     /// Returns true if a fact of the given subset is selected.
     pub fn holds(&self, group: Subset, fact: &str) -> bool {
-        let is_least = group == Subset::Min;
-        let is_own = |part: &str| Subset::belongs_to_subset(fact, part);
+        let is_min_subset = group == Subset::Min;
+        let provides_fact = |part: &str| Subset::belongs_to_subset(fact, part);
         let is_wanted = match &self.parts {
-            Some(parts) if is_least => parts.iter().any(|part| is_own(part)),
+            Some(parts) if is_min_subset => parts.iter().any(|part| provides_fact(part)),
             _ => self.wanted.contains(&group),
         };
         // Facts of another subset may have the same prefix.
-        let is_refused =
-            self.refused.iter().any(|part| Subset::subset_of(part) == Some(group) && is_own(part));
-        is_wanted && !is_refused || is_least && self.needed.iter().any(|part| is_own(part))
+        let is_excluded = self
+            .excluded
+            .iter()
+            .any(|part| Subset::subset_of(part) == Some(group) && provides_fact(part));
+        is_wanted && !is_excluded
+            || is_min_subset && self.dependencies.iter().any(|part| provides_fact(part))
     }
 }
 

@@ -71,20 +71,21 @@ fn links_of(links: &Links, device: &str) -> Value {
 fn devices(block: &Device, names: &[String], links: &Links) -> Map {
     // Skip memory-only devices, which are not hardware. Virtual devices backed by files or other
     // disks are kept.
-    let is_made_up = |name: &str| {
-        let place = || std::fs::read_link(Path::new("/sys/block").join(name)).unwrap_or_default();
+    let is_virtual = |name: &str| {
+        let sysfs_target =
+            || std::fs::read_link(Path::new("/sys/block").join(name)).unwrap_or_default();
         ["ram", "fd"].iter().any(|kind| name.starts_with(kind))
-            && place().to_string_lossy().contains("virtual")
+            && sysfs_target().to_string_lossy().contains("virtual")
     };
     names
         .iter()
-        .filter(|name| !is_made_up(name))
-        .map(|name| (Value::str(name), described(&block.below(name), name, links).into()))
+        .filter(|name| !is_virtual(name))
+        .map(|name| (Value::str(name), device_fact(&block.below(name), name, links).into()))
         .collect()
 }
 
 /// Builds the entry of the `devices` fact for one block device from its sysfs directory.
-fn described(folder: &Device, name: &str, links: &Links) -> Map {
+fn device_fact(folder: &Device, name: &str, links: &Links) -> Map {
     let text = |file: &str| folder.line(file);
     let sectors: u64 = folder.number("size").unwrap_or(0);
     let mut device = Map::default();
@@ -125,8 +126,8 @@ fn scheduler(text: &str) -> &str {
 /// name.
 fn holders(device: &Device) -> Vec<String> {
     let name = |holder: String| {
-        let mapped = line(Path::new("/sys/block").join(&holder).join("dm/name"));
-        mapped.filter(|_| holder.starts_with("dm-")).unwrap_or(holder)
+        let mapper_name = line(Path::new("/sys/block").join(&holder).join("dm/name"));
+        mapper_name.filter(|_| holder.starts_with("dm-")).unwrap_or(holder)
     };
     device.names_in("holders").into_iter().map(name).collect()
 }
@@ -137,7 +138,7 @@ fn partitions(device: &Device, name: &str, links: &Links) -> Map {
     let uuids = |part: &str| {
         links.get("uuids").and_then(|l| l.get(part)).and_then(|names| names.first()).cloned()
     };
-    let described = |part: String| {
+    let partition_fact = |part: String| {
         let folder = device.below(&part);
         let number = |file: &str| folder.number::<u64>(file).unwrap_or(0);
         let mut map = Map::default();
@@ -150,7 +151,7 @@ fn partitions(device: &Device, name: &str, links: &Links) -> Map {
         put(&mut map, "holders", holders(&folder));
         (Value::str(&part), map.into())
     };
-    names.into_iter().map(described).collect()
+    names.into_iter().map(partition_fact).collect()
 }
 
 /// Formats a size in bytes, for example as `1.00 GB`.

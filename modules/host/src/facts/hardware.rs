@@ -25,7 +25,7 @@ pub(super) fn gather(facts: &mut Facts) {
 /// Parses `/proc/cpuinfo` into the processor facts. `allowed` is how many processors this process
 /// may use.
 fn processors(cpuinfo: &str, allowed: usize) -> Vec<(&'static str, Value)> {
-    let mut described = Vec::new();
+    let mut processor_list = Vec::new();
     let mut sockets = HashSet::new();
     let (mut cores, mut siblings, mut vcpus) = (1, 1, 0);
     let mut flags = Vec::new();
@@ -36,9 +36,11 @@ fn processors(cpuinfo: &str, allowed: usize) -> Vec<(&'static str, Value)> {
         match key {
             "processor" => {
                 vcpus += 1;
-                described.push(Value::str(value));
+                processor_list.push(Value::str(value));
             }
-            "vendor_id" | "model name" | "Processor" | "cpu" => described.push(Value::str(value)),
+            "vendor_id" | "model name" | "Processor" | "cpu" => {
+                processor_list.push(Value::str(value))
+            }
             "physical id" => {
                 sockets.insert(value.to_string());
             }
@@ -53,7 +55,7 @@ fn processors(cpuinfo: &str, allowed: usize) -> Vec<(&'static str, Value)> {
     let count = if sockets.is_empty() { vcpus } else { sockets.len() };
     let threads = (siblings / cores.max(1)).max(1);
     vec![
-        ("processor", Value::list(described)),
+        ("processor", Value::list(processor_list)),
         ("processor_count", count.into()),
         ("processor_cores", cores.into()),
         ("processor_threads_per_core", threads.into()),

@@ -124,9 +124,9 @@ impl Ini {
     fn facts(&self) -> Result<Value, String> {
         let common = self.0.first().map(|(_, entries)| entries.clone()).unwrap_or_default();
         let mut facts = Map::default();
-        for (name, own) in self.0.iter().skip(1) {
+        for (name, section_entries) in self.0.iter().skip(1) {
             let mut all: indexmap::IndexMap<String, String> = common.iter().cloned().collect();
-            all.extend(own.iter().cloned());
+            all.extend(section_entries.iter().cloned());
             let mut entries = Map::default();
             for (key, value) in &all {
                 entries.insert(Value::str(key), interpolate(value, &all, 0)?.into());

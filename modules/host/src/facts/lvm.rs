@@ -9,7 +9,7 @@ const REPORT_OPTIONS: [&str; 4] = ["--noheadings", "--nosuffix", "--units=g", "-
 
 impl Host {
     pub(super) fn lvm_facts(&mut self, facts: &mut Facts) {
-        let may_ask = rustix::process::geteuid().is_root() && self.has_program("vgs");
+        let can_query = rustix::process::geteuid().is_root() && self.has_program("vgs");
         let table = |host: &mut Host, tool: &str, columns: &str| -> Option<Vec<Vec<String>>> {
             let mut words = vec![tool];
             words.extend(REPORT_OPTIONS);
@@ -24,7 +24,7 @@ impl Host {
                     .collect(),
             )
         };
-        let found = if may_ask {
+        let found = if can_query {
             table(self, "vgs", "vg_name,pv_count,lv_count,vg_size,vg_free")
         } else {
             None

@@ -42,7 +42,7 @@ impl Subset {
     /// # Errors
     /// Fails on the first unknown name.
     pub fn chosen(names: &[String]) -> Result<Vec<Subset>, String> {
-        let (mut wanted, mut refused, mut explicit) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut wanted, mut excluded, mut explicit) = (Vec::new(), Vec::new(), Vec::new());
         for name in names {
             let (without, name) =
                 name.strip_prefix('!').map_or((false, name.as_str()), |n| (true, n));
@@ -61,7 +61,7 @@ impl Subset {
                 }
             };
             if without {
-                refused.extend_from_slice(subsets);
+                excluded.extend_from_slice(subsets);
             } else {
                 wanted.extend_from_slice(subsets);
                 // `!all` does not exclude a subset that is named explicitly.
@@ -74,29 +74,33 @@ impl Subset {
         wanted.push(Subset::Min);
         Ok(ALL
             .into_iter()
-            .filter(|s| wanted.contains(s) && (explicit.contains(s) || !refused.contains(s)))
+            .filter(|s| wanted.contains(s) && (explicit.contains(s) || !excluded.contains(s)))
             .collect())
     }
 
     /// Returns the parts of the `min` subset that `gather_subset` lists individually alongside
     /// `!min`, or `None` if it does not restrict `min` that way.
     pub fn parts(names: &[String]) -> Option<Vec<&str>> {
-        let refused = names.iter().any(|name| name == "!min");
+        let excludes_min = names.iter().any(|name| name == "!min");
         let single = |name: &&str| *name != "min" && Subset::subset_of(name) == Some(Subset::Min);
         let parts: Vec<&str> = names.iter().map(String::as_str).filter(single).collect();
-        (refused && !parts.is_empty() && !names.iter().any(|name| name == "min")).then_some(parts)
+        (excludes_min && !parts.is_empty() && !names.iter().any(|name| name == "min"))
+            .then_some(parts)
     }
 
     /// Returns true if a fact of the `min` subset belongs to `part`, or to a part that it depends
     /// on.
     pub fn is_part(fact: &str, part: &str) -> bool {
-        choice::needs(part).iter().chain([&part]).any(|part| Subset::belongs_to_subset(fact, part))
+        choice::prerequisites(part)
+            .iter()
+            .chain([&part])
+            .any(|part| Subset::belongs_to_subset(fact, part))
     }
 
     /// Returns true if a fact belongs to the `gather_subset` name `part` itself, ignoring its
     /// dependencies.
     fn belongs_to_subset(fact: &str, part: &str) -> bool {
-        let begins: &[&str] = match part {
+        let prefixes: &[&str] = match part {
             "caps" => &["system_capabilities"],
             "chroot" => &["is_chroot"],
             "cmdline" => &["cmdline", "proc_cmdline"],
@@ -121,8 +125,8 @@ impl Subset {
             "user" => &["user_", "real_", "effective_"],
             part => &[part],
         };
-        let is_platform = begins.contains(&"userspace") && fact.starts_with("system_cap");
-        begins.iter().any(|start| fact.starts_with(start)) && !is_platform
+        let is_platform = prefixes.contains(&"userspace") && fact.starts_with("system_cap");
+        prefixes.iter().any(|start| fact.starts_with(start)) && !is_platform
     }
 
     /// Returns the subset that a `gather_subset` name belongs to, or `None` for an unknown name.
@@ -285,10 +289,10 @@ impl Host {
     }
 
     fn clock_facts(&mut self, facts: &mut Facts) {
-        let (east, zone) = self.time_zone();
+        let (utc_offset, zone) = self.time_zone();
         let now =
             std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
-        put(facts, "date_time", platform::date_time(now, east, &zone));
+        put(facts, "date_time", platform::date_time(now, utc_offset, &zone));
     }
 }
 

@@ -10,12 +10,12 @@ use std::time::Duration;
 pub(super) fn gather() -> Vec<Value> {
     let table = parse_mountinfo(&read("/proc/self/mountinfo"));
     let uuids = uuids();
-    let real =
+    let is_real_file_system =
         |m: &&Mounted| (m.source.starts_with('/') || m.source.contains(":/")) && m.fstype != "none";
     let mut seen = HashSet::new();
     table
         .iter()
-        .filter(real)
+        .filter(is_real_file_system)
         .filter(|m| seen.insert(m.path.clone()))
         .map(|m| mount_fact(m, &uuids))
         .collect()
@@ -59,11 +59,11 @@ fn sizes(path: &str) -> Map {
 /// longer than `time`.
 pub fn sizes_within(path: &str, time: Option<Duration>) -> Option<Map> {
     let Some(time) = time else { return Some(sizes(path)) };
-    let (answer, answered) = mpsc::channel();
+    let (sender, receiver) = mpsc::channel();
     let path = path.to_owned();
     // A thread that is blocked on an unreachable server cannot be killed, so it is left detached.
-    std::thread::spawn(move || answer.send(sizes(&path)));
-    answered.recv_timeout(time).ok()
+    std::thread::spawn(move || sender.send(sizes(&path)));
+    receiver.recv_timeout(time).ok()
 }
 
 /// Returns the file system UUID of each device, from udev's symlinks.

@@ -145,8 +145,9 @@ fn interface(name: &str, addresses: &[Address]) -> Map {
         put(&mut map, "module", module);
     }
     let index = device.number("ifindex");
-    let own: Vec<&Address> = addresses.iter().filter(|a| Some(a.index) == index).collect();
-    let v4: Vec<Map> = own.iter().filter_map(|a| ipv4(a)).collect();
+    let interface_addresses: Vec<&Address> =
+        addresses.iter().filter(|a| Some(a.index) == index).collect();
+    let v4: Vec<Map> = interface_addresses.iter().filter_map(|a| ipv4(a)).collect();
     if let Some((first, rest)) = v4.split_first() {
         put(&mut map, "ipv4", first.clone());
         if !rest.is_empty() {
@@ -157,8 +158,11 @@ fn interface(name: &str, addresses: &[Address]) -> Map {
             );
         }
     }
-    let v6: Vec<Value> =
-        own.iter().filter(|a| a.address.is_ipv6()).map(|a| ipv6(a).into()).collect();
+    let v6: Vec<Value> = interface_addresses
+        .iter()
+        .filter(|a| a.address.is_ipv6())
+        .map(|a| ipv6(a).into())
+        .collect();
     if !v6.is_empty() {
         put(&mut map, "ipv6", v6);
     }
@@ -201,11 +205,11 @@ fn default_fact(route: &Route, addresses: &[Address]) -> Map {
     let mut map = Map::default();
     put(&mut map, "gateway", route.gateway.to_string());
     put(&mut map, "interface", route.interface.as_str());
-    let fits = |a: &&Address| {
+    let matches_route = |a: &&Address| {
         Some(a.index) == index && a.address.is_ipv4() == route.gateway.is_ipv4() && a.scope == 0
     };
-    if let Some(own) = addresses.iter().find(fits) {
-        map.extend(ipv4(own).unwrap_or_else(|| ipv6(own)));
+    if let Some(source_address) = addresses.iter().find(matches_route) {
+        map.extend(ipv4(source_address).unwrap_or_else(|| ipv6(source_address)));
     }
     put(&mut map, "macaddress", device.line("address"));
     put(&mut map, "mtu", device.number::<i64>("mtu"));

@@ -223,10 +223,10 @@ fn fqdn_from_hosts_file(nodename: &str, hosts: &str) -> String {
     if nodename.contains('.') {
         return nodename.to_string();
     }
-    let full = names_on_hosts_line(nodename, hosts)
+    let fqdn = names_on_hosts_line(nodename, hosts)
         .into_iter()
         .find(|name| name.contains('.') && !name.starts_with("localhost"));
-    full.map_or_else(|| nodename.to_string(), str::to_owned)
+    fqdn.map_or_else(|| nodename.to_string(), str::to_owned)
 }
 
 /// Returns the names on the first line of `/etc/hosts` that contains `name`. A resolver also uses
@@ -311,7 +311,7 @@ pub(super) fn distribution(
     let name = known.map_or_else(|| field("NAME").to_string(), |(_, name, _)| name.to_string());
     let related = field("ID_LIKE")
         .split_whitespace()
-        .find_map(|like| DISTRIBUTIONS.iter().find(|(i, ..)| *i == like));
+        .find_map(|related_id| DISTRIBUTIONS.iter().find(|(i, ..)| *i == related_id));
     let family =
         known.or(related).map_or_else(|| name.clone(), |(_, _, family)| family.to_string());
     // UOS Server is based on RPM, although it has the ID of the Debian-based desktop edition.
@@ -321,9 +321,9 @@ pub(super) fn distribution(
         family
     };
     // Debian's point release appears only in `/etc/debian_version`.
-    let point =
+    let point_release =
         debian_version.filter(|v| id == "debian" && v.starts_with(|c: char| c.is_ascii_digit()));
-    let version = point.unwrap_or(field("VERSION_ID")).to_string();
+    let version = point_release.unwrap_or(field("VERSION_ID")).to_string();
     let codename = [field("VERSION_CODENAME"), field("UBUNTU_CODENAME"), field("DEBIAN_CODENAME")]
         .into_iter()
         .find(|c| !c.is_empty());
@@ -354,9 +354,9 @@ pub(super) fn distribution(
 }
 
 fn lsb(facts: &mut Facts, release: &HashMap<String, String>) {
-    let own = parse_os_release(&read("/etc/lsb-release"));
+    let lsb_release = parse_os_release(&read("/etc/lsb-release"));
     // As in Ansible, these facts require `lsb_release` or `/etc/lsb-release`.
-    if own.is_empty()
+    if lsb_release.is_empty()
         && !["/usr/bin/lsb_release", "/bin/lsb_release"]
             .iter()
             .any(|path| std::path::Path::new(path).exists())
@@ -365,11 +365,14 @@ fn lsb(facts: &mut Facts, release: &HashMap<String, String>) {
     }
     let known = DISTRIBUTIONS.iter().find(|(id, ..)| release.get("ID").is_some_and(|i| i == id));
     let mut map = Map::default();
-    let first = |a: &str, b: &str| own.get(a).or_else(|| release.get(b)).cloned();
+    let first = |a: &str, b: &str| lsb_release.get(a).or_else(|| release.get(b)).cloned();
     for (name, value) in [
         (
             "id",
-            own.get("DISTRIB_ID").cloned().or_else(|| known.map(|(_, name, _)| name.to_string())),
+            lsb_release
+                .get("DISTRIB_ID")
+                .cloned()
+                .or_else(|| known.map(|(_, name, _)| name.to_string())),
         ),
         ("release", first("DISTRIB_RELEASE", "VERSION_ID")),
         ("codename", first("DISTRIB_CODENAME", "VERSION_CODENAME")),
@@ -409,9 +412,9 @@ impl Host {
             .map(|output| output.text())
             .unwrap_or_default();
         let mut names = text.split_whitespace().skip(1);
-        if let Some(full) = names.find(|name| name.contains('.') && !name.starts_with("localhost"))
+        if let Some(fqdn) = names.find(|name| name.contains('.') && !name.starts_with("localhost"))
         {
-            put_fqdn(facts, full);
+            put_fqdn(facts, fqdn);
         }
     }
 
@@ -544,24 +547,24 @@ fn command_line(text: &str, all: bool) -> Map {
 }
 
 /// Builds the `date_time` fact for `now`, the time since 1970, in the zone named `zone`, which is
-/// `east` minutes ahead of UTC.
-pub(super) fn date_time(now: Duration, east: i64, zone: &str) -> Map {
+/// `utc_offset` minutes ahead of UTC.
+pub(super) fn date_time(now: Duration, utc_offset: i64, zone: &str) -> Map {
     const DAYS: [&str; 7] =
         ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"];
-    let local = Moment::at(now, east);
+    let local = Moment::at(now, utc_offset);
     let utc = Moment::at(now, 0);
     let mut map = Map::default();
-    let two = |n: u32| format!("{n:02}");
+    let two_digits = |n: u32| format!("{n:02}");
     put(&mut map, "year", local.year.to_string());
-    put(&mut map, "month", two(local.month));
+    put(&mut map, "month", two_digits(local.month));
     put(&mut map, "weekday", DAYS[local.weekday as usize % 7]);
     put(&mut map, "weekday_number", local.weekday.to_string());
     // Weeks start on Monday, as with `%W` in `strftime`.
-    put(&mut map, "weeknumber", two((local.yearday + 6 - (local.weekday + 6) % 7) / 7));
-    put(&mut map, "day", two(local.day));
-    put(&mut map, "hour", two(local.hour));
-    put(&mut map, "minute", two(local.minute));
-    put(&mut map, "second", two(local.second));
+    put(&mut map, "weeknumber", two_digits((local.yearday + 6 - (local.weekday + 6) % 7) / 7));
+    put(&mut map, "day", two_digits(local.day));
+    put(&mut map, "hour", two_digits(local.hour));
+    put(&mut map, "minute", two_digits(local.minute));
+    put(&mut map, "second", two_digits(local.second));
     put(&mut map, "epoch", now.as_secs().to_string());
     put(&mut map, "epoch_int", now.as_secs().to_string());
     let stamp = local.stamp();
@@ -586,7 +589,12 @@ pub(super) fn date_time(now: Duration, east: i64, zone: &str) -> Map {
     put(
         &mut map,
         "tz_offset",
-        format!("{}{:02}{:02}", if east < 0 { '-' } else { '+' }, east.abs() / 60, east.abs() % 60),
+        format!(
+            "{}{:02}{:02}",
+            if utc_offset < 0 { '-' } else { '+' },
+            utc_offset.abs() / 60,
+            utc_offset.abs() % 60
+        ),
     );
     map
 }

@@ -19,9 +19,10 @@ const DEFAULT_MAJOR_VERSION: i64 = 3;
 
 impl Host {
     pub(super) fn python_facts(&mut self, facts: &mut Facts) {
-        let usual = ["/usr/bin/python3", "/usr/libexec/platform-python", "/usr/local/bin/python3"];
-        let Some((python, is)) =
-            usual.into_iter().find_map(|path| Some((path, std::fs::metadata(path).ok()?)))
+        let default_paths =
+            ["/usr/bin/python3", "/usr/libexec/platform-python", "/usr/local/bin/python3"];
+        let Some((python, metadata)) =
+            default_paths.into_iter().find_map(|path| Some((path, std::fs::metadata(path).ok()?)))
         else {
             // Ansible always has Python on the host, so playbooks use this fact unconditionally to
             // choose names such as `python3-docker`.
@@ -40,10 +41,10 @@ impl Host {
             file: cache_file(),
             python: format!(
                 "{python} {} {} {}.{}",
-                is.ino(),
-                is.size(),
-                is.ctime(),
-                is.ctime_nsec()
+                metadata.ino(),
+                metadata.size(),
+                metadata.ctime(),
+                metadata.ctime_nsec()
             ),
         };
         let line = known.read().or_else(|| {

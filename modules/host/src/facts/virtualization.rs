@@ -13,12 +13,13 @@ pub(super) fn gather(facts: &mut Facts) {
     }
     // A machine can be both a guest and a hypervisor.
     let modules = read("/proc/modules");
-    let holds = |name: &str| modules.lines().any(|l| l.split(' ').next() == Some(name));
+    let is_module_loaded = |name: &str| modules.lines().any(|l| l.split(' ').next() == Some(name));
     let mut host = if role == "host" { vec![kind] } else { vec![] };
-    for (is, kind) in
-        [(holds("kvm") || Path::new("/dev/kvm").exists(), "kvm"), (holds("vboxdrv"), "virtualbox")]
-    {
-        if is && !host.contains(&kind) {
+    for (is_detected, kind) in [
+        (is_module_loaded("kvm") || Path::new("/dev/kvm").exists(), "kvm"),
+        (is_module_loaded("vboxdrv"), "virtualbox"),
+    ] {
+        if is_detected && !host.contains(&kind) {
             host.push(kind);
         }
     }
@@ -96,7 +97,7 @@ fn detect_from_hardware(
         ),
         (cpuinfo.contains("QEMU Virtual CPU") || cpuinfo.contains("Common KVM processor"), "kvm"),
     ];
-    if let Some((_, kind)) = guests.iter().find(|(is, _)| *is) {
+    if let Some((_, kind)) = guests.iter().find(|(is_detected, _)| *is_detected) {
         return (kind, "guest");
     }
     let hypervisor = cpuinfo

@@ -153,16 +153,16 @@ impl Files<'_> {
             .open(&file)
             .and_then(|mut new| new.write_all(content));
         written.map_err(|e| failed("write", &file, &e))?;
-        let place = file.display().to_string();
-        let command = Command::new(argv.iter().map(|word| word.replace("%s", &place)));
-        let verdict = self
+        let file_path = file.display().to_string();
+        let command = Command::new(argv.iter().map(|word| word.replace("%s", &file_path)));
+        let result = self
             .host
             .query(&command)
             .and_then(|output| output.require(&format!("`{validate}` refuses the new content")));
         if !self.host.live && !self.host.overlay.is_pristine() {
             return Ok(());
         }
-        verdict.map(drop)
+        result.map(drop)
     }
 }
 

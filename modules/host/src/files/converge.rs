@@ -24,8 +24,8 @@ impl Files<'_> {
         let steps = self.steps(path, desired)?;
         let differs = !steps.is_empty();
         self.host.track_path(path, desired)?;
-        let much = steps.iter().any(
-            |step| matches!(&step.act, StepAction::Write(written) if written.size() > MAX_IN_MEMORY_BYTES as u64),
+        let has_large_content = steps.iter().any(
+            |step| matches!(&step.operation, StepAction::Write(written) if written.size() > MAX_IN_MEMORY_BYTES as u64),
         );
         if let Some((kind, absent)) = desired.entry.as_ref().and_then(Entry::declared) {
             self.host.declare(kind, shown_path(path), absent);
@@ -45,7 +45,7 @@ impl Files<'_> {
             0
         };
         for (number, step) in steps.into_iter().enumerate() {
-            let by = self.possible_creator(&step);
+            let creator = self.possible_creator(&step);
             // Keep an assumed parent out of the overlay, so that later tasks still allow for the
             // unknown entries that it may contain.
             let is_assumed_parent = number < parents && self.is_assumed(&step.at)?;
@@ -53,8 +53,8 @@ impl Files<'_> {
                 self.perform(&step)?;
             }
             self.host.track_path_change(&step.at, &step.change);
-            let change = match by {
-                Some(by) => self.with_unknown_old_values(&step, by),
+            let change = match creator {
+                Some(creator) => self.with_unknown_old_values(&step, creator),
                 None => step.change,
             };
             if !self.host.live {
@@ -67,7 +67,7 @@ impl Files<'_> {
         }
         if differs && self.host.live {
             // Do not re-read large content that was just written.
-            let attributes = much.then(|| Desired { entry: None, ..desired.clone() });
+            let attributes = has_large_content.then(|| Desired { entry: None, ..desired.clone() });
             self.require_converged(path, attributes.as_ref().unwrap_or(desired))?;
         }
         Ok(differs)
@@ -76,7 +76,7 @@ impl Files<'_> {
     fn require_converged(&mut self, path: &Path, desired: &Desired) -> Result<(), ModuleError> {
         let steps = self.steps(path, desired)?;
         // Some file systems store times with a resolution of one or two seconds.
-        let is_near = |field: &protocol::change::Field| match (
+        let is_within_tolerance = |field: &protocol::change::Field| match (
             f64::from_value(&field.before),
             f64::from_value(&field.after),
         ) {
@@ -86,7 +86,8 @@ impl Files<'_> {
             }
             _ => false,
         };
-        let Some(left) = steps.into_iter().find(|step| !step.change.fields.iter().all(is_near))
+        let Some(left) =
+            steps.into_iter().find(|step| !step.change.fields.iter().all(is_within_tolerance))
         else {
             return Ok(());
         };

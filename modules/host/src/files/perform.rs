@@ -16,7 +16,7 @@ pub(super) struct Step {
     /// The resolved path, without symlinks.
     pub(super) at: PathBuf,
     pub(super) change: Change,
-    pub(super) act: StepAction,
+    pub(super) operation: StepAction,
     pub(super) attributes: Attributes,
 }
 
@@ -52,12 +52,12 @@ enum PreparedContent {
 impl Files<'_> {
     /// Carries out one step on the host or, in a plan, stores its effect in the overlay.
     pub(super) fn perform(&mut self, step: &Step) -> Result<(), ModuleError> {
-        let Step { at, act, attributes, .. } = step;
+        let Step { at, operation, attributes, .. } = step;
         if !self.host.live {
             return self.apply_to_overlay(step);
         }
         // Fetch the content before taking the write lock, which others wait for.
-        let new = match act {
+        let new = match operation {
             StepAction::Write(Written::Here(bytes)) => PreparedContent::Bytes(bytes.clone()),
             StepAction::Write(Written::Sent { hash, .. }) => {
                 self.fetch_content(at, hash, attributes)?
@@ -68,9 +68,9 @@ impl Files<'_> {
         let children = self.host.children();
         let _writing = children.write()?;
         self.host.persist_before_first_change();
-        let sets_content = !matches!(act, StepAction::SetAttributes { .. });
+        let sets_content = !matches!(operation, StepAction::SetAttributes { .. });
         let watched = self.host.before_path_change(at, sets_content, attributes.flags.is_some());
-        let result = match act {
+        let result = match operation {
             StepAction::Write(_) => match new {
                 PreparedContent::Bytes(bytes) => system::write(at, &bytes, attributes),
                 PreparedContent::UnnamedFile(file) => file.move_into_place(at, attributes),
@@ -86,7 +86,7 @@ impl Files<'_> {
             StepAction::Remove => remove(at),
         };
         self.host.after_path_change(watched);
-        result.map_err(|e| failed(act.description(), at, &e))
+        result.map_err(|e| failed(operation.description(), at, &e))
     }
 
     /// Fetches large content from the controller straight into an unnamed file on the target's
@@ -109,15 +109,15 @@ impl Files<'_> {
     /// Stores a step's effect in the plan's overlay, after checking that the apply could carry it
     /// out.
     fn apply_to_overlay(&mut self, step: &Step) -> Result<(), ModuleError> {
-        let Step { at, act, attributes, .. } = step;
+        let Step { at, operation, attributes, .. } = step;
         let before = self.stat_resolved(at)?;
         self.require_step_permitted(step, before.as_ref())?;
-        let must_exist = matches!(act, StepAction::SetAttributes { .. });
-        let (kept, flags) = match self.host.overlay.lookup(at) {
-            OverlayEntry::There(node) if must_exist => (node.kind.clone(), node.flags),
+        let must_exist = matches!(operation, StepAction::SetAttributes { .. });
+        let (existing_kind, flags) = match self.host.overlay.lookup(at) {
+            OverlayEntry::Present(node) if must_exist => (node.kind.clone(), node.flags),
             _ => (NodeKind::Kept, None),
         };
-        let kind = match act {
+        let kind = match operation {
             StepAction::Remove => {
                 self.host.overlay.remove(at);
                 return Ok(());
@@ -129,7 +129,7 @@ impl Files<'_> {
             StepAction::MakeDirectory => NodeKind::Directory,
             StepAction::MakeLink(target) => NodeKind::Link(target.clone()),
             StepAction::MakeHardLink(from) => NodeKind::File(self.bulk(from)?.unwrap_or_default()),
-            StepAction::SetAttributes { .. } => kept,
+            StepAction::SetAttributes { .. } => existing_kind,
         };
         let now = SystemTime::now()
             .duration_since(SystemTime::UNIX_EPOCH)

@@ -41,27 +41,27 @@ impl Files<'_> {
 /// Removes a path, recursively if it is a directory. Does not follow symlinks, and leaves mounted
 /// file systems untouched.
 pub fn remove(path: &Path) -> io::Result<()> {
-    let gone = |result: io::Result<()>| match result {
+    let ignore_not_found = |result: io::Result<()>| match result {
         Err(e) if e.kind() == io::ErrorKind::NotFound => Ok(()),
         other => other,
     };
     match fs::symlink_metadata(path) {
         // Check first, to avoid leaving a partly removed tree.
         Ok(meta) if meta.is_dir() => match first_immutable_path(path) {
-            Some(fixed) => Err(contains_mounts_error(&fixed)),
-            None => gone(remove_tree(path)),
+            Some(immutable_path) => Err(contains_mounts_error(&immutable_path)),
+            None => ignore_not_found(remove_tree(path)),
         },
-        Ok(_) => gone(fs::remove_file(path)),
-        Err(e) => gone(Err(e)),
+        Ok(_) => ignore_not_found(fs::remove_file(path)),
+        Err(e) => ignore_not_found(Err(e)),
     }
 }
 
 /// Returns the error for a tree that cannot be removed because it contains the immutable or
-/// append-only path `fixed`.
-pub(super) fn contains_mounts_error(fixed: &Path) -> io::Error {
+/// append-only path `immutable_path`.
+pub(super) fn contains_mounts_error(immutable_path: &Path) -> io::Error {
     let why = format!(
         "{} is immutable or append-only (see `lsattr`), so nothing was removed",
-        fixed.display()
+        immutable_path.display()
     );
     io::Error::new(io::ErrorKind::PermissionDenied, why)
 }
@@ -89,21 +89,21 @@ pub(super) fn first_immutable_path(directory: &Path) -> Option<PathBuf> {
 
 /// Removes a directory recursively, without following symlinks or entering mounts. Refuses `/`.
 fn remove_tree(path: &Path) -> io::Result<()> {
-    let (Some(above), Some(name)) = (path.parent(), path.file_name()) else {
+    let (Some(parent), Some(name)) = (path.parent(), path.file_name()) else {
         return Err(io::Error::other("it is the root directory"));
     };
-    let above = rustix::fs::openat(
+    let parent = rustix::fs::openat(
         CWD,
-        above,
+        parent,
         OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC,
         Mode::empty(),
     )?;
-    remove_subdirectory(above.as_fd(), &CString::new(name.as_bytes())?)
+    remove_subdirectory(parent.as_fd(), &CString::new(name.as_bytes())?)
 }
 
 /// Recursively removes a subdirectory of an open directory.
-fn remove_subdirectory(above: BorrowedFd<'_>, name: &CString) -> io::Result<()> {
-    let folder = open_subdirectory(above, name)?;
+fn remove_subdirectory(parent: BorrowedFd<'_>, name: &CString) -> io::Result<()> {
+    let folder = open_subdirectory(parent, name)?;
     // Read all entries first, because removing entries during iteration may shift the rest.
     let mut entries = Vec::new();
     for entry in Dir::read_from(&folder)? {
@@ -133,12 +133,12 @@ fn remove_subdirectory(above: BorrowedFd<'_>, name: &CString) -> io::Result<()> 
             other => other?,
         }
     }
-    Ok(rustix::fs::unlinkat(above, name, AtFlags::REMOVEDIR)?)
+    Ok(rustix::fs::unlinkat(parent, name, AtFlags::REMOVEDIR)?)
 }
 
 /// Opens a subdirectory. Fails if it is a symlink or a mount point.
-fn open_subdirectory(above: BorrowedFd<'_>, name: &CString) -> io::Result<OwnedFd> {
-    match open_subdirectory_on_same_mount(above, name) {
+fn open_subdirectory(parent: BorrowedFd<'_>, name: &CString) -> io::Result<OwnedFd> {
+    match open_subdirectory_on_same_mount(parent, name) {
         Err(Errno::XDEV) => Err(mount_point_error(name)),
         opened => Ok(opened?),
     }

@@ -27,9 +27,9 @@ impl Files<'_> {
         if uid == rustix::process::geteuid().as_raw() {
             return Ok(());
         }
-        let above = link.parent().map(|above| self.stat_resolved(above)).transpose()?.flatten();
-        match above.filter(|above| {
-            above.mode & STICKY_WORLD_WRITABLE == STICKY_WORLD_WRITABLE && above.uid != uid
+        let parent = link.parent().map(|parent| self.stat_resolved(parent)).transpose()?.flatten();
+        match parent.filter(|parent| {
+            parent.mode & STICKY_WORLD_WRITABLE == STICKY_WORLD_WRITABLE && parent.uid != uid
         }) {
             None => Ok(()),
             Some(_) => {
@@ -61,15 +61,17 @@ impl Files<'_> {
         path: &Path,
         follow: bool,
     ) -> Result<Option<ForeignLink>, ModuleError> {
-        let (me, mut links) = (rustix::process::geteuid().as_raw(), Vec::new());
+        let (effective_uid, mut links) = (rustix::process::geteuid().as_raw(), Vec::new());
         self.resolve_recording_links(path, follow, &mut links)?;
-        for (link, uid) in links.into_iter().filter(|(_, uid)| ![0, me].contains(uid)) {
+        for (link, uid) in links.into_iter().filter(|(_, uid)| ![0, effective_uid].contains(uid)) {
             let target = self.resolve(&link, true)?;
             // The owner of a directory can already put anything in it.
-            let is_theirs = |at: &Path| {
+            let is_owned_by_link_owner = |at: &Path| {
                 Ok::<_, ModuleError>(self.stat_resolved(at)?.is_some_and(|stat| stat.uid == uid))
             };
-            if !is_theirs(&target)? && !target.parent().map_or(Ok(false), is_theirs)? {
+            if !is_owned_by_link_owner(&target)?
+                && !target.parent().map_or(Ok(false), is_owned_by_link_owner)?
+            {
                 return Ok(Some(ForeignLink { link, target, uid }));
             }
         }
@@ -77,8 +79,8 @@ impl Files<'_> {
     }
 
     /// Fails if `path`, for example in a user's home, passes through that user's symlink to
-    /// something that they do not own (see `find_unsafe_symlink`). The user could otherwise take over the target
-    /// or write to it.
+    /// something that they do not own (see `find_unsafe_symlink`). The user could otherwise take
+    /// over the target or write to it.
     ///
     /// # Errors
     /// Fails if there is such a symlink, or on an I/O error.
@@ -86,11 +88,14 @@ impl Files<'_> {
         self.refuse_foreign_link(path, true)
     }
 
-    /// Like `refuse_unsafe_symlink`, but checks a symlink in the last component only if `follow` is true.
+    /// Like `refuse_unsafe_symlink`, but checks a symlink in the last component only if `follow` is
+    /// true.
     fn refuse_foreign_link(&mut self, path: &Path, follow: bool) -> Result<(), ModuleError> {
-        let led = self.host.task.requested_paths.get(path).cloned();
-        let Some(ForeignLink { link, target, uid }) =
-            self.find_unsafe_symlink(led.as_deref().unwrap_or(path), follow || led.is_some())?
+        let requested_path = self.host.task.requested_paths.get(path).cloned();
+        let Some(ForeignLink { link, target, uid }) = self.find_unsafe_symlink(
+            requested_path.as_deref().unwrap_or(path),
+            follow || requested_path.is_some(),
+        )?
         else {
             return Ok(());
         };
@@ -105,19 +110,21 @@ impl Files<'_> {
             .into())
     }
 
-    /// Guards against another user's symlink in `path` (see `find_unsafe_symlink`). Fails if the steps create
-    /// something or change owner, group or mode, and otherwise warns.
+    /// Guards against another user's symlink in `path` (see `find_unsafe_symlink`). Fails if the
+    /// steps create something or change owner, group or mode, and otherwise warns.
     pub(super) fn check_foreign_symlink(
         &mut self,
         path: &Path,
         follow: bool,
         steps: &[Step],
     ) -> Result<(), ModuleError> {
-        let gives = |step: &Step| {
-            let given = |field: &Field| matches!(field.name.as_str(), "owner" | "group" | "mode");
-            step.change.action == Action::Create || step.change.fields.iter().any(given)
+        let sets_permissions = |step: &Step| {
+            let is_permission_field =
+                |field: &Field| matches!(field.name.as_str(), "owner" | "group" | "mode");
+            step.change.action == Action::Create
+                || step.change.fields.iter().any(is_permission_field)
         };
-        match steps.iter().any(gives) {
+        match steps.iter().any(sets_permissions) {
             true => self.refuse_foreign_link(path, follow),
             false => self.warn_of_foreign_link(path, follow),
         }
@@ -125,9 +132,11 @@ impl Files<'_> {
 
     /// Warns if `path` passes through another user's symlink to something that they do not own.
     fn warn_of_foreign_link(&mut self, path: &Path, follow: bool) -> Result<(), ModuleError> {
-        let led = self.host.task.requested_paths.get(path).cloned();
-        let Some(ForeignLink { link, target, uid }) =
-            self.find_unsafe_symlink(led.as_deref().unwrap_or(path), follow || led.is_some())?
+        let requested_path = self.host.task.requested_paths.get(path).cloned();
+        let Some(ForeignLink { link, target, uid }) = self.find_unsafe_symlink(
+            requested_path.as_deref().unwrap_or(path),
+            follow || requested_path.is_some(),
+        )?
         else {
             return Ok(());
         };

@@ -17,13 +17,14 @@ const MAX_INDIVIDUAL_SYNCS: usize = 50;
 #[derive(Default)]
 struct NewFiles {
     /// The number of files that this module run has created.
-    made: usize,
+    created_count: usize,
     /// The devices that have unsynced files, keyed by device number, each with a directory on that
     /// device.
     disks: BTreeMap<u64, PathBuf>,
 }
 
-static UNSYNCED_FILES: Mutex<NewFiles> = Mutex::new(NewFiles { made: 0, disks: BTreeMap::new() });
+static UNSYNCED_FILES: Mutex<NewFiles> =
+    Mutex::new(NewFiles { created_count: 0, disks: BTreeMap::new() });
 
 /// Returns true if the fsync of a written file may be deferred to `sync_new_files`, and registers
 /// its device for that. Deferring is allowed if the file replaces nothing and this module run has
@@ -31,14 +32,14 @@ static UNSYNCED_FILES: Mutex<NewFiles> = Mutex::new(NewFiles { made: 0, disks: B
 pub(super) fn may_defer_sync(path: &Path, written: &fs::Metadata) -> bool {
     let is_new = fs::symlink_metadata(path).is_err_and(|e| e.kind() == io::ErrorKind::NotFound);
     let mut new = UNSYNCED_FILES.lock().unwrap_or_else(PoisonError::into_inner);
-    new.made += usize::from(is_new);
-    let waits = is_new && new.made > MAX_INDIVIDUAL_SYNCS;
-    if waits {
+    new.created_count += usize::from(is_new);
+    let is_deferred = is_new && new.created_count > MAX_INDIVIDUAL_SYNCS;
+    if is_deferred {
         new.disks
             .entry(written.dev())
             .or_insert_with(|| path.parent().unwrap_or(Path::new("/")).to_path_buf());
     }
-    waits
+    is_deferred
 }
 
 /// Flushes all of a module run's new files to disk. Called at the end of the module run.

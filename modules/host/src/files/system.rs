@@ -64,14 +64,14 @@ pub(super) fn stat(path: &Path) -> io::Result<Option<Stat>> {
         }
         Err(e) => return Err(e),
     };
-    let of = meta.file_type();
-    let kind = match of {
-        _ if of.is_file() => FileKind::File,
-        _ if of.is_dir() => FileKind::Directory,
-        _ if of.is_symlink() => FileKind::Link,
-        _ if of.is_char_device() => FileKind::CharDevice,
-        _ if of.is_block_device() => FileKind::BlockDevice,
-        _ if of.is_fifo() => FileKind::Fifo,
+    let file_type = meta.file_type();
+    let kind = match file_type {
+        _ if file_type.is_file() => FileKind::File,
+        _ if file_type.is_dir() => FileKind::Directory,
+        _ if file_type.is_symlink() => FileKind::Link,
+        _ if file_type.is_char_device() => FileKind::CharDevice,
+        _ if file_type.is_block_device() => FileKind::BlockDevice,
+        _ if file_type.is_fifo() => FileKind::Fifo,
         _ => FileKind::Socket,
     };
     let seconds = |whole: i64, nanos: i64| whole as f64 + nanos as f64 / 1e9;
@@ -134,7 +134,7 @@ const WRITEBACK_CHUNK_BYTES: u64 = 16 << 20;
 pub(super) struct Temporary {
     pub(super) path: PathBuf,
     pub(super) file: File,
-    kept: bool,
+    is_persisted: bool,
     /// Records the file for cleanup until it is renamed, in case this process is killed.
     _registration: TempFileRegistration,
 }
@@ -142,23 +142,23 @@ pub(super) struct Temporary {
 impl Temporary {
     /// Creates a temporary file in `directory`, with a name derived from `name`.
     pub(super) fn create_in(directory: &Path, name: &str) -> io::Result<Temporary> {
-        let make = |path: &Path| {
+        let create = |path: &Path| {
             OpenOptions::new().write(true).read(true).create_new(true).mode(0o600).open(path)
         };
-        let (path, file, registration) = create_unique(directory, name, make)?;
-        Ok(Temporary { path, file, kept: false, _registration: registration })
+        let (path, file, registration) = create_unique(directory, name, create)?;
+        Ok(Temporary { path, file, is_persisted: false, _registration: registration })
     }
 
     /// Links an unnamed file into `directory` under a hidden temporary name derived from `name`.
     /// Copies the file if it cannot be linked.
-    fn named(mut file: File, directory: &Path, name: &str) -> io::Result<Temporary> {
+    fn link_unnamed(mut file: File, directory: &Path, name: &str) -> io::Result<Temporary> {
         use rustix::fs::{AtFlags, CWD, linkat};
         let by_handle = format!("/proc/self/fd/{}", std::os::fd::AsRawFd::as_raw_fd(&file));
         match create_unique(directory, name, |path| {
             Ok(linkat(CWD, &by_handle, CWD, path, AtFlags::SYMLINK_FOLLOW)?)
         }) {
             Ok((path, (), registration)) => {
-                Ok(Temporary { path, file, kept: false, _registration: registration })
+                Ok(Temporary { path, file, is_persisted: false, _registration: registration })
             }
             // Linking can fail, for example in a chroot without `/proc`.
             Err(_) => {
@@ -173,27 +173,27 @@ impl Temporary {
     /// Atomically renames the file to its destination.
     fn rename(mut self, to: &Path) -> io::Result<()> {
         fs::rename(&self.path, to)?;
-        self.kept = true;
+        self.is_persisted = true;
         Ok(())
     }
 }
 
 impl Drop for Temporary {
     fn drop(&mut self) {
-        if !self.kept {
+        if !self.is_persisted {
             // There is no way to recover if the removal fails.
             let _ = fs::remove_file(&self.path);
         }
     }
 }
 
-/// Calls `make` with a hidden random path in `directory`, derived from `name`, and retries if that
-/// path exists. Returns the path, the result of `make`, and the record used to clean it up after a
-/// crash.
+/// Calls `create` with a hidden random path in `directory`, derived from `name`, and retries if
+/// that path exists. Returns the path, the result of `create`, and the record used to clean it up
+/// after a crash.
 fn create_unique<T>(
     directory: &Path,
     name: &str,
-    make: impl Fn(&Path) -> io::Result<T>,
+    create: impl Fn(&Path) -> io::Result<T>,
 ) -> io::Result<(PathBuf, T, TempFileRegistration)> {
     // Leave room for the prefix and suffix within the 255-byte limit on file names.
     let name: String = name.chars().take(50).collect();
@@ -201,7 +201,7 @@ fn create_unique<T>(
     loop {
         let path = directory.join(OsString::from(format!(".{name}.engine-{:08x}", random())));
         let registration = leftovers::register_temp_file(&path);
-        match make(&path) {
+        match create(&path) {
             Ok(created) => return Ok((path, created, registration)),
             Err(e) if e.kind() == io::ErrorKind::AlreadyExists && tries < 100 => tries += 1,
             Err(e) => return Err(e),
@@ -228,16 +228,19 @@ pub(super) fn write(path: &Path, content: &[u8], attributes: &Attributes) -> io:
     match replace(path, path, content, attributes) {
         Err(e) if attributes.in_place && is_replacement_refused(&e) && path.is_file() => {
             // Do not follow a symlink that has replaced the file in the meantime.
-            let no_link = rustix::fs::OFlags::NOFOLLOW.bits() as i32;
-            let mut file =
-                OpenOptions::new().write(true).truncate(true).custom_flags(no_link).open(path)?;
+            let nofollow_flag = rustix::fs::OFlags::NOFOLLOW.bits() as i32;
+            let mut file = OpenOptions::new()
+                .write(true)
+                .truncate(true)
+                .custom_flags(nofollow_flag)
+                .open(path)?;
             file.write_all(content)?;
             file.sync_all()?;
             // A user may be able to write a file without owning it. Its attributes are then left
             // unchanged.
             let user = rustix::process::geteuid();
-            let is_own = user.is_root() || file.metadata()?.uid() == user.as_raw();
-            if is_own { set_attributes(path, attributes, false) } else { Ok(()) }
+            let may_set_attributes = user.is_root() || file.metadata()?.uid() == user.as_raw();
+            if may_set_attributes { set_attributes(path, attributes, false) } else { Ok(()) }
         }
         written => written,
     }
@@ -251,17 +254,17 @@ fn is_replacement_refused(error: &io::Error) -> bool {
         .any(|e| error.raw_os_error() == Some(e.raw_os_error()))
 }
 
-/// Atomically writes a file at `path`, with the ACL of the file `like`.
+/// Atomically writes a file at `path`, with the ACL of the file `reference`.
 pub(super) fn replace(
     path: &Path,
-    like: &Path,
+    reference: &Path,
     content: &[u8],
     attributes: &Attributes,
 ) -> io::Result<()> {
     let (directory, name) = split_path(path);
     let mut temporary = Temporary::create_in(directory, &name)?;
     temporary.file.write_all(content)?;
-    move_into_place(temporary, path, like, attributes)
+    move_into_place(temporary, path, reference, attributes)
 }
 
 /// An unnamed temporary file on the destination's file system. It is deleted when closed.
@@ -287,7 +290,12 @@ impl UnnamedFile {
     pub(super) fn move_into_place(self, path: &Path, attributes: &Attributes) -> io::Result<()> {
         refuse_device(path)?;
         let (directory, name) = split_path(path);
-        move_into_place(Temporary::named(self.file, directory, &name)?, path, path, attributes)
+        move_into_place(
+            Temporary::link_unnamed(self.file, directory, &name)?,
+            path,
+            path,
+            attributes,
+        )
     }
 }
 
@@ -295,8 +303,9 @@ impl Write for UnnamedFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let written = self.file.write(bytes)?;
         self.length += written as u64;
-        let waiting = self.length - self.writeback_offset;
-        if let Some(length) = NonZeroU64::new(waiting).filter(|_| waiting >= WRITEBACK_CHUNK_BYTES)
+        let unflushed_bytes = self.length - self.writeback_offset;
+        if let Some(length) =
+            NonZeroU64::new(unflushed_bytes).filter(|_| unflushed_bytes >= WRITEBACK_CHUNK_BYTES)
         {
             // Overlap writing to disk with receiving the rest of the content.
             calls::start_writeback(&self.file, self.writeback_offset, length);
@@ -318,19 +327,19 @@ fn split_path(path: &Path) -> (&Path, String) {
     )
 }
 
-/// Gives a written temporary file its owner, mode, times and the ACL of `like`, syncs it unless
-/// that can be deferred, renames it to `path`, and sets its `chattr` attributes.
+/// Gives a written temporary file its owner, mode, times and the ACL of `reference`, syncs it
+/// unless that can be deferred, renames it to `path`, and sets its `chattr` attributes.
 fn move_into_place(
     temporary: Temporary,
     path: &Path,
-    like: &Path,
+    reference: &Path,
     attributes: &Attributes,
 ) -> io::Result<()> {
     let temporary_metadata = temporary.file.metadata()?;
     if (temporary_metadata.uid(), temporary_metadata.gid()) != (attributes.uid, attributes.gid) {
         std::os::unix::fs::fchown(&temporary.file, Some(attributes.uid), Some(attributes.gid))?;
     }
-    copy_acl(like, &temporary.file);
+    copy_acl(reference, &temporary.file);
     temporary.file.set_permissions(fs::Permissions::from_mode(attributes.mode))?;
     ensure_newer(&temporary.file, &temporary_metadata, path)?;
     set_times(&temporary.file, attributes.times)?;
@@ -384,7 +393,9 @@ fn copy_acl(path: &Path, file: &File) {
 /// that compare only timestamps, such as `make` or a backup program, would otherwise miss the
 /// change.
 fn ensure_newer(file: &File, new_metadata: &fs::Metadata, path: &Path) -> io::Result<()> {
-    let last = |of: &fs::Metadata| Ok::<_, io::Error>((of.accessed()?, of.modified()?));
+    let last = |file_metadata: &fs::Metadata| {
+        Ok::<_, io::Error>((file_metadata.accessed()?, file_metadata.modified()?))
+    };
     let (now, before) =
         (SystemTime::now(), fs::symlink_metadata(path).and_then(|before| last(&before)));
     let (accessed, modified) = last(new_metadata)?;
@@ -449,21 +460,21 @@ pub(super) fn make_hard_link(path: &Path, source: &Path) -> io::Result<()> {
     replace_with_link(path, |link_path| fs::hard_link(source, link_path))
 }
 
-/// Creates a link at `path` with `make`. Replaces an existing file or link atomically, and also
+/// Creates a link at `path` with `create`. Replaces an existing file or link atomically, and also
 /// replaces an empty directory. Refuses to replace a device.
-fn replace_with_link(path: &Path, make: impl Fn(&Path) -> io::Result<()>) -> io::Result<()> {
+fn replace_with_link(path: &Path, create: impl Fn(&Path) -> io::Result<()>) -> io::Result<()> {
     refuse_device(path)?;
-    match make(path) {
+    match create(path) {
         Err(e) if e.kind() == io::ErrorKind::AlreadyExists => {}
         other => return other,
     }
     if fs::symlink_metadata(path)?.is_dir() {
         // `remove_dir` fails unless the directory is empty.
         fs::remove_dir(path)?;
-        return make(path);
+        return create(path);
     }
     let (directory, name) = split_path(path);
-    let (temporary_path, (), _registration) = create_unique(directory, &name, make)?;
+    let (temporary_path, (), _registration) = create_unique(directory, &name, create)?;
     fs::rename(&temporary_path, path).inspect_err(|_| {
         let _ = fs::remove_file(&temporary_path);
     })?;

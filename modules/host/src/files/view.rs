@@ -131,7 +131,7 @@ impl Files<'_> {
     /// Returns the plan's overlay entry for a resolved path.
     fn planned(&self, at: &Path) -> Option<&NodeKind> {
         match self.host.overlay.lookup(at) {
-            OverlayEntry::There(node) if !self.host.live => Some(&node.kind),
+            OverlayEntry::Present(node) if !self.host.live => Some(&node.kind),
             _ => None,
         }
     }
@@ -191,20 +191,20 @@ impl Files<'_> {
             )));
         }
         let at = self.resolve(path, true)?;
-        let real = |at: &Path| system::list(at).map_err(|e| failed("list", path, &e));
+        let list_on_disk = |at: &Path| system::list(at).map_err(|e| failed("list", path, &e));
         if self.host.live {
-            let mut names = real(&at)?;
+            let mut names = list_on_disk(&at)?;
             names.sort();
             return Ok(Some(names));
         }
-        let own = match self.host.overlay.lookup(&at) {
-            OverlayEntry::There(Node { kind: NodeKind::Directory, .. }) => Vec::new(),
+        let disk_names = match self.host.overlay.lookup(&at) {
+            OverlayEntry::Present(Node { kind: NodeKind::Directory, .. }) => Vec::new(),
             // The directory is only assumed to exist, and may have more entries than the plan put
             // in it.
             _ if self.host.guesses.is_some() && matches!(system::stat(&at), Ok(None)) => Vec::new(),
-            _ => real(&at)?,
+            _ => list_on_disk(&at)?,
         };
-        Ok(Some(self.host.overlay.names_in(&at, own).into_iter().collect()))
+        Ok(Some(self.host.overlay.names_in(&at, disk_names).into_iter().collect()))
     }
 
     /// Like `look`, but in a plan a missing path is unknown if an earlier task may create it.
@@ -217,7 +217,7 @@ impl Files<'_> {
             return Ok(found);
         }
         if let Some(guesses) = &mut self.host.guesses {
-            guesses.asked.insert(at.to_path_buf());
+            guesses.missing_lookups.insert(at.to_path_buf());
         }
         let overlay = &self.host.overlay;
         if let Some(why) = overlay.open.get(at).cloned() {
@@ -233,8 +233,11 @@ impl Files<'_> {
             return Ok(None);
         };
         let plausible = overlay.plausible_creator_of(at);
-        let creates_it =
-            self.host.guesses.as_ref().is_some_and(|guesses| guesses.how == Assumption::Missing);
+        let creates_it = self
+            .host
+            .guesses
+            .as_ref()
+            .is_some_and(|guesses| guesses.assumption == Assumption::Missing);
         if creates_it
             && plausible.is_none()
             && at.parent().is_some_and(|parent| matches!(self.stat_resolved(parent), Ok(Some(_))))
@@ -278,9 +281,9 @@ impl Files<'_> {
             return real();
         }
         match self.host.overlay.lookup(at) {
-            OverlayEntry::Nothing => real(),
+            OverlayEntry::Untracked => real(),
             OverlayEntry::Missing => Ok(None),
-            OverlayEntry::There(node) => {
+            OverlayEntry::Present(node) => {
                 let (mode, uid, gid, times) =
                     (node.mode, node.uid, node.gid, (node.times.0, node.times.1, node.times.1));
                 let build_stat = |kind, size: u64, target| {
@@ -323,14 +326,15 @@ impl Files<'_> {
         self.resolve_recording_links(path, follow, &mut Vec::new())
     }
 
-    /// Like `resolve`, but also adds each symlink that it follows to `by`, with its owner.
+    /// Like `resolve`, but also adds each symlink that it follows to `followed_links`, with its
+    /// owner.
     pub(crate) fn resolve_recording_links(
         &self,
         path: &Path,
         follow: bool,
-        by: &mut Vec<(PathBuf, u32)>,
+        followed_links: &mut Vec<(PathBuf, u32)>,
     ) -> Result<PathBuf, ModuleError> {
-        let before = by.len();
+        let before = followed_links.len();
         if let Some((folder, name)) = self.cached_parent(path) {
             let at = folder.join(name);
             if !follow || self.stat_resolved(&at)?.is_none_or(|stat| stat.target.is_none()) {
@@ -348,9 +352,9 @@ impl Files<'_> {
         };
         push(&mut pending, path);
         if path.is_relative() {
-            let here =
+            let working_directory =
                 std::env::current_dir().map_err(|e| failed("find the directory of", path, &e))?;
-            push(&mut pending, &here);
+            push(&mut pending, &working_directory);
         }
         let mut at = PathBuf::from("/");
         while let Some(part) = pending.pop() {
@@ -365,14 +369,14 @@ impl Files<'_> {
             let Some(Stat { target: Some(target), uid, .. }) = self.stat_resolved(&at)? else {
                 continue;
             };
-            if by.len() == MAX_SYMLINKS {
+            if followed_links.len() == MAX_SYMLINKS {
                 return Err(ModuleError::failed(format!(
                     "cannot follow {}: too many links, or a link that leads to itself",
                     path.display()
                 )));
             }
             self.require_trusted(&at, uid)?;
-            by.push((at.clone(), uid));
+            followed_links.push((at.clone(), uid));
             push(&mut pending, &target);
             if target.is_absolute() {
                 at = PathBuf::from("/");
@@ -380,7 +384,7 @@ impl Files<'_> {
                 at.pop();
             }
         }
-        if by.len() == before {
+        if followed_links.len() == before {
             self.cache_parent(path, &at);
         }
         Ok(at)

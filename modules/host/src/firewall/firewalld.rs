@@ -40,7 +40,7 @@ impl Firewall<'_> {
         zone: Option<&str>,
         permanent: bool,
     ) -> Result<Vec<bool>, ModuleError> {
-        let mut ask = |what: String| {
+        let mut query = |what: String| {
             let argv = command(zone, permanent).into_iter().chain([what]);
             self.host.query(&Command {
                 environment: vec![("LC_ALL".into(), "C".into())],
@@ -48,7 +48,7 @@ impl Firewall<'_> {
             })
         };
         let ports = if openings.iter().any(|o| o.source.is_none()) {
-            parse(&ask("--list-ports".into())?.require("cannot list firewalld's ports")?.text())
+            parse(&query("--list-ports".into())?.require("cannot list firewalld's ports")?.text())
         } else {
             Vec::new()
         };
@@ -56,7 +56,7 @@ impl Firewall<'_> {
         // second.
         let rules = if openings.iter().any(|o| o.source.is_some()) {
             let listed =
-                ask("--list-rich-rules".into())?.require("cannot list firewalld's rules")?.text();
+                query("--list-rich-rules".into())?.require("cannot list firewalld's rules")?.text();
             listed.lines().map(sorted_rule_words).collect()
         } else {
             BTreeSet::new()
@@ -70,16 +70,17 @@ impl Firewall<'_> {
 
     pub(super) fn change_firewalld(
         &mut self,
-        todo: &[(OpenPorts, State)],
+        pending: &[(OpenPorts, State)],
         open: bool,
         permanent: bool,
         zone: Option<&str>,
     ) -> Result<(), ModuleError> {
         let verb = if open { "add" } else { "remove" };
-        for lasting in [false, true] {
-            let differs =
-                |s: &State| if lasting { permanent && s.permanent != open } else { s.open != open };
-            let options: Vec<String> = todo
+        for is_permanent_pass in [false, true] {
+            let differs = |s: &State| {
+                if is_permanent_pass { permanent && s.permanent != open } else { s.open != open }
+            };
+            let options: Vec<String> = pending
                 .iter()
                 .filter(|(_, state)| differs(state))
                 .map(|(o, _)| match &o.source {
@@ -90,7 +91,10 @@ impl Firewall<'_> {
             if !options.is_empty() {
                 let error_context =
                     format!("firewalld cannot {} ports", if open { "open" } else { "close" });
-                self.run_change(command(zone, lasting).into_iter().chain(options), &error_context)?;
+                self.run_change(
+                    command(zone, is_permanent_pass).into_iter().chain(options),
+                    &error_context,
+                )?;
             }
         }
         Ok(())

@@ -39,7 +39,7 @@ impl Firewall<'_> {
                 continue;
             }
             let rules = parse(&chain);
-            let kept = match files.iter().find(|f| Path::new(f).exists()) {
+            let saved_rules = match files.iter().find(|f| Path::new(f).exists()) {
                 Some(file) => Some(parse(&self.read_text(file)?)),
                 None => None,
             };
@@ -47,7 +47,8 @@ impl Firewall<'_> {
                 if opening.ipv6().is_none_or(|v6| v6 == ipv6) {
                     state.open &= opening.is_accepted_by(&rules);
                     // If no rules file exists, fall back to the current rules.
-                    state.permanent &= opening.is_accepted_by(kept.as_ref().unwrap_or(&rules));
+                    state.permanent &=
+                        opening.is_accepted_by(saved_rules.as_ref().unwrap_or(&rules));
                 }
             }
         }
@@ -56,7 +57,7 @@ impl Firewall<'_> {
 
     pub(super) fn change_iptables(
         &mut self,
-        todo: &[(OpenPorts, State)],
+        pending: &[(OpenPorts, State)],
         open: bool,
         permanent: bool,
     ) -> Result<(), ModuleError> {
@@ -66,7 +67,8 @@ impl Firewall<'_> {
                 continue;
             }
             let rules = parse(&chain);
-            for (opening, _) in todo.iter().filter(|(o, _)| o.ipv6().is_none_or(|v6| v6 == ipv6)) {
+            for (opening, _) in pending.iter().filter(|(o, _)| o.ipv6().is_none_or(|v6| v6 == ipv6))
+            {
                 if opening.is_accepted_by(&rules) == open {
                     continue;
                 }
@@ -106,10 +108,10 @@ impl Firewall<'_> {
 
 /// Returns true if a chain listing has the policy DROP, or a rule that drops or rejects.
 fn drops_traffic(chain: &str) -> bool {
-    let turns_away = |l: &str| {
+    let is_blocking_rule = |l: &str| {
         l.starts_with("-P INPUT DROP") || l.ends_with("-j DROP") || l.contains("-j REJECT")
     };
-    chain.lines().any(turns_away)
+    chain.lines().any(is_blocking_rule)
 }
 
 /// Parses the INPUT rules that accept ports without further conditions.

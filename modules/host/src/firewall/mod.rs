@@ -90,12 +90,12 @@ impl OpenPorts {
         Ok(OpenPorts { first, last, protocol, source })
     }
 
-    /// Formats the port or range, with `between` as the range separator.
-    fn ports(&self, between: char) -> String {
+    /// Formats the port, or the range with `separator` between its bounds.
+    fn ports(&self, separator: char) -> String {
         if self.first == self.last {
             self.first.to_string()
         } else {
-            format!("{}{between}{}", self.first, self.last)
+            format!("{}{separator}{}", self.first, self.last)
         }
     }
 
@@ -107,11 +107,11 @@ impl OpenPorts {
     /// Returns true if the rules together accept every port of this opening, for its protocol and
     /// source.
     fn is_accepted_by(&self, rules: &[Rule]) -> bool {
-        let fits = |r: &&Rule| {
+        let applies = |r: &&Rule| {
             (r.protocol == self.protocol || r.protocol == "any")
                 && (r.source.is_none() || r.source == self.source)
         };
-        let rules: Vec<&Rule> = rules.iter().filter(fits).collect();
+        let rules: Vec<&Rule> = rules.iter().filter(applies).collect();
         (self.first..=self.last)
             .all(|port| rules.iter().any(|r| (r.first..=r.last).contains(&port)))
     }
@@ -126,14 +126,15 @@ impl fmt::Display for OpenPorts {
 
 /// Normalises an IP address or CIDR network, dropping a `/32` or `/128`. Fails if it is neither.
 fn network(text: &str) -> Result<String, String> {
-    let wrong = || format!("`{text}` is not an IP address or network");
+    let invalid_message = || format!("`{text}` is not an IP address or network");
     let (address, length) = text.split_once('/').map_or((text, None), |(a, l)| (a, Some(l)));
-    let address: IpAddr = address.parse().map_err(|_| wrong())?;
-    let full = if address.is_ipv6() { 128 } else { 32 };
-    let length: u8 = length.map_or(Ok(full), |l| l.parse().map_err(|_| wrong()))?;
+    let address: IpAddr = address.parse().map_err(|_| invalid_message())?;
+    let max_prefix_length = if address.is_ipv6() { 128 } else { 32 };
+    let length: u8 =
+        length.map_or(Ok(max_prefix_length), |l| l.parse().map_err(|_| invalid_message()))?;
     match length {
-        l if l > full => Err(wrong()),
-        l if l == full => Ok(address.to_string()),
+        l if l > max_prefix_length => Err(invalid_message()),
+        l if l == max_prefix_length => Ok(address.to_string()),
         l => Ok(format!("{address}/{l}")),
     }
 }
@@ -210,7 +211,7 @@ impl Firewall<'_> {
         zone: Option<&str>,
     ) -> Result<(), ModuleError> {
         let states = self.observe(backend, openings, zone)?;
-        let mut todo = Vec::new();
+        let mut pending = Vec::new();
         for (opening, state) in openings.iter().zip(states) {
             self.host.declare(KIND, opening.to_string(), !open);
             if state.open == open && (!permanent || state.permanent == open) {
@@ -232,19 +233,19 @@ impl Firewall<'_> {
             }
             self.host.before_port_change(&change, opening, backend, zone);
             self.host.record(change);
-            todo.push((opening.clone(), state));
+            pending.push((opening.clone(), state));
         }
-        if todo.is_empty() {
+        if pending.is_empty() {
             return Ok(());
         }
         match backend {
-            Backend::Firewalld => self.change_firewalld(&todo, open, permanent, zone)?,
-            Backend::Ufw => self.change_ufw(&todo, open)?,
-            Backend::Nftables => self.change_nftables(&todo, open, permanent)?,
-            Backend::Iptables => self.change_iptables(&todo, open, permanent)?,
+            Backend::Firewalld => self.change_firewalld(&pending, open, permanent, zone)?,
+            Backend::Ufw => self.change_ufw(&pending, open)?,
+            Backend::Nftables => self.change_nftables(&pending, open, permanent)?,
+            Backend::Iptables => self.change_iptables(&pending, open, permanent)?,
         }
         if !self.host.is_live() {
-            for (opening, state) in &todo {
+            for (opening, state) in &pending {
                 let after = Value::map([
                     ("open", open.into()),
                     ("permanent", (if permanent { open } else { state.permanent }).into()),
@@ -253,7 +254,7 @@ impl Firewall<'_> {
             }
             return Ok(());
         }
-        let wanted: Vec<OpenPorts> = todo.into_iter().map(|(o, _)| o).collect();
+        let wanted: Vec<OpenPorts> = pending.into_iter().map(|(o, _)| o).collect();
         let now = self.observe(backend, &wanted, zone)?;
         match wanted
             .iter()
@@ -290,14 +291,14 @@ impl Firewall<'_> {
             let Some(value) = self.host.remembered(KIND, &key(backend, opening, zone)) else {
                 return state;
             };
-            let is = |name: &str| value.get(name).and_then(Value::as_bool).unwrap_or_default();
-            State { open: is("open"), permanent: is("permanent") }
+            let flag = |name: &str| value.get(name).and_then(Value::as_bool).unwrap_or_default();
+            State { open: flag("open"), permanent: flag("permanent") }
         };
         Ok(openings.iter().zip(observed).map(planned).collect())
     }
 
-    /// Runs a modifying command, except in a plan. Fails with the message `error_context` if its exit code
-    /// is not 0.
+    /// Runs a modifying command, except in a plan. Fails with the message `error_context` if its
+    /// exit code is not 0.
     fn run_change<S: Into<String>>(
         &mut self,
         argv: impl IntoIterator<Item = S>,
@@ -312,15 +313,15 @@ impl Firewall<'_> {
 
     /// Reads a file as text. Returns an empty string if it is missing, or unknown in a plan.
     fn read_text(&mut self, path: &str) -> Result<String, ModuleError> {
-        let bytes = self.host.files().read(Path::new(path)).or_else(unknown_is_none)?;
+        let bytes = self.host.files().read(Path::new(path)).or_else(none_if_unknown)?;
         Ok(String::from_utf8_lossy(&bytes.unwrap_or_default()).into_owned())
     }
 }
 
 /// Turns a plan's `Unknown` error for a file into `None`, since the running firewall does not have
 /// that file yet. Passes other errors on.
-fn unknown_is_none(halt: ModuleError) -> Result<Option<Vec<u8>>, ModuleError> {
-    match halt {
+fn none_if_unknown(error: ModuleError) -> Result<Option<Vec<u8>>, ModuleError> {
+    match error {
         ModuleError::Unknown(_) => Ok(None),
         failed => Err(failed),
     }

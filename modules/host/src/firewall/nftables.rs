@@ -31,7 +31,7 @@ impl Chain {
         }
     }
 
-    fn opens(&self, opening: &OpenPorts) -> bool {
+    fn accepts_ports(&self, opening: &OpenPorts) -> bool {
         opening.is_accepted_by(&self.rules.iter().map(|(r, _)| r.clone()).collect::<Vec<_>>())
     }
 
@@ -52,14 +52,14 @@ impl Chain {
 /// Runs an nft query, and retries up to four times if it succeeds without output. That can happen
 /// on busy hosts, although even an empty ruleset should print something.
 fn retry_if_empty(
-    mut ask: impl FnMut() -> Result<Output, ModuleError>,
+    mut query: impl FnMut() -> Result<Output, ModuleError>,
 ) -> Result<Output, ModuleError> {
-    let mut output = ask()?;
+    let mut output = query()?;
     for _ in 0..4 {
         if !output.success() || !output.stdout.is_empty() {
             break;
         }
-        output = ask()?;
+        output = query()?;
     }
     Ok(output)
 }
@@ -91,21 +91,21 @@ impl Firewall<'_> {
         openings: &[OpenPorts],
     ) -> Result<Vec<State>, ModuleError> {
         let chains = self.chains()?;
-        let kept = self.read_text(PERSISTENT_RULES_FILE)?;
+        let saved_rules = self.read_text(PERSISTENT_RULES_FILE)?;
         let state = |o: &OpenPorts| {
-            let concerned: Vec<&Chain> = chains.iter().filter(|c| c.applies_to(o)).collect();
-            let open = concerned.iter().all(|c| c.opens(o));
-            let is_kept = |c: &&Chain| kept.lines().any(|l| l == line(&c.rule(o)));
+            let relevant_chains: Vec<&Chain> = chains.iter().filter(|c| c.applies_to(o)).collect();
+            let open = relevant_chains.iter().all(|c| c.accepts_ports(o));
+            let is_saved = |c: &&Chain| saved_rules.lines().any(|l| l == line(&c.rule(o)));
             // A port that is open without being in our file is assumed to be opened by the user's
             // own ruleset.
-            State { open, permanent: open || concerned.iter().any(is_kept) }
+            State { open, permanent: open || relevant_chains.iter().any(is_saved) }
         };
         Ok(openings.iter().map(state).collect())
     }
 
     pub(super) fn change_nftables(
         &mut self,
-        todo: &[(OpenPorts, State)],
+        pending: &[(OpenPorts, State)],
         open: bool,
         permanent: bool,
     ) -> Result<(), ModuleError> {
@@ -113,10 +113,11 @@ impl Firewall<'_> {
         // Persist first: a port that is already open is attributed to the user's ruleset, and would
         // never be persisted.
         if permanent {
-            self.persist(&chains, todo, open)?;
+            self.persist(&chains, pending, open)?;
         }
-        for (opening, _) in todo {
-            for chain in chains.iter().filter(|c| c.applies_to(opening) && c.opens(opening) != open)
+        for (opening, _) in pending {
+            for chain in
+                chains.iter().filter(|c| c.applies_to(opening) && c.accepts_ports(opening) != open)
             {
                 if open {
                     let argv = ["nft", "insert", "rule"]
@@ -135,13 +136,15 @@ impl Firewall<'_> {
     /// Deletes the chain's rule that accepts exactly this opening. Fails if there is none, as when
     /// a rule opens it together with other ports.
     fn close(&mut self, chain: &Chain, opening: &OpenPorts) -> Result<(), ModuleError> {
-        let same = |r: &&(Rule, u64)| {
+        let is_exact_match = |r: &&(Rule, u64)| {
             (r.0.first, r.0.last, r.0.protocol.as_str(), &r.0.source)
                 == (opening.first, opening.last, opening.protocol.as_str(), &opening.source)
         };
-        let alone =
+        let is_sole_port_of_rule =
             |r: &&(Rule, u64)| chain.rules.iter().filter(|other| other.1 == r.1).count() == 1;
-        let Some((_, handle)) = chain.rules.iter().filter(alone).find(same) else {
+        let Some((_, handle)) =
+            chain.rules.iter().filter(is_sole_port_of_rule).find(is_exact_match)
+        else {
             let message = format!(
                 "cannot close {opening}: a rule of the chain {} {} {} opens it together with other ports",
                 chain.family, chain.table, chain.name
@@ -169,7 +172,7 @@ impl Firewall<'_> {
     fn persist(
         &mut self,
         chains: &[Chain],
-        todo: &[(OpenPorts, State)],
+        pending: &[(OpenPorts, State)],
         open: bool,
     ) -> Result<(), ModuleError> {
         let before = self.read_text(PERSISTENT_RULES_FILE)?;
@@ -179,7 +182,7 @@ impl Firewall<'_> {
             return Ok(());
         };
         let mut lines: Vec<String> = before.lines().map(str::to_string).collect();
-        for (opening, _) in todo {
+        for (opening, _) in pending {
             for chain in chains.iter().filter(|c| c.applies_to(opening)) {
                 let line = line(&chain.rule(opening));
                 lines.retain(|l| *l != line);
@@ -236,7 +239,7 @@ fn parse(json: &Json) -> Vec<Chain> {
             continue;
         }
         let mut names = vec![name.clone()];
-        let (mut rules, mut turns_away) = (Vec::new(), base["policy"] == "drop");
+        let (mut rules, mut drops_traffic) = (Vec::new(), base["policy"] == "drop");
         let mut at = 0;
         while at < names.len() {
             let in_chain = |r: &&Json| {
@@ -247,7 +250,7 @@ fn parse(json: &Json) -> Vec<Chain> {
             for rule in entries.iter().map(|e| &e["rule"]).filter(in_chain).collect::<Vec<_>>() {
                 let expressions: Vec<&Json> =
                     rule["expr"].as_array().into_iter().flatten().collect();
-                turns_away |= expressions
+                drops_traffic |= expressions
                     .iter()
                     .any(|e| e.get("drop").is_some() || e.get("reject").is_some());
                 let jumps = expressions
@@ -265,7 +268,7 @@ fn parse(json: &Json) -> Vec<Chain> {
             }
             at += 1;
         }
-        if turns_away {
+        if drops_traffic {
             found.push(Chain { family, table, name, rules });
         }
     }
@@ -318,13 +321,13 @@ fn openings(expressions: &[&Json]) -> Option<Vec<Rule>> {
 /// last port.
 fn ranges(right: &Json) -> Option<Vec<(u16, u16)>> {
     let port = |v: &Json| v.as_u64().and_then(|p| u16::try_from(p).ok());
-    let one = |v: &Json| match v["range"].as_array().map(Vec::as_slice) {
+    let parse_range = |v: &Json| match v["range"].as_array().map(Vec::as_slice) {
         Some([first, last]) => Some((port(first)?, port(last)?)),
         _ => port(v).map(|p| (p, p)),
     };
     match right["set"].as_array() {
-        Some(set) => set.iter().map(one).collect(),
-        None => Some(vec![one(right)?]),
+        Some(set) => set.iter().map(parse_range).collect(),
+        None => Some(vec![parse_range(right)?]),
     }
 }
 
@@ -369,9 +372,18 @@ mod tests {
         ]});
         let chains = parse(&json);
         assert_eq!(chains.len(), 1);
-        let opens = |port: &str, source| chains[0].opens(&OpenPorts::parse(port, source).unwrap());
-        assert!(opens("22", None) && opens("46656-46658", None) && opens("80", Some("10.0.0.0/8")));
-        assert!(!opens("80", None) && !opens("23", None) && !opens("22/udp", None));
+        let accepts_ports =
+            |port: &str, source| chains[0].accepts_ports(&OpenPorts::parse(port, source).unwrap());
+        assert!(
+            accepts_ports("22", None)
+                && accepts_ports("46656-46658", None)
+                && accepts_ports("80", Some("10.0.0.0/8"))
+        );
+        assert!(
+            !accepts_ports("80", None)
+                && !accepts_ports("23", None)
+                && !accepts_ports("22/udp", None)
+        );
         let rule = chains[0].rule(&OpenPorts::parse("80-81", Some("10.1.0.0/16")).unwrap());
         assert_eq!(
             line(&rule),

@@ -31,9 +31,9 @@ impl Firewall<'_> {
             && policy != "allow"
             && !self.observe_ufw(std::slice::from_ref(&opening))?.iter().all(|state| state.open)
         {
-            let lets_in =
+            let is_allowed =
                 self.planned("firewall rule").iter().any(|rule| ufw_rule_may_accept(rule, port));
-            return Ok((!lets_in).then_some(Backend::Ufw));
+            return Ok((!is_allowed).then_some(Backend::Ufw));
         }
         if planned_value(self, "chain", "iptables -t filter INPUT policy").as_deref()
             == Some("DROP")
@@ -109,14 +109,14 @@ fn iptables_rule_may_accept(rule: &str, port: u16) -> bool {
     let words: Vec<&str> = rule.split_whitespace().collect();
     let is_new =
         option_value(&words, &["--ctstate", "--state"]).is_none_or(|states| states.contains("NEW"));
-    let is_for_it = option_value(&words, &["--dport", "--dports", "--destination-port"])
+    let matches_port = option_value(&words, &["--dport", "--dports", "--destination-port"])
         .is_none_or(|list| has_port(list, port));
-    let is_other = option_value(&words, &["-i"]) == Some("lo")
+    let is_other_traffic = option_value(&words, &["-i"]) == Some("lo")
         || option_value(&words, &["-p"]).is_some_and(|protocol| !matches!(protocol, "tcp" | "all"));
     // A jump to a user-defined chain may accept the packet.
     let accepts = option_value(&words, &["-j"])
         .is_some_and(|target| !matches!(target, "DROP" | "REJECT" | "LOG"));
-    words.first() == Some(&"INPUT") && accepts && is_new && is_for_it && !is_other
+    words.first() == Some(&"INPUT") && accepts && is_new && matches_port && !is_other_traffic
 }
 
 #[cfg(test)]

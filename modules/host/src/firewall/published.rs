@@ -30,12 +30,12 @@ impl Host {
         let output = self.query(&Command::new(["iptables", "-w", "-t", "nat", "-S"]))?;
         let published = if output.success() { parse(&output.text()) } else { Vec::new() };
         let is_published = |opening: &&OpenPorts| {
-            let meets = |rule: &Rule| {
+            let overlaps = |rule: &Rule| {
                 rule.protocol == opening.protocol
                     && rule.first <= opening.last
                     && opening.first <= rule.last
             };
-            published.iter().any(meets)
+            published.iter().any(overlaps)
         };
         Ok(openings.iter().find(is_published).map(ToString::to_string))
     }
@@ -64,17 +64,17 @@ fn parse(text: &str) -> Vec<Rule> {
                 .and_then(|at| words.get(at + 1))
                 .copied()
         };
-        let leads_on = matches!(after(&["-j"]), Some(target) if target == "DNAT" || CONTAINER_NAT_CHAINS.iter().any(|chain| target.starts_with(chain)));
-        let is_theirs = words.first().is_some_and(|chain| {
+        let is_forwarding = matches!(after(&["-j"]), Some(target) if target == "DNAT" || CONTAINER_NAT_CHAINS.iter().any(|chain| target.starts_with(chain)));
+        let is_container_chain = words.first().is_some_and(|chain| {
             CONTAINER_NAT_CHAINS.iter().any(|prefix| chain.starts_with(prefix))
         });
         // A port published on 127.0.0.1 is reachable only from this host.
-        let is_far = after(&["-d"]).is_none_or(|address| !address.starts_with("127."));
+        let is_external = after(&["-d"]).is_none_or(|address| !address.starts_with("127."));
         let (Some(protocol), Some(ports)) = (after(&["-p"]), after(&["--dport", "--dports"]))
         else {
             continue;
         };
-        if leads_on && is_theirs && is_far {
+        if is_forwarding && is_container_chain && is_external {
             let range = |ports: &str| {
                 let (first, last) = ports.split_once(':').unwrap_or((ports, ports));
                 Some(Rule {

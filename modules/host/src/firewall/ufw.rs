@@ -26,10 +26,10 @@ impl Firewall<'_> {
 
     pub(super) fn change_ufw(
         &mut self,
-        todo: &[(OpenPorts, State)],
+        pending: &[(OpenPorts, State)],
         open: bool,
     ) -> Result<(), ModuleError> {
-        for (opening, _) in todo {
+        for (opening, _) in pending {
             let mut argv = vec!["ufw".to_string()];
             argv.extend((!open).then(|| "delete".to_string()));
             argv.push("allow".into());

@@ -24,9 +24,9 @@ impl Host {
         {
             return Ok(());
         }
-        let kept =
+        let permanent_zones =
             self.query(&Command::new(["firewall-cmd", "--permanent", "--get-zones"]))?.text();
-        if !kept.split_whitespace().any(|known| known == zone) {
+        if !permanent_zones.split_whitespace().any(|known| known == zone) {
             let failure = Failure::new(format!("firewalld has no zone `{zone}`"));
             return Err(match self.pending_creator(HostObject::Other) {
                 Some(why) => ModuleError::Unknown(format!("the zone {zone} ({why})")),
@@ -38,11 +38,11 @@ impl Host {
             });
         }
         if self.is_live() {
-            let again = self.runtime_restore_commands()?;
+            let restore_commands = self.runtime_restore_commands()?;
             self.perform(&Command::new(["firewall-cmd", "--reload"]))?
                 .map(|output| output.require("cannot reload firewalld"))
                 .transpose()?;
-            for line in again {
+            for line in restore_commands {
                 self.perform(&Command::new(["/bin/sh", "-c", &line]))?
                     .map(|output| {
                         output.require("cannot restore firewalld's runtime configuration")
@@ -56,8 +56,8 @@ impl Host {
     /// Returns the `firewall-cmd` shell commands that restore the runtime-only settings after a
     /// reload of firewalld.
     pub(crate) fn runtime_restore_commands(&mut self) -> Result<Vec<String>, ModuleError> {
-        let mut zones = |kept: &[&str]| -> Result<BTreeSet<Entry>, ModuleError> {
-            let argv = [&["firewall-cmd"], kept, &["--list-all-zones"]].concat();
+        let mut zones = |extra_options: &[&str]| -> Result<BTreeSet<Entry>, ModuleError> {
+            let argv = [&["firewall-cmd"], extra_options, &["--list-all-zones"]].concat();
             Ok(parse_zone_entries(
                 &self.query(&Command::new(argv))?.require("cannot list firewalld's zones")?.text(),
             ))
@@ -87,7 +87,7 @@ fn parse_zone_entries(text: &str) -> BTreeSet<Entry> {
         } else if line.starts_with('\t') {
             values.push(line.trim());
         } else if let Some((name, rest)) = line.trim().split_once(':') {
-            kind = kinds.iter().find(|(many, _)| *many == name).map(|(_, one)| *one);
+            kind = kinds.iter().find(|(plural, _)| *plural == name).map(|(_, singular)| *singular);
             values.extend(rest.split_whitespace());
         }
         found.extend(kind.into_iter().flat_map(|kind| {
@@ -97,14 +97,14 @@ fn parse_zone_entries(text: &str) -> BTreeSet<Entry> {
     found
 }
 
-/// Returns the `firewall-cmd` commands that turn the permanent configuration `kept` into the
-/// runtime one `now`.
-fn restore_commands(now: &BTreeSet<Entry>, kept: &BTreeSet<Entry>) -> Vec<String> {
+/// Returns the `firewall-cmd` commands that turn the permanent configuration `permanent` into the
+/// runtime one `runtime`.
+fn restore_commands(runtime: &BTreeSet<Entry>, permanent: &BTreeSet<Entry>) -> Vec<String> {
     let line = |verb: &str, (zone, kind, value): &Entry| {
         format!("firewall-cmd --zone={zone} --{verb}-{kind}={}", quoted(value))
     };
-    let added = now.difference(kept).map(|entry| line("add", entry));
-    added.chain(kept.difference(now).map(|entry| line("remove", entry))).collect()
+    let added = runtime.difference(permanent).map(|entry| line("add", entry));
+    added.chain(permanent.difference(runtime).map(|entry| line("remove", entry))).collect()
 }
 
 #[cfg(test)]

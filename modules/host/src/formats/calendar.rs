@@ -24,10 +24,10 @@ pub struct Moment {
 }
 
 impl Moment {
-    /// Converts the time `since` the Unix epoch to local time in a zone that is `east` minutes
+    /// Converts the Unix time `since_epoch` to local time in a zone that is `utc_offset` minutes
     /// ahead of UTC.
-    pub fn at(since: std::time::Duration, east: i64) -> Moment {
-        let seconds = since.as_secs() as i64 + east * 60;
+    pub fn at(since_epoch: std::time::Duration, utc_offset: i64) -> Moment {
+        let seconds = since_epoch.as_secs() as i64 + utc_offset * 60;
         let (days, rest) = (seconds.div_euclid(86400), seconds.rem_euclid(86400) as u32);
         let (year, month, day) = civil(days);
         let first = days_from_civil(year, 1, 1);
@@ -38,7 +38,7 @@ impl Moment {
             hour: rest / 3600,
             minute: rest / 60 % 60,
             second: rest % 60,
-            micro: since.subsec_micros(),
+            micro: since_epoch.subsec_micros(),
             weekday: (days + 4).rem_euclid(7) as u32,
             yearday: (days - first + 1) as u32,
         }

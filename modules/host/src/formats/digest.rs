@@ -71,32 +71,32 @@ pub fn of(mut source: impl Read, algorithms: &[&str]) -> io::Result<Vec<String>>
 /// # Errors
 /// See [`of`].
 pub fn side_by_side(mut source: impl Read, algorithms: &[&str]) -> io::Result<Vec<String>> {
-    let mut begin = Vec::new();
-    (&mut source).take(CHUNK_BYTES).read_to_end(&mut begin)?;
-    if algorithms.len() < 2 || (begin.len() as u64) < CHUNK_BYTES {
-        return of(begin.as_slice().chain(source), algorithms);
+    let mut head = Vec::new();
+    (&mut source).take(CHUNK_BYTES).read_to_end(&mut head)?;
+    if algorithms.len() < 2 || (head.len() as u64) < CHUNK_BYTES {
+        return of(head.as_slice().chain(source), algorithms);
     }
     let sums = algorithms.iter().map(|name| hasher(name)).collect::<io::Result<Vec<_>>>()?;
     std::thread::scope(|scope| {
-        let working = sums.into_iter().map(|mut sum| {
-            let (give, pieces) = sync_channel::<Arc<Vec<u8>>>(4);
-            let work = move || {
+        let workers = sums.into_iter().map(|mut sum| {
+            let (sender, pieces) = sync_channel::<Arc<Vec<u8>>>(4);
+            let worker = move || {
                 pieces.iter().try_for_each(|piece| sum.write_all(&piece)).map(|()| sum.sum())
             };
-            (give, scope.spawn(work))
+            (sender, scope.spawn(worker))
         });
-        let working: Vec<_> = working.collect();
-        let mut piece = Arc::new(begin);
+        let workers: Vec<_> = workers.collect();
+        let mut piece = Arc::new(head);
         while !piece.is_empty() {
             // A send fails only if the worker has failed, and joining it below reports that error.
-            working.iter().for_each(|(give, _)| drop(give.send(piece.clone())));
+            workers.iter().for_each(|(sender, _)| drop(sender.send(piece.clone())));
             let mut next = Vec::new();
             (&mut source).take(CHUNK_BYTES).read_to_end(&mut next)?;
             piece = Arc::new(next);
         }
-        let results = working.into_iter().map(|(give, work)| {
-            drop(give);
-            work.join().unwrap_or_else(|_| Err(io::ErrorKind::Other.into()))
+        let results = workers.into_iter().map(|(sender, worker)| {
+            drop(sender);
+            worker.join().unwrap_or_else(|_| Err(io::ErrorKind::Other.into()))
         });
         results.collect()
     })
@@ -150,8 +150,8 @@ fn hasher(algorithm: &str) -> io::Result<Box<dyn IncrementalHasher>> {
 pub fn hmac_sha1(key: &[u8], message: &[u8]) -> Vec<u8> {
     const BLOCK: usize = 64;
     let key = if key.len() > BLOCK { sha1::Sha1::digest(key).to_vec() } else { key.to_vec() };
-    let pad = |with: u8| {
-        (0..BLOCK).map(|at| key.get(at).copied().unwrap_or(0) ^ with).collect::<Vec<u8>>()
+    let pad = |pad_byte: u8| {
+        (0..BLOCK).map(|at| key.get(at).copied().unwrap_or(0) ^ pad_byte).collect::<Vec<u8>>()
     };
     let inner = sha1::Sha1::digest([pad(0x36).as_slice(), message].concat());
     sha1::Sha1::digest([pad(0x5c).as_slice(), inner.as_slice()].concat()).to_vec()

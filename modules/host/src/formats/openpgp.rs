@@ -87,14 +87,18 @@ fn parse(content: &[u8]) -> Option<Vec<Key>> {
     let mut at = 0;
     while at < content.len() {
         let packet = Packet::read(&content[at..])?;
-        let whole = &content[at..at + packet.length];
+        let packet_bytes = &content[at..at + packet.length];
         match (packet.tag, found.last_mut()) {
             (PUBLIC, _) => {
                 let fingerprint = fingerprint(packet.body)?;
-                found.push(Key { packets: whole.to_vec(), fingerprint, subkeys: Vec::new() });
+                found.push(Key {
+                    packets: packet_bytes.to_vec(),
+                    fingerprint,
+                    subkeys: Vec::new(),
+                });
             }
             (tag, Some(key)) => {
-                key.packets.extend_from_slice(whole);
+                key.packets.extend_from_slice(packet_bytes);
                 key.subkeys.extend((tag == SUBKEY).then(|| fingerprint(packet.body)).flatten());
             }
             (_, None) => return None,

@@ -45,7 +45,7 @@ pub(crate) fn serialize<S: Serializer>(path: &Path, serializer: S) -> Result<S::
 }
 
 pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<PathBuf, D::Error> {
-    SerializablePath::deserialize(deserializer).map(|own| own.0)
+    SerializablePath::deserialize(deserializer).map(|wrapper| wrapper.0)
 }
 
 /// Serialises maps that are keyed by path.

@@ -12,11 +12,11 @@ pub fn encode_form(bytes: &[u8]) -> String {
     encode_except(bytes, b" ").replace(' ', "+")
 }
 
-/// Percent-encodes all but the unreserved characters and the ASCII characters in `kept`.
-pub fn encode_except(bytes: &[u8], kept: &[u8]) -> String {
+/// Percent-encodes all but the unreserved characters and the ASCII characters in `unreserved`.
+pub fn encode_except(bytes: &[u8], unreserved: &[u8]) -> String {
     let mut encoded = String::with_capacity(bytes.len());
     for &byte in bytes {
-        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) || kept.contains(&byte) {
+        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) || unreserved.contains(&byte) {
             encoded.push(char::from(byte));
         } else {
             encoded.push_str(percent_encode_byte(byte));

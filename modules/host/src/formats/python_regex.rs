@@ -123,9 +123,10 @@ impl Pattern {
     ) -> Result<Option<Captures<'t>>, String> {
         if follows_empty {
             let Some(next) = text[position..].chars().next() else { return Ok(None) };
-            let here = RegexInput::new(text).from_pos(position).anchored(true);
+            let anchored_input = RegexInput::new(text).from_pos(position).anchored(true);
             if let Some(regex) = self.non_empty()?
-                && let Some(longer) = regex.captures_input(here).map_err(|e| e.to_string())?
+                && let Some(longer) =
+                    regex.captures_input(anchored_input).map_err(|e| e.to_string())?
             {
                 return Ok(Some(longer));
             }
@@ -196,7 +197,7 @@ impl Pattern {
 
     fn replacement(&self, template: &str) -> Result<Replacement, String> {
         Replacement::parse(template, self.regex.captures_len(), &|name| {
-            self.regex.capture_names().position(|own| own == Some(name))
+            self.regex.capture_names().position(|group_name| group_name == Some(name))
         })
     }
 

@@ -57,7 +57,7 @@ pub(super) fn has_content(
         }
         None => Ok(content.mark.is_some()
             && content.mark == mark(path)
-            && matches!(host.overlay.lookup(path), OverlayEntry::Nothing)),
+            && matches!(host.overlay.lookup(path), OverlayEntry::Untracked)),
     }
 }
 

@@ -67,24 +67,27 @@ impl<'a> Claims<'a> {
     /// Returns true if this deployment declares an attribute that `change` affects.
     fn declares(&self, id: &ResourceId, change: &Change) -> bool {
         match self.named.get(id).filter(|_| id.is_path() && change.action == Action::Update) {
-            Some(aspects) => change.fields.iter().any(|field| aspects.cover(&field.name)),
+            Some(aspects) => change.fields.iter().any(|field| aspects.includes_field(&field.name)),
             None => true,
         }
     }
 }
 
-/// Returns the other projects' tasks that may conflict with `own`.
+/// Returns the other projects' tasks that may conflict with `our_claims`.
 fn conflicting_tasks<'a>(
     ledger: &'a Ledger,
-    own: &'a Claims<'a>,
+    our_claims: &'a Claims<'a>,
 ) -> impl Iterator<Item = (&'a Deployment, Vec<&'a TaskRecord>)> {
-    let others = ledger.deployments.iter().filter(|other| other.project != own.deployment.project);
-    let contests = |task: &&TaskRecord| {
-        !own.identities.contains(&*task.identity)
-            && task.claims.iter().any(|claim| own.may_conflict(task, &claim.id))
+    let others =
+        ledger.deployments.iter().filter(|other| other.project != our_claims.deployment.project);
+    let is_conflicting = |task: &&TaskRecord| {
+        !our_claims.identities.contains(&*task.identity)
+            && task.claims.iter().any(|claim| our_claims.may_conflict(task, &claim.id))
     };
     others
-        .map(move |other| (other, other.declared_tasks().filter(contests).collect::<Vec<_>>()))
+        .map(move |other| {
+            (other, other.declared_tasks().filter(is_conflicting).collect::<Vec<_>>())
+        })
         .filter(|(_, tasks)| !tasks.is_empty())
 }
 
@@ -106,14 +109,14 @@ pub(super) fn run_conflict_warnings(
     if ledger.deployments.iter().all(|other| other.project == deployment.project) {
         return Vec::new();
     }
-    let (own, mut warnings) = (Claims::new(deployment), IndexSet::new());
-    for (other, tasks) in conflicting_tasks(ledger, &own) {
+    let (our_claims, mut warnings) = (Claims::new(deployment), IndexSet::new());
+    for (other, tasks) in conflicting_tasks(ledger, &our_claims) {
         let mut checker = Checker::new(other);
         for task in tasks {
             let differences = checker.check(host, modules, task).differences;
-            let conflicts = differences
-                .iter()
-                .filter(|(id, change)| own.may_conflict(task, id) && own.declares(id, change));
+            let conflicts = differences.iter().filter(|(id, change)| {
+                our_claims.may_conflict(task, id) && our_claims.declares(id, change)
+            });
             warnings.extend(
                 conflicts.map(|(_, change)| warning(&change.kind, &change.name, other, task)),
             );
@@ -136,11 +139,14 @@ pub(super) fn drift_conflict_warnings(
     }
     let files: HashSet<&ResourceId> =
         drifted.iter().map(|id| id.container().unwrap_or(id)).collect();
-    let (own, mut warnings) = (Claims::new(deployment), IndexSet::new());
-    for (other, tasks) in conflicting_tasks(ledger, &own) {
+    let (our_claims, mut warnings) = (Claims::new(deployment), IndexSet::new());
+    for (other, tasks) in conflicting_tasks(ledger, &our_claims) {
         for task in tasks {
-            let shared =
-                task.claims.iter().map(|claim| &claim.id).filter(|id| own.may_conflict(task, id));
+            let shared = task
+                .claims
+                .iter()
+                .map(|claim| &claim.id)
+                .filter(|id| our_claims.may_conflict(task, id));
             let shared: Vec<&ResourceId> = shared
                 .map(|id| id.container().unwrap_or(id))
                 .filter(|id| files.contains(id))
@@ -150,7 +156,9 @@ pub(super) fn drift_conflict_warnings(
             }
             let differences = Checker::new(other).check(host, modules, task).differences;
             let satisfied = shared.into_iter().filter(|id| {
-                !differences.iter().any(|(own, _)| own.container().unwrap_or(own) == *id)
+                !differences
+                    .iter()
+                    .any(|(differing, _)| differing.container().unwrap_or(differing) == *id)
             });
             warnings.extend(
                 satisfied

@@ -208,12 +208,12 @@ impl<'a> Checker<'a> {
             .deployment
             .resources
             .get(&id)
-            .filter(|_| matches!(host.overlay.lookup(&path), OverlayEntry::Nothing));
+            .filter(|_| matches!(host.overlay.lookup(&path), OverlayEntry::Untracked));
         let is_untouched = entry
             .is_some_and(|entry| entry.mark.is_some() && entry.mark == super::tracker::mark(&path));
         let has_fields = !change.fields.is_empty();
         let is_covered = |field: &str| {
-            aspects.is_some_and(|aspects| aspects.cover(field))
+            aspects.is_some_and(|aspects| aspects.includes_field(field))
                 || is_untouched && field == "content"
         };
         change.fields.retain(|field| !is_covered(&field.name));
@@ -242,8 +242,9 @@ impl Ledger {
         let is_selected = |other: &str| project.is_none_or(|project| project == other);
         let mut report = DriftReport { secrets: self.secret_names(), ..DriftReport::default() };
         let mut runs = self.runs.iter().map(|recorded| &recorded.run);
-        report.is_known = runs
-            .any(|run| is_selected(&run.project) && run.hosts.iter().any(|own| own.host == name));
+        report.is_known = runs.any(|run| {
+            is_selected(&run.project) && run.hosts.iter().any(|host_run| host_run.host == name)
+        });
         for deployment in self
             .deployments
             .iter()

@@ -63,20 +63,25 @@ impl<'r> RunActivity<'r> {
                 activity.last_mark.clone_from(&finding.marks.1);
             }
         }
-        let acted = |declaration: &Declaration| declaration.changed || declaration.ran_command;
-        let has_side_effects = |one: &Declaration| {
-            let starts_or_installs =
-                one.findings.iter().any(|finding| finding.changed && finding.kind == "package");
-            one.ran_command || starts_or_installs
+        let changed_or_ran =
+            |declaration: &Declaration| declaration.changed || declaration.ran_command;
+        let has_side_effects = |candidate: &Declaration| {
+            let starts_or_installs = candidate
+                .findings
+                .iter()
+                .any(|finding| finding.changed && finding.kind == "package");
+            candidate.ran_command || starts_or_installs
         };
         let mut run = RunActivity {
             last_side_effect: declarations.iter().rposition(has_side_effects),
-            last_change: declarations.iter().rposition(acted),
+            last_change: declarations.iter().rposition(changed_or_ran),
             declarations,
             resources,
             is_past,
         };
-        if changed_tasks > declarations.iter().filter(|declaration| acted(declaration)).count() {
+        if changed_tasks
+            > declarations.iter().filter(|declaration| changed_or_ran(declaration)).count()
+        {
             (run.last_side_effect, run.last_change) = (Some(usize::MAX), Some(usize::MAX));
         }
         run
@@ -102,7 +107,7 @@ impl<'r> RunActivity<'r> {
             self.resources.iter().filter(is_own_edit).map(|(id, _)| (*id).clone()).collect();
         let declared: HashSet<ResourceId> =
             deployment.declared_ids().into_iter().cloned().collect();
-        let (mut containers, mut gone, mut unverified) =
+        let (mut containers, mut missing, mut unverified) =
             (Containers::default(), HashSet::new(), HashSet::new());
         for index in 0..deployment.resources.len() {
             let Some((id, entry)) = deployment.resources.get_index(index) else { break };
@@ -138,7 +143,7 @@ impl<'r> RunActivity<'r> {
             };
             // A resource that cannot be inspected keeps its entry, so that drift reports the error.
             if exists.is_ok_and(|exists| !exists) {
-                gone.insert(id.clone());
+                missing.insert(id.clone());
             }
             deployment.resources[index] = entry;
         }
@@ -150,7 +155,7 @@ impl<'r> RunActivity<'r> {
         {
             claim.aspects.content = false;
         }
-        deployment.forget(&gone);
+        deployment.forget(&missing);
         edited
     }
 

@@ -154,7 +154,7 @@ fn short_hash(name: &str) -> String {
 /// Returns the ids of a project's interrupted runs on this host, from this user's journals and
 /// root's.
 pub fn broken(project: &str) -> Vec<String> {
-    let own = format!("{}.", short_hash(project));
+    let project_prefix = format!("{}.", short_hash(project));
     let folders =
         store::state_file_path("runs").into_iter().chain([PathBuf::from(ROOT_JOURNAL_DIR)]);
     let names = folders
@@ -163,7 +163,7 @@ pub fn broken(project: &str) -> Vec<String> {
         .flatten()
         .map(|entry| entry.file_name());
     let run = |name: &str| {
-        Some(name.strip_prefix(&own)?.split_once('.')?.1.to_owned())
+        Some(name.strip_prefix(&project_prefix)?.split_once('.')?.1.to_owned())
             .filter(|run| !run.ends_with(DONE) && !run.contains(store::DAMAGED))
     };
     names.filter_map(|name| run(name.to_str()?)).collect()
@@ -213,8 +213,11 @@ impl Steps {
     fn log(&mut self, step: &Step) -> Option<(PathBuf, &mut Log)> {
         let name = format!("{}.{}.{}", short_hash(&step.project), short_hash(&step.host), step.run);
         let file = store::state_file_path("runs")?.join(name);
-        let own = self.claim.as_ref().map(|claim| claim.run.as_str());
-        let log = self.logs.entry(file.clone()).or_insert_with(|| Log::read(&file).of_run(own));
+        let current_run = self.claim.as_ref().map(|claim| claim.run.as_str());
+        let log = self
+            .logs
+            .entry(file.clone())
+            .or_insert_with(|| Log::read(&file).continue_if_written_by(current_run));
         Some((file, log))
     }
 
@@ -252,8 +255,8 @@ impl Steps {
             .iter()
             .map(|host| format!("{}.{}.", short_hash(&run.project), short_hash(&host.host)))
             .collect::<Vec<_>>();
-        let is_its = |name: &str| {
-            !name.contains(store::DAMAGED) && names.iter().any(|own| name.starts_with(own))
+        let belongs_to_run = |name: &str| {
+            !name.contains(store::DAMAGED) && names.iter().any(|prefix| name.starts_with(prefix))
         };
         let mut declarations = Vec::new();
         for entry in store::state_file_path("runs")
@@ -265,12 +268,12 @@ impl Steps {
             let name = entry.file_name().to_string_lossy().into_owned();
             // Another agent may have recorded the end of this run already.
             let file = entry.path().with_file_name(name.trim_end_matches(DONE));
-            if !is_its(&name)
+            if !belongs_to_run(&name)
                 || !has_siblings && self.logs.get(&file).is_some_and(|log| !log.is_continued)
             {
                 continue;
             }
-            let log = Log::read(&file).of_run(Some(&run.id));
+            let log = Log::read(&file).continue_if_written_by(Some(&run.id));
             if log.is_continued {
                 declarations.extend(log.done.iter().filter_map(Done::declaration));
                 self.logs.entry(file).or_insert(log);
@@ -329,7 +332,7 @@ impl Steps {
     }
 
     /// Appends a step's result to the journal. `changed`: it made changes before the interruption;
-    /// `anew`: the resumed run diverges here.
+    /// `diverges`: the resumed run diverges here.
     ///
     /// # Errors
     /// Returns a message if the journal cannot be written.
@@ -339,7 +342,7 @@ impl Steps {
         response: &Response,
         left: StepTraces,
         changed: bool,
-        anew: bool,
+        diverges: bool,
     ) -> Result<(), String> {
         let declaration = self.next_declaration.take();
         let Some(claim) = self.claim.clone() else { return Ok(()) };
@@ -349,7 +352,7 @@ impl Steps {
         done.is_unconfirmed = self.is_next_probe;
         // Users without a home directory have no journal.
         let Some((file, log)) = self.log(step) else { return Ok(()) };
-        let written = log.open(&file, claim).and_then(|()| log.add(done, anew));
+        let written = log.open(&file, claim).and_then(|()| log.add(done, diverges));
         written.map_err(|e| format!("cannot write {}: {}", file.display(), io_error_message(&e)))
     }
 
@@ -362,13 +365,13 @@ impl Steps {
         }
     }
 
-    /// Marks the journals as entered in the ledger. `well`: the run succeeded everywhere, so they
-    /// are renamed to `.done`.
-    pub fn close(&mut self, well: bool) {
+    /// Marks the journals as entered in the ledger. `has_succeeded`: the run succeeded everywhere,
+    /// so they are renamed to `.done`.
+    pub fn close(&mut self, has_succeeded: bool) {
         for (file, log) in &mut self.logs {
             // If this write fails, the steps are entered in the ledger again.
-            let _ = log.append(&[Line::Closed], !well);
-            if well {
+            let _ = log.append(&[Line::Closed], !has_succeeded);
+            if has_succeeded {
                 // If the rename fails, the run looks resumable, but all of its steps are finished.
                 let _ = fs::rename(file, done(file));
             }
@@ -386,9 +389,11 @@ impl Steps {
 
 impl Done {
     fn of(step: &Step, response: &Response, (resources, seen): StepTraces) -> Option<Done> {
-        let kept = Response { changes: Vec::new(), kept: Vec::new(), ..response.clone() };
-        let answer =
-            messages::encode(&kept).ok().filter(|answer| answer.len() <= MAX_RESPONSE_BYTES)?;
+        let stored_response =
+            Response { changes: Vec::new(), kept: Vec::new(), ..response.clone() };
+        let answer = messages::encode(&stored_response)
+            .ok()
+            .filter(|answer| answer.len() <= MAX_RESPONSE_BYTES)?;
         let sealed = !step.key.is_empty();
         Some(Done {
             id: step.id.clone(),
@@ -428,7 +433,7 @@ impl Log {
     fn read(file: &Path) -> Log {
         let mut log = Log { undone: was_rolled_back_since(file), ..Log::default() };
         let is_missing = |e: &io::Error| e.kind() == io::ErrorKind::NotFound;
-        let (bytes, unread) = match fs::read(file)
+        let (bytes, read_error) = match fs::read(file)
             .or_else(|e| if is_missing(&e) { fs::read(done(file)) } else { Err(e) })
         {
             Ok(bytes) => (bytes, None),
@@ -448,15 +453,16 @@ impl Log {
                 Err(e) => break Some(e.to_string()),
             }
         };
-        let begins = log.begun.is_some();
-        let why = unread.or(end).or_else(|| (!begins).then(|| "its header is invalid".into()));
+        let has_header = log.begun.is_some();
+        let why =
+            read_error.or(end).or_else(|| (!has_header).then(|| "its header is invalid".into()));
         log.damaged = why.map(|why| format!("{} cannot be read: {why}", file.display()));
         log
     }
 
     /// Marks all steps as reached if the journal was written by `run` itself, rather than by an
     /// interrupted run.
-    fn of_run(mut self, run: Option<&str>) -> Log {
+    fn continue_if_written_by(mut self, run: Option<&str>) -> Log {
         if run.is_some() && self.begun.as_ref().map(|(claim, _)| claim.run.as_str()) == run {
             self.done.iter_mut().for_each(|done| done.met = true);
             self.is_continued = true;
@@ -519,10 +525,10 @@ impl Log {
         let at = self.done.iter().position(|done| done.id == step.id)?;
         let (done, later) = (&self.done[at], &self.done[at + 1..]);
         let response = done.response(step)?;
-        let is_other =
+        let has_changed =
             |path: &str| self.left.get(path).is_some_and(|left| *left != path_fingerprint(path));
         let touched =
-            done.resources.iter().any(|resource| is_path(resource) && is_other(&resource.name));
+            done.resources.iter().any(|resource| is_path(resource) && has_changed(&resource.name));
         // The effect of a later command on a resource is unknown, so such resources are not checked
         // again. The exceptions are a reboot, which resets all transient state, and a guard's
         // rollback, which may have reverted anything.
@@ -560,11 +566,11 @@ impl Log {
         if self.length > 0 && !file.exists() {
             fs::rename(done(file), file)?;
         }
-        let own = file.file_name().and_then(|name| name.to_str()).unwrap_or_default();
-        let host = own.rfind('.').map_or(own, |end| &own[..=end]);
+        let file_name = file.file_name().and_then(|name| name.to_str()).unwrap_or_default();
+        let host = file_name.rfind('.').map_or(file_name, |end| &file_name[..=end]);
         for entry in fs::read_dir(folder)?.flatten() {
             let name = entry.file_name().to_string_lossy().into_owned();
-            if name == own || !name.starts_with(host) || name.contains(store::DAMAGED) {
+            if name == file_name || !name.starts_with(host) || name.contains(store::DAMAGED) {
                 continue;
             }
             let mut log = Log::read(&entry.path());
@@ -577,7 +583,7 @@ impl Log {
                 None => fs::remove_file(entry.path())?,
             }
         }
-        let begun = Line::Begun(claim, run_lock::boot_id());
+        let header = Line::Begun(claim, run_lock::boot_id());
         if self.length == 0 {
             // Create the file atomically, because an empty journal is treated as damaged.
             let new = folder.join(format!(".new-{}", std::process::id()));
@@ -587,7 +593,7 @@ impl Log {
                 .truncate(true)
                 .mode(0o600)
                 .open(&new)?;
-            out.write_all(&messages::encode(&begun)?)?;
+            out.write_all(&messages::encode(&header)?)?;
             fs::rename(&new, file)?;
             (self.out, self.is_begun) = (Some(OpenOptions::new().append(true).open(file)?), true);
             return Ok(());
@@ -596,7 +602,7 @@ impl Log {
         // Discard a truncated last entry.
         out.set_len(self.length)?;
         (self.out, self.is_begun) = (Some(out), true);
-        self.append(&[begun], false)
+        self.append(&[header], false)
     }
 
     /// Enters the finished steps of an interrupted run in the ledger, unless they are already
@@ -623,24 +629,25 @@ impl Log {
         self.done.iter_mut().for_each(|done| done.closed = true);
     }
 
-    /// Appends a finished step and its paths' fingerprints. `restart` first drops the old steps that
-    /// the resumed run has not reached.
+    /// Appends a finished step and its paths' fingerprints. `restart` first drops the old steps
+    /// that the resumed run has not reached.
     fn add(&mut self, done: Done, restart: bool) -> io::Result<()> {
         let mut lines = Vec::new();
         if restart && self.done.iter().any(|done| !done.met) {
             self.done.retain(|done| done.met);
             lines.push(Line::Only(self.done.iter().map(|done| done.id.clone()).collect()));
         }
-        let own = done
+        let step_paths = done
             .resources
             .iter()
             .filter(|resource| is_path(resource))
             .map(|resource| resource.name.clone());
         let may_change_more = done.ran || done.resources.iter().any(|resource| resource.absent);
-        let others = self.left.keys().filter(|_| may_change_more).cloned();
-        let now = own.chain(others).map(|path| (path.clone(), path_fingerprint(&path)));
+        let earlier_paths = self.left.keys().filter(|_| may_change_more).cloned();
+        let fingerprints =
+            step_paths.chain(earlier_paths).map(|path| (path.clone(), path_fingerprint(&path)));
         let left: Vec<(String, String)> =
-            now.filter(|(path, left)| self.left.get(path) != Some(left)).collect();
+            fingerprints.filter(|(path, left)| self.left.get(path) != Some(left)).collect();
         let sync = done.ran;
         lines.push(Line::Done(Box::new(done)));
         if !left.is_empty() {

@@ -81,16 +81,18 @@ impl Ledger {
         target.release_dropped_claims();
     }
 
-    /// Returns the deployments that differ from `own` in only the project or only the host, and
-    /// share tasks with this run.
+    /// Returns the deployments that differ from `our_name` in only the project or only the host,
+    /// and share tasks with this run.
     pub(super) fn similar_deployments(
         &self,
-        own: &Name,
+        our_name: &Name,
         declarations: &[Declaration],
     ) -> Vec<Known> {
         let ours: Vec<&Declaration> = declarations
             .iter()
-            .filter(|one| one.owner.as_ref() == Some(own) && !one.findings.is_empty())
+            .filter(|declaration| {
+                declaration.owner.as_ref() == Some(our_name) && !declaration.findings.is_empty()
+            })
             .collect();
         let known = |other: &Deployment| {
             let theirs: Vec<&TaskRecord> =
@@ -98,10 +100,10 @@ impl Ledger {
             let their_tasks: HashSet<&str> =
                 theirs.iter().map(|task| task.identity.as_str()).collect();
             let our_tasks: HashSet<&str> =
-                ours.iter().map(|one| one.task.identity.as_str()).collect();
+                ours.iter().map(|declaration| declaration.task.identity.as_str()).collect();
             let our_ids: HashSet<&ResourceId> = ours
                 .iter()
-                .flat_map(|one| &one.findings)
+                .flat_map(|declaration| &declaration.findings)
                 .map(|finding| &finding.claim.id)
                 .collect();
             let their_ids = other.declared_ids();
@@ -109,9 +111,12 @@ impl Ledger {
                 our_tasks.contains(&*task.identity)
                     || task.claims.iter().any(|c| our_ids.contains(&c.id))
             };
-            let is_theirs = |one: &&&Declaration| {
-                their_tasks.contains(&*one.task.identity)
-                    || one.findings.iter().any(|finding| their_ids.contains(&finding.claim.id))
+            let is_theirs = |declaration: &&&Declaration| {
+                their_tasks.contains(&*declaration.task.identity)
+                    || declaration
+                        .findings
+                        .iter()
+                        .any(|finding| their_ids.contains(&finding.claim.id))
             };
             let runs = self.runs.iter().rev().map(|recorded| &recorded.run);
             let mut runs = runs.filter(|run| {
@@ -128,7 +133,7 @@ impl Ledger {
         let others = self
             .deployments
             .iter()
-            .filter(|other| (other.project == own.project) != (other.host == own.host));
+            .filter(|other| (other.project == our_name.project) != (other.host == our_name.host));
         others.map(known).filter(|known| known.same > 0).collect()
     }
 }
@@ -140,19 +145,19 @@ impl Deployment {
             run.hosts.iter().find(|host| host.host == self.host && run.project == self.project);
         let is_complete = own_run.is_some_and(|host| host.complete);
         let skipped_items = report.skipped.loops();
-        let mut earlier = Predecessors::new(&self.tasks, declarations);
+        let mut predecessors = Predecessors::new(&self.tasks, declarations);
         // The same task may run several times, as with `until`. Its record is at its last position.
         let mut tasks: IndexMap<(&str, &str, usize), (TaskRecord, usize)> = IndexMap::new();
-        let mut entered = HashSet::new();
+        let mut updated_ids = HashSet::new();
         for &(position, declaration) in declarations {
-            let predecessor = earlier.find(declaration);
+            let predecessor = predecessors.find(declaration);
             let is_migrated = predecessor.is_some_and(|task| task.version1_resources.is_some());
             for finding in &declaration.findings {
                 update_entry(
                     &mut self.resources,
                     declaration,
                     finding,
-                    entered.insert(&finding.claim.id),
+                    updated_ids.insert(&finding.claim.id),
                     is_migrated,
                 );
             }
@@ -324,20 +329,21 @@ fn record(declaration: &Declaration, predecessor: Option<&TaskRecord>, run: &str
     }
     // A task that reports nothing, such as `unarchive` with `creates`, still declares what it
     // created earlier.
-    let is_silent = task.primary_claims().next().is_none();
+    let has_no_claims = task.primary_claims().next().is_none();
     let is_same = predecessor.identity == task.identity && !declaration.has_secrets;
     let reported: HashSet<&ResourceId> =
         declaration.findings.iter().map(|finding| &finding.claim.id).collect();
-    let is_placeholder =
-        |claim: &Claim| is_edit(claim) && predecessor.version1_resources.is_some() && !is_silent;
+    let is_placeholder = |claim: &Claim| {
+        is_edit(claim) && predecessor.version1_resources.is_some() && !has_no_claims
+    };
     let is_kept = |claim: &&Claim| {
-        (claim.incidental || is_silent || is_same && claim.id.is_named())
+        (claim.incidental || has_no_claims || is_same && claim.id.is_named())
             && claim.id.container().is_none()
             && !is_placeholder(claim)
     };
-    let kept =
+    let inherited_claims =
         predecessor.claims.iter().filter(is_kept).filter(|claim| !reported.contains(&claim.id));
-    task.claims.extend(kept.map(|claim| Claim {
+    task.claims.extend(inherited_claims.map(|claim| Claim {
         id: claim.id.clone(),
         incidental: true,
         aspects: Aspects::default(),
@@ -400,7 +406,7 @@ impl<'t> Predecessors<'t> {
         let task = &declaration.task;
         let mut primary =
             declaration.findings.iter().filter(|finding| !finding.claim.incidental).peekable();
-        let is_silent = primary.peek().is_none();
+        let has_no_claims = primary.peek().is_none();
         let by_claim = primary.find_map(|finding| {
             self.by_claim.get(&(task.module.as_str(), &finding.claim.id)).copied()
         });
@@ -408,13 +414,13 @@ impl<'t> Predecessors<'t> {
         if declaration.has_secrets && by_claim.is_some() {
             return by_claim;
         }
-        let same = self.by_identity.get_mut(&(task.module.as_str(), task.identity.as_str()));
-        let same =
-            same.and_then(
-                |records| if records.len() > 1 { records.pop() } else { records.first().copied() },
-            );
-        same.or(by_claim).or_else(|| {
-            let is_reworded = is_silent
+        let same_identity =
+            self.by_identity.get_mut(&(task.module.as_str(), task.identity.as_str()));
+        let same_identity = same_identity.and_then(|records| {
+            if records.len() > 1 { records.pop() } else { records.first().copied() }
+        });
+        same_identity.or(by_claim).or_else(|| {
+            let is_reworded = has_no_claims
                 && (!declaration.changed || task.location.is_some())
                 && task.argument("state") != Some("absent");
             let may_write_elsewhere = declaration.writes_companion_files;

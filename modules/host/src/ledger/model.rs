@@ -489,7 +489,7 @@ impl std::ops::BitOrAssign for Aspects {
 
 impl Aspects {
     /// Returns true if a field of a change concerns the path's existence or one of these aspects.
-    pub(super) fn cover(self, field: &str) -> bool {
+    pub(super) fn includes_field(self, field: &str) -> bool {
         match field {
             "state" => true,
             "content" | "target" => self.content,

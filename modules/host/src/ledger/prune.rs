@@ -191,16 +191,16 @@ impl<'a> Needs<'a> {
             let directory = |path: &Path| {
                 std::fs::metadata(path.parent()?).ok().map(|stat| (stat.dev(), stat.ino()))
             };
-            let mut namesakes = self
+            let mut same_name_paths = self
                 .paths_by_name
                 .get(path.file_name().unwrap_or_default())
                 .into_iter()
                 .flatten()
                 .peekable();
-            let own_directory = namesakes.peek().and_then(|_| directory(&path));
+            let own_directory = same_name_paths.peek().and_then(|_| directory(&path));
             return self.parent_directories.contains(&path)
                 || own_directory.is_some()
-                    && namesakes.any(|other| directory(other) == own_directory);
+                    && same_name_paths.any(|other| directory(other) == own_directory);
         }
         let Some(container) = id.container() else { return false };
         let Some((&container, parts)) =
@@ -445,9 +445,9 @@ impl Search<'_> {
 
     /// Returns true if the task may belong to another project of the same name.
     fn is_from_other_clone(&self, task: &TaskRecord) -> bool {
-        let Some(own) = &self.run.clone else { return false };
+        let Some(current_clone) = &self.run.clone else { return false };
         match &task.clone {
-            Some(clone) => !clone.is_empty() && clone != own,
+            Some(clone) => !clone.is_empty() && clone != current_clone,
             // The first release recorded only the user.
             None => self.ledger.run(&task.set).is_some_and(|past| past.by != self.run.by),
         }
@@ -501,9 +501,9 @@ fn package_retention(host: &mut Host, entry: &Entry, task: &TaskRecord) -> Optio
     if entry.name.contains(MASK) {
         return Some(Retention::forever("its name is secret, so it was not recorded"));
     }
-    let unclear = host.packages().of_unclear_architecture(task.version1_resources.as_deref()?);
-    let is_unclear = unclear.iter().any(|resource| resource.name == entry.name);
-    is_unclear.then(|| {
+    let ambiguous = host.packages().of_unclear_architecture(task.version1_resources.as_deref()?);
+    let is_ambiguous = ambiguous.iter().any(|resource| resource.name == entry.name);
+    is_ambiguous.then(|| {
         Retention::forever("the ledger does not say for which architecture it was installed")
     })
 }
@@ -512,7 +512,7 @@ fn package_retention(host: &mut Host, entry: &Entry, task: &TaskRecord) -> Optio
 /// elsewhere or was masked.
 fn change_name(host: &mut Host, (id, entry): (&ResourceId, &Entry)) -> String {
     match id.path() {
-        Some(path) if leads_to(host, &entry.name, &path) => entry.name.clone(),
+        Some(path) if resolves_to(host, &entry.name, &path) => entry.name.clone(),
         Some(path) => shown_path(&path),
         None if entry.name.contains(MASK) => compare::account_name(host, id, &entry.name)
             .ok()
@@ -522,7 +522,7 @@ fn change_name(host: &mut Host, (id, entry): (&ResourceId, &Entry)) -> String {
     }
 }
 
-pub(super) fn leads_to(host: &mut Host, name: &str, path: &Path) -> bool {
+pub(super) fn resolves_to(host: &mut Host, name: &str, path: &Path) -> bool {
     let name = Path::new(name);
     name == path
         || name.is_absolute()

@@ -43,12 +43,12 @@ pub fn undeclared(user: &str, run: &Run, seen: Vec<Seen>) -> Undeclared {
     };
     let is_own = |task: &&Task| {
         run.hosts.iter().any(|host| {
-            let formerly = || {
+            let matches_former_name = || {
                 host.formerly
                     .iter()
                     .any(|name| (&name.project, &name.host) == (&task.project, &task.host))
             };
-            (&run.project, &host.host) == (&task.project, &task.host) || formerly()
+            (&run.project, &host.host) == (&task.project, &task.host) || matches_former_name()
         })
     };
     let managed = ledger
@@ -62,7 +62,7 @@ pub fn undeclared(user: &str, run: &Run, seen: Vec<Seen>) -> Undeclared {
     let (tasks, others) = ledger.clone().undeclared(run, seen);
     let (doubtful, tasks): (Vec<Task>, Vec<Task>) =
         tasks.into_iter().partition(|task| ledger.is_doubtful(run, task));
-    let of = |tasks: &[Task]| {
+    let created_resources = |tasks: &[Task]| {
         tasks
             .iter()
             .flat_map(|task| &task.resources)
@@ -70,7 +70,7 @@ pub fn undeclared(user: &str, run: &Run, seen: Vec<Seen>) -> Undeclared {
             .cloned()
             .collect()
     };
-    let (left, doubtful) = (of(&tasks), of(&doubtful));
+    let (left, doubtful) = (created_resources(&tasks), created_resources(&doubtful));
     Undeclared {
         user: user.to_owned(),
         tasks,

@@ -2,7 +2,7 @@
 
 use super::compare;
 use super::model::{CRONTAB, Removal, ResourceId};
-use super::prune::{Orphan, Retention, leads_to};
+use super::prune::{Orphan, Retention, resolves_to};
 use super::replay::{self, ModuleRegistry};
 use crate::Host;
 use crate::accounts::parse_group;
@@ -204,11 +204,11 @@ fn prepare_packages(
 ) {
     let all: Vec<usize> =
         (0..orphans.len()).filter(|at| matches!(steps[*at], Step::Included)).collect();
-    let named: Vec<usize> = all.iter().copied().filter(|at| !orphans[*at].is_companion).collect();
+    let primary: Vec<usize> = all.iter().copied().filter(|at| !orphans[*at].is_companion).collect();
     for at in &all {
         steps[*at] = Step::Keep(Retention::for_now("another package depends on it"));
     }
-    for selection in [all, named] {
+    for selection in [all, primary] {
         let Some(&first) = selection.first() else { continue };
         let names: Vec<&str> =
             selection.iter().map(|at| orphans[*at].change_name.as_str()).collect();
@@ -217,13 +217,13 @@ fn prepare_packages(
         let is_selected = |change: &Change, all: &[Change]| {
             // Format 1 recorded `name` for `name:i386`. apt resolves it to that if the host has no
             // package of its own by that name.
-            let bare = change
+            let bare_name = change
                 .name
                 .split(':')
                 .next()
-                .filter(|bare| all.iter().all(|other| other.name != *bare));
+                .filter(|bare_name| all.iter().all(|other| other.name != *bare_name));
             change.action != Action::Delete
-                || names.iter().any(|name| *name == change.name || Some(*name) == bare)
+                || names.iter().any(|name| *name == change.name || Some(*name) == bare_name)
         };
         if replay::simulate(host, modules, record, &record.module, &args)
             .map_or(true, |changes| changes.iter().all(|change| is_selected(change, &changes)))
@@ -265,7 +265,7 @@ pub(super) fn perform(
 
 /// Returns the path to pass to `Files::converge`, which names its change after it.
 fn display_path<'a>(host: &mut Host, orphan: &'a Orphan, path: &'a Path) -> &'a Path {
-    if leads_to(host, &orphan.change_name, path) { Path::new(&orphan.change_name) } else { path }
+    if resolves_to(host, &orphan.change_name, path) { Path::new(&orphan.change_name) } else { path }
 }
 
 fn remove_part(host: &mut Host, orphan: &Orphan) -> Result<Option<Retention>, ModuleError> {
@@ -391,7 +391,7 @@ fn reason_to_keep(
     }
     if found.kind == FileKind::Directory {
         let mut names = host.files().list(path)?.unwrap_or_default();
-        let more = if names.len() > MAX_NAMED_ENTRIES { ", …" } else { "" };
+        let ellipsis = if names.len() > MAX_NAMED_ENTRIES { ", …" } else { "" };
         names.truncate(MAX_NAMED_ENTRIES);
         let ownership_warning = if entry.account.is_some() {
             "; the next account with the same user ID will own it"
@@ -404,7 +404,7 @@ fn reason_to_keep(
             .is_some_and(|parent| parent.device != found.device);
         return Ok(match names.is_empty() {
             true => (is_mount_point && found.device != 0).then(|| "it is a mount point".to_owned()),
-            false => Some(format!("it holds {}{more}{ownership_warning}", names.join(", "))),
+            false => Some(format!("it holds {}{ellipsis}{ownership_warning}", names.join(", "))),
         });
     }
     if entry.removal == Removal::IfEmpty {

@@ -134,16 +134,18 @@ impl RunLog {
             root_has_ledger: super::released::is_kept_by_root(),
             ..Inspection::default()
         };
-        let Some(own) = run.hosts.first() else { return Ok(inspection) };
-        let name = Name { project: run.project.clone(), host: own.host.clone() };
+        let Some(host_run) = run.hosts.first() else { return Ok(inspection) };
+        let name = Name { project: run.project.clone(), host: host_run.host.clone() };
         let is_own = |other: &&Deployment| {
             [&name]
                 .into_iter()
-                .chain(&own.formerly)
+                .chain(&host_run.formerly)
                 .any(|n| n.project == other.project && n.host == other.host)
         };
         inspection.managed = ledger.deployments.iter().filter(is_own).map(count_resources).sum();
-        for deployment in ledger.deployments.iter().filter(|one| !one.resources.is_empty()) {
+        for deployment in
+            ledger.deployments.iter().filter(|candidate| !candidate.resources.is_empty())
+        {
             if is_own(&deployment) {
                 let tasks = deployment.tasks.iter().filter(|task| !task.claims.is_empty());
                 inspection
@@ -162,7 +164,7 @@ impl RunLog {
         let deployment = &ledger.deployments[index];
         inspection.users = deployment.users.union(&deployment.former_users).cloned().collect();
         inspection.conflicts = conflicts::run_conflict_warnings(host, modules, &ledger, deployment);
-        if own.complete {
+        if host_run.complete {
             inspection.orphans = ledger.orphans(host, modules, index, run, &self.declarations);
         }
         if !inspection.orphans.is_empty() || !inspection.conflicts.is_empty() {
@@ -314,12 +316,13 @@ impl RunLog {
         self.is_closed = true;
         let report = RunReport { run, ..log.report.unwrap_or_default() };
         let has_succeeded =
-            !report.is_interrupted && report.run.hosts.iter().all(|own| own.failed == 0);
+            !report.is_interrupted && report.run.hosts.iter().all(|host_run| host_run.failed == 0);
         host.begin(true, Vec::new());
         host.begin(false, Vec::new());
-        let ending = if has_succeeded { Ending::Succeeded(modules) } else { Ending::Failed };
+        let outcome =
+            if has_succeeded { RunOutcome::Succeeded(modules) } else { RunOutcome::Failed };
         let unreachable = storage::update(|ledger| {
-            ledger.record_run(host, &report, &log.declarations, &log.settled, ending);
+            ledger.record_run(host, &report, &log.declarations, &log.settled, outcome);
             unreachable_handlers(ledger, &report)
         })?;
         let Some((file, unreachable)) =
@@ -381,11 +384,11 @@ fn undo_step(
 
 /// How a run has ended on this host.
 #[derive(Clone, Copy)]
-pub(super) enum Ending<'a> {
+pub(super) enum RunOutcome<'a> {
     Succeeded(ModuleRegistry<'a>),
     Failed,
     /// It was killed, and a later run has found its journal.
-    Earlier,
+    Killed,
 }
 
 /// Counts the existing resources that tasks name. A by-product, such as a parent directory, counts
@@ -403,16 +406,19 @@ fn count_resources(deployment: &Deployment) -> usize {
 /// Returns the project's pending handlers whose play no longer exists, so that no run would ever
 /// clear them.
 fn unreachable_handlers(ledger: &Ledger, report: &RunReport) -> Vec<PendingHandler> {
-    let Some(own) = report.run.hosts.first().filter(|own| own.complete && !report.plays.is_empty())
+    let Some(host_run) =
+        report.run.hosts.first().filter(|host_run| host_run.complete && !report.plays.is_empty())
     else {
         return Vec::new();
     };
-    let is_of_project = |pending: &PendingHandler| {
+    let belongs_to_project = |pending: &PendingHandler| {
         ledger.run(&pending.run).is_some_and(|run| run.project == report.run.project)
     };
     let mut all = pending_handlers::known(false);
     all.retain(|pending| {
-        pending.host == own.host && !report.plays.contains(&pending.play) && is_of_project(pending)
+        pending.host == host_run.host
+            && !report.plays.contains(&pending.play)
+            && belongs_to_project(pending)
     });
     all
 }
@@ -442,8 +448,12 @@ impl Ledger {
     fn undo_history(&self, host: &mut Host, owner: &Name) -> UndoHistory {
         let own_runs = self.runs.iter().filter(|recorded| recorded.run.project == owner.project);
         let recorded = own_runs.filter_map(|RecordedRun { run, is_undo, .. }| {
-            let own = run.hosts.iter().find(|own| own.host == owner.host)?;
-            Some(LedgerRun { id: run.id.clone(), has_changed: own.changed > 0, is_undo: *is_undo })
+            let host_run = run.hosts.iter().find(|host_run| host_run.host == owner.host)?;
+            Some(LedgerRun {
+                id: run.id.clone(),
+                has_changed: host_run.changed > 0,
+                is_undo: *is_undo,
+            })
         });
         let deployments = self.deployments.iter().filter(|deployment| {
             deployment.project == owner.project && deployment.host == owner.host
@@ -462,7 +472,7 @@ impl Ledger {
     fn last_run(&self, name: &Name) -> Option<&RecordedRun> {
         self.runs.iter().rev().find(|recorded| {
             recorded.run.project == name.project
-                && recorded.run.hosts.iter().any(|own| own.host == name.host)
+                && recorded.run.hosts.iter().any(|host_run| host_run.host == name.host)
         })
     }
 
@@ -472,24 +482,26 @@ impl Ledger {
         report: &RunReport,
         declarations: &[Declaration],
         settled: &[(Name, ResourceId)],
-        ending: Ending<'_>,
+        outcome: RunOutcome<'_>,
     ) {
         let run = &report.run;
         let declared = |ledger: &Ledger| -> HashSet<(String, String)> {
-            let own =
+            let deployments =
                 ledger.deployments.iter().filter(|deployment| deployment.project == run.project);
-            own.flat_map(|own| {
-                own.declared_tasks()
-                    .filter(|task| !task.claims.is_empty())
-                    .map(|task| (own.host.clone(), task.identity.clone()))
-            })
-            .collect()
+            deployments
+                .flat_map(|deployment| {
+                    deployment
+                        .declared_tasks()
+                        .filter(|task| !task.claims.is_empty())
+                        .map(|task| (deployment.host.clone(), task.identity.clone()))
+                })
+                .collect()
         };
         let declared_before = declared(self);
         let activity = RunActivity::new(
             declarations,
-            run.hosts.iter().map(|own| own.changed).sum(),
-            matches!(ending, Ending::Earlier),
+            run.hosts.iter().map(|host_run| host_run.changed).sum(),
+            matches!(outcome, RunOutcome::Killed),
         );
         for (index, positions) in self.merge(report, declarations) {
             let deployment = &mut self.deployments[index];
@@ -499,25 +511,30 @@ impl Ledger {
             let settled =
                 settled.iter().filter(|(name, _)| is_own(name)).map(|(_, id)| id.clone()).collect();
             deployment.forget(&settled);
-            let is_complete =
-                run.hosts.iter().any(|own| own.host == deployment.host && own.complete);
+            let is_complete = run
+                .hosts
+                .iter()
+                .any(|host_run| host_run.host == deployment.host && host_run.complete);
             let edited = activity.record_state(host, deployment, is_complete);
-            if let Ending::Succeeded(modules) = ending {
+            if let RunOutcome::Succeeded(modules) = outcome {
                 activity.record_baselines(host, modules, deployment, &positions, &edited);
             }
         }
-        self.deployments.retain(|one| {
-            !(one.tasks.is_empty()
-                && one.users.is_empty()
-                && one.former_users.is_empty()
-                && one.delegated_tasks.is_empty())
+        self.deployments.retain(|candidate| {
+            !(candidate.tasks.is_empty()
+                && candidate.users.is_empty()
+                && candidate.former_users.is_empty()
+                && candidate.delegated_tasks.is_empty())
         });
-        let is_new_commit = |own: &protocol::ledger::HostRun| {
+        let is_new_commit = |host_run: &protocol::ledger::HostRun| {
             let last =
-                self.last_run(&Name { project: run.project.clone(), host: own.host.clone() });
+                self.last_run(&Name { project: run.project.clone(), host: host_run.host.clone() });
             report.commit.is_some() && last.is_some_and(|last| last.commit != report.commit)
         };
-        if run.hosts.iter().any(|own| own.changed + own.failed > 0 || is_new_commit(own))
+        if run
+            .hosts
+            .iter()
+            .any(|host_run| host_run.changed + host_run.failed > 0 || is_new_commit(host_run))
             || declared_before != declared(self)
         {
             // Another agent of this user may have recorded it.

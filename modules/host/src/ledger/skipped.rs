@@ -53,8 +53,11 @@ impl SkippedTask {
     fn may_be(&self, recorded: &Recorded<'_>) -> bool {
         let without_role = recorded.name.rsplit(" : ").next().unwrap_or(recorded.name);
         let is_same_file = file_of(&self.place) == file_of(recorded.place);
-        let is_same_module =
-            self.module.as_deref().zip(recorded.module).is_none_or(|(own, other)| own == other);
+        let is_same_module = self
+            .module
+            .as_deref()
+            .zip(recorded.module)
+            .is_none_or(|(skipped_module, recorded_module)| skipped_module == recorded_module);
         let is_same_name = [recorded.name, without_role].iter().any(|name| *name == self.name)
             && (self.is_named || is_same_file);
         let fits_template =
@@ -108,7 +111,7 @@ impl SkippedTasks {
     pub(super) fn may_contain(&self, recorded: &Recorded<'_>) -> bool {
         let file = file_of(recorded.place);
         // An include may be skipped although another include has run the same file or role.
-        let names_it = |target: &String| {
+        let matches_target = |target: &String| {
             let is_role = recorded.name.split_once(" : ").is_some_and(|(role, _)| {
                 role.rsplit(['.', '/']).next() == target.rsplit(['.', '/']).next()
             });
@@ -118,7 +121,7 @@ impl SkippedTasks {
                         == std::path::Path::new(target).file_name())
         };
         let may_be_included = !self.includes.is_empty()
-            && (!self.visited_files.contains(file) || self.includes.iter().any(names_it));
+            && (!self.visited_files.contains(file) || self.includes.iter().any(matches_target));
         may_be_included || self.tasks.iter().any(|task| task.may_be(recorded))
     }
 
@@ -143,9 +146,13 @@ impl SkippedItems<'_> {
     }
 
     /// Returns true if a recorded item may be skipped now. It cannot be if its loop skips the same
-    /// items as it did `previously`.
-    pub(super) fn may_contain(&self, recorded: &Recorded<'_>, previously: Option<&String>) -> bool {
+    /// items as it did `previous_items`.
+    pub(super) fn may_contain(
+        &self,
+        recorded: &Recorded<'_>,
+        previous_items: Option<&String>,
+    ) -> bool {
         let mut loops = self.0.iter().filter(|(task, _)| task.may_be(recorded)).peekable();
-        loops.peek().is_some() && loops.all(|(_, items)| Some(items) != previously)
+        loops.peek().is_some() && loops.all(|(_, items)| Some(items) != previous_items)
     }
 }

@@ -2,7 +2,7 @@
 
 use super::model::{Deployment, Ledger, Origin, ResourceId, VERSION, to_path};
 use super::queries::RunReport;
-use super::run_log::Ending;
+use super::run_log::RunOutcome;
 use super::tracker::{Declaration, mark};
 use crate::large_content::LargeContent;
 use crate::state_files::store;
@@ -64,7 +64,10 @@ pub(super) fn update<T>(change: impl FnOnce(&mut Ledger) -> T) -> Result<Option<
 pub(super) fn mark_secret(path: &Path) -> Result<(), String> {
     let id = ResourceId::of_path(path);
     update(|ledger| {
-        let entries = ledger.deployments.iter_mut().filter_map(|own| own.resources.get_mut(&id));
+        let entries = ledger
+            .deployments
+            .iter_mut()
+            .filter_map(|deployment| deployment.resources.get_mut(&id));
         entries.for_each(|entry| entry.secret = true);
     })
     .map(drop)
@@ -74,7 +77,9 @@ pub(super) fn mark_secret(path: &Path) -> Result<(), String> {
 pub(super) fn has_secret_cron_entries() -> bool {
     let Ok(ledger) = read() else { return true };
     let mut entries = ledger.deployments.iter().flat_map(|deployment| &deployment.resources);
-    entries.any(|(id, entry)| entry.secret && id.container().is_some_and(|own| !own.is_path()))
+    entries.any(|(id, entry)| {
+        entry.secret && id.container().is_some_and(|container| !container.is_path())
+    })
 }
 
 struct NoContent;
@@ -95,7 +100,13 @@ pub(crate) fn record_past_run(
     let settled: Vec<(Name, ResourceId)> =
         undone.iter().flat_map(super::version1::removed_resources).collect();
     update(|ledger| {
-        ledger.record_run(&mut host, &RunReport::of(run), declarations, &settled, Ending::Earlier)
+        ledger.record_run(
+            &mut host,
+            &RunReport::of(run),
+            declarations,
+            &settled,
+            RunOutcome::Killed,
+        )
     })
     .map(drop)
 }
@@ -106,16 +117,18 @@ pub(crate) fn rename(project: &str, to: Option<&str>) -> Result<usize, String> {
         return Ok(0);
     }
     let count = update(|ledger| {
-        let own = ledger.deployments.iter().filter(|deployment| deployment.project == project);
-        let own: Vec<(String, usize)> =
-            own.map(|deployment| (deployment.host.clone(), deployment.tasks.len())).collect();
-        for (host, to) in own.iter().filter_map(|(host, _)| Some((host, to?))) {
+        let deployments =
+            ledger.deployments.iter().filter(|deployment| deployment.project == project);
+        let deployments: Vec<(String, usize)> = deployments
+            .map(|deployment| (deployment.host.clone(), deployment.tasks.len()))
+            .collect();
+        for (host, to) in deployments.iter().filter_map(|(host, _)| Some((host, to?))) {
             let name = |project: &str| Name { project: project.to_owned(), host: host.clone() };
             // An empty clone means that the user explicitly assigned these tasks to the project.
             ledger.move_deployment(&name(project), &name(to), Some(String::new()));
         }
         ledger.deployments.retain(|deployment| to.is_some() || deployment.project != project);
-        own.iter().map(|(_, tasks)| tasks).sum()
+        deployments.iter().map(|(_, tasks)| tasks).sum()
     })?;
     Ok(count.unwrap_or(0))
 }

@@ -187,12 +187,12 @@ impl TrackedTask {
     /// Records that the task manages a part, such as a line, of a file or crontab whose previous
     /// content was `before`.
     fn part(&mut self, container: ResourceId, before: &str, part: &Part, is_secret: bool) {
-        let Some(holder) = self.findings.get_mut(&container) else { return };
-        holder.removal = Removal::IfEmpty;
-        let holder = if container.is_path() {
-            holder.name.clone()
+        let Some(container_entry) = self.findings.get_mut(&container) else { return };
+        container_entry.removal = Removal::IfEmpty;
+        let container_entry = if container.is_path() {
+            container_entry.name.clone()
         } else {
-            format!("the crontab of {}", holder.name)
+            format!("the crontab of {}", container_entry.name)
         };
         let id = |kind: &PartKind, key: &str| ResourceId::Part {
             container: container.clone().into(),
@@ -207,14 +207,14 @@ impl TrackedTask {
         } else {
             quoted(&self.secrets.mask(&part.label.1))
         };
-        let own = id(&part.kind, &part.key);
+        let part_id = id(&part.kind, &part.key);
         let finding = Finding::new(
-            own.clone(),
+            part_id.clone(),
             part.label.0,
-            format!("{name} in {holder}"),
+            format!("{name} in {container_entry}"),
             part.is_in(before),
         );
-        let finding = self.findings.entry(own).or_insert(finding);
+        let finding = self.findings.entry(part_id).or_insert(finding);
         finding.claim.incidental = false;
         finding.secret = is_secret || part.kind == PartKind::Password;
         finding.replaces = part.replaces.as_ref().map(|line| id(&PartKind::Lines(1), line));

@@ -326,8 +326,8 @@ pub(super) fn removed_resources(undone: &Undone) -> Vec<(Name, ResourceId)> {
 /// the resources to keep.
 pub(super) fn ledger_for_undo(undo: &Undo) -> Ledger {
     let dropped = v1::Task { dropped: Some(String::new()), ..undo.task.clone() };
-    let other = |(resource, by): &(Resource, String)| {
-        let project = by.strip_prefix("the project ").unwrap_or(by).to_owned();
+    let other = |(resource, owner_label): &(Resource, String)| {
+        let project = owner_label.strip_prefix("the project ").unwrap_or(owner_label).to_owned();
         v1::Task { project, dropped: None, resources: vec![resource.clone()], ..undo.task.clone() }
     };
     let mut ledger = Ledger {
@@ -342,7 +342,7 @@ pub(super) fn retained(orphan: &Orphan, why: String) -> RetainedResource {
     RetainedResource {
         resource: resource_of(&orphan.entry),
         why,
-        given_up: orphan.retention.as_ref().is_some_and(|kept| kept.is_final),
+        given_up: orphan.retention.as_ref().is_some_and(|retention| retention.is_final),
     }
 }
 

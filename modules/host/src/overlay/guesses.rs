@@ -16,35 +16,35 @@ pub enum Assumption {
 /// The assumptions that a module run has made.
 #[derive(Debug)]
 pub struct Guesses {
-    pub(crate) how: Assumption,
+    pub(crate) assumption: Assumption,
     /// Missing paths that an earlier action may create, each with that action's description.
     pub(crate) paths: BTreeMap<PathBuf, String>,
     /// All missing paths that were looked up, whether or not anything may create them.
-    pub(crate) asked: BTreeSet<PathBuf>,
+    pub(crate) missing_lookups: BTreeSet<PathBuf>,
     /// Paths that are assumed to be directories, if they exist.
     pub(crate) directories: BTreeSet<PathBuf>,
     /// Partly known files, each with a description of what the rest depends on.
     pub(crate) parts: BTreeMap<PathBuf, String>,
     /// The number of assumptions made.
-    pub(crate) taken: usize,
+    pub(crate) assumption_count: usize,
     /// The earlier action that must run first, if the program or server to query is not available
     /// yet.
-    pub(crate) blank: Option<String>,
+    pub(crate) prerequisite: Option<String>,
     /// A description of the edit to a partly known file, for when the result depends on its
     /// content.
     pub(crate) edit_description: Option<String>,
 }
 
 impl Guesses {
-    pub(crate) fn new(how: Assumption) -> Guesses {
+    pub(crate) fn new(assumption: Assumption) -> Guesses {
         Guesses {
-            how,
+            assumption,
             paths: BTreeMap::new(),
-            asked: BTreeSet::new(),
+            missing_lookups: BTreeSet::new(),
             directories: BTreeSet::new(),
             parts: BTreeMap::new(),
-            taken: 0,
-            blank: None,
+            assumption_count: 0,
+            prerequisite: None,
             edit_description: None,
         }
     }

@@ -62,12 +62,12 @@ pub struct Package {
 }
 
 impl Package {
-    /// Describes a package to be installed. `homemade` means that it may not follow a
+    /// Describes a package to be installed. `is_third_party` means that it may not follow a
     /// distribution's packaging rules. `archive` is its cached package file, if any.
-    pub(crate) fn new(name: &str, homemade: bool, archive: Option<PathBuf>) -> Package {
+    pub(crate) fn new(name: &str, is_third_party: bool, archive: Option<PathBuf>) -> Package {
         Package {
             name: PackageName::of(name),
-            homemade,
+            homemade: is_third_party,
             archive,
             lists: None,
             elsewhere: BTreeSet::new(),
@@ -76,8 +76,8 @@ impl Package {
     }
 
     /// Returns the package with the paths that it is known to hold on other hosts of the run.
-    pub(crate) fn with_known_paths(self, elsewhere: BTreeSet<PathBuf>) -> Package {
-        Package { elsewhere, ..self }
+    pub(crate) fn with_known_paths(self, paths_on_other_hosts: BTreeSet<PathBuf>) -> Package {
+        Package { elsewhere: paths_on_other_hosts, ..self }
     }
 
     /// Returns the package with the package manager's file lists as a source of its paths.
@@ -97,23 +97,23 @@ impl Package {
 
     /// Returns how likely the package is to create the queried object, or `None` if it does not
     /// create it.
-    pub(crate) fn creation_likelihood(&self, question: &CreatorQuery<'_>) -> Option<MatchStrength> {
+    pub(crate) fn creation_likelihood(&self, query: &CreatorQuery<'_>) -> Option<MatchStrength> {
         // Match by name first: maintainer scripts may create files that the package does not list.
-        let by_name = question
+        let name_match = query
             .providing_package()
             .match_strength(&self.name)
-            .filter(|_| !self.name.is_code || !question.is_config_or_data());
-        if by_name.is_some() {
-            return by_name;
+            .filter(|_| !self.name.is_code || !query.is_config_or_data());
+        if name_match.is_some() {
+            return name_match;
         }
         // Distribution packages never use certain locations.
-        let may_hold = self.homemade || *question.providing_package() != ProvidingPackage::None;
+        let may_contain = self.homemade || *query.providing_package() != ProvidingPackage::None;
         let is_listed =
-            || matches!(question.thing, HostObject::Path(path) if self.files().contains(path));
-        if may_hold && is_listed() {
+            || matches!(query.object, HostObject::Path(path) if self.files().contains(path));
+        if may_contain && is_listed() {
             return Some(MatchStrength::Listed);
         }
-        (self.homemade && self.files().is_empty()).then_some(MatchStrength::Alike)
+        (self.homemade && self.files().is_empty()).then_some(MatchStrength::SimilarName)
     }
 }
 
@@ -136,27 +136,27 @@ pub enum HostObject<'a> {
 
 /// A query for whether an action may create an object, reused across many actions.
 pub(crate) struct CreatorQuery<'a> {
-    thing: HostObject<'a>,
+    object: HostObject<'a>,
     /// Computed once, because a plan with hundreds of packages may query thousands of files.
-    bringer: OnceCell<ProvidingPackage>,
+    providing_package_cache: OnceCell<ProvidingPackage>,
 }
 
 impl<'a> CreatorQuery<'a> {
-    /// Creates the query for which planned actions may create `thing`.
-    pub(crate) fn of(thing: HostObject<'a>) -> CreatorQuery<'a> {
-        CreatorQuery { thing, bringer: OnceCell::new() }
+    /// Creates the query for which planned actions may create `object`.
+    pub(crate) fn of(object: HostObject<'a>) -> CreatorQuery<'a> {
+        CreatorQuery { object, providing_package_cache: OnceCell::new() }
     }
 
     /// Returns which packages may create the object, computed once.
     fn providing_package(&self) -> &ProvidingPackage {
-        self.bringer.get_or_init(|| ProvidingPackage::of(self.thing))
+        self.providing_package_cache.get_or_init(|| ProvidingPackage::of(self.object))
     }
 
     /// Returns true if the object is a configuration or data path, which only a package of a
     /// similar name would create.
     fn is_config_or_data(&self) -> bool {
         matches!(
-            (self.thing, self.providing_package()),
+            (self.object, self.providing_package()),
             (HostObject::Path(_), ProvidingPackage::Named(_))
         )
     }
@@ -164,18 +164,18 @@ impl<'a> CreatorQuery<'a> {
 
 impl PossibleEffects {
     /// Returns true if these effects may create the queried object.
-    pub(crate) fn may_create(&self, question: &CreatorQuery<'_>) -> bool {
+    pub(crate) fn may_create(&self, query: &CreatorQuery<'_>) -> bool {
         match self {
             PossibleEffects::Anything => true,
-            PossibleEffects::Package(package) => package.creation_likelihood(question).is_some(),
+            PossibleEffects::Package(package) => package.creation_likelihood(query).is_some(),
             PossibleEffects::Started => false,
-            PossibleEffects::Account(name) => match question.thing {
+            PossibleEffects::Account(name) => match query.object {
                 HostObject::User(other) | HostObject::Group(other) => name == other,
                 HostObject::Path(path) => path.iter().any(|part| part == name.as_str()),
                 HostObject::Unit(_) | HostObject::Program(_) | HostObject::Other => false,
             },
-            PossibleEffects::Other => matches!(question.thing, HostObject::Other),
-            PossibleEffects::Paths(paths) => match question.thing {
+            PossibleEffects::Other => matches!(query.object, HostObject::Other),
+            PossibleEffects::Paths(paths) => match query.object {
                 HostObject::Path(path) => paths
                     .iter()
                     .any(|created| path.starts_with(created) || created.starts_with(path)),
@@ -187,10 +187,10 @@ impl PossibleEffects {
                 }
                 HostObject::User(_) | HostObject::Group(_) | HostObject::Other => false,
             },
-            PossibleEffects::Within(place) => match question.thing {
-                HostObject::Path(path) => path.starts_with(place),
-                HostObject::Program(name) => place.file_name().is_some_and(|file| file == name),
-                HostObject::Unit(name) => is_unit_file_of(place, name),
+            PossibleEffects::Within(root) => match query.object {
+                HostObject::Path(path) => path.starts_with(root),
+                HostObject::Program(name) => root.file_name().is_some_and(|file| file == name),
+                HostObject::Unit(name) => is_unit_file_of(root, name),
                 HostObject::User(_) | HostObject::Group(_) | HostObject::Other => false,
             },
         }
@@ -199,19 +199,19 @@ impl PossibleEffects {
 
 /// Returns the package that most likely provides the queried object. Ties go to the first package.
 pub(crate) fn likeliest_package<'m>(
-    makers: &'m [PossibleCreator],
-    question: &CreatorQuery<'_>,
+    creators: &'m [PossibleCreator],
+    query: &CreatorQuery<'_>,
 ) -> Option<&'m PossibleCreator> {
     let mut best: Option<(MatchStrength, &PossibleCreator)> = None;
-    for maker in makers {
-        if let PossibleEffects::Package(package) = &maker.makes
-            && let Some(match_strength) = package.creation_likelihood(question)
+    for creator in creators {
+        if let PossibleEffects::Package(package) = &creator.makes
+            && let Some(match_strength) = package.creation_likelihood(query)
             && best.is_none_or(|(best_strength, _)| match_strength > best_strength)
         {
-            best = Some((match_strength, maker));
+            best = Some((match_strength, creator));
         }
     }
-    best.map(|(_, maker)| maker)
+    best.map(|(_, creator)| creator)
 }
 
 /// Returns true if `file` is named like the unit's file or its template, ignoring the extension and
@@ -238,7 +238,7 @@ mod tests {
             "/opt/shop/bin/shop".into(),
             "/etc/systemd/system/shop@.service".into(),
         ]));
-        let may = |thing| makes.may_create(&CreatorQuery::of(thing));
+        let may = |object| makes.may_create(&CreatorQuery::of(object));
         assert!(
             may(HostObject::Path(Path::new("/opt/shop/bin/shop")))
                 && may(HostObject::Path(Path::new("/opt/shop")))

@@ -14,12 +14,12 @@ pub(crate) fn files_of_archive(archive: &Path, whole: bool) -> BTreeSet<PathBuf>
     } else {
         vec!["dpkg-deb", "--info", &*archive, "conffiles", "md5sums"]
     };
-    let around =
+    let context =
         CommandContext { environment: &[], deadline: None, children: &Children::default() };
     let command =
         Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) };
     // Without a file list, callers fall back to the package's name.
-    let listed = run(&command, &around).map(|output| output.text()).unwrap_or_default();
+    let listed = run(&command, &context).map(|output| output.text()).unwrap_or_default();
     if whole { parse_contents(&listed) } else { parse_lists(&listed) }
 }
 

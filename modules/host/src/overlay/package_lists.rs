@@ -25,20 +25,20 @@ impl FileLists {
     /// Returns the packages' paths, or an empty set if the manager has no list. Skips `/usr`, where
     /// any package is assumed to create anything.
     pub(crate) fn read(&self) -> BTreeSet<PathBuf> {
-        let asked = match self.manager.as_str() {
+        let queried = match self.manager.as_str() {
             "dnf" => self.query_dnf(),
             "yum" => stdout_of(["repoquery", "-C", "-q", "-l", "--"], &self.names),
             "pacman" => stdout_of(["pacman", "-Flq", "--"], &self.names),
             _ => String::new(),
         };
-        let kept = || {
+        let from_archives = || {
             self.archives()
                 .iter()
                 .map(|archive| self.list_archive(archive))
                 .collect::<Vec<_>>()
                 .concat()
         };
-        paths(&if asked.is_empty() { kept() } else { asked })
+        paths(&if queried.is_empty() { from_archives() } else { queried })
     }
 
     /// Returns the packages' files as `dnf repoquery` prints them from its cache, or an empty
@@ -55,7 +55,7 @@ impl FileLists {
 
     /// Returns the archives of these packages in the manager's cache.
     fn archives(&self) -> Vec<PathBuf> {
-        let (folders, ending): (&[&str], &str) = match self.manager.as_str() {
+        let (folders, extension): (&[&str], &str) = match self.manager.as_str() {
             "apk" => (&["/etc/apk/cache", "/var/cache/apk"], ".apk"),
             "pacman" => (&["/var/cache/pacman/pkg"], ".pkg.tar"),
             "zypper" => (&["/var/cache/zypp/packages"], ".rpm"),
@@ -66,12 +66,12 @@ impl FileLists {
         while let Some(folder) = pending.pop() {
             for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
                 let name = entry.file_name().to_string_lossy().into_owned();
-                let is_asked_for = |package: &String| is_archive_of(&name, package);
+                let is_requested = |package: &String| is_archive_of(&name, package);
                 match entry.file_type() {
                     Ok(kind) if kind.is_dir() => pending.push(entry.path()),
-                    _ if name.contains(ending)
+                    _ if name.contains(extension)
                         && !name.ends_with(".sig")
-                        && self.names.iter().any(is_asked_for) =>
+                        && self.names.iter().any(is_requested) =>
                     {
                         found.push(entry.path())
                     }
@@ -100,8 +100,9 @@ pub(crate) fn private_dnf_cache(folder: &Path) -> Result<[String; 2], ModuleErro
     let link = |entry: std::fs::DirEntry| {
         std::os::unix::fs::symlink(entry.path(), cache.join(entry.file_name()))
     };
-    let lists =
-        |entry: &std::fs::DirEntry| entry.path().extension().is_none_or(|ending| ending != "json");
+    let lists = |entry: &std::fs::DirEntry| {
+        entry.path().extension().is_none_or(|extension| extension != "json")
+    };
     let linked = std::fs::create_dir(&cache).and_then(|()| {
         std::fs::read_dir(cache_of_dnf())
             .map_or(Ok(()), |found| found.flatten().filter(lists).try_for_each(link))
@@ -131,15 +132,15 @@ fn is_archive_of(archive: &str, package: &str) -> bool {
     version.is_some_and(|version| version.starts_with(|first: char| first.is_ascii_digit()))
 }
 
-/// Runs the command `words` with the further arguments `about` in the C locale, and returns its
+/// Runs the command `words` with the further arguments `operands` in the C locale, and returns its
 /// stdout; empty if it cannot be run.
-fn stdout_of(words: impl IntoIterator<Item = impl Into<String>>, about: &[String]) -> String {
-    let around =
+fn stdout_of(words: impl IntoIterator<Item = impl Into<String>>, operands: &[String]) -> String {
+    let context =
         CommandContext { environment: &[], deadline: None, children: &Children::default() };
-    let argv = words.into_iter().map(Into::into).chain(about.iter().cloned());
+    let argv = words.into_iter().map(Into::into).chain(operands.iter().cloned());
     let command =
         Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) };
-    run(&command, &around).map(|output| output.text()).unwrap_or_default()
+    run(&command, &context).map(|output| output.text()).unwrap_or_default()
 }
 
 /// Parses a file listing into the absolute paths outside `/usr`, with all their parent directories.
@@ -148,8 +149,10 @@ fn paths(text: &str) -> BTreeSet<PathBuf> {
         |line: &&str| !line.is_empty() && !line.starts_with(['(', '.']) && !line.contains(": ");
     let paths =
         text.lines().filter(is_path).map(|line| Path::new("/").join(line.trim_end_matches('/')));
-    let outside = paths.filter(|path| !path.starts_with("/usr"));
-    outside.flat_map(|path| path.ancestors().map(Path::to_path_buf).collect::<Vec<_>>()).collect()
+    let outside_usr = paths.filter(|path| !path.starts_with("/usr"));
+    outside_usr
+        .flat_map(|path| path.ancestors().map(Path::to_path_buf).collect::<Vec<_>>())
+        .collect()
 }
 
 #[cfg(test)]

@@ -214,9 +214,9 @@ pub(crate) enum ProvidingPackage {
 }
 
 impl ProvidingPackage {
-    /// Determines which packages may create `thing`.
-    pub(crate) fn of(thing: HostObject<'_>) -> ProvidingPackage {
-        match thing {
+    /// Determines which packages may create `object`.
+    pub(crate) fn of(object: HostObject<'_>) -> ProvidingPackage {
+        match object {
             HostObject::Path(path) => ProvidingPackage::of_path(path),
             HostObject::Unit(name)
             | HostObject::Program(name)
@@ -230,26 +230,26 @@ impl ProvidingPackage {
     /// create it.
     pub(crate) fn match_strength(&self, package: &PackageName) -> Option<MatchStrength> {
         let ProvidingPackage::Named(names) = self else {
-            return (*self == ProvidingPackage::Any).then_some(MatchStrength::Alike);
+            return (*self == ProvidingPackage::Any).then_some(MatchStrength::SimilarName);
         };
         // A single letter is not evidence: `libx1` does not create `conf.x`.
         if names
             .iter()
             .any(|name| package.words.contains(name) && (name.len() > 1 || !package.is_library))
         {
-            return Some(MatchStrength::Same);
+            return Some(MatchStrength::SharedWord);
         }
-        let is_near =
+        let has_similar_name =
             || names.iter().any(|name| package.words.iter().any(|word| are_similar(word, name)));
-        (!package.is_library && is_near()).then_some(MatchStrength::Alike)
+        (!package.is_library && has_similar_name()).then_some(MatchStrength::SimilarName)
     }
 
     /// Builds a `ProvidingPackage::Named` from the distinctive lower-case words of these names.
     fn named<'a>(names: impl Iterator<Item = &'a str>) -> ProvidingPackage {
         let all: Vec<String> = names.map(str::to_lowercase).collect();
-        let telling =
+        let distinctive =
             all.iter().flat_map(|name| words(name)).filter(|word| !COMMON_WORDS.contains(word));
-        ProvidingPackage::Named(telling.map(str::to_owned).collect())
+        ProvidingPackage::Named(distinctive.map(str::to_owned).collect())
     }
 
     /// Returns which packages may create a path: none, any, or those named like it.
@@ -259,13 +259,13 @@ impl ProvidingPackage {
             path.starts_with("/etc/systemd")
                 && path.iter().any(|part| part.to_string_lossy().ends_with(".d"))
         };
-        let is_elsewhere = || {
+        let is_nonstandard_location = || {
             path.iter()
                 .nth(1)
                 .is_some_and(|top| !TOP_LEVEL_DIRECTORIES.iter().any(|known| top == *known))
         };
-        if USER_DIRECTORIES.iter().any(|place| path.starts_with(place))
-            || is_elsewhere()
+        if USER_DIRECTORIES.iter().any(|prefix| path.starts_with(prefix))
+            || is_nonstandard_location()
             || is_drop_in()
         {
             return ProvidingPackage::None;
@@ -281,25 +281,26 @@ impl ProvidingPackage {
             .iter()
             .filter(|folder| path.starts_with(folder))
             .max_by_key(|folder| folder.len());
-        let depth = |place: &str| Path::new(place).iter().count();
-        if ANY_PACKAGE_DIRECTORIES.iter().any(|place| {
-            path.starts_with(place) && shared.is_none_or(|shared| depth(shared) < depth(place))
+        let depth = |prefix: &str| Path::new(prefix).iter().count();
+        if ANY_PACKAGE_DIRECTORIES.iter().any(|prefix| {
+            path.starts_with(prefix) && shared.is_none_or(|shared| depth(shared) < depth(prefix))
         }) {
             return ProvidingPackage::Any;
         }
-        let own = shared.and_then(|shared| path.strip_prefix(shared).ok()).unwrap_or(path);
+        let relative_path =
+            shared.and_then(|shared| path.strip_prefix(shared).ok()).unwrap_or(path);
         let mut parts: Vec<String> =
-            own.iter().map(|part| part.to_string_lossy().into_owned()).collect();
+            relative_path.iter().map(|part| part.to_string_lossy().into_owned()).collect();
         if let Some(last) = parts.last_mut() {
             // Placeholder and README files have generic names, so any package may own them.
             if last.starts_with("README") || last == ".placeholder" {
                 return ProvidingPackage::Any;
             }
             // Strip the extension of `shop.conf`, but not of `usr.sbin.named` or `conf.d`.
-            if let Some((stem, ending)) = last.split_once('.')
+            if let Some((stem, suffix)) = last.split_once('.')
                 && !stem.is_empty()
-                && ending != "d"
-                && !ending.contains('.')
+                && suffix != "d"
+                && !suffix.contains('.')
             {
                 last.truncate(stem.len());
             }
@@ -312,9 +313,9 @@ impl ProvidingPackage {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum MatchStrength {
     /// The names are similar, or any package may create the object.
-    Alike,
+    SimilarName,
     /// The names share a word.
-    Same,
+    SharedWord,
     /// The object is in the package's file list.
     Listed,
 }
@@ -337,13 +338,13 @@ impl PackageName {
     pub(crate) fn of(name: &str) -> PackageName {
         let is_code = ["-dev", "-doc", "-dbg", "-dbgsym", "-devel"]
             .iter()
-            .any(|ending| name.ends_with(ending))
+            .any(|suffix| name.ends_with(suffix))
             || name.starts_with("lib") && name.ends_with("-perl")
             || ["python3-", "node-", "ruby-", "librust-", "golang-", "r-cran-"]
                 .iter()
                 .any(|start| name.starts_with(start));
         PackageName {
-            words: own_words(name),
+            words: name_keywords(name),
             is_library: name.starts_with("lib") && name.ends_with(|c: char| c.is_ascii_digit()),
             is_code,
         }
@@ -352,17 +353,17 @@ impl PackageName {
 
 /// Returns the words that a package's files, units and users may be named after: those of its name,
 /// and their known aliases.
-fn own_words(package: &str) -> Vec<String> {
+fn name_keywords(package: &str) -> Vec<String> {
     let package = package.to_lowercase();
     let all: Vec<&str> = words(package.strip_prefix("lib").unwrap_or(&package)).collect();
-    let telling: Vec<&str> =
+    let distinctive: Vec<&str> =
         all.iter().copied().filter(|word| !COMMON_WORDS.contains(word)).collect();
-    let own = if telling.is_empty() { all } else { telling };
-    let others = NAME_ALIASES
+    let keywords = if distinctive.is_empty() { all } else { distinctive };
+    let aliases = NAME_ALIASES
         .iter()
-        .filter(|(of, _)| own.contains(of))
+        .filter(|(keyword, _)| keywords.contains(keyword))
         .flat_map(|(_, names)| names.iter().copied());
-    own.iter().copied().chain(others).map(str::to_owned).collect()
+    keywords.iter().copied().chain(aliases).map(str::to_owned).collect()
 }
 
 /// Splits a name into its runs of lowercase letters.
@@ -372,8 +373,8 @@ fn words(name: &str) -> impl Iterator<Item = &str> {
 
 /// Returns true if two words may refer to the same software, such as `ssh` and `openssh`,
 /// `glusterd` and `glusterfs`, or `ntpd` and `ntpsec`.
-fn are_similar(one: &str, other: &str) -> bool {
-    let (short, long) = if one.len() <= other.len() { (one, other) } else { (other, one) };
+fn are_similar(first: &str, second: &str) -> bool {
+    let (short, long) = if first.len() <= second.len() { (first, second) } else { (second, first) };
     // Require a common substring of over two thirds of the shorter word, so that `backup` does not
     // match `backend`.
     let part = (short.len() * 2 / 3 + 1).max(4);
@@ -381,7 +382,7 @@ fn are_similar(one: &str, other: &str) -> bool {
         short
             .as_bytes()
             .windows(part)
-            .any(|part| long.as_bytes().windows(part.len()).any(|other| other == part))
+            .any(|part| long.as_bytes().windows(part.len()).any(|window| window == part))
     };
     match short.len() {
         0..=2 => short == long,
@@ -396,8 +397,8 @@ mod tests {
     use super::*;
     use crate::overlay::makers::{CreatorQuery, Package};
 
-    fn may_bring(package: &str, thing: HostObject<'_>) -> bool {
-        Package::new(package, false, None).creation_likelihood(&CreatorQuery::of(thing)).is_some()
+    fn may_bring(package: &str, object: HostObject<'_>) -> bool {
+        Package::new(package, false, None).creation_likelihood(&CreatorQuery::of(object)).is_some()
     }
 
     fn may(package: &str, path: &str) -> bool {

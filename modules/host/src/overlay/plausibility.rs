@@ -56,18 +56,18 @@ fn is_related(command: &str, path: &Path) -> bool {
             || [".sh", ".py", ".pl", ".run"].iter().any(|suffix| word.ends_with(suffix))
     };
     let is_installer = |word: &str| INSTALLERS.contains(&word.rsplit('/').next().unwrap_or(word));
-    let of_path: Vec<String> = keywords(&path.to_string_lossy()).collect();
+    let path_keywords: Vec<String> = keywords(&path.to_string_lossy()).collect();
     words(command).any(|word| is_script(word) || is_installer(word))
         || keywords(command).any(|word| {
-            of_path.iter().any(|part| part.starts_with(&word) || word.starts_with(part))
+            path_keywords.iter().any(|part| part.starts_with(&word) || word.starts_with(part))
         })
 }
 
 impl PossibleCreator {
-    fn plausibly_creates(&self, path: &Path, question: &CreatorQuery<'_>) -> bool {
+    fn plausibly_creates(&self, path: &Path, query: &CreatorQuery<'_>) -> bool {
         match (&self.makes, &self.command) {
             (PossibleEffects::Anything, Some(command)) => is_related(command, path),
-            (makes, _) => makes.may_create(question),
+            (effects, _) => effects.may_create(query),
         }
     }
 }
@@ -80,12 +80,12 @@ impl Overlay {
 
     /// Like `plausible_creator_of`, but skips the first `before` actions.
     pub(crate) fn plausible_creator_since(&self, before: usize, path: &Path) -> Option<&str> {
-        let question = CreatorQuery::of(HostObject::Path(path));
+        let query = CreatorQuery::of(HostObject::Path(path));
         let first = self
             .makers
             .get(before..)?
             .iter()
-            .find(|maker| maker.plausibly_creates(path, &question))?;
+            .find(|creator| creator.plausibly_creates(path, &query))?;
         // An action with known effects is the better explanation.
         let best = self.creator_since(before, HostObject::Path(path));
         best.filter(|best| !self.programs().any(|program| program == *best)).or(Some(&first.what))
@@ -96,7 +96,7 @@ impl Overlay {
     pub(crate) fn creator_of_entries(&self, directory: &Path) -> Option<&str> {
         let entry = directory.join("*");
         let is_inside = |path: &Path| path != directory && path.starts_with(directory);
-        let creates_inside = |maker: &&PossibleCreator| match &maker.makes {
+        let creates_inside = |creator: &&PossibleCreator| match &creator.makes {
             PossibleEffects::Paths(paths) => paths.iter().any(|path| is_inside(path)),
             PossibleEffects::Within(path) => is_inside(path),
             _ => false,
@@ -105,22 +105,23 @@ impl Overlay {
             .open
             .iter()
             .find(|(path, _)| is_inside(path) && !self.nodes.contains_key(*path) && !path.exists());
-        let named = || {
+        let explicit_creator = || {
             self.makers[self.creators_before(&entry)..]
                 .iter()
                 .find(creates_inside)
-                .map(|maker| maker.what.as_str())
+                .map(|creator| creator.what.as_str())
         };
         // An earlier action may have populated a directory that is only presumed to be new.
-        let since = if directory.ancestors().any(|above| self.presumed.contains(above)) {
+        let first_index = if directory.ancestors().any(|ancestor| self.presumed.contains(ancestor))
+        {
             0
         } else {
             self.creators_before(&entry)
         };
         may_appear
             .map(|(_, what)| what.as_str())
-            .or_else(named)
-            .or_else(|| self.plausible_creator_since(since, &entry))
+            .or_else(explicit_creator)
+            .or_else(|| self.plausible_creator_since(first_index, &entry))
     }
 
     /// Returns true if an earlier planned command, whose effects are unknown, runs the same program
@@ -131,11 +132,11 @@ impl Overlay {
                 .map(|word| word.rsplit('/').next().unwrap_or(word))
                 .find(|word| !["sh", "bash", "sudo", "set", "pipefail"].contains(word))
         }
-        let unknown_effects = self.makers.iter().filter(|maker| {
-            matches!(maker.makes, PossibleEffects::Anything | PossibleEffects::Other)
+        let unknown_effects = self.makers.iter().filter(|creator| {
+            matches!(creator.makes, PossibleEffects::Anything | PossibleEffects::Other)
         });
         unknown_effects
-            .filter_map(|maker| maker.command.as_deref())
+            .filter_map(|creator| creator.command.as_deref())
             .any(|earlier| program(earlier) == program(line))
     }
 }

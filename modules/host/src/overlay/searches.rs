@@ -13,10 +13,10 @@ const MAX_CACHED_SEARCHES: usize = 8;
 /// A search and its result.
 #[derive(Debug, Clone)]
 pub(crate) struct Search {
-    question: String,
+    cache_key: String,
     /// The [`Overlay::extent`] at the time of the search.
     extent: [usize; 3],
-    since: Instant,
+    cached_at: Instant,
     outcome: Outcome,
     warnings: Vec<String>,
 }
@@ -36,13 +36,13 @@ impl Host {
     }
 
     /// Returns the result of `search`, which must only read files. A plan caches it under the key
-    /// `question` for a few seconds, or until a task would change something.
+    /// `cache_key` for a few seconds, or until a task would change something.
     ///
     /// # Errors
     /// Returns any error from `search`.
     pub fn search_once(
         &mut self,
-        question: String,
+        cache_key: String,
         search: impl FnOnce(&mut Host) -> Result<Outcome, ModuleError>,
     ) -> Result<Outcome, ModuleError> {
         // Under `guess`, the search has to run so that its assumptions are recorded.
@@ -52,9 +52,9 @@ impl Host {
         let extent = self.overlay.extent();
         self.overlay
             .searches
-            .retain(|known| known.extent == extent && known.since.elapsed() < QUERY_CACHE_TTL);
+            .retain(|known| known.extent == extent && known.cached_at.elapsed() < QUERY_CACHE_TTL);
         if let Some(known) =
-            self.overlay.searches.iter().find(|known| known.question == question).cloned()
+            self.overlay.searches.iter().find(|known| known.cache_key == cache_key).cloned()
         {
             known.warnings.into_iter().for_each(|warning| self.warn(warning));
             return Ok(known.outcome);
@@ -65,9 +65,9 @@ impl Host {
         }
         let warnings = self.task.warnings.clone();
         self.overlay.searches.push(Search {
-            question,
+            cache_key,
             extent,
-            since: Instant::now(),
+            cached_at: Instant::now(),
             outcome: outcome.clone(),
             warnings,
         });

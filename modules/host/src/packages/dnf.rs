@@ -284,8 +284,8 @@ impl Packages<'_> {
         {
             return Ok(Some(rows));
         }
-        let output = self.run_dnf_query(manager, |more| {
-            command(manager, verb, names, options, &[&["--assumeno"], more].concat())
+        let output = self.run_dnf_query(manager, |extra_args| {
+            command(manager, verb, names, options, &[&["--assumeno"], extra_args].concat())
         })?;
         let rows = parse_table(&output.text());
         let dnf_output = output.text() + &output.errors();
@@ -293,10 +293,10 @@ impl Packages<'_> {
         if output.success() || !rows.is_empty() || dnf_output.contains("Operation aborted") {
             return Ok(Some(rows));
         }
-        let lists_to_come = manager == Manager::Dnf && lacks_lists();
+        let is_metadata_missing = manager == Manager::Dnf && lacks_lists();
         if !self.host.is_live()
             && (lacks_fresh_cache(&dnf_output)
-                || lists_to_come
+                || is_metadata_missing
                 || !self.host.overlay().is_pristine())
         {
             return Ok(None);
@@ -383,9 +383,9 @@ impl Packages<'_> {
         let option =
             if manager == Manager::Dnf && is_dnf5() { "--setopt=destdir" } else { "--downloaddir" };
         let folder = (!folder.is_empty()).then(|| format!("{option}={folder}"));
-        let more: Vec<&str> =
+        let extra_args: Vec<&str> =
             ["-y", "--downloadonly"].into_iter().chain(folder.as_deref()).collect();
-        match self.host.perform(&command(manager, verb, names, options, &more))? {
+        match self.host.perform(&command(manager, verb, names, options, &extra_args))? {
             Some(output) if !output.success() => Err(dnf_error(manager, &output, names)),
             _ => Ok(wanted.iter().map(|row| format!("Downloaded: {}", row.full_name())).collect()),
         }
@@ -400,13 +400,13 @@ impl Packages<'_> {
         options: &DnfOptions,
     ) -> Result<Vec<Value>, ModuleError> {
         const FIELDS: [&str; 6] = ["name", "epoch", "version", "release", "arch", "repoid"];
-        let look =
+        let to_strings =
             |words: &[&str]| words.iter().map(|word| (*word).to_string()).collect::<Vec<_>>();
         if what == "repos" {
-            let words = look(&["--enabled"]);
+            let words = to_strings(&["--enabled"]);
             let text = self
-                .run_dnf_query(manager, |more| {
-                    command(manager, "repolist", &words, options, &[&["-q"], more].concat())
+                .run_dnf_query(manager, |extra_args| {
+                    command(manager, "repolist", &words, options, &[&["-q"], extra_args].concat())
                 })?
                 .text();
             let names = text
@@ -439,12 +439,12 @@ impl Packages<'_> {
             let format =
                 format!("--qf={}\\n", FIELDS.map(|field| format!("%{{{field}}}")).join("|"));
             let words = match what {
-                "available" => look(&[&format, "--available"]),
-                "updates" | "upgrades" => look(&[&format, "--upgrades"]),
-                name => look(&[&format, "--available", "--", name]),
+                "available" => to_strings(&[&format, "--available"]),
+                "updates" | "upgrades" => to_strings(&[&format, "--upgrades"]),
+                name => to_strings(&[&format, "--available", "--", name]),
             };
-            let output = self.run_dnf_query(manager, |more| {
-                command(manager, "repoquery", &words, options, &[&["-q"], more].concat())
+            let output = self.run_dnf_query(manager, |extra_args| {
+                command(manager, "repoquery", &words, options, &[&["-q"], extra_args].concat())
             })?;
             if !self.host.is_live() && lacks_fresh_cache(&output.errors()) {
                 return Err(ModuleError::Unknown(
@@ -462,14 +462,14 @@ impl Packages<'_> {
         let package = |line: &String| {
             let values: Vec<&str> = line.split('|').collect();
             let [name, epoch, version, release, arch, repository] = values[..] else { return None };
-            let full = Value::from(format!("{epoch}:{name}-{version}-{release}.{arch}"));
+            let nevra = Value::from(format!("{epoch}:{name}-{version}-{release}.{arch}"));
             let state = if repository == "@System" { "installed" } else { "available" };
             let fields = ["name", "epoch", "version", "release", "arch", "repo"]
                 .into_iter()
                 .zip(values.iter().copied().map(Value::str));
             Some(Value::map(fields.chain([
-                ("envra", full.clone()),
-                ("nevra", full),
+                ("envra", nevra.clone()),
+                ("nevra", nevra),
                 ("yumstate", Value::str(state)),
             ])))
         };
@@ -501,26 +501,29 @@ fn untranslated_locale() -> Vec<(String, String)> {
 }
 
 /// Builds the dnf or yum command for `verb` and `names`, with the task's options and the extra
-/// options `more`.
+/// options `extra_args`.
 pub(super) fn command(
     manager: Manager,
     verb: &str,
     names: &[String],
     options: &DnfOptions,
-    more: &[&str],
+    extra_args: &[&str],
 ) -> Command {
     let root = options.root.iter().map(|root| format!("--installroot={root}"));
-    let argv =
-        [manager.name().to_owned()].into_iter().chain(more.iter().map(|word| (*word).to_owned()));
+    let argv = [manager.name().to_owned()]
+        .into_iter()
+        .chain(extra_args.iter().map(|word| (*word).to_owned()));
     let minimal = options.minimal.iter().filter(|_| verb == "upgrade-minimal").cloned();
     let all = argv.chain(root).chain(options.flags.iter().cloned()).chain(minimal);
-    let (own, argv): (Vec<String>, Vec<String>) =
+    let (subcommand_options, argv): (Vec<String>, Vec<String>) =
         all.partition(|word| SUBCOMMAND_OPTIONS.iter().any(|option| word.starts_with(option)));
     // Without a name, `upgrade` applies to all packages.
     let names = names.iter().filter(|name| !(verb.starts_with("upgrade") && *name == "*")).cloned();
     Command {
         environment: untranslated_locale(),
-        ..Command::new(argv.into_iter().chain([verb.to_owned()]).chain(own).chain(names))
+        ..Command::new(
+            argv.into_iter().chain([verb.to_owned()]).chain(subcommand_options).chain(names),
+        )
     }
 }
 
@@ -538,9 +541,9 @@ fn lacks_fresh_cache(dnf_output: &str) -> bool {
 }
 
 /// Returns true if a name, a versioned name or a package file's path refers to this package.
-fn refers_to(asked: &str, package: &str) -> bool {
-    let asked = asked.rsplit('/').next().unwrap_or(asked);
-    asked
+fn refers_to(requested: &str, package: &str) -> bool {
+    let requested = requested.rsplit('/').next().unwrap_or(requested);
+    requested
         .strip_prefix(package)
         .is_some_and(|rest| rest.is_empty() || rest.starts_with(['-', ' ', '.', '=', '<']))
 }
@@ -572,7 +575,7 @@ fn parse_table(text: &str) -> Vec<Row> {
     for line in text.lines() {
         if !line.starts_with(' ') {
             started.clear();
-            let of_packages = !line.contains(" Groups") && !line.contains("module profiles");
+            let is_package_section = !line.contains(" Groups") && !line.contains("module profiles");
             let found = match line.split([' ', ':']).next().unwrap_or_default() {
                 "Installing" => Some((Action::Create, false)),
                 "Upgrading" | "Updating" | "Reinstalling" => Some((Action::Update, false)),
@@ -580,7 +583,7 @@ fn parse_table(text: &str) -> Vec<Row> {
                 "Removing" => Some((Action::Delete, false)),
                 _ => None,
             };
-            section = found.filter(|_| of_packages && line.trim_end().ends_with(':'));
+            section = found.filter(|_| is_package_section && line.trim_end().ends_with(':'));
             continue;
         }
         let Some((action, older)) = section else { continue };

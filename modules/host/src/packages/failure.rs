@@ -35,23 +35,24 @@ const STEP_PREFIXES: [&str; 12] = [
 /// Parses each `dpkg: error processing package NAME (--configure):` and the line after it, together
 /// with the output since dpkg started on that package.
 fn parse_failed_packages(output: &str) -> Vec<FailedPackage> {
-    let (mut found, mut since): (Vec<FailedPackage>, Vec<&str>) = (Vec::new(), Vec::new());
+    let (mut found, mut recent_lines): (Vec<FailedPackage>, Vec<&str>) = (Vec::new(), Vec::new());
     let mut lines = output.lines().peekable();
     while let Some(line) = lines.next() {
-        let named = line
+        let error_subject = line
             .strip_prefix("dpkg: error processing ")
             .and_then(|rest| rest.split_once(' '))
             .map(|(_, rest)| rest);
-        let Some(package) = named.and_then(|rest| rest.split(" (--").next()) else {
+        let Some(package) = error_subject.and_then(|rest| rest.split(" (--").next()) else {
             match STEP_PREFIXES.iter().any(|step| line.starts_with(step)) {
-                true => since.clear(),
-                false => since.push(line.trim_end()),
+                true => recent_lines.clear(),
+                false => recent_lines.push(line.trim_end()),
             }
             continue;
         };
-        since.retain(|line| !line.is_empty());
-        let mut why: Vec<&str> = since.split_off(since.len().saturating_sub(MAX_SCRIPT_LINES));
-        since.clear();
+        recent_lines.retain(|line| !line.is_empty());
+        let mut why: Vec<&str> =
+            recent_lines.split_off(recent_lines.len().saturating_sub(MAX_SCRIPT_LINES));
+        recent_lines.clear();
         while let Some(line) = lines.next_if(|line| line.starts_with(' ')) {
             why.push(line.trim());
         }
@@ -108,23 +109,26 @@ const SCRIPT_START_PREFIXES: [&str; 8] = [
 /// Extracts the output of failed package scripts from the output of a manager other than apt.
 /// Returns `None` if no script failed.
 pub(super) fn script_failure_output(output: &Output) -> Option<String> {
-    let of = |output_text: String| {
+    let extract = |output_text: String| {
         let lines: Vec<&str> = output_text.lines().map(str::trim_end).collect();
         let failed = |line: &&str| SCRIPT_FAILURE_MARKERS.iter().any(|mark| line.contains(mark));
         let at = lines.iter().position(failed)?;
         let end = lines.iter().rposition(failed).unwrap_or(at);
-        let begun = lines[..at]
+        let start_index = lines[..at]
             .iter()
             .rposition(|line| {
                 SCRIPT_START_PREFIXES.iter().any(|mark| line.trim_start().starts_with(mark))
             })
             .unwrap_or(at.saturating_sub(MAX_SCRIPT_LINES));
-        let script_output =
-            lines[begun..=end].iter().filter(|line| !line.is_empty()).copied().collect::<Vec<_>>();
+        let script_output = lines[start_index..=end]
+            .iter()
+            .filter(|line| !line.is_empty())
+            .copied()
+            .collect::<Vec<_>>();
         Some(script_output[script_output.len().saturating_sub(2 * MAX_SCRIPT_LINES)..].join("\n"))
     };
     let script_output: Vec<String> =
-        [output.text(), output.errors()].into_iter().filter_map(of).collect();
+        [output.text(), output.errors()].into_iter().filter_map(extract).collect();
     Some(script_output.join("\n")).filter(|script_output| !script_output.is_empty())
 }
 

@@ -64,7 +64,7 @@ impl Packages<'_> {
 
     /// Records how many tasks a resolution with guesses has served. It takes about as long as two
     /// resolutions without guesses.
-    pub(super) fn note_served(&mut self, tasks: usize) {
+    pub(super) fn record_batch_usage(&mut self, tasks: usize) {
         let backoff = self.host.memory.agent.of::<Backoff>();
         backoff.misses = if tasks < 2 { (backoff.misses + 1).min(PAUSES.len() - 1) } else { 0 };
         backoff.pause = backoff.pause.max(PAUSES[backoff.misses]);

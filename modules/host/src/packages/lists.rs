@@ -45,17 +45,17 @@ impl Packages<'_> {
         {
             return Ok(None);
         }
-        if self.host.new_lists.is_none() {
+        if self.host.fetched_package_lists.is_none() {
             let folder = PrivateFolder::new()?;
             // Package managers download as a separate user, which must be able to traverse the
             // directory.
             let open = fs::set_permissions(folder.path(), Permissions::from_mode(0o711));
             let fetched = open.is_ok() && fetch(self.host, folder.path())?;
-            self.host.new_lists = Some(fetched.then_some(folder));
+            self.host.fetched_package_lists = Some(fetched.then_some(folder));
         }
         Ok(self
             .host
-            .new_lists
+            .fetched_package_lists
             .as_ref()
             .and_then(Option::as_ref)
             .map(|folder| folder.path().to_owned()))

@@ -180,16 +180,16 @@ impl Packages<'_> {
                 after.as_ref().map(|version| format!("{version} ")).unwrap_or_default()
             ),
         };
-        let others: Vec<String> =
+        let unreviewed: Vec<String> =
             steps.iter().filter(|step| !is_reviewed(reviewed, step)).map(describe_step).collect();
-        if others.is_empty() {
+        if unreviewed.is_empty() {
             return Ok(());
         }
         let failure =
-            Failure::new(format!("the reviewed plan does not include: {}", others.join(", ")));
+            Failure::new(format!("the reviewed plan does not include: {}", unreviewed.join(", ")));
         Err(failure
             .hint("no package was touched; plan again, and have it reviewed")
-            .with(UNREVIEWED, others)
+            .with(UNREVIEWED, unreviewed)
             .into())
     }
 
@@ -199,10 +199,10 @@ impl Packages<'_> {
         self.record_with_requested(steps, &[]);
     }
 
-    /// Records each step as a change and, in a plan, in the overlay. `asked` are the names as the
-    /// task gives them: a version pinned there stays known even if the lists or apt's preferences
-    /// change first.
-    fn record_with_requested(&mut self, steps: &[Step], asked: &[String]) {
+    /// Records each step as a change and, in a plan, in the overlay. `requested` are the names as
+    /// the task gives them: a version pinned there stays known even if the lists or apt's
+    /// preferences change first.
+    fn record_with_requested(&mut self, steps: &[Step], requested: &[String]) {
         if let Some(step) = steps.first() {
             self.host.needs_root(|| format!("change the package {}", step.name));
         }
@@ -216,12 +216,13 @@ impl Packages<'_> {
         let mut lists = manager.map(|manager| {
             FileLists::of(manager.name(), planned_steps.iter().map(|step| &*step.name))
         });
-        let elsewhere = self.file_lists_from_other_hosts(planned_steps.iter().filter(is_new));
+        let paths_on_other_hosts =
+            self.file_lists_from_other_hosts(planned_steps.iter().filter(is_new));
         for step in planned_steps.iter().rev().filter(is_new) {
             let name = without_architecture(&step.name);
             let mut package = Package::new(name, step.homemade, dpkg::archive_in_cache(name))
                 .with_file_lists(lists.take());
-            if let Some(found) = elsewhere.iter().find(|found| found.name == step.name) {
+            if let Some(found) = paths_on_other_hosts.iter().find(|found| found.name == step.name) {
                 package = package.with_known_paths(found.paths.iter().map(PathBuf::from).collect());
             }
             let what = format!("the package {}", step.name);
@@ -229,13 +230,13 @@ impl Packages<'_> {
             self.host.overlay().add_possible_creator(what, PossibleEffects::Package(package));
         }
         let open = !self.host.is_live() && self.has_planned_list_update();
-        let others = !self.host.is_live() && self.has_planned_preference_change();
+        let preferences_may_change = !self.host.is_live() && self.has_planned_preference_change();
         for step in steps {
             let mut step = step.clone();
-            let is_free =
-                step.after.is_some() && !asked.iter().any(|asked| is_version_of(asked, &step.name));
-            step.unknown |= is_free && (open || others);
-            step.after = step.after.filter(|_| !(is_free && others));
+            let is_unpinned = step.after.is_some()
+                && !requested.iter().any(|requested| is_version_of(requested, &step.name));
+            step.unknown |= is_unpinned && (open || preferences_may_change);
+            step.after = step.after.filter(|_| !(is_unpinned && preferences_may_change));
             // An earlier task of the plan may have left the version unknown.
             let open_before = self
                 .host
@@ -256,10 +257,10 @@ impl Packages<'_> {
         &mut self,
         new: impl Iterator<Item = &'s Step>,
     ) -> Vec<PackageFiles> {
-        let asked = new.filter(|step| {
+        let uncached = new.filter(|step| {
             step.homemade && dpkg::archive_in_cache(without_architecture(&step.name)).is_none()
         });
-        let names: Vec<String> = asked.map(|step| step.name.clone()).collect();
+        let names: Vec<String> = uncached.map(|step| step.name.clone()).collect();
         if names.is_empty() { Vec::new() } else { self.host.blobs.package_files(names) }
     }
 
@@ -279,9 +280,9 @@ impl Packages<'_> {
         let is_manager = |word: &str| {
             matches!(word, "apt" | "aptitude" | "dnf" | "yum" | "zypper" | "apk" | "pacman")
         };
-        let runs_one =
+        let runs_manager =
             |what: &str| what.split(|letter: char| !letter.is_ascii_alphanumeric()).any(is_manager);
-        overlay.state(PACKAGE_LISTS, "").is_some() || overlay.programs().any(runs_one)
+        overlay.state(PACKAGE_LISTS, "").is_some() || overlay.programs().any(runs_manager)
     }
 
     /// Returns true if this plan changes apt's version preferences.
@@ -311,8 +312,8 @@ impl Packages<'_> {
         }
     }
 
-    /// Runs a changing command and fails with the message `error_context` if it does not succeed. Returns
-    /// `None` in a plan, where nothing runs.
+    /// Runs a changing command and fails with the message `error_context` if it does not succeed.
+    /// Returns `None` in a plan, where nothing runs.
     fn perform(
         &mut self,
         command: &Command,
@@ -324,14 +325,15 @@ impl Packages<'_> {
 
 /// Strips apt's or dnf's architecture suffix from a package name.
 pub(crate) fn without_architecture(name: &str) -> &str {
-    let of_dnf = || name.rsplit_once('.').filter(|(_, architecture)| dnf::is_foreign(architecture));
-    name.split_once(':').or_else(of_dnf).map_or(name, |(name, _)| name)
+    let split_dnf_suffix =
+        || name.rsplit_once('.').filter(|(_, architecture)| dnf::is_foreign(architecture));
+    name.split_once(':').or_else(split_dnf_suffix).map_or(name, |(name, _)| name)
 }
 
 /// Returns true if a request such as `nginx=1.22.1-9` or `nginx-1.24.0` pins the version of the
 /// package `name`.
-fn is_version_of(asked: &str, name: &str) -> bool {
-    let version = asked.strip_prefix(name).and_then(|rest| rest.strip_prefix(['=', '-']));
+fn is_version_of(requested: &str, name: &str) -> bool {
+    let version = requested.strip_prefix(name).and_then(|rest| rest.strip_prefix(['=', '-']));
     version.is_some_and(|version| {
         version.starts_with(|first: char| first.is_ascii_digit()) && !version.contains('*')
     })
@@ -344,9 +346,10 @@ fn no_such_package(name: &str) -> Failure {
 }
 
 fn did_not_converge(names: &[String], wanted: Wanted) -> ModuleError {
-    let is = if wanted == Wanted::Absent { "are still installed" } else { "are still missing" };
+    let problem =
+        if wanted == Wanted::Absent { "are still installed" } else { "are still missing" };
     ModuleError::failed(format!(
-        "packages did not converge: {} {is}, though the package manager reported no error",
+        "packages did not converge: {} {problem}, though the package manager reported no error",
         names.join(", ")
     ))
 }

@@ -41,23 +41,24 @@ impl Packages<'_> {
             if wanted == Wanted::Latest { self.upgradable(program)? } else { HashMap::new() };
         let mut steps = Vec::new();
         for name in names {
-            let bare = without_version(manager, name);
-            self.host.declare(super::KIND, bare, wanted == Wanted::Absent);
-            let has = self.planned(bare).unwrap_or_else(|| installed.get(name).cloned());
+            let bare_name = without_version(manager, name);
+            self.host.declare(super::KIND, bare_name, wanted == Wanted::Absent);
+            let current_version =
+                self.planned(bare_name).unwrap_or_else(|| installed.get(name).cloned());
             let step = |after: Option<String>, unknown| Step {
-                name: bare.to_string(),
-                before: has.clone(),
+                name: bare_name.to_string(),
+                before: current_version.clone(),
                 after,
                 unknown,
                 ..Step::default()
             };
-            match (wanted, &has) {
+            match (wanted, &current_version) {
                 (Wanted::Absent, Some(_)) => steps.push((name.clone(), step(None, false))),
                 (Wanted::Present | Wanted::Latest, None) => {
                     steps.push((name.clone(), step(None, true)))
                 }
-                (Wanted::Latest, Some(_)) if newer.contains_key(bare) => {
-                    let version = newer.get(bare).cloned().flatten();
+                (Wanted::Latest, Some(_)) if newer.contains_key(bare_name) => {
+                    let version = newer.get(bare_name).cloned().flatten();
                     let unknown = version.is_none();
                     steps.push((name.clone(), step(version, unknown)));
                 }
@@ -67,19 +68,19 @@ impl Packages<'_> {
         if steps.is_empty() {
             return Ok(None);
         }
-        let (todo, steps): (Vec<String>, Vec<Step>) = steps.into_iter().unzip();
+        let (pending, steps): (Vec<String>, Vec<Step>) = steps.into_iter().unzip();
         self.require_reviewed(&steps)?;
         self.record(&steps);
         let Some(output) =
-            self.host.perform(&program.command(program.verb(wanted, &todo)).whole())?
+            self.host.perform(&program.command(program.verb(wanted, &pending)).whole())?
         else {
             return Ok(None);
         };
         if !program.succeeded(&output) {
-            return Err(program.manager_error(&output, &todo).into());
+            return Err(program.manager_error(&output, &pending).into());
         }
-        let now = self.installed(program, &todo)?;
-        let left: Vec<String> = todo
+        let now = self.installed(program, &pending)?;
+        let left: Vec<String> = pending
             .into_iter()
             .filter(|n| now.contains_key(n) == (wanted == Wanted::Absent))
             .collect();
@@ -171,33 +172,33 @@ impl Packages<'_> {
         let is_missing = |name: &&String| {
             !self
                 .planned(without_version(program.manager, name))
-                .map_or(installed.contains_key(*name), |has| has.is_some())
+                .map_or(installed.contains_key(*name), |version| version.is_some())
         };
         Ok(names.iter().filter(is_missing).cloned().collect())
     }
 
     /// Sets the install reason of packages to `explicit` or `dependency`, by running the manager
-    /// with `words` and each name. `kept` lists the packages that are explicitly installed at
-    /// present.
+    /// with `words` and each name. `explicit_packages` lists the packages that are explicitly
+    /// installed at present.
     pub fn keep_as(
         &mut self,
         program: &Program,
         names: &[String],
         reason: &str,
-        kept: impl Fn(&mut Host) -> Result<Vec<String>, ModuleError>,
+        explicit_packages: impl Fn(&mut Host) -> Result<Vec<String>, ModuleError>,
         words: &[&str],
     ) -> Result<(), ModuleError> {
         for name in names {
             // A package that a plan would install is requested by name, so it is explicit.
-            let is_to_be = !self.host.is_live()
+            let is_only_planned = !self.host.is_live()
                 && self.installed(program, std::slice::from_ref(name))?.is_empty();
             let name = without_version(program.manager, name);
             let observe = |host: &mut Host| {
-                let own = is_to_be
-                    || kept(host)?
+                let is_explicit = is_only_planned
+                    || explicit_packages(host)?
                         .iter()
-                        .any(|kept| without_version(program.manager, kept) == name);
-                Ok(Value::str(if own { "explicit" } else { "dependency" }))
+                        .any(|package| without_version(program.manager, package) == name);
+                Ok(Value::str(if is_explicit { "explicit" } else { "dependency" }))
             };
             let command =
                 program.command(words.iter().copied().chain([name]).map(String::from).collect());
@@ -389,15 +390,16 @@ fn parse_zypper_summary(xml: &str) -> Vec<Step> {
                 .find(|(name, _)| name.local == wanted)
                 .map(|(_, value)| value.clone())
         };
-        let within =
+        let parent_name =
             node.parent.and_then(|parent| tree.name(parent)).map_or("", |name| name.local.as_str());
         let is_package =
             attribute("type").or_else(|| attribute("kind")).as_deref() == Some("package");
-        let (Some(name), true, true) = (attribute("name"), is_package, within.starts_with("to-"))
+        let (Some(name), true, true) =
+            (attribute("name"), is_package, parent_name.starts_with("to-"))
         else {
             continue;
         };
-        let (before, after) = match within {
+        let (before, after) = match parent_name {
             "to-remove" => (attribute("edition"), None),
             _ => (attribute("edition-old"), attribute("edition")),
         };

@@ -60,10 +60,19 @@ impl Packages<'_> {
         }
     }
 
-    /// Like `take_waiting`, but empty if `own` was marked as unavailable by `mark_libraries_unavailable`.
-    pub fn take_waiting_with(&mut self, own: &[String]) -> Vec<Waiting> {
+    /// Like `take_waiting`, but empty if `task_packages` was marked as unavailable by
+    /// `mark_libraries_unavailable`.
+    pub fn take_waiting_with(&mut self, task_packages: &[String]) -> Vec<Waiting> {
         let waiting = self.take_waiting();
-        if self.host.memory.agent.of::<Batch>().unavailable.iter().any(|names| names == own) {
+        if self
+            .host
+            .memory
+            .agent
+            .of::<Batch>()
+            .unavailable
+            .iter()
+            .any(|names| names == task_packages)
+        {
             Vec::new()
         } else {
             waiting
@@ -77,10 +86,10 @@ impl Packages<'_> {
 
     /// Stores the names and the installer's output for each task whose libraries were installed
     /// early. `None` means that this failed.
-    pub fn keep_libraries(&mut self, came: Option<Vec<(Vec<String>, String)>>) {
+    pub fn keep_libraries(&mut self, installed: Option<Vec<(Vec<String>, String)>>) {
         let batch = self.host.memory.agent.of::<Batch>();
-        batch.has_failed = came.is_none();
-        batch.libraries = came.unwrap_or_default();
+        batch.has_failed = installed.is_none();
+        batch.libraries = installed.unwrap_or_default();
     }
 
     /// Removes and returns the installer's output for these libraries, if they were installed

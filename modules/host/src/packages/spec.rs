@@ -61,18 +61,18 @@ impl Spec {
         match &self.version {
             None => true,
             Some((true, pattern)) => protocol::wildcard::matches(pattern, version),
-            Some((false, least)) => super::others::compare(version, least).is_ge(),
+            Some((false, minimum)) => super::others::compare(version, minimum).is_ge(),
         }
     }
 
     /// Returns the package's name in `steps`. apt picks a foreign architecture if there is no
     /// native package.
     pub(super) fn name_in_steps<'a>(&'a self, steps: &'a [Step]) -> &'a str {
-        let alike = steps
+        let matching = steps
             .iter()
             .map(|step| step.name.as_str())
             .filter(|name| without_architecture(name) == self.name);
-        alike.min_by_key(|name| name.len()).unwrap_or(&self.name)
+        matching.min_by_key(|name| name.len()).unwrap_or(&self.name)
     }
 
     /// Returns the installed version of the package with this name.

@@ -98,17 +98,17 @@ impl Job {
     /// (`ansible_job_id`, `results_file` …).
     pub fn start(&self) -> Result<Map, ModuleError> {
         let folder = self.file.parent().unwrap_or(Path::new("/"));
-        let refuse = |what: &str, path: &Path, e: &io::Error| {
+        let io_failure = |what: &str, path: &Path, e: &io::Error| {
             ModuleError::failed(format!(
                 "cannot {what} {}: {}",
                 path.display(),
                 io_error_message(e)
             ))
         };
-        fs::create_dir_all(folder).map_err(|e| refuse("create", folder, &e))?;
+        fs::create_dir_all(folder).map_err(|e| io_failure("create", folder, &e))?;
         fs::set_permissions(folder, Permissions::from_mode(0o700))
-            .map_err(|e| refuse("set the mode of", folder, &e))?;
-        self.write(&self.state(false)).map_err(|e| refuse("write", &self.file, &e))?;
+            .map_err(|e| io_failure("set the mode of", folder, &e))?;
+        self.write(&self.state(false)).map_err(|e| io_failure("write", &self.file, &e))?;
         scope::enter();
         let program = Path::new("/proc/self/exe");
         let mut process = std::process::Command::new(program);
@@ -117,16 +117,17 @@ impl Job {
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
             .stderr(Stdio::null());
-        let alone = || rustix::process::setsid().map(drop).map_err(io::Error::from);
+        let new_session = || rustix::process::setsid().map(drop).map_err(io::Error::from);
         // SAFETY: Only async-signal-safe calls are allowed between fork and exec. The closure makes
         // one plain system call. It is needed because all processes in a session are terminated
         // when the session ends.
         unsafe {
-            process.pre_exec(alone);
+            process.pre_exec(new_session);
         }
-        let mut child = process.spawn().map_err(|e| refuse("start", program, &e))?;
+        let mut child = process.spawn().map_err(|e| io_failure("start", program, &e))?;
         if let Some(mut stdin) = child.stdin.take() {
-            messages::write_frame(&mut stdin, self).map_err(|e| refuse("instruct", program, &e))?;
+            messages::write_frame(&mut stdin, self)
+                .map_err(|e| io_failure("instruct", program, &e))?;
         }
         // Reap the child, or it would remain a zombie for as long as the agent runs.
         std::thread::spawn(move || child.wait());
@@ -253,9 +254,11 @@ impl Host {
     }
 
     /// Returns true if an async job has finished or is still running, and false if it was killed or
-    /// its file is gone. `began` is the status that starting it returned.
-    pub fn is_job_intact(&self, began: &Map) -> bool {
-        let Some(file) = began.get("results_file").and_then(Value::as_str) else { return false };
+    /// its file is gone. `start_result` is the status that starting it returned.
+    pub fn is_job_intact(&self, start_result: &Map) -> bool {
+        let Some(file) = start_result.get("results_file").and_then(Value::as_str) else {
+            return false;
+        };
         let state: serde_json::Value = fs::read(file)
             .ok()
             .and_then(|text| serde_json::from_slice(&text).ok())

@@ -28,26 +28,26 @@ impl Host {
             None => head_and_tail(file)
                 .map_err(|e| ModuleError::failed(format!("cannot read {}: {e}", file.display())))?,
             Some(unpack) => {
-                let place = file.display().to_string();
+                let file_path = file.display().to_string();
                 let first = self
                     .query(&Command::new([
                         "sh",
                         "-c",
                         &format!("{unpack} -- \"$0\" | head -c {SAMPLE_BYTES}"),
-                        &place,
+                        &file_path,
                     ]))?
                     .text();
                 // A pipeline's status is that of its last command, so capture the decompressor's
                 // separately.
-                let whole = format!(
+                let tail_script = format!(
                     "exec 4>&1; s=$( {{ {{ {unpack} -- \"$0\" 3>&-; echo $? >&3; }} | tail -c {SAMPLE_BYTES} >&4 3>&-; }} 3>&1 ); exit \"$s\""
                 );
-                let output = self.query(&Command::new(["sh", "-c", &whole, &place]))?;
+                let output = self.query(&Command::new(["sh", "-c", &tail_script, &file_path]))?;
                 (
                     first,
                     output
                         .require(&format!(
-                            "{place} cannot be decompressed, so nothing was imported"
+                            "{file_path} cannot be decompressed, so nothing was imported"
                         ))?
                         .text(),
                 )
@@ -68,8 +68,9 @@ impl Host {
 /// Returns the closing line that a dump's head `first` calls for, if its tail `last` lacks it.
 /// Returns `None` for unknown formats.
 fn missing_closing_line(first: &str, last: &str) -> Option<&'static str> {
-    let (_, end) =
-        DUMP_MARKERS.iter().find(|(begin, _)| first.lines().any(|line| line.starts_with(begin)))?;
+    let (_, end) = DUMP_MARKERS
+        .iter()
+        .find(|(opening_line, _)| first.lines().any(|line| line.starts_with(opening_line)))?;
     (!last.lines().any(|line| line.starts_with(end))).then_some(end)
 }
 

@@ -71,17 +71,17 @@ enum ReadOnlyWhen {
     /// With any arguments.
     Always,
     /// If its arguments start with one of these subcommands, ignoring preceding options.
-    As(&'static str),
+    WithSubcommand(&'static str),
     /// Unless it has one of these options. `--out` also matches `--out=x`, and `-o` also matches
     /// `-ox` and `-vo`.
     Without(&'static str),
     /// If it has one of the subcommands and none of the options.
-    AsWithout(&'static str, &'static str),
+    SubcommandWithout(&'static str, &'static str),
     /// If it has none of the options, and its script contains none of these strings.
     Scripted(&'static str, &'static [&'static str]),
 }
 
-use ReadOnlyWhen::{Always, As, AsWithout, Scripted, Without};
+use ReadOnlyWhen::{Always, Scripted, SubcommandWithout, WithSubcommand, Without};
 
 /// Programs and the conditions under which they are read-only.
 const READ_ONLY_PROGRAMS: &[(&str, ReadOnlyWhen)] = &[
@@ -101,16 +101,16 @@ const READ_ONLY_PROGRAMS: &[(&str, ReadOnlyWhen)] = &[
         "stat, tac, tail, test, [, [[, tr, true, type, uname, uptime, wc, which, whoami, zcat, zgrep, dpkg-query, apt-cache",
         Always,
     ),
-    ("command", As("-v, -V")),
+    ("command", WithSubcommand("-v, -V")),
     (
         "systemctl",
-        As(
+        WithSubcommand(
             "is-active, is-enabled, is-failed, is-system-running, status, show, cat, list-units, list-unit-files, list-sockets, \
             list-timers, list-dependencies, get-default",
         ),
     ),
-    ("timedatectl", As("status, show, list-timezones")),
-    ("hostnamectl, localectl", As("status")),
+    ("timedatectl", WithSubcommand("status, show, list-timezones")),
+    ("hostnamectl, localectl", WithSubcommand("status")),
     (
         "journalctl",
         Without(
@@ -119,18 +119,18 @@ const READ_ONLY_PROGRAMS: &[(&str, ReadOnlyWhen)] = &[
     ),
     (
         "dpkg",
-        As(
+        WithSubcommand(
             "-l, -s, -S, -L, -p, -I, -c, --list, --status, --search, --listfiles, --get-selections, --print-architecture, \
             --print-foreign-architectures, --compare-versions, --info, --contents",
         ),
     ),
-    ("apt", As("list, show, search, policy")),
-    ("apt-mark", As("showhold, showauto, showmanual")),
-    ("rpm", AsWithout("-q, -qa, -qi, -ql, -qf, --query", "--import")),
-    ("dnf, yum", As("list, info, repolist, repoquery, search, provides")),
+    ("apt", WithSubcommand("list, show, search, policy")),
+    ("apt-mark", WithSubcommand("showhold, showauto, showmanual")),
+    ("rpm", SubcommandWithout("-q, -qa, -qi, -ql, -qf, --query", "--import")),
+    ("dnf, yum", WithSubcommand("list, info, repolist, repoquery, search, provides")),
     (
         "docker, podman",
-        As(
+        WithSubcommand(
             "ps, images, info, version, inspect, logs, port, top, diff, history, container ls, container list, container ps, \
             container inspect, container logs, image ls, image list, image inspect, network ls, network list, network inspect, volume ls, \
             volume list, volume inspect, compose ps, compose ls, compose config, compose version, compose images, compose logs, node ls, \
@@ -138,38 +138,40 @@ const READ_ONLY_PROGRAMS: &[(&str, ReadOnlyWhen)] = &[
             config ls, config inspect, context ls, context show, buildx version, buildx ls, plugin ls, system df",
         ),
     ),
-    ("docker-compose", As("ps, config, version, images, logs")),
+    ("docker-compose", WithSubcommand("ps, config, version, images, logs")),
     (
         "kubectl",
-        As(
+        WithSubcommand(
             "get, describe, version, api-resources, api-versions, cluster-info, explain, logs, top, config view, config current-context, \
             config get-contexts, auth can-i",
         ),
     ),
     (
         "helm",
-        AsWithout(
+        SubcommandWithout(
             "list, ls, status, version, get, search, show, history, template",
             "--output-dir",
         ),
     ),
     (
         "openssl",
-        AsWithout(
+        SubcommandWithout(
             "x509, version, verify, dgst, req -noout, rsa -noout, ec -noout, pkey -noout, crl -noout, s_client",
             "-out, -CAcreateserial, -sess_out, -keylogfile",
         ),
     ),
     (
         "git",
-        AsWithout(
+        SubcommandWithout(
             "rev-parse, log, show, describe, diff, ls-files, ls-remote, ls-tree, cat-file, rev-list, config --get",
             "--output",
         ),
     ),
     (
         "ip",
-        As("addr show, address show, link show, route show, route get, rule show, neigh show, -V"),
+        WithSubcommand(
+            "addr show, address show, link show, route show, route get, rule show, neigh show, -V",
+        ),
     ),
     ("sysctl", Without("-w, -p, --write, --load, --system")),
     ("find", Without("-delete, -exec, -execdir, -ok, -okdir, -fprint, -fprint0, -fprintf, -fls")),
@@ -231,7 +233,7 @@ pub fn predict_for_task(module: &str, args: &Map) -> CommandEffects {
     let written = || text("_raw_params").or_else(|| text("cmd")).unwrap_or_default();
     let folder = PathBuf::from(text("chdir").unwrap_or_default());
     match module {
-        "shell" | "raw" => line::left_by(&written(), &folder),
+        "shell" | "raw" => line::predict_effects(&written(), &folder),
         "command" => {
             let words = args
                 .get("argv")
@@ -248,7 +250,7 @@ pub fn predict_for_task(module: &str, args: &Map) -> CommandEffects {
 /// Predicts what the command with the argv `words` may create when it runs in `folder`.
 pub fn predict_for_command(words: &[String], folder: &Path) -> CommandEffects {
     if let Some(line) = shell_script_of(words) {
-        return line::left_by(line, folder);
+        return line::predict_effects(line, folder);
     }
     if is_read_only(words) {
         return CommandEffects::default();
@@ -259,8 +261,9 @@ pub fn predict_for_command(words: &[String], folder: &Path) -> CommandEffects {
     let name = program.rsplit('/').next().unwrap_or(program);
     match name {
         "sudo" | "nice" | "ionice" | "nohup" | "time" | "env" => {
-            let valued = if name == "sudo" { "-u, -g, --user, --group" } else { "-n, -c" };
-            predict_for_command(&wrapped_command(rest, valued), folder)
+            let options_with_value =
+                if name == "sudo" { "-u, -g, --user, --group" } else { "-n, -c" };
+            predict_for_command(&wrapped_command(rest, options_with_value), folder)
         }
         "systemctl" | "service" => CommandEffects {
             starts: true,
@@ -273,7 +276,7 @@ pub fn predict_for_command(words: &[String], folder: &Path) -> CommandEffects {
                 ..CommandEffects::default()
             }
         }
-        "docker" | "podman" | "nerdctl" => containers::left_by(rest, folder),
+        "docker" | "podman" | "nerdctl" => containers::predict_effects(rest, folder),
         "kubectl" if !matches!(rest, ["cp", ..]) => {
             CommandEffects { others: true, ..CommandEffects::default() }
         }
@@ -297,9 +300,9 @@ pub fn predict_for_command(words: &[String], folder: &Path) -> CommandEffects {
             // The last argument is the destination, unless an option specifies it.
             let is_last =
                 matches!(name, "cp" | "ln" | "mv") && !has_any(rest, "-t, --target-directory");
-            let named =
+            let written_paths =
                 if is_last { rest.last().map_or(&[][..], std::slice::from_ref) } else { rest };
-            for word in named.iter().filter(|word| !word.contains("://")) {
+            for word in written_paths.iter().filter(|word| !word.contains("://")) {
                 // Handles `-o/x`, `--output=/x`, `of=/x` and `-C /x`.
                 let value = word.split_once('=').map_or(*word, |(_, value)| value);
                 let value = if value.starts_with('-') {
@@ -334,16 +337,17 @@ fn is_read_only(words: &[String]) -> bool {
     if let ["--version" | "--help"] = rest {
         return true;
     }
-    let Some((_, looks)) = READ_ONLY_PROGRAMS.iter().find(|(names, _)| list_contains(names, name))
+    let Some((_, condition)) =
+        READ_ONLY_PROGRAMS.iter().find(|(names, _)| list_contains(names, name))
     else {
         return false;
     };
-    match looks {
+    match condition {
         Always => true,
-        As(beginnings) => starts_with_subcommand(rest, beginnings),
+        WithSubcommand(subcommands) => starts_with_subcommand(rest, subcommands),
         Without(options) => !has_any(rest, options),
-        AsWithout(beginnings, options) => {
-            starts_with_subcommand(rest, beginnings) && !has_any(rest, options)
+        SubcommandWithout(subcommands, options) => {
+            starts_with_subcommand(rest, subcommands) && !has_any(rest, options)
         }
         Scripted(options, texts) => {
             !has_any(rest, options)
@@ -353,11 +357,15 @@ fn is_read_only(words: &[String]) -> bool {
 }
 
 /// Returns the command that a wrapper such as `sudo` runs, by skipping the wrapper's options.
-/// `valued` lists those that take a value.
-fn wrapped_command(words: &[&str], valued: &str) -> Vec<String> {
+/// `options_with_value` lists those that take a value.
+fn wrapped_command(words: &[&str], options_with_value: &str) -> Vec<String> {
     let mut left = words;
     while let Some((word, after)) = left.split_first().filter(|(word, _)| word.starts_with('-')) {
-        left = if list_contains(valued, word) { after.get(1..).unwrap_or_default() } else { after };
+        left = if list_contains(options_with_value, word) {
+            after.get(1..).unwrap_or_default()
+        } else {
+            after
+        };
     }
     left.iter().map(ToString::to_string).collect()
 }
@@ -368,31 +376,31 @@ fn is_assignment(word: &str) -> bool {
     })
 }
 
-/// Returns true if `words` start with one of the comma-separated subcommands `beginnings`. Options
+/// Returns true if `words` start with one of the comma-separated `subcommands`. Options
 /// among the words are skipped unless that subcommand contains one.
-fn starts_with_subcommand(words: &[&str], beginnings: &str) -> bool {
-    beginnings.split(", ").any(|beginning| {
-        let wanted: Vec<&str> = beginning.split(' ').collect();
-        let given: Vec<&str> = match wanted.iter().any(|word| word.starts_with('-')) {
+fn starts_with_subcommand(words: &[&str], subcommands: &str) -> bool {
+    subcommands.split(", ").any(|subcommand| {
+        let wanted: Vec<&str> = subcommand.split(' ').collect();
+        let actual: Vec<&str> = match wanted.iter().any(|word| word.starts_with('-')) {
             true => words.to_vec(),
             false => words.iter().filter(|word| !word.starts_with('-')).copied().collect(),
         };
-        given.starts_with(&wanted)
+        actual.starts_with(&wanted)
     })
 }
 
 /// Returns true if `words` contains one of the comma-separated `options`.
 fn has_any(words: &[&str], options: &str) -> bool {
-    let is = |word: &str, option: &str| {
+    let matches_option = |word: &str, option: &str| {
         let short = option.strip_prefix('-').filter(|letter| letter.len() == 1);
-        let among = |letter: &str| {
+        let is_in_cluster = |letter: &str| {
             word.starts_with('-') && !word.starts_with("--") && word.contains(letter)
         };
         word == option
             || word.strip_prefix(option).is_some_and(|rest| rest.starts_with('='))
-            || short.is_some_and(among)
+            || short.is_some_and(is_in_cluster)
     };
-    words.iter().any(|word| options.split(", ").any(|option| is(word, option)))
+    words.iter().any(|word| options.split(", ").any(|option| matches_option(word, option)))
 }
 
 #[cfg(test)]

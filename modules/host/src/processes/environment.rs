@@ -37,8 +37,9 @@ impl Host {
     /// unless the task itself sets the variable.
     pub fn paths_of_variable(&self, name: &str) -> Option<Vec<PathBuf>> {
         let list = self.variable(name).filter(|list| !list.is_empty())?;
-        let is_of_task = self.programs.environment.iter().any(|(own, _)| own == name);
-        let folder = if is_of_task { Path::new("") } else { &self.programs.initial_dir };
+        let is_set_by_task =
+            self.programs.environment.iter().any(|(variable_name, _)| variable_name == name);
+        let folder = if is_set_by_task { Path::new("") } else { &self.programs.initial_dir };
         Some(
             list.split(':')
                 .filter(|path| !path.is_empty())
@@ -152,14 +153,14 @@ impl Host {
     ) -> Result<(), ModuleError> {
         if !self.is_live() && !steps.is_empty() {
             let path = Path::new(&change.name);
-            let makes = match path.is_absolute() {
+            let effects = match path.is_absolute() {
                 true => PossibleEffects::Paths(
                     [self.files().followed(path).unwrap_or_else(|_| path.to_path_buf())].into(),
                 ),
                 false => PossibleEffects::Other,
             };
             self.overlay()
-                .add_possible_creator(format!("the {} {}", change.kind, change.name), makes);
+                .add_possible_creator(format!("the {} {}", change.kind, change.name), effects);
         }
         self.record(change);
         self.run_unrecorded(steps)
@@ -188,9 +189,9 @@ impl Host {
         {
             return (0, "UTC".into());
         }
-        let said =
+        let date_output =
             self.query(&Command::new(["date", "+%z %Z"])).map(|o| o.text()).unwrap_or_default();
-        parse_zone(said.trim()).unwrap_or((0, "UTC".into()))
+        parse_zone(date_output.trim()).unwrap_or((0, "UTC".into()))
     }
 }
 

@@ -57,14 +57,14 @@ const PYTHON_PATHS: [&str; 4] = [
 
 impl Host {
     /// Runs an external module from a temporary directory and returns its output. A plan only
-    /// records it and returns `None`, unless the module supports check mode (`aware`) and the plan
-    /// has changed nothing yet.
+    /// records it and returns `None`, unless the module supports check mode (`supports_check_mode`)
+    /// and the plan has changed nothing yet.
     pub fn run_program(
         &mut self,
         program: &Program<'_>,
-        aware: bool,
+        supports_check_mode: bool,
     ) -> Result<Option<Output>, ModuleError> {
-        self.run_program_with_libraries(program, &[], aware)
+        self.run_program_with_libraries(program, &[], supports_check_mode)
     }
 
     /// Like `run_program`, for a Python module whose libraries are given by digest, starting with
@@ -74,9 +74,9 @@ impl Host {
         &mut self,
         program: &Program<'_>,
         libraries: &[&str],
-        aware: bool,
+        supports_check_mode: bool,
     ) -> Result<Option<Output>, ModuleError> {
-        let may_run = self.is_live() || aware && self.overlay().is_pristine();
+        let may_run = self.is_live() || supports_check_mode && self.overlay().is_pristine();
         if !may_run {
             self.would_run(program.name);
             return Ok(None);
@@ -138,11 +138,11 @@ impl Host {
             digest: &digest,
             package: program.package,
         };
-        let around = self.programs.command_context();
-        let output = self.python.fork(&call, &around).map(|job| job.run(program.name, &around));
+        let context = self.programs.command_context();
+        let output = self.python.fork(&call, &context).map(|job| job.run(program.name, &context));
         if self.secret {
             // The variables would remain visible in the process list.
-            self.python.discard_with_environment(around.environment);
+            self.python.discard_with_environment(context.environment);
         }
         let output = output.transpose()?;
         if output.as_ref().is_some_and(|output| output.cut) {

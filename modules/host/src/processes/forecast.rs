@@ -103,7 +103,8 @@ fn collect_strings<'v>(value: &'v Value, strings: &mut Vec<&'v str>) {
 /// Returns true if an argument may refer to a path, to a directory above it or to something below
 /// it. The file name alone suffices, since a module may resolve it against any directory.
 fn may_name_path(argument: &str, path: &Path) -> bool {
-    let named = Path::new(argument);
-    named.is_absolute() && (path.starts_with(named) || named.starts_with(path))
-        || named.file_name().is_some_and(|name| path.file_name() == Some(name))
+    let argument_path = Path::new(argument);
+    argument_path.is_absolute()
+        && (path.starts_with(argument_path) || argument_path.starts_with(path))
+        || argument_path.file_name().is_some_and(|name| path.file_name() == Some(name))
 }

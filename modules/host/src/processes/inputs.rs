@@ -109,6 +109,6 @@ fn is_affected_path(plan: &Overlay, path: &Path, recursive: bool) -> bool {
         }
     };
     plan.open.contains_key(&path)
-        || path.ancestors().any(|above| matches!(plan.nodes.get(above), Some(None)))
+        || path.ancestors().any(|ancestor| matches!(plan.nodes.get(ancestor), Some(None)))
         || recursive && (has_changes_below() || may_be_created())
 }

@@ -73,10 +73,10 @@ impl Host {
             return Ok(None);
         }
         self.require_approval()?;
-        let around = self.programs.command_context();
-        let talked = run_on_terminal(command, dialogue, &around).map(Some);
-        self.drop_change_if_not_started(&talked);
-        talked
+        let context = self.programs.command_context();
+        let session = run_on_terminal(command, dialogue, &context).map(Some);
+        self.drop_change_if_not_started(&session);
+        session
     }
 }
 
@@ -84,26 +84,26 @@ impl Host {
 fn run_on_terminal(
     command: &Command,
     dialogue: &Dialogue,
-    around: &CommandContext<'_>,
+    context: &CommandContext<'_>,
 ) -> Result<Ended, ModuleError> {
     let (master, slave) = open_terminal(dialogue.echo)
         .map_err(|e| ModuleError::failed(format!("cannot open a terminal: {e}")))?;
-    let mut child = spawn(command, around, Some(&slave))?;
+    let mut child = spawn(command, context, Some(&slave))?;
     drop(slave);
-    let talked = answer_prompts(&mut child, dialogue, around, File::from(master));
-    if talked.is_err() {
-        around.children.signal(rustix::process::Signal::KILL);
+    let session = answer_prompts(&mut child, dialogue, context, File::from(master));
+    if session.is_err() {
+        context.children.signal(rustix::process::Signal::KILL);
         // Only reap the child; the error is already in `talked`.
         let _ = child.wait();
     }
-    *around.children.running() = None;
-    if around.children.are_ended() {
+    *context.children.running() = None;
+    if context.children.are_ended() {
         return Err(ModuleError::failed(format!(
             "`{}` was ended because the connection to this host ended",
             command.line()
         )));
     }
-    talked
+    session
 }
 
 /// Opens a pseudo-terminal and returns its master and slave sides.
@@ -121,25 +121,25 @@ fn open_terminal(echo: bool) -> rustix::io::Result<(OwnedFd, OwnedFd)> {
     Ok((master, slave))
 }
 
-/// Reads the child's output from the terminal master `master` and answers its prompts until it exits,
-/// killing it on timeout. Fails if a prompt has no response left.
+/// Reads the child's output from the terminal master `master` and answers its prompts until it
+/// exits, killing it on timeout. Fails if a prompt has no response left.
 fn answer_prompts(
     child: &mut Child,
     dialogue: &Dialogue,
-    around: &CommandContext<'_>,
+    context: &CommandContext<'_>,
     mut master: File,
 ) -> Result<Ended, ModuleError> {
-    let broken = |e: std::io::Error| {
+    let io_failure = |e: std::io::Error| {
         ModuleError::failed(format!(
             "cannot communicate with the program: {}",
             io_error_message(&e)
         ))
     };
-    let output_chunks = spawn_reader(master.try_clone().map_err(broken)?);
-    let mut asked = vec![0; dialogue.questions.len()];
+    let output_chunks = spawn_reader(master.try_clone().map_err(io_failure)?);
+    let mut prompt_counts = vec![0; dialogue.questions.len()];
     let (mut all, mut pending) = (Vec::new(), Vec::new());
     let patience = || dialogue.patience.and_then(|patience| Instant::now().checked_add(patience));
-    let (mut until, mut late, mut ended) = (patience(), false, None);
+    let (mut prompt_deadline, mut timed_out, mut ended) = (patience(), false, None);
     loop {
         if let Some((number, end)) = find_prompt(dialogue, &pending) {
             pending = end;
@@ -147,9 +147,9 @@ fn answer_prompts(
             let next = if question.always {
                 question.answers.first()
             } else {
-                question.answers.get(asked[number])
+                question.answers.get(prompt_counts[number])
             };
-            asked[number] += 1;
+            prompt_counts[number] += 1;
             let Some(next) = next else {
                 let output = String::from_utf8_lossy(&all).into_owned();
                 return Err(ModuleError::failed(format!(
@@ -159,52 +159,61 @@ fn answer_prompts(
             };
             master
                 .write_all(format!("{}\n", next.trim_end_matches('\n')).as_bytes())
-                .map_err(broken)?;
-            until = patience();
+                .map_err(io_failure)?;
+            prompt_deadline = patience();
             continue;
         }
         match output_chunks.recv_timeout(Duration::from_millis(50)) {
             Ok(bytes) => {
                 pending.extend_from_slice(&bytes);
-                let room = super::command::MAX_OUTPUT_BYTES.saturating_sub(all.len());
-                all.extend_from_slice(&bytes[..bytes.len().min(room)]);
-                let spare = pending.len().saturating_sub(4 * SEARCH_WINDOW_BYTES);
-                pending.drain(..spare);
+                let remaining_bytes = super::command::MAX_OUTPUT_BYTES.saturating_sub(all.len());
+                all.extend_from_slice(&bytes[..bytes.len().min(remaining_bytes)]);
+                let excess = pending.len().saturating_sub(4 * SEARCH_WINDOW_BYTES);
+                pending.drain(..excess);
                 continue;
             }
             Err(RecvTimeoutError::Disconnected) => break,
             // The program has exited, but a leftover daemon may keep the terminal open.
             Err(RecvTimeoutError::Timeout) if ended.is_some() => break,
-            Err(RecvTimeoutError::Timeout) => ended = child.try_wait().map_err(broken)?,
+            Err(RecvTimeoutError::Timeout) => ended = child.try_wait().map_err(io_failure)?,
         }
-        if [until, around.deadline].into_iter().flatten().any(|end| Instant::now() >= end) {
-            around.children.signal(rustix::process::Signal::KILL);
-            late = true;
+        if [prompt_deadline, context.deadline]
+            .into_iter()
+            .flatten()
+            .any(|end| Instant::now() >= end)
+        {
+            context.children.signal(rustix::process::Signal::KILL);
+            timed_out = true;
             break;
         }
     }
-    let status = wait_for_exit(child, if late { None } else { until }, around).map_err(broken)?;
-    late |= status.1;
+    let status = wait_for_exit(child, if timed_out { None } else { prompt_deadline }, context)
+        .map_err(io_failure)?;
+    timed_out |= status.1;
     let code = status.0.code().unwrap_or_else(|| 128 + status.0.signal().unwrap_or(0));
-    Ok(Ended { output: Output { code, stdout: all, ..Output::default() }, late })
+    Ok(Ended { output: Output { code, stdout: all, ..Output::default() }, late: timed_out })
 }
 
-/// Waits for the child to exit, killing it at `until` or the task's deadline. Returns its status
-/// and whether it timed out.
+/// Waits for the child to exit, killing it at `prompt_deadline` or the task's deadline. Returns its
+/// status and whether it timed out.
 fn wait_for_exit(
     child: &mut Child,
-    until: Option<Instant>,
-    around: &CommandContext<'_>,
+    prompt_deadline: Option<Instant>,
+    context: &CommandContext<'_>,
 ) -> std::io::Result<(std::process::ExitStatus, bool)> {
-    let mut late = false;
+    let mut timed_out = false;
     loop {
         if let Some(status) = child.try_wait()? {
-            return Ok((status, late));
+            return Ok((status, timed_out));
         }
-        if !late && [until, around.deadline].into_iter().flatten().any(|end| Instant::now() >= end)
+        if !timed_out
+            && [prompt_deadline, context.deadline]
+                .into_iter()
+                .flatten()
+                .any(|end| Instant::now() >= end)
         {
-            around.children.signal(rustix::process::Signal::KILL);
-            late = true;
+            context.children.signal(rustix::process::Signal::KILL);
+            timed_out = true;
         }
         std::thread::sleep(Duration::from_millis(10));
     }
@@ -224,12 +233,12 @@ fn find_prompt(dialogue: &Dialogue, pending: &[u8]) -> Option<(usize, Vec<u8>)> 
 
 /// Starts a thread that sends the terminal's output to the returned channel until the last program
 /// has closed it.
-fn spawn_reader(mut ours: File) -> Receiver<Vec<u8>> {
+fn spawn_reader(mut master: File) -> Receiver<Vec<u8>> {
     let (sender, receiver) = channel();
     std::thread::spawn(move || {
         let mut buffer = vec![0; 8 << 10];
         // On Linux, the read fails with `EIO` once the last program has closed the slave side.
-        while let Ok(length @ 1..) = ours.read(&mut buffer) {
+        while let Ok(length @ 1..) = master.read(&mut buffer) {
             if sender.send(buffer[..length].to_vec()).is_err() {
                 return;
             }

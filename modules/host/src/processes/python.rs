@@ -86,18 +86,18 @@ impl WarmPython {
     pub(super) fn fork(
         &mut self,
         call: &ModuleCall<'_>,
-        around: &CommandContext<'_>,
+        context: &CommandContext<'_>,
     ) -> Option<ForkedJob> {
         let startup = Startup {
             python: call.python.to_owned(),
             library: call.libraries.first().cloned(),
-            environment: around.environment.to_vec(),
+            environment: context.environment.to_vec(),
             directory: std::fs::metadata(".").ok().map(|found| (found.dev(), found.ino())),
             control_group: std::fs::read("/proc/self/cgroup").ok(),
         };
         let known = self.interpreters.iter().position(|known| known.startup == startup);
         let current = known.map(|at| self.interpreters.remove(at)).filter(Interpreter::is_current);
-        let interpreter = current.unwrap_or_else(|| Interpreter::start(startup, around));
+        let interpreter = current.unwrap_or_else(|| Interpreter::start(startup, context));
         let job = serde_json::json!({
             "libraries": call.libraries,
             "folder": call.folder.to_string_lossy(),
@@ -105,7 +105,7 @@ impl WarmPython {
             "package": call.package,
         });
         let forked =
-            interpreter.server.as_ref().map(|server| server.fork(&job.to_string(), around));
+            interpreter.server.as_ref().map(|server| server.fork(&job.to_string(), context));
         if let Some(Err(error)) = &forked {
             tracing::debug!(%error, "discarded a warm Python that did not fork");
             return None;
@@ -125,8 +125,8 @@ impl WarmPython {
 }
 
 impl Interpreter {
-    fn start(startup: Startup, around: &CommandContext<'_>) -> Interpreter {
-        let (server, sources) = match start_server(&startup, around) {
+    fn start(startup: Startup, context: &CommandContext<'_>) -> Interpreter {
+        let (server, sources) = match start_server(&startup, context) {
             Ok((server, sources)) => {
                 tracing::debug!("started a warm Python");
                 (Some(server), sources)
@@ -157,7 +157,7 @@ impl Interpreter {
 /// derived from.
 fn start_server(
     startup: &Startup,
-    around: &CommandContext<'_>,
+    context: &CommandContext<'_>,
 ) -> io::Result<(ForkServer, Vec<PathBuf>)> {
     // `-c` puts the working directory on the module search path, and others may be able to write
     // there.
@@ -168,7 +168,7 @@ fn start_server(
     let python = startup.python.as_str();
     let library = startup.library.as_deref().ok_or(io::ErrorKind::InvalidInput)?;
     let command = Command::new([python, "-c", bootstrap.as_str(), python, library]);
-    let server = ForkServer::start(&command, around)?;
+    let server = ForkServer::start(&command, context)?;
     server.control().write_all(SERVER_SCRIPT.as_bytes())?;
     let sources = read_paths(BufReader::new(server.control()))?;
     Ok((server, sources))

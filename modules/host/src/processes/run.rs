@@ -2,7 +2,7 @@
 
 use crate::Host;
 use crate::command::gate::{Gate, GateOutcome};
-use crate::command::{Answer, Command, Output, QUERY_CACHE_TTL};
+use crate::command::{CachedQuery, Command, Output, QUERY_CACHE_TTL};
 use crate::files::{FileKind, Stat};
 use crate::formats::command_line::words;
 use crate::overlay::makers::{HostObject, PossibleEffects};
@@ -21,14 +21,15 @@ impl Host {
         self.run(command)
     }
 
-    /// Like `query`, but a plan caches the output for `QUERY_CACHE_TTL`. Intended for slow commands.
+    /// Like `query`, but a plan caches the output for `QUERY_CACHE_TTL`. Intended for slow
+    /// commands.
     ///
     /// # Errors
     /// See [`Host::query`].
     pub fn query_once(&mut self, command: &Command) -> Result<Output, ModuleError> {
         let remembers = !self.live;
-        self.memory.query_outputs.retain(|answer| answer.since.elapsed() < QUERY_CACHE_TTL);
-        let is_same = |answer: &&Answer| {
+        self.memory.query_outputs.retain(|answer| answer.cached_at.elapsed() < QUERY_CACHE_TTL);
+        let is_same = |answer: &&CachedQuery| {
             answer.command == *command && answer.environment == self.programs.environment
         };
         if let Some(known) = self.memory.query_outputs.iter().find(is_same).filter(|_| remembers) {
@@ -37,10 +38,10 @@ impl Host {
         let output = self.run(command)?;
         if remembers {
             let (command, environment) = (command.clone(), self.programs.environment.clone());
-            self.memory.query_outputs.push(Answer {
+            self.memory.query_outputs.push(CachedQuery {
                 command,
                 environment,
-                since: Instant::now(),
+                cached_at: Instant::now(),
                 output: output.clone(),
             });
         }
@@ -137,8 +138,8 @@ impl Host {
             .clone()
             .or_else(|| std::env::current_dir().ok())
             .unwrap_or_else(|| "/".into());
-        let left = crate::processes::effects::predict_for_command(&command.argv, &folder);
-        let paths: std::collections::BTreeSet<PathBuf> = left
+        let effects = crate::processes::effects::predict_for_command(&command.argv, &folder);
+        let paths: std::collections::BTreeSet<PathBuf> = effects
             .paths
             .into_iter()
             .map(|path| self.files().followed(&path).unwrap_or(path))
@@ -164,16 +165,17 @@ impl Host {
             .cwd
             .iter()
             .fold(line, |line, directory| format!("{line} {}", directory.display()));
-        let makes = [
-            (left.anything, PossibleEffects::Anything),
-            (left.starts && !left.anything, PossibleEffects::Started),
-            (left.others && !left.anything, PossibleEffects::Other),
-            (!paths.is_empty() && !left.anything, PossibleEffects::Paths(paths)),
+        let possible_effects = [
+            (effects.anything, PossibleEffects::Anything),
+            (effects.starts && !effects.anything, PossibleEffects::Started),
+            (effects.others && !effects.anything, PossibleEffects::Other),
+            (!paths.is_empty() && !effects.anything, PossibleEffects::Paths(paths)),
         ];
-        makes
-            .into_iter()
-            .filter(|(may, _)| *may)
-            .for_each(|(_, makes)| self.overlay.add_command(what.clone(), line.clone(), makes));
+        possible_effects.into_iter().filter(|(is_possible, _)| *is_possible).for_each(
+            |(_, possible_effects)| {
+                self.overlay.add_command(what.clone(), line.clone(), possible_effects)
+            },
+        );
     }
 
     /// Removes the last recorded change if `done` shows that its command could not be started.
@@ -209,16 +211,16 @@ impl Host {
         self.require_not_refused()?;
         self.require_program(command)?;
         self.snapshot_before_command();
-        let waiting = gate.start(command, &self.programs.command_context())?;
-        let opens = waiting.report.as_ref().map_or(Ok(false), |report| decide(self, report));
-        let opens = self.require_not_refused().and(opens);
-        if matches!(opens, Ok(true)) {
+        let paused = gate.start(command, &self.programs.command_context())?;
+        let approval = paused.report.as_ref().map_or(Ok(false), |report| decide(self, report));
+        let approval = self.require_not_refused().and(approval);
+        if matches!(approval, Ok(true)) {
             self.memory.query_outputs.clear();
             self.persist_before_first_change();
         }
         let ended =
-            waiting.finish(matches!(opens, Ok(true)), command, &self.programs.command_context());
-        opens.and(ended)
+            paused.finish(matches!(approval, Ok(true)), command, &self.programs.command_context());
+        approval.and(ended)
     }
 }
 

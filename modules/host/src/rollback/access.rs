@@ -7,7 +7,7 @@
 
 use super::before::{self, RollbackPhase, RollbackStep};
 pub use super::deciding::may_decide;
-use super::deciding::{enabled_firewall, may_lock_out, program};
+use super::deciding::{enabled_firewall, login_program, may_lock_out};
 use super::evidence::{self, Lockout};
 use super::login::{Login, login, ssh_connection};
 use super::login_state::{LoginState, LoginTarget};
@@ -127,13 +127,13 @@ impl Host {
             .unwrap_or_else(PoisonError::into_inner)
             .take()
             .unwrap_or_default();
-        let entrance = LoginTarget {
+        let target = LoginTarget {
             user: &login.user,
             home: Path::new(&login.home),
             shell: Path::new(&login.shell),
             port: login.port,
         };
-        let now = LoginState::read(self, &entrance, &last);
+        let now = LoginState::read(self, &target, &last);
         *LAST_LOGIN_STATE.lock().unwrap_or_else(PoisonError::into_inner) = Some(now.clone());
         now
     }
@@ -151,10 +151,10 @@ impl Host {
         if !before.differs(&now) {
             return access.changed;
         }
-        let kept = self.add_rollback_steps(&access.id, |_, folder, puts| {
-            before.add_restore_steps(&now, folder, puts)
+        let saved = self.add_rollback_steps(&access.id, |_, folder, steps| {
+            before.add_restore_steps(&now, folder, steps)
         });
-        if let Err(ModuleError::Failed(failure)) = kept {
+        if let Err(ModuleError::Failed(failure)) = saved {
             self.warn(format!(
                 "if this change causes a lockout, it cannot be rolled back: {}",
                 failure.message
@@ -173,26 +173,26 @@ impl Host {
         let folder = timer_directory(id).ok_or_else(|| {
             ModuleError::failed("there is no home directory to store rollback data in")
         })?;
-        let refuse = |e: std::io::Error| {
+        let io_failure = |e: std::io::Error| {
             ModuleError::failed(format!("{}: {}", folder.display(), super::io_error_message(&e)))
         };
-        mark_changed(&folder).map_err(refuse)?;
-        let mut puts: Vec<RollbackStep> =
+        mark_changed(&folder).map_err(io_failure)?;
+        let mut steps: Vec<RollbackStep> =
             store::read(&folder.join("puts.json")).map_err(ModuleError::failed)?;
-        let known = puts.len();
-        add(self, &folder, &mut puts)?;
-        if puts.len() > known {
-            write_rollback(&folder, &puts, &folder).map_err(refuse)?;
+        let known = steps.len();
+        add(self, &folder, &mut steps)?;
+        if steps.len() > known {
+            write_rollback(&folder, &steps, &folder).map_err(io_failure)?;
         }
         for lockout in Lockout::ALL {
             let causes: Vec<RollbackStep> =
-                puts.iter().filter(|put| lockout.may_be_caused_by(put)).cloned().collect();
+                steps.iter().filter(|step| lockout.may_be_caused_by(step)).cloned().collect();
             if let Some(partial) =
                 super::timer_directory(&lockout.rollback_id(id)).filter(|_| !causes.is_empty())
             {
                 mark_changed(&partial)
                     .and_then(|()| write_rollback(&partial, &causes, &folder))
-                    .map_err(refuse)?;
+                    .map_err(io_failure)?;
             }
         }
         start_watchdog(id);
@@ -202,36 +202,38 @@ impl Host {
     /// Backs up what one change replaces, and adds its undo command to the lockout rollback of the
     /// run `id`.
     fn back_up_for_run(&mut self, id: &str, change: &Change) -> Result<(), ModuleError> {
-        self.add_rollback_steps(id, |host, folder, puts| host.back_up_change(change, folder, puts))
+        self.add_rollback_steps(id, |host, folder, steps| {
+            host.back_up_change(change, folder, steps)
+        })
     }
 
-    /// Backs up what a change replaces in `folder`, and appends its undo command to `puts`. For a
+    /// Backs up what a change replaces in `folder`, and appends its undo command to `steps`. For a
     /// command, only the firewall that it touches is saved. Also records any firewall that the
     /// change enables.
     fn back_up_change(
         &mut self,
         change: &Change,
         folder: &Path,
-        puts: &mut Vec<RollbackStep>,
+        steps: &mut Vec<RollbackStep>,
     ) -> Result<(), ModuleError> {
         let what = format!("{} {}", change.kind, change.name);
         match change.kind.as_str() {
             // The command's other effects are unknown, and running it again would not undo them.
             "command" => {
-                if let Some(backend) = program(&change.name).flatten()
-                    && let Some(line) = self.back_up_firewall(backend, folder, puts)?
+                if let Some(backend) = login_program(&change.name).flatten()
+                    && let Some(line) = self.back_up_firewall(backend, folder, steps)?
                 {
-                    puts.push(RollbackStep { turn: RollbackPhase::Firewall, line, what });
+                    steps.push(RollbackStep { turn: RollbackPhase::Firewall, line, what });
                 }
             }
             "user" => {
-                puts.extend(self.account_restore_command(&change.name)?.map(|line| RollbackStep {
+                steps.extend(self.account_restore_command(&change.name)?.map(|line| RollbackStep {
                     turn: RollbackPhase::System,
                     line,
                     what,
                 }))
             }
-            _ => self.back_up(change, folder, puts)?,
+            _ => self.back_up(change, folder, steps)?,
         }
         if let Some(backend) = enabled_firewall(change) {
             let mark = folder.join("turned-on");
@@ -250,7 +252,7 @@ impl Host {
     ) -> Result<Option<String>, ModuleError> {
         let Some(user) = self.accounts().user(name)? else { return Ok(None) };
         let (uid, gid, quoted_name) = (user.entry.uid, user.entry.gid, quoted(name));
-        let again = format!(
+        let recreate = format!(
             "getent group {gid} >/dev/null || groupadd -g {gid} -- {quoted_name}; \
              getent passwd {quoted_name} >/dev/null || useradd -M -u {uid} -g {gid} -- {quoted_name}"
         );
@@ -266,7 +268,7 @@ impl Host {
             option("-e", shadow.expires.map_or_else(String::new, |day| day.to_string()));
         }
         words.push(quoted_name);
-        Ok(Some(format!("{again}; {}", words.join(" "))))
+        Ok(Some(format!("{recreate}; {}", words.join(" "))))
     }
 }
 
@@ -277,9 +279,9 @@ fn mark_changed(folder: &Path) -> std::io::Result<()> {
 }
 
 /// Writes a rollback's list of steps and its script, which restores from the copies in `backups`.
-fn write_rollback(folder: &Path, puts: &[RollbackStep], backups: &Path) -> std::io::Result<()> {
-    fs::write(folder.join("puts.json"), serde_json::to_vec(puts)?)?;
-    fs::write(folder.join("put-back"), before::script(puts, backups))
+fn write_rollback(folder: &Path, steps: &[RollbackStep], backups: &Path) -> std::io::Result<()> {
+    fs::write(folder.join("puts.json"), serde_json::to_vec(steps)?)?;
+    fs::write(folder.join("put-back"), before::script(steps, backups))
 }
 
 /// Queues a notice for each rollback that the host ran by itself and that no controller has been
@@ -329,34 +331,42 @@ fn uptime_ticks() -> Option<u64> {
 /// abandoned rollback runs immediately, or one in progress is awaited, so that none happens during
 /// this run.
 pub fn settle_earlier_rollbacks() {
-    let (own, Some(all)) = (login_start_ticks(), store::state_file_path("guards")) else { return };
-    for folder in fs::read_dir(&all).into_iter().flatten().flatten().map(|entry| entry.path()) {
-        let kept = fs::read_to_string(folder.join(LOCKOUT_BACKUP_MARKER))
+    let (login_ticks, Some(guards_directory)) =
+        (login_start_ticks(), store::state_file_path("guards"))
+    else {
+        return;
+    };
+    for folder in
+        fs::read_dir(&guards_directory).into_iter().flatten().flatten().map(|entry| entry.path())
+    {
+        let changed_at = fs::read_to_string(folder.join(LOCKOUT_BACKUP_MARKER))
             .ok()
             .and_then(|changed| changed.parse::<u64>().ok());
-        let Some(changed) = kept else { continue };
+        let Some(changed) = changed_at else { continue };
         // Whoever removes the token decides the outcome.
-        if own.is_some_and(|own| changed < own) && !folder.join("begun").exists() {
+        if login_ticks.is_some_and(|login_ticks| changed < login_ticks)
+            && !folder.join("begun").exists()
+        {
             let _ = fs::remove_dir_all(&folder);
         } else if fs::rename(folder.join("left"), folder.join("begun")).is_ok() {
             run_rollback_script(&folder);
         } else {
             // Another process may be running the rollback.
-            let is_recent = |begun: fs::Metadata| {
-                begun
+            let is_recent = |metadata: fs::Metadata| {
+                metadata
                     .modified()
                     .ok()?
                     .elapsed()
                     .ok()
                     .filter(|age| *age < super::ROLLBACK_WAIT_TIMEOUT)
             };
-            let mut left = fs::metadata(folder.join("begun"))
+            let mut remaining = fs::metadata(folder.join("begun"))
                 .ok()
                 .and_then(is_recent)
                 .map_or(Duration::ZERO, |age| super::ROLLBACK_WAIT_TIMEOUT - age);
-            while !left.is_zero() && !folder.join("over").exists() {
+            while !remaining.is_zero() && !folder.join("over").exists() {
                 std::thread::sleep(Duration::from_millis(100));
-                left = left.saturating_sub(Duration::from_millis(100));
+                remaining = remaining.saturating_sub(Duration::from_millis(100));
             }
         }
     }
@@ -385,11 +395,11 @@ pub(crate) fn start_watchdog(id: &str) {
         loop {
             std::thread::sleep(Duration::from_secs(1));
             // If the connection cannot be inspected, silence is the best evidence there is.
-            let is_cut = is_silent()
+            let is_connection_lost = is_silent()
                 && may_have_cut_connection(&id)
                 && evidence::is_connection_cut().unwrap_or(true)
                 && is_silent();
-            if let Some(folder) = pending_rollback(&id).filter(|_| is_cut) {
+            if let Some(folder) = pending_rollback(&id).filter(|_| is_connection_lost) {
                 return run_once(&folder);
             }
             if is_silent() {
@@ -409,11 +419,11 @@ fn pending_rollback(id: &str) -> Option<std::path::PathBuf> {
 /// Configuration files may be applied by any later command.
 fn may_have_cut_connection(id: &str) -> bool {
     let Some(folder) = pending_rollback(id) else { return false };
-    let was_heard_since =
+    let has_later_heartbeat =
         LAST_HEARTBEAT.load(Ordering::Relaxed) > LAST_CHANGE.load(Ordering::Relaxed) + SETTLE_SECS;
     let only_rules = store::read::<Vec<RollbackStep>>(&folder.join("puts.json"))
-        .is_ok_and(|puts| puts.iter().all(|put| put.turn == RollbackPhase::Firewall));
-    !(was_heard_since && only_rules)
+        .is_ok_and(|steps| steps.iter().all(|step| step.turn == RollbackPhase::Firewall));
+    !(has_later_heartbeat && only_rules)
 }
 
 /// Returns the id of the run whose login changes this process would roll back, if it has saved any.
@@ -495,11 +505,11 @@ fn run_rollback_script(folder: &Path) {
 /// Opens the SSH port in the firewall that the run `id` enabled. Returns a description of the port
 /// and firewall, or `None` if there is no such firewall or opening fails.
 pub fn open_ssh_port(host: &mut Host, id: &str) -> Option<String> {
-    let turned_on = fs::read_to_string(timer_directory(id)?.join("turned-on")).ok()?;
+    let enabled_backend = fs::read_to_string(timer_directory(id)?.join("turned-on")).ok()?;
     // An nftables ruleset is maintained by its author, so it is rolled back rather than amended.
     let backend = [Backend::Ufw, Backend::Firewalld, Backend::Iptables]
         .into_iter()
-        .find(|backend| backend.name() == turned_on)?;
+        .find(|backend| backend.name() == enabled_backend)?;
     let port = login().map_or(22, |login| login.port);
     host.begin(true, Vec::new());
     let opening = OpenPorts::parse(&port.to_string(), None).ok()?;

@@ -28,9 +28,9 @@ pub(super) struct RollbackStep {
     pub(super) what: String,
 }
 
-/// Returns true if a change can be rolled back. A command qualifies only with `again`, because
-/// running it again applies the restored state.
-pub(super) fn can_roll_back(change: &Change, again: bool) -> bool {
+/// Returns true if a change can be rolled back. A command qualifies only with `reruns_command`,
+/// because running it again applies the restored state.
+pub(super) fn can_roll_back(change: &Change, reruns_command: bool) -> bool {
     let known = [
         "file",
         "directory",
@@ -46,33 +46,34 @@ pub(super) fn can_roll_back(change: &Change, again: bool) -> bool {
     let firewalls = ["firewall", "firewall rule", "firewalld", "firewalld zone"];
     known.contains(&change.kind.as_str())
         || firewalls.contains(&change.kind.as_str())
-        || again && change.kind == "command"
+        || reruns_command && change.kind == "command"
 }
 
 /// Builds the rollback shell script: paths, system settings, services, then firewalls. Each group
 /// is undone last change first, except services, which keep their order.
-pub(super) fn script(puts: &[RollbackStep], folder: &Path) -> String {
+pub(super) fn script(steps: &[RollbackStep], folder: &Path) -> String {
     let folder = quoted(&folder.display().to_string());
     // Only these phases use backups in the directory. The others may contain users' own commands.
-    let line = |put: &RollbackStep| {
-        if matches!(put.turn, RollbackPhase::Path | RollbackPhase::Firewall) {
-            substitute_directory(&put.line, &folder)
+    let line = |step: &RollbackStep| {
+        if matches!(step.turn, RollbackPhase::Path | RollbackPhase::Firewall) {
+            substitute_directory(&step.line, &folder)
         } else {
-            put.line.clone()
+            step.line.clone()
         }
     };
-    let of = |turn: RollbackPhase| puts.iter().filter(move |put| put.turn == turn).map(line);
+    let lines_of_phase =
+        |phase: RollbackPhase| steps.iter().filter(move |step| step.turn == phase).map(line);
     let mut lines =
         ["#!/bin/sh", "# Puts back what was there before a change that shut engine out."]
             .map(str::to_owned)
             .to_vec();
-    lines.extend(of(RollbackPhase::Path).rev());
-    lines.extend(of(RollbackPhase::System).rev());
+    lines.extend(lines_of_phase(RollbackPhase::Path).rev());
+    lines.extend(lines_of_phase(RollbackPhase::System).rev());
     if Path::new("/run/systemd/system").is_dir() {
         lines.push("systemctl daemon-reload".to_owned());
     }
-    lines.extend(of(RollbackPhase::Service));
-    lines.extend(of(RollbackPhase::Firewall).rev());
+    lines.extend(lines_of_phase(RollbackPhase::Service));
+    lines.extend(lines_of_phase(RollbackPhase::Firewall).rev());
     format!("{}\n", lines.join("\n"))
 }
 
@@ -80,15 +81,15 @@ pub(super) fn script(puts: &[RollbackStep], folder: &Path) -> String {
 /// contain users' file names.
 fn substitute_directory(line: &str, folder: &str) -> String {
     let (mut filled, mut quote, mut is_escaped) = (String::new(), None, false);
-    for sign in line.chars() {
-        match (quote, sign) {
+    for character in line.chars() {
+        match (quote, character) {
             _ if std::mem::take(&mut is_escaped) => {}
             (None | Some('"'), '\\') => is_escaped = true,
-            (None, '\'' | '"') => quote = Some(sign),
-            (Some(open), _) if open == sign => quote = None,
+            (None, '\'' | '"') => quote = Some(character),
+            (Some(open), _) if open == character => quote = None,
             _ => {}
         }
-        filled.push(sign);
+        filled.push(character);
         if let Some(before) = filled.strip_suffix("{folder}").filter(|_| quote.is_none()) {
             filled = format!("{before}{folder}");
         }
@@ -97,38 +98,39 @@ fn substitute_directory(line: &str, folder: &str) -> String {
 }
 
 impl Host {
-    /// Backs up what a change replaces in `folder`, and appends its undo command to `puts` unless
+    /// Backs up what a change replaces in `folder`, and appends its undo command to `steps` unless
     /// it is already there.
     pub(super) fn back_up(
         &mut self,
         change: &Change,
         folder: &Path,
-        puts: &mut Vec<RollbackStep>,
+        steps: &mut Vec<RollbackStep>,
     ) -> Result<(), ModuleError> {
         let what = format!("{} {}", change.kind, change.name);
         if let Some(backend) = self.firewall_of(change)?
-            && let Some(line) = self.back_up_firewall(backend, folder, puts)?
+            && let Some(line) = self.back_up_firewall(backend, folder, steps)?
         {
-            puts.push(RollbackStep { turn: RollbackPhase::Firewall, line, what: what.clone() });
+            steps.push(RollbackStep { turn: RollbackPhase::Firewall, line, what: what.clone() });
         }
-        let number = puts.len();
-        let (turn, line) = match change.kind.as_str() {
+        let number = steps.len();
+        let (phase, line) = match change.kind.as_str() {
             "file" | "directory" | "link" => {
-                if puts.iter().any(|put| {
-                    put.turn == RollbackPhase::Path
-                        && put.what.split_once(' ').is_some_and(|(_, name)| name == change.name)
+                if steps.iter().any(|step| {
+                    step.turn == RollbackPhase::Path
+                        && step.what.split_once(' ').is_some_and(|(_, name)| name == change.name)
                 }) {
                     return Ok(());
                 }
-                let back = self.back_up_path(change, folder, number)?;
+                let restore = self.back_up_path(change, folder, number)?;
                 // An immutable file cannot be replaced.
-                let movable = format!("chattr -ia -- {} 2>/dev/null; ", quoted(&change.name));
+                let clear_immutable =
+                    format!("chattr -ia -- {} 2>/dev/null; ", quoted(&change.name));
                 (
                     RollbackPhase::Path,
                     Some(if field(change, "attributes").is_some() {
-                        movable + &back
+                        clear_immutable + &restore
                     } else {
-                        back
+                        restore
                     }),
                 )
             }
@@ -138,8 +140,8 @@ impl Host {
             "mount" => (RollbackPhase::System, undo_mount_command(change)),
             _ => return Ok(()),
         };
-        if let Some(line) = line.filter(|line| !puts.iter().any(|put| put.line == *line)) {
-            puts.push(RollbackStep { turn, line, what });
+        if let Some(line) = line.filter(|line| !steps.iter().any(|step| step.line == *line)) {
+            steps.push(RollbackStep { turn: phase, line, what });
         }
         Ok(())
     }
@@ -205,7 +207,7 @@ fn undo_sysctl_command(change: &Change) -> Option<String> {
 fn undo_service_commands(change: &Change) -> Option<String> {
     let name = quoted(&change.name);
     let is_unit = change.kind == "unit";
-    let act = |verb: &str| {
+    let service_command = |verb: &str| {
         if is_unit {
             format!("systemctl {verb} -- {name}")
         } else {
@@ -215,12 +217,12 @@ fn undo_service_commands(change: &Change) -> Option<String> {
     let flag = |name: &str, on: &str, off: &str| {
         field(change, name)
             .filter(|_| is_unit)
-            .map(|f| act(if f.before.truthy() { on } else { off }))
+            .map(|f| service_command(if f.before.truthy() { on } else { off }))
     };
     let runs = field(change, "state").map(|state| match state.after.as_str() {
-        Some("started") => act("stop"),
-        Some("stopped") => act("start"),
-        _ => act("restart"),
+        Some("started") => service_command("stop"),
+        Some("stopped") => service_command("start"),
+        _ => service_command("restart"),
     });
     let lines: Vec<String> =
         [flag("masked", "mask", "unmask"), flag("enabled", "enable", "disable"), runs]

@@ -171,7 +171,7 @@ const MUTATING_ARGS: [&str; 24] = [
 /// traffic do not.
 pub(super) fn may_lock_out(change: &Change) -> bool {
     let (creates, name) = (change.action == Action::Create, change.name.as_str());
-    let becomes = |field: &str, words: &[&str]| {
+    let changes_to = |field: &str, words: &[&str]| {
         change
             .fields
             .iter()
@@ -183,7 +183,7 @@ pub(super) fn may_lock_out(change: &Change) -> bool {
         }
         "unit" | "service" => unit_affects_login(name),
         "firewall" => {
-            !becomes("state", &["disabled"])
+            !changes_to("state", &["disabled"])
                 && !change.fields.iter().any(|field| field.name == "logging")
         }
         "firewall rule" => {
@@ -205,7 +205,7 @@ pub(super) fn may_lock_out(change: &Change) -> bool {
         "user" => name == "root" || login().is_none_or(|login| login.user == name),
         // The sshd and sudo configurations may refer to the group.
         "group" => !creates,
-        "command" => program(name).is_some(),
+        "command" => login_program(name).is_some(),
         _ => false,
     }
 }
@@ -220,18 +220,19 @@ fn path_affects_login(path: &str) -> bool {
         .and_then(|folder| fs::canonicalize(folder).ok())
         .zip(name.file_name())
         .map(|(folder, name)| folder.join(name));
-    let is_own = |path: &Path, home: &Path| path == home || path.starts_with(home.join(".ssh"));
+    let is_home_or_ssh_directory =
+        |path: &Path, home: &Path| path == home || path.starts_with(home.join(".ssh"));
     let is_guarded = |path: &Path| {
         let text = path.to_string_lossy();
-        let of_clients = SSH_CLIENT_PATHS.iter().any(|start| text.starts_with(start));
-        let of_login = |login: &Login| {
+        let is_client_config = SSH_CLIENT_PATHS.iter().any(|start| text.starts_with(start));
+        let belongs_to_login = |login: &Login| {
             let home = Path::new(&login.home);
             path == Path::new(&login.shell)
-                || is_own(path, home)
-                || fs::canonicalize(home).is_ok_and(|home| is_own(path, &home))
+                || is_home_or_ssh_directory(path, home)
+                || fs::canonicalize(home).is_ok_and(|home| is_home_or_ssh_directory(path, &home))
         };
-        !of_clients && guarded_paths().any(|start| text.starts_with(start))
-            || login().is_some_and(of_login)
+        !is_client_config && guarded_paths().any(|start| text.starts_with(start))
+            || login().is_some_and(belongs_to_login)
     };
     is_guarded(name) || real.is_some_and(|real| is_guarded(&real))
 }
@@ -265,18 +266,18 @@ fn unit_affects_login(name: &str) -> bool {
 
 /// Returns `Some` if a command line runs a program that may change who can log in, with the
 /// firewall that it changes, if any. Returns `None` for other or read-only commands.
-pub(super) fn program(line: &str) -> Option<Option<Backend>> {
+pub(super) fn login_program(line: &str) -> Option<Option<Backend>> {
     let words = || {
         line.split(|c: char| c.is_whitespace() || "'\"`;&|()".contains(c))
             .filter(|word| !word.is_empty())
     };
-    let looks = |word: &str| {
+    let is_read_only_argument = |word: &str| {
         READ_ONLY_ARGS.contains(&word)
             || ["--list", "--query", "--get", "--state", "--version"]
                 .iter()
                 .any(|start| word.starts_with(start))
     };
-    if words().any(looks) && !words().any(|word| MUTATING_ARGS.contains(&word)) {
+    if words().any(is_read_only_argument) && !words().any(|word| MUTATING_ARGS.contains(&word)) {
         return None;
     }
     let manager = words().any(|word| matches!(word, "systemctl" | "service"));
@@ -296,7 +297,7 @@ pub fn may_decide(line: &str) -> bool {
     let only_reads = words.clone().next().is_some_and(|first| {
         ["cat", "grep", "head", "ls", "stat", "tail", "test"].contains(&first)
     });
-    program(line).is_some()
+    login_program(line).is_some()
         || !only_reads && words.any(|word| guarded_paths().any(|start| word.starts_with(start)))
 }
 
@@ -314,13 +315,13 @@ pub(super) fn enabled_firewall(change: &Change) -> Option<Backend> {
         _ => return None,
     };
     let words = ["enabled", "deny", "reject", "started", "restarted", "DROP"];
-    let refuses = |field: &protocol::change::Field| {
+    let is_restrictive = |field: &protocol::change::Field| {
         field.after.as_str().is_some_and(|word| words.contains(&word))
     };
     change
         .fields
         .iter()
-        .any(|field| fields.contains(&field.name.as_str()) && refuses(field))
+        .any(|field| fields.contains(&field.name.as_str()) && is_restrictive(field))
         .then_some(backend)
 }
 

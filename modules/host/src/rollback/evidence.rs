@@ -8,7 +8,7 @@
 use super::before::{RollbackPhase, RollbackStep};
 use super::deciding::{is_network_path, is_network_unit, is_ssh_server_path, is_ssh_server_unit};
 use super::login::{SshConnection, bus_agent, ssh_connection};
-use super::login_state::listens;
+use super::login_state::is_listening;
 use std::io::Write;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
@@ -38,10 +38,10 @@ impl Lockout {
         }
     }
 
-    /// Returns true if the change that `put` undoes can cause this lockout.
-    pub(super) fn may_be_caused_by(self, put: &RollbackStep) -> bool {
-        let (kind, name) = put.what.split_once(' ').unwrap_or_default();
-        match (self, put.turn) {
+    /// Returns true if the change that `step` undoes can cause this lockout.
+    pub(super) fn may_be_caused_by(self, step: &RollbackStep) -> bool {
+        let (kind, name) = step.what.split_once(' ').unwrap_or_default();
+        match (self, step.turn) {
             (Lockout::ConnectionCut, RollbackPhase::Firewall) => true,
             (Lockout::ConnectionCut, RollbackPhase::Path) => is_network_path(name),
             (Lockout::ConnectionCut, RollbackPhase::Service) => is_network_unit(name),
@@ -69,18 +69,18 @@ enum Delivery {
 pub(super) fn is_connection_cut() -> Option<bool> {
     if let Some(process) = bus_agent() {
         // Its keepalives serve as probes.
-        return stalls(|table| bus_delivery_in(table, &socket_inodes(process)));
+        return is_delivery_stalled(|table| bus_delivery_in(table, &socket_inodes(process)));
     }
     let connection = ssh_connection()?;
     // sshd forwards standard error, where the controller ignores empty lines. If that is closed,
     // the session has ended anyway.
     let _ = std::io::stderr().write_all(b"\n");
-    stalls(|table| delivery_in(table, connection.server_port, connection.client_port))
+    is_delivery_stalled(|table| delivery_in(table, connection.server_port, connection.client_port))
 }
 
 /// Watches a connection for `GRACE_PERIOD`, and returns true if its data stays unacknowledged.
 /// `find` looks the connection up in the kernel's table.
-fn stalls(find: impl Fn(&str) -> Option<Delivery>) -> Option<bool> {
+fn is_delivery_stalled(find: impl Fn(&str) -> Option<Delivery>) -> Option<bool> {
     let (start, mut has_stalled) = (Instant::now(), false);
     while start.elapsed() < GRACE_PERIOD {
         std::thread::sleep(POLL_INTERVAL);
@@ -120,9 +120,10 @@ fn delivery_in(table: &str, local_port: u16, remote_port: u16) -> Option<Deliver
     best_delivery(table, |from, to, _| from.ends_with(&local) && to.ends_with(&remote))
 }
 
-/// Looks up the connection to the bus, given the inodes of the sockets of the process that holds it.
+/// Looks up the connection to the bus, given the inodes of the sockets of the process that holds
+/// it.
 fn bus_delivery_in(table: &str, inodes: &[String]) -> Option<Delivery> {
-    best_delivery(table, |_, _, inode| inodes.iter().any(|own| own == inode))
+    best_delivery(table, |_, _, inode| inodes.iter().any(|socket_inode| socket_inode == inode))
 }
 
 /// Returns the inodes of a process's sockets; none if it has exited.
@@ -139,7 +140,7 @@ fn socket_inodes(process: u32) -> Vec<String> {
 /// remote address and inode.
 fn best_delivery(table: &str, is_wanted: impl Fn(&str, &str, &str) -> bool) -> Option<Delivery> {
     let is_zero = |number: &str| number.bytes().all(|digit| digit == b'0');
-    let of_line = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
+    let parse_line = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
         [_, from, to, _, queues, _, retransmits, _, probes, inode, ..]
             if is_wanted(from, to, inode) =>
         {
@@ -158,13 +159,14 @@ fn best_delivery(table: &str, is_wanted: impl Fn(&str, &str, &str) -> bool) -> O
         }
         _ => None,
     };
-    table.lines().filter_map(of_line).min()
+    table.lines().filter_map(parse_line).min()
 }
 
 /// Returns true if nothing listens on the port of this connection, or on any port that sshd is
 /// configured for, for `GRACE_PERIOD`. A host that is shutting down does not count.
 pub(super) fn is_ssh_server_down() -> bool {
-    let Some(connection) = ssh_connection().filter(|connection| !listens(connection.server_port))
+    let Some(connection) =
+        ssh_connection().filter(|connection| !is_listening(connection.server_port))
     else {
         return false;
     };
@@ -174,7 +176,7 @@ pub(super) fn is_ssh_server_down() -> bool {
     let ports: Vec<u16> = configured.chain([connection.server_port]).collect();
     let start = Instant::now();
     while start.elapsed() < GRACE_PERIOD {
-        if ports.iter().any(|port| listens(*port))
+        if ports.iter().any(|port| is_listening(*port))
             || stdout_of("systemctl is-system-running").trim() == "stopping"
         {
             return false;

@@ -46,13 +46,13 @@ impl Host {
     }
 
     /// Backs up all rules of a firewall in `folder`, since they depend on each other, and returns
-    /// the shell command that restores them. Returns `None` if `puts` already has that command, or
+    /// the shell command that restores them. Returns `None` if `steps` already has that command, or
     /// if no tool for saving the rules is installed.
     pub(super) fn back_up_firewall(
         &mut self,
         backend: Backend,
         folder: &Path,
-        puts: &[RollbackStep],
+        steps: &[RollbackStep],
     ) -> Result<Option<String>, ModuleError> {
         let file = |name: &str| folder.join(name).display().to_string();
         let lines: Vec<(String, String)> = match backend {
@@ -62,37 +62,38 @@ impl Host {
                 .map(|program| {
                     // With no rules, the save command prints nothing, but the rollback must still
                     // remove new rules.
-                    let none = r"printf '*filter\n:INPUT ACCEPT\n:FORWARD ACCEPT\n:OUTPUT ACCEPT\nCOMMIT\n'";
-                    let keep = format!("{{ {none}; {program}-save; }} >{}", quoted(&file(program)));
-                    (keep, format!("{program}-restore <{{folder}}/{program}"))
+                    let empty_ruleset = r"printf '*filter\n:INPUT ACCEPT\n:FORWARD ACCEPT\n:OUTPUT ACCEPT\nCOMMIT\n'";
+                    let save = format!("{{ {empty_ruleset}; {program}-save; }} >{}", quoted(&file(program)));
+                    (save, format!("{program}-restore <{{folder}}/{program}"))
                 })
                 .collect(),
             Backend::Nftables => vec![(NFT_SAVE.replace("{folder}", &quoted(&folder.display().to_string())), NFT_RESTORE.into())],
             Backend::Ufw => {
                 let was_on = self.query(&Command::new(["ufw", "status"]))?.text().contains("Status: active");
-                let again = if was_on { "ufw --force enable; ufw reload" } else { "ufw --force disable" };
-                let keep = format!("cp -a /etc/ufw {}; cp -a /etc/default/ufw {}", quoted(&file("ufw")), quoted(&file("ufw.default")));
-                vec![(keep, format!("cp -a {{folder}}/ufw/. /etc/ufw/; cp -a {{folder}}/ufw.default /etc/default/ufw; {again}"))]
+                let restore = if was_on { "ufw --force enable; ufw reload" } else { "ufw --force disable" };
+                let save = format!("cp -a /etc/ufw {}; cp -a /etc/default/ufw {}", quoted(&file("ufw")), quoted(&file("ufw.default")));
+                vec![(save, format!("cp -a {{folder}}/ufw/. /etc/ufw/; cp -a {{folder}}/ufw.default /etc/default/ufw; {restore}"))]
             }
             // The existing backup is older, and querying the daemon for its runtime rules is slow.
-            Backend::Firewalld if puts.iter().any(|put| put.line.starts_with(FIREWALLD_RESTORE)) => return Ok(None),
+            Backend::Firewalld if steps.iter().any(|step| step.line.starts_with(FIREWALLD_RESTORE)) => return Ok(None),
             Backend::Firewalld => {
-                let mut again = vec![FIREWALLD_RESTORE.to_string()];
+                let mut restore = vec![FIREWALLD_RESTORE.to_string()];
                 if self.query(&Command::new(["firewall-cmd", "--state"]))?.success() {
-                    again.push("firewall-cmd --complete-reload".into());
-                    again.extend(self.runtime_restore_commands()?);
+                    restore.push("firewall-cmd --complete-reload".into());
+                    restore.extend(self.runtime_restore_commands()?);
                 }
-                vec![(format!("cp -a /etc/firewalld {}", quoted(&file("firewalld"))), again.join("; "))]
+                vec![(format!("cp -a /etc/firewalld {}", quoted(&file("firewalld"))), restore.join("; "))]
             }
         };
-        let again = lines.iter().map(|(_, again)| again.as_str()).collect::<Vec<_>>().join("; ");
-        if puts.iter().any(|put| put.line == again) {
+        let restore =
+            lines.iter().map(|(_, restore)| restore.as_str()).collect::<Vec<_>>().join("; ");
+        if steps.iter().any(|step| step.line == restore) {
             return Ok(None);
         }
-        for (keep, _) in &lines {
-            self.query(&Command::new(["/bin/sh", "-c", keep]))?
+        for (save, _) in &lines {
+            self.query(&Command::new(["/bin/sh", "-c", save]))?
                 .require("cannot back up the firewall rules")?;
         }
-        Ok(Some(again).filter(|again| !again.is_empty()))
+        Ok(Some(restore).filter(|restore| !restore.is_empty()))
     }
 }

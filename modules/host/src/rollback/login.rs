@@ -20,13 +20,13 @@ pub(super) struct Login {
 pub(super) fn login() -> Option<&'static Login> {
     static LOGIN: OnceLock<Option<Login>> = OnceLock::new();
     let find = || {
-        let around = ancestors(std::process::id());
+        let ancestor_ids = ancestors(std::process::id());
         let is_sshd = |id: &&u32| {
             fs::read_to_string(format!("/proc/{id}/comm"))
                 .is_ok_and(|name| name.starts_with("sshd"))
         };
         // The sshd process that serves a login runs as the logged-in user.
-        let uid = fs::metadata(format!("/proc/{}", around.iter().find(is_sshd)?)).ok()?.uid();
+        let uid = fs::metadata(format!("/proc/{}", ancestor_ids.iter().find(is_sshd)?)).ok()?.uid();
         let user = parse_passwd(&fs::read_to_string("/etc/passwd").ok()?)
             .into_iter()
             .find(|user| user.uid == uid)?;
@@ -47,7 +47,7 @@ pub(super) struct SshConnection {
 /// result is cached, because the ancestors exit when the connection closes.
 pub(super) fn ssh_connection() -> Option<SshConnection> {
     static CONNECTION: OnceLock<Option<SshConnection>> = OnceLock::new();
-    let of_process = |id: u32| {
+    let connection_of = |id: u32| {
         let value = variable_of(id, "SSH_CONNECTION=")?;
         let [_, client_port, _, server_port] = value.split(' ').collect::<Vec<_>>()[..] else {
             return None;
@@ -57,15 +57,16 @@ pub(super) fn ssh_connection() -> Option<SshConnection> {
             server_port: server_port.parse().ok()?,
         })
     };
-    let own = std::process::id();
-    *CONNECTION.get_or_init(|| std::iter::once(own).chain(ancestors(own)).find_map(of_process))
+    let own_pid = std::process::id();
+    *CONNECTION
+        .get_or_init(|| std::iter::once(own_pid).chain(ancestors(own_pid)).find_map(connection_of))
 }
 
 /// Returns the ID of the process that connects this host to a message bus, if this agent runs
 /// under it.
 pub(super) fn bus_agent() -> Option<u32> {
-    let own = std::process::id();
-    let mut processes = std::iter::once(own).chain(ancestors(own));
+    let own_pid = std::process::id();
+    let mut processes = std::iter::once(own_pid).chain(ancestors(own_pid));
     processes.find_map(|id| variable_of(id, "ENGINE_BUS_AGENT=")?.parse().ok())
 }
 

@@ -64,14 +64,16 @@ impl Entry {
     }
 
     /// Snapshots a path's owner, mode and content. Reuses the content of the earlier snapshot
-    /// `same` if the file is unchanged since.
-    fn read(path: &Path, meta: &Metadata, same: Option<&Entry>) -> Entry {
+    /// `previous` if the file is unchanged since.
+    fn read(path: &Path, meta: &Metadata, previous: Option<&Entry>) -> Entry {
         let stamp = stamp(meta);
-        let known = same.filter(|same| same.stamp == stamp).map(|same| same.content.clone());
-        let reads = meta.is_file()
+        let known = previous
+            .filter(|previous| previous.stamp == stamp)
+            .map(|previous| previous.content.clone());
+        let saves_content = meta.is_file()
             && meta.size() <= MAX_SAVED_FILE_BYTES
             && !PROGRAMS.iter().any(|program| path == Path::new(program));
-        let read = || if reads { fs::read(path).ok().map(Arc::new) } else { None };
+        let read = || if saves_content { fs::read(path).ok().map(Arc::new) } else { None };
         let owner = [meta.uid(), meta.gid(), meta.mode() & 0o7777];
         Entry { stamp, owner, is_folder: meta.is_dir(), content: known.unwrap_or_else(read) }
     }
@@ -91,7 +93,7 @@ pub(crate) struct LoginState {
     /// Detects writes to the account databases without reading them.
     databases: Vec<Option<[i64; 4]>>,
     /// True if something is listening on the port of the SSH connection.
-    listens: bool,
+    is_listening: bool,
     /// The nftables generation number, which counts changes to the kernel's rules.
     rules: Option<u32>,
 }
@@ -99,34 +101,29 @@ pub(crate) struct LoginState {
 impl LoginState {
     /// Snapshots the files, accounts, SSH listener and firewall generation that affect logins.
     /// Reuses from `last` what has not been written since.
-    pub(super) fn read(
-        host: &mut Host,
-        entrance: &LoginTarget<'_>,
-        last: &LoginState,
-    ) -> LoginState {
-        let is_of_client = |path: &Path| {
+    pub(super) fn read(host: &mut Host, target: &LoginTarget<'_>, last: &LoginState) -> LoginState {
+        let is_client_config = |path: &Path| {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
             path.starts_with("/etc/ssh")
                 && (name.starts_with("ssh_config")
                     || name.starts_with("ssh_known")
                     || name == "moduli")
         };
-        let ssh = entrance.home.join(".ssh");
-        let below = |folder: &&str| {
+        let ssh = target.home.join(".ssh");
+        let entries_of = |folder: &&str| {
             fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path())
         };
         let all = FILES.iter().chain(&DIRECTORIES).chain(&PROGRAMS).map(PathBuf::from);
         let all = all
-            .chain(DIRECTORIES.iter().flat_map(below))
+            .chain(DIRECTORIES.iter().flat_map(entries_of))
             .chain(USER_SSHD_FILES.iter().map(|name| ssh.join(name)));
-        let all =
-            all.chain([ssh.clone(), entrance.home.to_path_buf(), entrance.shell.to_path_buf()]);
+        let all = all.chain([ssh.clone(), target.home.to_path_buf(), target.shell.to_path_buf()]);
         let entry = |path: PathBuf| {
             let meta = fs::metadata(&path).ok()?;
             let entry = Entry::read(&path, &meta, last.paths.get(&path));
             Some((path, entry))
         };
-        let paths = all.filter(|path| !is_of_client(path)).filter_map(entry).collect();
+        let paths = all.filter(|path| !is_client_config(path)).filter_map(entry).collect();
         let databases = ["/etc/passwd", "/etc/shadow", "/etc/group"]
             .map(|file| fs::metadata(file).ok().map(|meta| stamp(&meta)))
             .to_vec();
@@ -134,7 +131,7 @@ impl LoginState {
             |name: &str| Some((name.to_owned(), host.account_restore_command(name).ok()??));
         let accounts = match databases == last.databases {
             true => last.accounts.clone(),
-            false => [entrance.user]
+            false => [target.user]
                 .into_iter()
                 .filter(|user| *user != "root")
                 .chain(["root"])
@@ -145,7 +142,7 @@ impl LoginState {
             paths,
             accounts,
             databases,
-            listens: listens(entrance.port),
+            is_listening: is_listening(target.port),
             rules: nftables_generation(),
         }
     }
@@ -160,20 +157,20 @@ impl LoginState {
         let paths = self.paths.keys().chain(now.paths.keys()).all(is_same);
         !paths
             || self.accounts != now.accounts
-            || self.listens && !now.listens
+            || self.is_listening && !now.is_listening
             || self.rules != now.rules
     }
 
-    /// Appends to `puts` the commands that restore this snapshot where `now` differs, saving old
+    /// Appends to `steps` the commands that restore this snapshot where `now` differs, saving old
     /// file content in `folder`. Firewall rules are left out, as only their generation number is
     /// known.
     pub(super) fn add_restore_steps(
         &self,
         now: &LoginState,
         folder: &Path,
-        puts: &mut Vec<RollbackStep>,
+        steps: &mut Vec<RollbackStep>,
     ) -> Result<(), ModuleError> {
-        let mut restarts = self.listens && !now.listens;
+        let mut restarts = self.is_listening && !now.is_listening;
         let mut names: Vec<&PathBuf> = self.paths.keys().chain(now.paths.keys()).collect();
         // Path steps run in reverse order, so a directory's content is added before the directory.
         names.sort();
@@ -190,7 +187,7 @@ impl LoginState {
                     format!("rmdir -- {}", quoted(&name))
                 }
                 None => format!("rm -f -- {}", quoted(&name)),
-                Some(before) => before.restore_command(&name, folder, puts.len())?,
+                Some(before) => before.restore_command(&name, folder, steps.len())?,
             };
             let what = format!(
                 "{} {name}",
@@ -201,13 +198,13 @@ impl LoginState {
                 }
             );
             // The first backup holds the original state.
-            if !puts.iter().any(|put| put.turn == RollbackPhase::Path && put.what == what) {
-                puts.push(RollbackStep { turn: RollbackPhase::Path, line, what });
+            if !steps.iter().any(|step| step.turn == RollbackPhase::Path && step.what == what) {
+                steps.push(RollbackStep { turn: RollbackPhase::Path, line, what });
             }
         }
-        let others =
+        let changed_accounts =
             self.accounts.iter().filter(|(name, line)| now.accounts.get(*name) != Some(line));
-        puts.extend(others.map(|(name, line)| RollbackStep {
+        steps.extend(changed_accounts.map(|(name, line)| RollbackStep {
             turn: RollbackPhase::System,
             line: line.clone(),
             what: format!("user {name}"),
@@ -215,7 +212,7 @@ impl LoginState {
         if restarts {
             let line = "systemctl restart ssh 2>/dev/null || systemctl restart sshd 2>/dev/null || service ssh restart 2>/dev/null || \
                 service sshd restart";
-            puts.push(RollbackStep {
+            steps.push(RollbackStep {
                 turn: RollbackPhase::Service,
                 line: line.into(),
                 what: "service ssh".into(),
@@ -237,8 +234,9 @@ impl Entry {
         let ([uid, gid, mode], name) = (self.owner, quoted(name));
         let owned = |name: &str| format!("chown {uid}:{gid} -- {name}; chmod {mode:o} -- {name}");
         let Some(content) = &self.content else {
-            let make = if self.is_folder { format!("mkdir -p -- {name}; ") } else { String::new() };
-            return Ok(make + &owned(&name));
+            let mkdir =
+                if self.is_folder { format!("mkdir -p -- {name}; ") } else { String::new() };
+            return Ok(mkdir + &owned(&name));
         };
         let copy = folder.join(number.to_string());
         let write = || {
@@ -262,7 +260,7 @@ impl Entry {
 
 /// Returns true if a TCP port has a listener. A netlink query scans only the listening sockets,
 /// whereas reading `/proc/net/tcp` scans all connections, which takes milliseconds.
-pub(super) fn listens(port: u16) -> bool {
+pub(super) fn is_listening(port: u16) -> bool {
     // `AF_INET` and `AF_INET6`.
     for family in [2, 10] {
         match query_listener(family, port) {
@@ -294,17 +292,17 @@ fn query_listener(family: u8, port: u16) -> Option<bool> {
     const DONE: u16 = 3;
     // A netlink header (length, type, dump request flags, sequence number, sender), followed by the
     // family, the protocol, no extensions, state 10, and a socket ID with only the local port set.
-    let mut question = Vec::new();
-    question.extend(72_u32.to_ne_bytes());
-    question.extend(SOCK_DIAG_BY_FAMILY.to_ne_bytes());
-    question.extend(0x301_u16.to_ne_bytes());
-    question.extend([0; 8]);
-    question.extend([family, 6, 0, 0]);
-    question.extend((1_u32 << 10).to_ne_bytes());
-    question.extend(port.to_be_bytes());
-    question.extend([0; 46]);
-    let answer = crate::calls::sock_diag_request(&question)?;
-    match u16::from_ne_bytes([*answer.get(4)?, *answer.get(5)?]) {
+    let mut request = Vec::new();
+    request.extend(72_u32.to_ne_bytes());
+    request.extend(SOCK_DIAG_BY_FAMILY.to_ne_bytes());
+    request.extend(0x301_u16.to_ne_bytes());
+    request.extend([0; 8]);
+    request.extend([family, 6, 0, 0]);
+    request.extend((1_u32 << 10).to_ne_bytes());
+    request.extend(port.to_be_bytes());
+    request.extend([0; 46]);
+    let reply = crate::calls::sock_diag_request(&request)?;
+    match u16::from_ne_bytes([*reply.get(4)?, *reply.get(5)?]) {
         SOCK_DIAG_BY_FAMILY => Some(true),
         DONE => Some(false),
         _ => None,
@@ -317,17 +315,17 @@ fn query_listener(family: u8, port: u16) -> Option<bool> {
 fn nftables_generation() -> Option<u32> {
     // A netlink header (length, type, flags, sequence number, sender) and a netfilter header
     // (family, version, resource).
-    let mut question = Vec::new();
-    question.extend(20_u32.to_ne_bytes());
-    question.extend((10_u16 << 8 | 16).to_ne_bytes());
-    question.extend(1_u16.to_ne_bytes());
-    question.extend([0; 12]);
-    let answer = crate::calls::netfilter_request(&question)?;
+    let mut request = Vec::new();
+    request.extend(20_u32.to_ne_bytes());
+    request.extend((10_u16 << 8 | 16).to_ne_bytes());
+    request.extend(1_u16.to_ne_bytes());
+    request.extend([0; 12]);
+    let reply = crate::calls::netfilter_request(&request)?;
     // The headers are followed by the generation attribute: length 8, type 1.
-    let is_number = answer.len() >= 28
-        && answer[4..6] == (10_u16 << 8 | 15).to_ne_bytes()
-        && answer[20..24] == [8_u16.to_ne_bytes(), 1_u16.to_ne_bytes()].concat()[..];
-    is_number.then(|| answer.get(24..28)?.try_into().ok().map(u32::from_be_bytes)).flatten()
+    let is_number = reply.len() >= 28
+        && reply[4..6] == (10_u16 << 8 | 15).to_ne_bytes()
+        && reply[20..24] == [8_u16.to_ne_bytes(), 1_u16.to_ne_bytes()].concat()[..];
+    is_number.then(|| reply.get(24..28)?.try_into().ok().map(u32::from_be_bytes)).flatten()
 }
 
 #[cfg(test)]
@@ -342,9 +340,9 @@ mod tests {
             // A connection keeps the port in use after the listener is closed.
             let client = std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
             let served = listener.accept().unwrap();
-            assert!(listens(port) && has_listener_in_proc(port), "{address}");
+            assert!(is_listening(port) && has_listener_in_proc(port), "{address}");
             drop(listener);
-            assert!(!listens(port) && !has_listener_in_proc(port), "{address}");
+            assert!(!is_listening(port) && !has_listener_in_proc(port), "{address}");
             drop((client, served));
         }
     }

@@ -64,12 +64,12 @@ impl Init {
                 vec![words(&["update-rc.d", name, "disable"])]
             }
             Init::Sysvinit => {
-                let given = ["--level".to_string(), runlevels.concat()]
+                let level_options = ["--level".to_string(), runlevels.concat()]
                     .into_iter()
                     .filter(|_| !runlevels.is_empty());
                 let words = [name.to_string(), if enabled { "on" } else { "off" }.to_string()];
                 vec![Command::new(
-                    std::iter::once("chkconfig".to_string()).chain(given).chain(words),
+                    std::iter::once("chkconfig".to_string()).chain(level_options).chain(words),
                 )]
             }
         }
@@ -173,8 +173,8 @@ impl Host {
         Ok(())
     }
 
-    /// Runs a changing command, except in a plan, and fails with the message `error_context` if it does not
-    /// succeed.
+    /// Runs a changing command, except in a plan, and fails with the message `error_context` if it
+    /// does not succeed.
     fn run_service_command(
         &mut self,
         command: Command,
@@ -186,8 +186,8 @@ impl Host {
     fn service_state(&mut self, service: &Service) -> Result<State, ModuleError> {
         let Service { init, name, runlevels, .. } = service;
         if let Some(state) = self.remembered(KIND, name) {
-            let is = |key: &str| state.get(key).and_then(Value::as_bool).unwrap_or_default();
-            return Ok(State { running: is("running"), enabled: is("enabled") });
+            let flag = |key: &str| state.get(key).and_then(Value::as_bool).unwrap_or_default();
+            return Ok(State { running: flag("running"), enabled: flag("enabled") });
         }
         if self.files().stat_followed(&Path::new("/etc/init.d").join(name))?.is_none() {
             return Err(match self.pending_creator(HostObject::Unit(name)) {
@@ -231,10 +231,10 @@ impl Host {
 /// Returns true if a process has this string in its command line.
 fn has_matching_process(pattern: &str) -> bool {
     let Ok(entries) = std::fs::read_dir("/proc") else { return false };
-    let own = std::process::id().to_string();
+    let own_pid = std::process::id().to_string();
     entries.flatten().map(|e| e.file_name().to_string_lossy().into_owned()).any(|pid| {
         let line = || std::fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
-        let is_process = pid.bytes().all(|b| b.is_ascii_digit()) && pid != own;
+        let is_process = pid.bytes().all(|b| b.is_ascii_digit()) && pid != own_pid;
         is_process && String::from_utf8_lossy(&line()).replace('\0', " ").contains(pattern)
     })
 }

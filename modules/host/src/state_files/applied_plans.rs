@@ -54,8 +54,8 @@ pub fn claim_plan(plan: &str, run: &str, when: &str, by: &str) -> Result<Option<
                 by: by.into(),
                 whole: false,
             });
-            let spare = all.len().saturating_sub(MAX_PLANS);
-            all.drain(..spare);
+            let excess = all.len().saturating_sub(MAX_PLANS);
+            all.drain(..excess);
         }
     };
     store::change(&file, write, Vec::is_empty)?;

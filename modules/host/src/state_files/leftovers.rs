@@ -49,15 +49,15 @@ fn short_boot_id() -> String {
 /// from here, as in a container or without `/proc`, returns true once `entry` is a day old.
 fn has_process_ended(name: &str, entry: &Path) -> bool {
     let mut parts = name.split('-');
-    let (id, began, of) = (parts.next(), parts.next(), parts.next().unwrap_or_default());
-    let (place, boot) = (pid_scope(), short_boot_id());
-    let of_boot = of.split('.').next().unwrap_or_default();
+    let (id, start_time, origin) = (parts.next(), parts.next(), parts.next().unwrap_or_default());
+    let (scope, boot) = (pid_scope(), short_boot_id());
+    let origin_boot = origin.split('.').next().unwrap_or_default();
     // Names without a namespace come from older versions.
-    if !boot.is_empty() && (of == place || of == boot) {
+    if !boot.is_empty() && (origin == scope || origin == boot) {
         let now = id.and_then(|id| run_lock::process_start_time(id.parse().ok()?));
-        return now.is_none() || now != began.and_then(|began| began.parse().ok());
+        return now.is_none() || now != start_time.and_then(|start_time| start_time.parse().ok());
     }
-    !boot.is_empty() && !of_boot.is_empty() && of_boot != boot || is_old(entry)
+    !boot.is_empty() && !origin_boot.is_empty() && origin_boot != boot || is_old(entry)
 }
 
 fn is_old(entry: &Path) -> bool {
@@ -82,9 +82,10 @@ pub(crate) fn register_temp_file(path: &Path) -> TempFileRegistration {
     };
     let Ok(path) = std::path::absolute(path) else { return TempFileRegistration::default() };
     let link = folder.join(format!("{}-{}", process_tag(), COUNT.fetch_add(1, Ordering::Relaxed)));
-    let make = || std::os::unix::fs::symlink(&path, &link);
+    let create_link = || std::os::unix::fs::symlink(&path, &link);
     // If the link cannot be created, the file is left behind only if this process is killed.
-    let created = make().or_else(|_| fs::create_dir_all(folder).and_then(|()| make()));
+    let created =
+        create_link().or_else(|_| fs::create_dir_all(folder).and_then(|()| create_link()));
     TempFileRegistration(created.ok().map(|()| link))
 }
 
@@ -131,13 +132,13 @@ pub fn clear() {
             continue;
         };
         // Names from older versions contain only the PID and the creation time.
-        let tells_boot = name.matches('-').count() > 1;
-        let gone = if tells_boot {
+        let has_boot_id = name.matches('-').count() > 1;
+        let is_stale = if has_boot_id {
             has_process_ended(name, &entry.path())
         } else {
             !name.split('-').next().is_some_and(exists) && is_old(&entry.path())
         };
-        if gone
+        if is_stale
             && fs::symlink_metadata(entry.path())
                 .is_ok_and(|meta| meta.is_dir() && meta.uid() == user)
         {
@@ -166,12 +167,12 @@ fn remove_leftovers_in(folder: &Path) {
         else {
             continue;
         };
-        let gone = match fs::remove_file(&path) {
+        let removal = match fs::remove_file(&path) {
             Err(e) if e.kind() != std::io::ErrorKind::NotFound => Err(e),
             _ => Ok(()),
         };
         // Keep the link on failure: a disk that is read-only now may be writable later.
-        if gone.is_ok() {
+        if removal.is_ok() {
             let _ = fs::remove_file(&link);
         }
     }

@@ -49,8 +49,8 @@ pub fn known(changes: bool) -> Vec<PendingHandler> {
 ///
 /// # Errors
 /// Returns the path and the OS error.
-pub(crate) fn add(file: &Path, more: &[PendingHandler]) -> Result<(), String> {
-    update(file, Update::Add(more.to_vec()))
+pub(crate) fn add(file: &Path, handlers: &[PendingHandler]) -> Result<(), String> {
+    update(file, Update::Add(handlers.to_vec()))
 }
 
 /// Removes handlers that have run from the file of pending handlers.

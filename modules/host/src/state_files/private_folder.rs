@@ -27,10 +27,10 @@ impl PrivateFolder {
     /// # Errors
     /// The directory cannot be created.
     pub(crate) fn for_programs() -> Result<PrivateFolder, ModuleError> {
-        let usual = std::env::temp_dir();
+        let temp_dir = std::env::temp_dir();
         let folders = super::leftovers::temp_directories();
         PrivateFolder::create_in(
-            folders.iter().find(|folder| allows_exec(folder)).unwrap_or(&usual),
+            folders.iter().find(|folder| allows_exec(folder)).unwrap_or(&temp_dir),
         )
     }
 

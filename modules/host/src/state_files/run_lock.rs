@@ -78,12 +78,12 @@ fn liveness_address(run: &str, process: u32) -> io::Result<SocketAddr> {
 /// Binds an abstract socket by which others can see, without `/proc`, that this process is alive
 /// and works for `run`.
 pub fn show(run: &str) {
-    let mut signs = LIVENESS_SOCKETS.lock().unwrap_or_else(PoisonError::into_inner);
-    if signs.iter().all(|(known, _)| known != run) {
+    let mut sockets = LIVENESS_SOCKETS.lock().unwrap_or_else(PoisonError::into_inner);
+    if sockets.iter().all(|(known, _)| known != run) {
         // If binding fails, other processes must rely on `/proc`.
         let socket = liveness_address(run, std::process::id())
             .and_then(|name| UnixDatagram::bind_addr(&name));
-        signs.extend(socket.ok().map(|socket| (run.to_owned(), socket)));
+        sockets.extend(socket.ok().map(|socket| (run.to_owned(), socket)));
     }
 }
 
@@ -113,10 +113,10 @@ pub fn release() {
 }
 
 /// Edits the lock file's entries if it exists, ignoring errors.
-fn update_if_exists(with: impl FnOnce(&mut Vec<LockHolder>)) {
+fn update_if_exists(update: impl FnOnce(&mut Vec<LockHolder>)) {
     if let Some(file) = lock_file_path().filter(|file| file.exists()) {
         // If the file is not writable, the lock could not have been taken either.
-        let _ = change(&file, with);
+        let _ = change(&file, update);
     }
 }
 
@@ -132,14 +132,14 @@ pub fn record_heartbeat() {
 /// Marks this process's lock entry as exempt from the heartbeat timeout, so that it can finish its
 /// work although its controller is gone.
 pub fn finish() {
-    let own = std::process::id();
+    let own_pid = std::process::id();
     update_if_exists(|all| {
-        let doing = all
+        let running_program = all
             .iter()
-            .find(|held| held.process != own && held.agent == own)
+            .find(|held| held.process != own_pid && held.agent == own_pid)
             .and_then(|held| held.doing.clone());
-        for held in all.iter_mut().filter(|held| held.process == own) {
-            (held.heard, held.doing) = (never_expires(), doing.clone());
+        for held in all.iter_mut().filter(|held| held.process == own_pid) {
+            (held.heard, held.doing) = (never_expires(), running_program.clone());
         }
     });
 }
@@ -147,16 +147,16 @@ pub fn finish() {
 /// Adds the child process `id`, which must not be interrupted, to the lock file, so that it holds
 /// the lock even if this agent is killed.
 pub(crate) fn add_worker_process(id: u32, program: &str) {
-    let own = std::process::id();
+    let own_pid = std::process::id();
     update_if_exists(|all| {
-        if let Some(held) = all.iter().find(|held| held.process == own).cloned() {
-            let began = process_start_time(id).unwrap_or_default();
+        if let Some(held) = all.iter().find(|held| held.process == own_pid).cloned() {
+            let start_time = process_start_time(id).unwrap_or_default();
             all.push(LockHolder {
                 process: id,
-                began,
+                began: start_time,
                 heard: never_expires(),
                 doing: Some(program.to_owned()),
-                agent: own,
+                agent: own_pid,
                 ..held
             });
         }
@@ -182,12 +182,14 @@ pub(crate) fn now() -> u64 {
 /// true if it did. A holder with a running child is spared, because its controller may only be
 /// suspended.
 fn kill_if_stale(held: &LockHolder, processes: Processes<'_>) -> bool {
-    let deaf = to_pid(held.process).filter(|_| {
+    let stale_pid = to_pid(held.process).filter(|_| {
         held.process != std::process::id()
             && now().saturating_sub(held.heard) > HEARTBEAT_TIMEOUT_SECS
     });
-    let deaf = deaf.filter(|_| processes.is_readable() && !processes.has_live_child(held.process));
-    deaf.is_some_and(|id| rustix::process::kill_process(id, rustix::process::Signal::KILL).is_ok())
+    let stale_pid =
+        stale_pid.filter(|_| processes.is_readable() && !processes.has_live_child(held.process));
+    stale_pid
+        .is_some_and(|id| rustix::process::kill_process(id, rustix::process::Signal::KILL).is_ok())
 }
 
 /// Takes the lock in `file` for a run, after dropping dead and stale holders. Returns the entry of
@@ -197,9 +199,9 @@ fn acquire_in(
     claim: &RunIdentity,
     processes: Processes<'_>,
 ) -> Result<Option<LockHolder>, String> {
-    let own = std::process::id();
+    let own_pid = std::process::id();
     let boot = boot_id();
-    let mut holder = None;
+    let mut blocker = None;
     show(&claim.run);
     change(file, |all| {
         // Either process may have been unable to read the boot ID.
@@ -208,19 +210,19 @@ fn acquire_in(
                 && processes.is_alive(held)
         });
         // A task may apply playbooks itself. A nested run does not wait for the outer one.
-        let around = processes.ancestors_of(own);
+        let ancestor_ids = processes.ancestors_of(own_pid);
         let is_same = |held: &&LockHolder| {
             (&held.claim.run, &held.claim.by) == (&claim.run, &claim.by)
-                || around.contains(&held.process)
+                || ancestor_ids.contains(&held.process)
         };
         all.retain(|held| is_same(&held) || !kill_if_stale(held, processes));
-        holder = all.iter().find(|held| !is_same(held)).cloned();
-        if holder.is_none() && !all.iter().any(|held| held.process == own) {
-            let began = processes.find(own).map_or(0, |process| process.began);
+        blocker = all.iter().find(|held| !is_same(held)).cloned();
+        if blocker.is_none() && !all.iter().any(|held| held.process == own_pid) {
+            let start_time = processes.find(own_pid).map_or(0, |process| process.began);
             all.push(LockHolder {
                 claim: claim.clone(),
-                process: own,
-                began,
+                process: own_pid,
+                began: start_time,
                 boot,
                 heard: now(),
                 doing: None,
@@ -228,11 +230,11 @@ fn acquire_in(
             });
         }
     })?;
-    Ok(holder)
+    Ok(blocker)
 }
 
-fn change(file: &Path, with: impl FnOnce(&mut Vec<LockHolder>)) -> Result<(), String> {
-    store::change_volatile(file, with, Vec::is_empty)
+fn change(file: &Path, update: impl FnOnce(&mut Vec<LockHolder>)) -> Result<(), String> {
+    store::change_volatile(file, update, Vec::is_empty)
 }
 
 /// Returns the kernel's boot id; empty if it cannot be read.
@@ -275,8 +277,8 @@ impl Processes<'_> {
                 to_pid(held.process).is_some_and(|id| rustix::process::getsid(Some(id)) == Ok(id))
             }
             _ => {
-                let answers = |name| UnixDatagram::unbound()?.connect_addr(&name);
-                liveness_address(&held.claim.run, held.process).and_then(answers).is_ok()
+                let connect = |name| UnixDatagram::unbound()?.connect_addr(&name);
+                liveness_address(&held.claim.run, held.process).and_then(connect).is_ok()
             }
         }
     }
@@ -284,9 +286,9 @@ impl Processes<'_> {
     /// Returns true if the process has a live child.
     fn has_live_child(self, id: u32) -> bool {
         let all = std::fs::read_dir(self.0).into_iter().flatten().flatten();
-        let mut others =
+        let mut processes =
             all.filter_map(|entry| self.find(entry.file_name().to_str()?.parse().ok()?));
-        others.any(|other| other.parent == id && !other.dead)
+        processes.any(|other| other.parent == id && !other.dead)
     }
 
     /// Returns the ancestors of a process, parent first; without `/proc`, those that the variable
@@ -317,10 +319,10 @@ pub(crate) fn ancestors(id: u32) -> Vec<u32> {
 /// Returns the environment variable that lists this process and its ancestors for a task's
 /// programs; `None` if they can read `/proc` instead.
 pub(crate) fn ancestors_environment() -> Option<(&'static str, String)> {
-    let (own, processes) = (std::process::id(), Processes(Path::new(PROC_PATH)));
+    let (own_pid, processes) = (std::process::id(), Processes(Path::new(PROC_PATH)));
     let all = || {
-        std::iter::once(own)
-            .chain(processes.ancestors_of(own))
+        std::iter::once(own_pid)
+            .chain(processes.ancestors_of(own_pid))
             .map(|id| id.to_string())
             .collect::<Vec<_>>()
     };
@@ -340,11 +342,11 @@ mod tests {
         }
     }
 
-    fn held(run: &str, process: u32, began: u64, boot: &str) -> LockHolder {
+    fn held(run: &str, process: u32, start_time: u64, boot: &str) -> LockHolder {
         LockHolder {
             claim: claim(run),
             process,
-            began,
+            began: start_time,
             boot: boot.into(),
             heard: now(),
             doing: None,
@@ -381,11 +383,11 @@ mod tests {
         assert_eq!(acquire_in(&file, &claim("one")), Ok(None), "another agent of the same run");
         assert_eq!(acquire_in(&file, &claim("two")), Ok(Some(claim("one"))));
         let mut child = std::process::Command::new("sleep").arg("60").spawn().expect("a process");
-        let began = |id| process(id).expect("it runs").began;
+        let start_time = |id| process(id).expect("it runs").began;
         let write = |held: &LockHolder| {
             std::fs::write(&file, serde_json::to_string(&[held]).expect("json")).expect("written")
         };
-        let alive = held("other", child.id(), began(child.id()), &boot_id());
+        let alive = held("other", child.id(), start_time(child.id()), &boot_id());
         write(&alive);
         assert_eq!(acquire_in(&file, &claim("two")), Ok(Some(claim("other"))));
         for gone in [
@@ -402,7 +404,10 @@ mod tests {
         while !works(busy.id()) {
             std::thread::sleep(std::time::Duration::from_millis(5));
         }
-        write(&LockHolder { heard: 0, ..held("busy", busy.id(), began(busy.id()), &boot_id()) });
+        write(&LockHolder {
+            heard: 0,
+            ..held("busy", busy.id(), start_time(busy.id()), &boot_id())
+        });
         assert_eq!(
             acquire_in(&file, &claim("two")),
             Ok(Some(claim("busy"))),
@@ -421,7 +426,7 @@ mod tests {
         write(&alive);
         assert_eq!(acquire_in(&file, &claim("two")), Ok(None), "its process was killed");
         let around = ancestors(std::process::id())[0];
-        write(&held("outer", around, began(around), &boot_id()));
+        write(&held("outer", around, start_time(around), &boot_id()));
         assert_eq!(acquire_in(&file, &claim("inner")), Ok(None), "a run within the run");
     }
 
@@ -441,12 +446,12 @@ mod tests {
         assert_eq!((all.len(), all[0].began), (1, 0), "when it began is not known");
 
         let mut other = std::process::Command::new("sleep").arg("60").spawn().expect("a process");
-        let held = |began| held("other", other.id(), began, &boot_id());
+        let held = |start_time| held("other", other.id(), start_time, &boot_id());
         let socket =
             UnixDatagram::bind_addr(&liveness_address("other", other.id()).expect("a name"))
                 .expect("free");
-        for began in [0, process(other.id()).expect("it runs").began] {
-            write(&held(began));
+        for start_time in [0, process(other.id()).expect("it runs").began] {
+            write(&held(start_time));
             assert_eq!(
                 acquire_in("two"),
                 Ok(Some(claim("other"))),

@@ -30,16 +30,18 @@ pub(crate) fn volatile_state_file_path(name: &str) -> Option<PathBuf> {
     state_path("/run", name)
 }
 
-/// Returns `engine/NAME` below `$XDG_STATE_HOME`, else below `roots` for root and `~/.local/state`
-/// for others; `None` without a home.
-fn state_path(roots: &str, name: &str) -> Option<PathBuf> {
-    let given =
+/// Returns `engine/NAME` below `$XDG_STATE_HOME`, else below `root_directory` for root and
+/// `~/.local/state` for others; `None` without a home.
+fn state_path(root_directory: &str, name: &str) -> Option<PathBuf> {
+    let path_from_env =
         |name: &str| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
-    let usual = || match rustix::process::geteuid().is_root() {
-        true => Some(PathBuf::from(roots)),
-        false => given("HOME").filter(|home| owns_home(home)).map(|home| home.join(".local/state")),
+    let default_directory = || match rustix::process::geteuid().is_root() {
+        true => Some(PathBuf::from(root_directory)),
+        false => path_from_env("HOME")
+            .filter(|home| owns_home(home))
+            .map(|home| home.join(".local/state")),
     };
-    let folder = given("XDG_STATE_HOME").or_else(usual)?;
+    let folder = path_from_env("XDG_STATE_HOME").or_else(default_directory)?;
     Some(folder.join("engine").join(name))
 }
 
@@ -111,13 +113,13 @@ pub(crate) fn set_aside(file: &Path, why: &str) -> io::Result<()> {
 /// Returns the path and the OS error.
 pub(crate) fn change<T>(
     file: &Path,
-    with: impl FnOnce(&mut T),
+    update: impl FnOnce(&mut T),
     is_empty: impl FnOnce(&T) -> bool,
 ) -> Result<(), String>
 where
     T: Serialize + DeserializeOwned + Default + Clone + PartialEq,
 {
-    rewrite(file, with, is_empty, true)
+    rewrite(file, update, is_empty, true)
 }
 
 /// Edits a JSON state file as `change` does, but without syncing; for state that means nothing
@@ -127,26 +129,26 @@ where
 /// As for [`change`].
 pub(crate) fn change_volatile<T>(
     file: &Path,
-    with: impl FnOnce(&mut T),
+    update: impl FnOnce(&mut T),
     is_empty: impl FnOnce(&T) -> bool,
 ) -> Result<(), String>
 where
     T: Serialize + DeserializeOwned + Default + Clone + PartialEq,
 {
-    rewrite(file, with, is_empty, false)
+    rewrite(file, update, is_empty, false)
 }
 
 /// Edits a JSON state file atomically under a lock on its directory; `sync` syncs it to disk.
 fn rewrite<T>(
     file: &Path,
-    with: impl FnOnce(&mut T),
+    update: impl FnOnce(&mut T),
     is_empty: impl FnOnce(&T) -> bool,
     sync: bool,
 ) -> Result<(), String>
 where
     T: Serialize + DeserializeOwned + Default + Clone + PartialEq,
 {
-    locked(file, |directory| rewrite_locked(file, directory, with, is_empty, sync))
+    locked(file, |directory| rewrite_locked(file, directory, update, is_empty, sync))
 }
 
 thread_local! {
@@ -190,7 +192,7 @@ pub(super) fn locked(
 pub(super) fn rewrite_locked<T>(
     file: &Path,
     directory: &File,
-    with: impl FnOnce(&mut T),
+    update: impl FnOnce(&mut T),
     is_empty: impl FnOnce(&T) -> bool,
     sync: bool,
 ) -> io::Result<()>
@@ -205,7 +207,7 @@ where
         }
     };
     let mut all = before.clone();
-    with(&mut all);
+    update(&mut all);
     if all == before {
         return Ok(());
     }

@@ -75,10 +75,12 @@ impl Device {
     /// Returns the device with this device number; a loop device that covers a whole file counts as
     /// that file.
     pub(crate) fn from_number(number: u64) -> Device {
-        let of_loop = |name: &str| fs::read(sysfs_directory(number).join("loop").join(name)).ok();
-        let whole = of_loop("offset").is_some_and(|offset| offset.trim_ascii() == b"0")
-            && of_loop("sizelimit").is_some_and(|limit| limit.trim_ascii() == b"0");
-        let file = of_loop("backing_file").filter(|_| whole);
+        let loop_attribute =
+            |name: &str| fs::read(sysfs_directory(number).join("loop").join(name)).ok();
+        let maps_whole_file = loop_attribute("offset")
+            .is_some_and(|offset| offset.trim_ascii() == b"0")
+            && loop_attribute("sizelimit").is_some_and(|limit| limit.trim_ascii() == b"0");
+        let file = loop_attribute("backing_file").filter(|_| maps_whole_file);
         let file = file
             .and_then(|path| fs::metadata(OsString::from_vec(path.trim_ascii_end().to_vec())).ok());
         file.map_or(Device::Block(number), |file| Device::Image(file.dev(), file.ino()))
@@ -180,17 +182,18 @@ impl Host {
         let volume = |name: &str| {
             let (group, volume) = name.strip_suffix(" size")?.split_once('/')?;
             // LVM doubles the hyphens in a name.
-            let mapped =
+            let mapper_path =
                 format!("/dev/mapper/{}-{}", group.replace('-', "--"), volume.replace('-', "--"));
-            Some(path == format!("/dev/{group}/{volume}") || path == mapped)
+            Some(path == format!("/dev/{group}/{volume}") || path == mapper_path)
         };
         let partition = |name: &str| {
             let (disk, number) = name.strip_suffix(" state")?.rsplit_once(' ')?;
-            let between = if disk.ends_with(|last: char| last.is_ascii_digit()) { "p" } else { "" };
-            Some(path == format!("{disk}{between}{number}"))
+            let separator =
+                if disk.ends_with(|last: char| last.is_ascii_digit()) { "p" } else { "" };
+            Some(path == format!("{disk}{separator}{number}"))
         };
         // Any volume in a group that the plan creates is new, and is known only after apply.
-        let grouped = |name: &str| {
+        let is_in_volume_group = |name: &str| {
             let group = name.strip_suffix(" devices")?;
             Some(
                 path.starts_with(&format!("/dev/{group}/"))
@@ -199,7 +202,7 @@ impl Host {
         };
         overlay
             .states_of("volume group")
-            .any(|(name, state)| is_present(state) && grouped(name) == Some(true))
+            .any(|(name, state)| is_present(state) && is_in_volume_group(name) == Some(true))
             || overlay
                 .states_of("logical volume")
                 .any(|(name, state)| is_present(state) && volume(name) == Some(true))
@@ -306,7 +309,7 @@ impl Host {
         // Check the loop devices backed by all or part of the file.
         let loops =
             fs::read_dir("/sys/block").into_iter().flatten().flatten().map(|entry| entry.path());
-        let shows = |path: &PathBuf| {
+        let is_backed_by_image = |path: &PathBuf| {
             let file = fs::read(path.join("loop/backing_file")).ok();
             let file = file.and_then(|name| {
                 fs::metadata(OsString::from_vec(name.trim_ascii_end().to_vec())).ok()
@@ -314,7 +317,7 @@ impl Host {
             file.is_some_and(|file| (file.dev(), file.ino()) == (metadata.dev(), metadata.ino()))
         };
         let numbers: Vec<u64> =
-            loops.filter(shows).filter_map(|path| read_device_number(&path)).collect();
+            loops.filter(is_backed_by_image).filter_map(|path| read_device_number(&path)).collect();
         numbers.into_iter().find_map(|number| self.describe_block_device_use(number, &mounts, true))
     }
 
@@ -332,8 +335,8 @@ impl Host {
             .collect();
         let mounts = mount_points();
         while let Some(number) = pending.pop() {
-            if let Some(how) = self.direct_use(number, &mounts) {
-                let failure = Failure::new(format!("cannot remove {device}: it is {how}"));
+            if let Some(usage) = self.direct_use(number, &mounts) {
+                let failure = Failure::new(format!("cannot remove {device}: it is {usage}"));
                 return Err(self.unless_prevented(
                     failure.hint("stop using it first, if it is the right one"),
                 ));
@@ -372,17 +375,17 @@ impl Host {
         let path = fs::canonicalize(&folder).unwrap_or_else(|_| folder.clone());
         let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let it = if whole { "it".to_string() } else { format!("its part {name}") };
-        if let Some(how) = self.direct_use(number, mounts) {
-            return Some(format!("{it} is {how}"));
+        if let Some(usage) = self.direct_use(number, mounts) {
+            return Some(format!("{it} is {usage}"));
         }
         if let Some(holder) =
             fs::read_dir(folder.join("holders")).into_iter().flatten().flatten().next()
         {
             let holder = holder.file_name().to_string_lossy().into_owned();
-            let mapped = fs::read_to_string(format!("/sys/class/block/{holder}/dm/name"));
+            let mapper_name = fs::read_to_string(format!("/sys/class/block/{holder}/dm/name"));
             return Some(format!(
                 "{it} is part of {}",
-                mapped.map_or(holder, |name| name.trim_end().to_string())
+                mapper_name.map_or(holder, |name| name.trim_end().to_string())
             ));
         }
         let parts = fs::read_dir(&folder).into_iter().flatten().flatten().map(|entry| entry.path());
@@ -400,11 +403,12 @@ impl Host {
             && self.overlay().states_of("mount").any(|(_, state)| is_planned(state));
         // An exclusive open fails if the device is in use, which reveals mounts that this process
         // cannot see.
-        let alone = fs::OpenOptions::new()
+        let exclusive_open = fs::OpenOptions::new()
             .read(true)
             .custom_flags(rustix::fs::OFlags::EXCL.bits() as i32)
             .open(Path::new("/dev").join(&name));
-        let busy = alone.is_err_and(|error| error.kind() == std::io::ErrorKind::ResourceBusy);
+        let busy =
+            exclusive_open.is_err_and(|error| error.kind() == std::io::ErrorKind::ResourceBusy);
         (whole && busy && !unmounts)
             .then(|| "the kernel has it in use, perhaps mounted in a container".to_string())
     }

@@ -34,9 +34,9 @@ impl Mounts<'_> {
         if !matches_fs_type(&now.fstype, &line.fstype) {
             return true;
         }
-        let named = |text: &str| text.replace(":/", ":").trim_end_matches('/').to_string();
+        let normalize = |text: &str| text.replace(":/", ":").trim_end_matches('/').to_string();
         if NETWORK_FS_TYPES.contains(&now.fstype.as_str()) {
-            return named(&now.source) != named(&line.source);
+            return normalize(&now.source) != normalize(&line.source);
         }
         let Some(point) = point
             .filter(|point| device_parts(point.device).0 != 0 || now.source.starts_with("/dev/"))
@@ -70,14 +70,14 @@ impl Mounts<'_> {
     /// Fails if other file systems are mounted below `path`.
     pub(super) fn require_no_submounts(&mut self, path: &Path) -> Result<(), ModuleError> {
         let at = std::fs::canonicalize(path).unwrap_or_else(|_| path.to_path_buf());
-        let Some(below) = self.host.mounts_within(&at).into_iter().find(|other| *other != at)
+        let Some(submount) = self.host.mounts_within(&at).into_iter().find(|other| *other != at)
         else {
             return Ok(());
         };
         let failure = Failure::new(format!(
             "cannot unmount {}: {} is mounted below it",
             path.display(),
-            below.display()
+            submount.display()
         ));
         Err(self.host.unless_prevented(failure.hint("unmount that first")))
     }
@@ -106,7 +106,7 @@ impl Mounts<'_> {
             return Ok(());
         }
         let folder = TestMountPoint::new()?;
-        let place = folder.0.display().to_string();
+        let mount_path = folder.0.display().to_string();
         let mut source = line.source.clone();
         if line.bind() && Path::new(&source).is_file() {
             // A file can only be mounted on a file, so only its existence can be checked in
@@ -122,10 +122,13 @@ impl Mounts<'_> {
             line.path, line.source
         );
         self.run_mount_command(
-            &["mount", "-t", &line.fstype, "-o", &line.options, "--", &source, &place],
+            &["mount", "-t", &line.fstype, "-o", &line.options, "--", &source, &mount_path],
             &error_context,
         )?;
-        self.run_mount_command(&["umount", "--", &place], &format!("cannot unmount {place} again"))
+        self.run_mount_command(
+            &["umount", "--", &mount_path],
+            &format!("cannot unmount {mount_path} again"),
+        )
     }
 }
 

@@ -105,25 +105,25 @@ impl Host {
 }
 
 /// Returns true if two paths refer to the same file or directory, as both sides of a bind mount do.
-pub fn is_one(one: &Path, other: &Path) -> bool {
+pub fn is_one(first: &Path, second: &Path) -> bool {
     use std::os::unix::fs::MetadataExt;
     let number =
         |path: &Path| std::fs::metadata(path).map(|metadata| (metadata.dev(), metadata.ino())).ok();
-    number(one).is_some_and(|found| Some(found) == number(other))
+    number(first).is_some_and(|found| Some(found) == number(second))
 }
 
 /// Returns true if a mount comes from the block device `number`: by its device number or, for file
 /// systems without one such as btrfs, by its source path.
 pub(crate) fn is_from(point: &MountPoint, number: u64) -> bool {
     use std::os::unix::fs::{FileTypeExt, MetadataExt};
-    let by_name = || {
+    let matches_source_path = || {
         let source = Path::new(&point.source);
         source.as_os_str().as_bytes().starts_with(b"/")
             && std::fs::metadata(source).is_ok_and(|metadata| {
                 metadata.file_type().is_block_device() && metadata.rdev() == number
             })
     };
-    point.device == number || device_parts(point.device).0 == 0 && by_name()
+    point.device == number || device_parts(point.device).0 == 0 && matches_source_path()
 }
 
 #[cfg(test)]

@@ -117,9 +117,9 @@ pub fn unescape(text: &str) -> String {
 }
 
 fn escape(text: &str) -> String {
-    let means = |c: char| c == ' ' || c == '\\' || c.is_ascii_control();
+    let needs_escape = |c: char| c == ' ' || c == '\\' || c.is_ascii_control();
     text.chars()
-        .map(|c| if means(c) { format!("\\{:03o}", c as u32) } else { c.to_string() })
+        .map(|c| if needs_escape(c) { format!("\\{:03o}", c as u32) } else { c.to_string() })
         .collect()
 }
 
@@ -130,11 +130,17 @@ pub fn parse_mountinfo(text: &str) -> Vec<Mounted> {
         let before: Vec<&str> = before.split(' ').collect();
         let after: Vec<&str> = after.split(' ').collect();
         let options = match after.get(2) {
-            Some(more) => {
-                let own: Vec<&str> = before.get(5)?.split(',').collect();
-                let more =
-                    more.split(',').filter(|o| !own.contains(o) && !matches!(*o, "rw" | "ro"));
-                own.iter().copied().chain(more).collect::<Vec<_>>().join(",")
+            Some(superblock_options) => {
+                let mount_options: Vec<&str> = before.get(5)?.split(',').collect();
+                let superblock_options = superblock_options
+                    .split(',')
+                    .filter(|o| !mount_options.contains(o) && !matches!(*o, "rw" | "ro"));
+                mount_options
+                    .iter()
+                    .copied()
+                    .chain(superblock_options)
+                    .collect::<Vec<_>>()
+                    .join(",")
             }
             None => before.get(5)?.to_string(),
         };
@@ -148,24 +154,24 @@ pub fn parse_mountinfo(text: &str) -> Vec<Mounted> {
     text.lines().filter_map(mounted).collect()
 }
 
-/// Replaces the line for the same mount, or appends a new one. If `keep` is false, removes it
+/// Replaces the line for the same mount, or appends a new one. If `is_present` is false, removes it
 /// instead. Comments, blank lines and the lines of other mounts are preserved.
-fn edit(lines: &mut Lines, wanted: &Line, keep: bool) -> Result<(), ModuleError> {
-    let (mut placed, mut at) = (false, 0);
+fn edit(lines: &mut Lines, wanted: &Line, is_present: bool) -> Result<(), ModuleError> {
+    let (mut is_written, mut at) = (false, 0);
     while let Some(text) = lines.text(at) {
         match Line::parse(text).filter(|line| line.is_same_mount(wanted)) {
             None => at += 1,
-            Some(found) if keep && !placed => {
+            Some(found) if is_present && !is_written => {
                 // Leave an equivalent line as it is formatted.
                 if found != *wanted {
                     lines.set(at, &wanted.text()?)?;
                 }
-                (placed, at) = (true, at + 1);
+                (is_written, at) = (true, at + 1);
             }
             Some(_) => lines.remove(at),
         }
     }
-    if keep && !placed { lines.push(&wanted.text()?) } else { Ok(()) }
+    if is_present && !is_written { lines.push(&wanted.text()?) } else { Ok(()) }
 }
 
 impl Mounts<'_> {
@@ -189,52 +195,52 @@ impl Mounts<'_> {
         Ok(table.into_iter().rev().find(|m| Path::new(&m.path) == real))
     }
 
-    /// Adds or updates a line in fstab or, unless `keep`, removes the lines for its mount. Returns
-    /// whether the file changed, and the path of the backup if one was made.
+    /// Adds or updates a line in fstab or, unless `is_present`, removes the lines for its mount.
+    /// Returns whether the file changed, and the path of the backup if one was made.
     pub fn converge_fstab(
         &mut self,
         fstab: &Path,
         line: &Line,
-        keep: bool,
+        is_present: bool,
         backup: bool,
     ) -> Result<(bool, Option<PathBuf>), ModuleError> {
         let before = self.host.files().read(fstab)?;
-        if before.is_none() && !keep {
+        if before.is_none() && !is_present {
             return Ok((false, None));
         }
         let existing_lines = Lines::of(before.as_deref().unwrap_or_default());
         let mut after = existing_lines.clone();
-        edit(&mut after, line, keep)?;
+        edit(&mut after, line, is_present)?;
         if after == existing_lines {
             return Ok((false, None));
         }
-        let kept =
+        let backup_path =
             if backup && before.is_some() { Some(self.host.files().backup(fstab)?) } else { None };
         let desired = Desired {
             entry: Some(Entry::File(Content::of(after.bytes()))),
             follow: true,
             ..Desired::default()
         };
-        Ok((self.host.files().converge(fstab, &desired)?, kept))
+        Ok((self.host.files().converge(fstab, &desired)?, backup_path))
     }
 
     /// Mounts a line, through `fstab` if one is given, replacing a different source that is mounted
-    /// there. `again` remounts it even if it is mounted, because its line changed.
+    /// there. `force_remount` remounts it even if it is mounted, because its line changed.
     pub fn mount(
         &mut self,
         line: &Line,
         fstab: Option<&Path>,
-        again: bool,
+        force_remount: bool,
     ) -> Result<(), ModuleError> {
         self.host.declare(KIND, &*line.path, false);
         let path = PathBuf::from(&line.path);
-        let now = self.mounted(&path)?;
-        let other = match &now {
-            Some(now) => self.has_different_source(now, line, again),
+        let current = self.mounted(&path)?;
+        let is_other_source = match &current {
+            Some(current) => self.has_different_source(current, line, force_remount),
             None => false,
         };
-        if let Some(now) = now.as_ref().filter(|_| !other && !again) {
-            return self.restore_options(line, now);
+        if let Some(current) = current.as_ref().filter(|_| !is_other_source && !force_remount) {
+            return self.restore_options(line, current);
         }
         self.require_source(line)?;
         if self.host.files().stat_followed(&path)?.is_none() {
@@ -244,23 +250,25 @@ impl Mounts<'_> {
             )?;
         }
         let mut change = Change::new(Action::Update, KIND, &*line.path);
-        if !other {
+        if !is_other_source {
             let (before, after) =
-                if now.is_some() { ("mounted", "remounted") } else { ("unmounted", "mounted") };
+                if current.is_some() { ("mounted", "remounted") } else { ("unmounted", "mounted") };
             change = change.field("state", before, after);
         }
-        if let Some(m) = now.as_ref().filter(|m| other || m.source != line.source && !line.bind()) {
+        if let Some(m) =
+            current.as_ref().filter(|m| is_other_source || m.source != line.source && !line.bind())
+        {
             change = change.field("source", self.shown_source(m), line.source.as_str());
         }
         self.host.record(change);
-        if other {
+        if is_other_source {
             self.require_no_submounts(&path)?;
             self.test_mount(line)?;
             self.run_mount_command(
                 &["umount", "--", &line.path],
                 &format!("cannot unmount {}", line.path),
             )?;
-        } else if now.is_some() {
+        } else if current.is_some() {
             let done = self.host.perform(&Command::new([
                 "mount",
                 "-o",
@@ -302,8 +310,8 @@ impl Mounts<'_> {
                 "{} did not converge: mount reported no error, but nothing is mounted there",
                 line.path
             ))),
-            Some(now) if self.has_different_source(&now, line, false) => {
-                let (path, mounted_source) = (&line.path, self.shown_source(&now));
+            Some(current) if self.has_different_source(&current, line, false) => {
+                let (path, mounted_source) = (&line.path, self.shown_source(&current));
                 Err(ModuleError::failed(format!(
                     "{path} did not converge: {mounted_source} is mounted there, not {}",
                     line.source
@@ -362,9 +370,9 @@ impl Mounts<'_> {
                 .hint("unmount it first with `state: unmounted`")
                 .into());
         }
-        let again =
+        let needs_remount =
             now.is_some_and(|now| !mount_options::inactive_options(&now, &line.options).is_empty());
-        self.mount(line, None, again)
+        self.mount(line, None, needs_remount)
     }
 
     /// Remounts the file system with the line's options, unconditionally.
@@ -405,8 +413,8 @@ impl Mounts<'_> {
         self.store_prediction(line, false);
         if !self.host.is_live() {
             // The directory underneath cannot be inspected until it is unmounted.
-            let by = format!("the folder under the mount {}", line.path);
-            return self.host.replace_directory(path, Some(&by));
+            let cause = format!("the folder under the mount {}", line.path);
+            return self.host.replace_directory(path, Some(&cause));
         }
         if self.mounted(path)?.is_some() {
             return Err(ModuleError::failed(format!(
@@ -438,14 +446,14 @@ impl Mounts<'_> {
     /// new content is unknown unless the source is known to be empty.
     fn predict_mount_content(&mut self, line: &Line) -> Result<(), ModuleError> {
         let (path, source) = (Path::new(&line.path), Path::new(&line.source));
-        let by = format!("the mount {}", line.path);
+        let cause = format!("the mount {}", line.path);
         if self
             .host
             .files()
             .stat_followed(path)?
             .is_some_and(|stat| stat.kind != FileKind::Directory)
         {
-            self.host.mark_content_unknown(Some(&line.path), &by);
+            self.host.mark_content_unknown(Some(&line.path), &cause);
             return Ok(());
         }
         let is_empty = match line.bind() {
@@ -455,11 +463,11 @@ impl Mounts<'_> {
                     || self.host.is_planned_empty(&line.source)
             }
         };
-        self.host.replace_directory(path, Some(by.as_str()).filter(|_| !is_empty))
+        self.host.replace_directory(path, Some(cause.as_str()).filter(|_| !is_empty))
     }
 
-    /// Runs a changing command, except in a plan, and fails with the message `error_context` if it does not
-    /// succeed.
+    /// Runs a changing command, except in a plan, and fails with the message `error_context` if it
+    /// does not succeed.
     pub(super) fn run_mount_command(
         &mut self,
         argv: &[&str],
@@ -490,9 +498,9 @@ mod tests {
     use super::*;
     use crate::test_support::SeededRandom;
 
-    fn edit(text: &str, wanted: &Line, keep: bool) -> String {
+    fn edit(text: &str, wanted: &Line, is_present: bool) -> String {
         let mut lines = Lines::read(text);
-        super::edit(&mut lines, wanted, keep).unwrap();
+        super::edit(&mut lines, wanted, is_present).unwrap();
         lines.whole()
     }
 

@@ -44,11 +44,11 @@ impl Host {
         {
             return Ok(value);
         }
-        let taken = self.taken();
+        let assumption_count = self.taken();
         match observe(self) {
             // The program that reports the setting may still be installed, along with a value.
-            Err(ModuleError::Unknown(why)) if taken.is_some() => Ok(Value::unknown(why)),
-            Ok(_) if self.taken() != taken => {
+            Err(ModuleError::Unknown(why)) if assumption_count.is_some() => Ok(Value::unknown(why)),
+            Ok(_) if self.taken() != assumption_count => {
                 Ok(Value::unknown(format!("the {} {}", setting.kind, setting.name)))
             }
             observed => observed,
@@ -106,9 +106,10 @@ impl Host {
             (Value::Unknown(_), _) => Action::Create,
             _ => Action::Update,
         };
-        let brought_by = before.first_unknown().is_some().then(|| self.awaited()).flatten();
+        let prerequisite =
+            before.first_unknown().is_some().then(|| self.pending_prerequisite()).flatten();
         self.record(Change {
-            brought_by,
+            brought_by: prerequisite,
             ..Change::new(action, kind, name).field(field, before.clone(), wanted.clone())
         });
         if !self.is_live() {
@@ -201,12 +202,15 @@ impl Host {
 
     fn finds_program(&self, program: &str) -> bool {
         let path = self.variable("PATH").unwrap_or_default();
-        let usual = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
+        let standard_directories =
+            ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
         let is_program = |path: PathBuf| {
             path.metadata()
                 .is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
         };
-        path.split(':').chain(usual).any(|folder| is_program(Path::new(folder).join(program)))
+        path.split(':')
+            .chain(standard_directories)
+            .any(|folder| is_program(Path::new(folder).join(program)))
     }
 }
 

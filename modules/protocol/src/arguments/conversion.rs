@@ -69,9 +69,9 @@ fn expand_path(
     variable: impl Fn(&str) -> Option<String>,
     home_of: impl Fn(&str) -> Option<String>,
 ) -> String {
-    let named =
+    let tilde_user =
         text.strip_prefix('~').map(|rest| rest.split_at(rest.find('/').unwrap_or(rest.len())));
-    let home = named.and_then(|(user, rest)| {
+    let home = tilde_user.and_then(|(user, rest)| {
         Some((if user.is_empty() { variable("HOME") } else { home_of(user) }?, rest))
     });
     let text = match home {
@@ -273,17 +273,17 @@ impl<T: FromValue> FromValue for Vec<T> {
     }
 }
 
-/// Converts a value to a list by applying `one` to each item. As in Ansible, a string is split at
-/// commas and another value is a list of one.
+/// Converts a value to a list by applying `convert` to each item. As in Ansible, a string is split
+/// at commas and another value is a list of one.
 pub(super) fn items<T>(
     value: &Value,
-    one: impl Fn(&Value) -> Result<T, String>,
+    convert: impl Fn(&Value) -> Result<T, String>,
 ) -> Result<Vec<T>, String> {
     match value.reveal() {
-        Value::List(l) => l.iter().map(one).collect(),
+        Value::List(l) => l.iter().map(convert).collect(),
         Value::Str(s) if s.is_empty() => Ok(Vec::new()),
-        Value::Str(s) => s.split(',').map(|part| one(&Value::str(part.trim()))).collect(),
-        v => Ok(vec![one(v)?]),
+        Value::Str(s) => s.split(',').map(|part| convert(&Value::str(part.trim()))).collect(),
+        v => Ok(vec![convert(v)?]),
     }
 }
 

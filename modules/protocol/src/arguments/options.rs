@@ -42,8 +42,8 @@ fn find_unknown_option(
             .copied()
     };
     let Some(key) = given.keys().find(|key| !names().any(|name| key.as_str() == Some(name))) else {
-        let inside = options.iter().filter(|option| !option.kind.options.is_empty());
-        let mut found = inside
+        let nested_options = options.iter().filter(|option| !option.kind.options.is_empty());
+        let mut found = nested_options
             .filter_map(|option| find(given, option).map(|(name, value)| (option, name, value)));
         return found.find_map(|(option, name, value)| {
             find_unknown_option(module, &format!("{path}.{name}"), value, option.kind.options)
@@ -53,7 +53,7 @@ fn find_unknown_option(
     let mut known: Vec<&str> = options.iter().map(|option| option.name).collect();
     let hint = nearest(&key, names()).map_or_else(
         || format!("it takes: {}", known.join(", ")),
-        |near| format!("did you mean `{near}`?"),
+        |suggestion| format!("did you mean `{suggestion}`?"),
     );
     known.sort_unstable();
     let known = known.join(", ");

@@ -1,11 +1,11 @@
 //! Suggests corrections for mistyped names.
 
-/// Returns the name in `known` that is closest to `wrong`, if any is close enough.
-pub fn nearest<'a>(wrong: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    let near = |name: &'a str| {
-        Some((distance_up_to(1 + name.len().max(wrong.len()) / 4, wrong, name)?, name))
+/// Returns the name in `known` that is closest to `misspelled`, if any is close enough.
+pub fn nearest<'a>(misspelled: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+    let with_distance = |name: &'a str| {
+        Some((distance_up_to(1 + name.len().max(misspelled.len()) / 4, misspelled, name)?, name))
     };
-    known.into_iter().filter_map(near).min_by_key(|(d, _)| *d).map(|(_, name)| name)
+    known.into_iter().filter_map(with_distance).min_by_key(|(d, _)| *d).map(|(_, name)| name)
 }
 
 /// Returns true if `wrong` is a single typo away from `name`: one letter added, removed or

@@ -72,10 +72,10 @@ fn decompressed(message: &[u8]) -> io::Result<Vec<u8>> {
         .flatten()
         .and_then(|size| usize::try_from(size).ok());
     let size = size.filter(|size| *size <= FRAME_LIMIT);
-    let unfit = || {
+    let invalid_frame = || {
         io::Error::new(io::ErrorKind::InvalidData, "a compressed message is damaged, or too large")
     };
-    zstd::bulk::decompress(message, size.ok_or_else(unfit)?)
+    zstd::bulk::decompress(message, size.ok_or_else(invalid_frame)?)
 }
 
 /// Reads one frame; `None` at the end of the stream.

@@ -84,10 +84,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.files().refuse_unsafe_symlink(&file)?;
     let before = host.files().read(&file)?;
     let existing = Lines::of(before.as_deref().unwrap_or_default());
-    let has_none = keys.is_empty() && args.state == State::Present;
+    let has_no_keys = keys.is_empty() && args.state == State::Present;
     // Roles pass an empty list for users who have no key, so that is allowed. But a URL without
     // keys is the wrong URL, and an empty list must not lock anyone out.
-    if has_none
+    if has_no_keys
         && (is_address || args.exclusive && existing.texts().any(|line| Key::parse(line).is_some()))
     {
         let from = if is_address {
@@ -134,16 +134,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Writes the keys file and, with `manage_dir`, creates its directory. Sets the owner and mode 0600
-/// if the file is new (`fresh`) or `manage_dir` is on.
+/// if the file is new (`is_new`) or `manage_dir` is on.
 fn write_keys_file(
     args: &Args,
     group: Option<String>,
     host: &mut Host,
     file: &Path,
-    fresh: bool,
+    is_new: bool,
     text: Vec<u8>,
 ) -> Result<(), ModuleError> {
-    let owned = |entry: Entry, mode: u32| Desired {
+    let with_ownership = |entry: Entry, mode: u32| Desired {
         entry: Some(entry),
         owner: Some(args.user.clone()),
         group: group.clone(),
@@ -154,11 +154,12 @@ fn write_keys_file(
     if args.manage_dir
         && let Some(dir) = file.parent()
     {
-        host.files().converge(dir, &Desired { follow: true, ..owned(Entry::Directory, 0o700) })?;
+        host.files()
+            .converge(dir, &Desired { follow: true, ..with_ownership(Entry::Directory, 0o700) })?;
     }
     let content = Entry::File(Content::of(text));
-    let desired = if fresh || args.manage_dir {
-        owned(content, 0o600)
+    let desired = if is_new || args.manage_dir {
+        with_ownership(content, 0o600)
     } else {
         Desired { entry: Some(content), follow: args.follow, ..Desired::default() }
     };
@@ -207,21 +208,23 @@ fn edit(
     present: bool,
     exclusive: bool,
 ) -> Result<Lines, ModuleError> {
-    let mut left: Vec<&Key> = keys.iter().collect();
+    let mut keys_to_add: Vec<&Key> = keys.iter().collect();
     lines.retain(|line| {
-        let Some(known) = Key::parse(line).filter(|_| !line.trim_start().starts_with('#')) else {
+        let Some(existing) = Key::parse(line).filter(|_| !line.trim_start().starts_with('#'))
+        else {
             return true;
         };
-        let Some(wanted) = keys.iter().find(|key| key.content == known.content) else {
+        let Some(wanted) = keys.iter().find(|key| key.content == existing.content) else {
             return !(present && exclusive);
         };
         // Drop duplicates. A changed key moves to the end of the file, like a new one.
-        let is_kept =
-            present && known == *wanted && left.iter().any(|key| key.content == wanted.content);
-        left.retain(|key| !is_kept || key.content != wanted.content);
+        let is_kept = present
+            && existing == *wanted
+            && keys_to_add.iter().any(|key| key.content == wanted.content);
+        keys_to_add.retain(|key| !is_kept || key.content != wanted.content);
         is_kept
     });
-    for key in left.into_iter().filter(|_| present) {
+    for key in keys_to_add.into_iter().filter(|_| present) {
         lines.push(&key.text())?;
     }
     Ok(lines)
@@ -284,11 +287,11 @@ mod tests {
         };
         assert_eq!((changed("ssh-rsa AAA me"), changed("ssh-rsa BBB you")), (0, 1));
         assert_eq!((changed(&address), changed(&address)), (1, 0), "a file of the host");
-        let why = bench.failure(
+        let reason = bench.failure(
             &MODULE,
             serde_json::json!({"user": "root", "key": "http://127.0.0.1:9/keys"}),
         );
-        assert!(why.contains("refused"), "keys are fetched: {why}");
+        assert!(reason.contains("refused"), "keys are fetched: {reason}");
     }
 
     #[test]
@@ -353,10 +356,10 @@ mod tests {
         ] {
             let mut given = serde_json::json!({"user": "root", "path": "/scratch/k", "key": "ssh-rsa AAA me", "manage_dir": false});
             given[argument] = value.into();
-            let why = bench.failure(&MODULE, given);
+            let reason = bench.failure(&MODULE, given);
             assert!(
-                why.starts_with(&format!("argument `{argument}` of `authorized_key` ")),
-                "{why}"
+                reason.starts_with(&format!("argument `{argument}` of `authorized_key` ")),
+                "{reason}"
             );
             assert_eq!(bench.read("k"), None);
         }

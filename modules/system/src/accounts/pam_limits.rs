@@ -58,14 +58,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.use_max && args.use_min {
         return Err(ModuleError::failed("Cannot use use_min and use_max at the same time."));
     }
-    let signed = matches!(args.limit_item, Item::Nice | Item::Priority);
+    let is_signed = matches!(args.limit_item, Item::Nice | Item::Priority);
     let number: Option<i64> = args.value.parse().ok();
-    let fits = match signed {
+    let is_valid = match is_signed {
         true => number.is_some_and(|n| (-20..=19).contains(&n)),
         false => is_unlimited(&args.value) || number.is_some_and(|n| n >= 0),
     };
-    if !fits && args.limit_item != Item::Chroot {
-        let message = if signed {
+    if !is_valid && args.limit_item != Item::Chroot {
+        let message = if is_signed {
             "Value must be a number in the range -20 to 19 inclusive, when limit_item is set to nice or priority"
         } else {
             "Value must be either 'unlimited', 'infinity' or '-1', all of which indicate no limit, or a limit of 0 or larger"
@@ -81,9 +81,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let mut lines = host.lines(&path)?;
     let msg = edit(args, &mut lines)?;
-    let kept = host.edit(&path, Content::of(lines.bytes()), args.desired(), args.backup, None)?;
+    let backup_path =
+        host.edit(&path, Content::of(lines.bytes()), args.desired(), args.backup, None)?;
     let outcome = Outcome::new().with("msg", msg + "\n");
-    Ok(host.with_copy(outcome, kept))
+    Ok(host.with_copy(outcome, backup_path))
 }
 
 /// Sets the task's limit in the file's lines, removing duplicates, and returns the resulting line.
@@ -99,7 +100,11 @@ fn edit(args: &Args, lines: &mut Lines) -> Result<String, ModuleError> {
         let words: Vec<&str> =
             old.split('#').next().unwrap_or_default().split_ascii_whitespace().collect();
         let existing = match words[..] {
-            [whose, of, what, value] if (whose, of, what) == (domain, kind, item) => value,
+            [line_domain, line_kind, line_item, value]
+                if (line_domain, line_kind, line_item) == (domain, kind, item) =>
+            {
+                value
+            }
             _ => {
                 at += 1;
                 continue;
@@ -136,11 +141,11 @@ fn edit(args: &Args, lines: &mut Lines) -> Result<String, ModuleError> {
 fn value_to_write<'a>(args: &'a Args, existing: &'a str) -> &'a str {
     let size =
         |value: &str| if is_unlimited(value) { i64::MAX } else { value.parse().unwrap_or(0) };
-    let (wanted, now) = (size(&args.value), size(existing));
-    let keeps = args.use_max && now >= wanted
-        || args.use_min && now <= wanted
+    let (wanted, current) = (size(&args.value), size(existing));
+    let keep_existing = args.use_max && current >= wanted
+        || args.use_min && current <= wanted
         || is_unlimited(existing) && is_unlimited(&args.value);
-    if keeps { existing } else { &args.value }
+    if keep_existing { existing } else { &args.value }
 }
 
 #[cfg(test)]

@@ -122,29 +122,29 @@ impl Rule {
 
 /// Splits `text` into words. A bracketed group counts as one word.
 fn split_words(text: &str) -> Vec<String> {
-    let (mut all, mut word, mut inside) = (Vec::new(), String::new(), false);
+    let (mut words, mut word, mut in_brackets) = (Vec::new(), String::new(), false);
     for c in text.replace("\\\r\n", " ").replace("\\\n", " ").chars() {
         match c {
-            '[' if word.is_empty() => inside = true,
-            ']' => inside = false,
-            c if c.is_whitespace() && !inside => {
-                all.extend(Some(std::mem::take(&mut word)).filter(|word| !word.is_empty()));
+            '[' if word.is_empty() => in_brackets = true,
+            ']' => in_brackets = false,
+            c if c.is_whitespace() && !in_brackets => {
+                words.extend(Some(std::mem::take(&mut word)).filter(|word| !word.is_empty()));
                 continue;
             }
             _ => {}
         }
         word.push(c);
     }
-    all.extend(Some(word).filter(|word| !word.is_empty()));
-    all
+    words.extend(Some(word).filter(|word| !word.is_empty()));
+    words
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let adds = matches!(args.state, State::Before | State::After);
+    let adds_rule = matches!(args.state, State::Before | State::After);
     let missing: Vec<&str> = [
-        ("new_control", adds && args.new_control.is_none()),
-        ("new_module_path", adds && args.new_module_path.is_none()),
-        ("new_type", adds && args.new_type.is_none()),
+        ("new_control", adds_rule && args.new_control.is_none()),
+        ("new_module_path", adds_rule && args.new_module_path.is_none()),
+        ("new_type", adds_rule && args.new_type.is_none()),
         (
             "module_arguments",
             matches!(args.state, State::ArgsAbsent | State::ArgsPresent)
@@ -152,7 +152,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ),
     ]
     .into_iter()
-    .filter_map(|(name, is)| is.then_some(name))
+    .filter_map(|(name, is_missing)| is_missing.then_some(name))
     .collect();
     if !missing.is_empty() {
         return Err(ModuleError::failed(format!(
@@ -171,15 +171,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .into());
     };
     let (after, count) = edit_rules(args, &before)?;
-    let kept = host.edit(
+    let backup_path = host.edit(
         &path,
         Content::of(encoding::restored(&after)),
         Desired::default(),
         args.backup,
         None,
     )?;
-    let kept = kept.map_or_else(|| "".into(), |copy| host.copy_name(&copy));
-    Ok(Outcome::new().with("change_count", count as i64).with("backupdest", kept))
+    let backup_path = backup_path.map_or_else(|| "".into(), |copy| host.copy_name(&copy));
+    Ok(Outcome::new().with("change_count", count as i64).with("backupdest", backup_path))
 }
 
 /// Splits the file into logical lines, joining lines that end with a backslash.
@@ -221,7 +221,8 @@ fn edit_rules(args: &Args, text: &str) -> Result<(String, usize), ModuleError> {
             out.push_str(line);
             continue;
         };
-        let ended = if line.ends_with('\n') { line.clone() } else { format!("{line}{end}") };
+        let terminated_line =
+            if line.ends_with('\n') { line.clone() } else { format!("{line}{end}") };
         match args.state {
             State::Absent => count += 1,
             State::Before if !is_new(rules[..at].iter().rev().flatten().next()) => {
@@ -229,7 +230,7 @@ fn edit_rules(args: &Args, text: &str) -> Result<(String, usize), ModuleError> {
                 count += 1;
             }
             State::After if !is_new(rules[at + 1..].iter().flatten().next()) => {
-                out += &(ended + &new.to_checked_line(end)?);
+                out += &(terminated_line + &new.to_checked_line(end)?);
                 count += 1;
             }
             State::Before | State::After => out.push_str(line),
@@ -264,10 +265,10 @@ fn apply_state(args: &Args, rule: &Rule, given: &[String]) -> Rule {
                     .split_once('=')
                     .filter(|_| !word.starts_with('['))
                     .map(|(name, _)| format!("{name}="));
-                match name
-                    .and_then(|name| rule.arguments.iter_mut().find(|own| own.starts_with(&name)))
-                {
-                    Some(own) => *own = word,
+                match name.and_then(|name| {
+                    rule.arguments.iter_mut().find(|existing| existing.starts_with(&name))
+                }) {
+                    Some(existing) => *existing = word,
                     None => rule.arguments.push(word),
                 }
             }

@@ -78,8 +78,8 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
         return Err(host.missing_program("visudo", "install the package `sudo`"));
     }
     if has_visudo && args.validation != Validation::Absent {
-        host.files().validate(rule.as_bytes(), "visudo -c -f %s").map_err(|halt| {
-            halt.returning(format!("Failed to validate sudoers rule: {}", rule.trim_end()))
+        host.files().validate(rule.as_bytes(), "visudo -c -f %s").map_err(|error| {
+            error.returning(format!("Failed to validate sudoers rule: {}", rule.trim_end()))
         })?;
     }
     let entry = Some(Entry::File(Content::of(rule.into_bytes())));
@@ -106,9 +106,9 @@ fn format_rule(args: &Args, defaults: &[String]) -> Result<String, ModuleError> 
     // Whitespace would end the field, unless it is escaped or follows a comma in a list.
     let plain = |text: &str| -> Result<(), ModuleError> {
         let text = one(text)?.replace("\\\\", "").replace(", ", ",");
-        let ends =
+        let delimiters =
             text.match_indices(|c: char| c.is_whitespace() || matches!(c, '=' | '(' | ')' | '#'));
-        match ends
+        match delimiters
             .into_iter()
             .any(|(at, sign)| !(text[..at].ends_with('\\') || sign == "#" && at == 0))
         {
@@ -123,7 +123,7 @@ fn format_rule(args: &Args, defaults: &[String]) -> Result<String, ModuleError> 
         .into_iter()
         .flatten()
         .try_for_each(|text| plain(text))?;
-    let who = match (&args.user, &args.group) {
+    let principal = match (&args.user, &args.group) {
         (Some(_), Some(_)) => {
             return Err(ModuleError::failed("parameters are mutually exclusive: user|group"));
         }
@@ -146,10 +146,10 @@ fn format_rule(args: &Args, defaults: &[String]) -> Result<String, ModuleError> 
     let tags: String = tags.into_iter().filter(|(on, _)| *on).map(|(_, tag)| tag).collect();
     let mut settings = String::new();
     for setting in defaults {
-        settings += &format!("Defaults:{who} {}\n", one(setting)?);
+        settings += &format!("Defaults:{principal} {}\n", one(setting)?);
     }
     Ok(format!(
-        "{settings}{who} {}={runas}{tags} {}\n",
+        "{settings}{principal} {}={runas}{tags} {}\n",
         args.host,
         commands.iter().map(|one| escape_command(one)).collect::<Vec<_>>().join(", ")
     ))
@@ -161,19 +161,20 @@ fn format_rule(args: &Args, defaults: &[String]) -> Result<String, ModuleError> 
 fn escape_command(text: &str) -> String {
     // Tags and digests precede the program and contain colons that must not be escaped.
     let program = text.find(['/', '^']).or_else(|| text.find("sudoedit")).unwrap_or(text.len());
-    let (front, arguments) = text
+    let (prefix, arguments) = text
         .split_at(text[program..].find(char::is_whitespace).map_or(text.len(), |at| program + at));
-    let mut out = front.to_string();
+    let mut out = prefix.to_string();
     for (at, sign) in arguments.char_indices() {
-        let begins = |rest: &str| {
+        let starts_command = |rest: &str| {
             let rest = rest.trim_start();
             rest.starts_with(|c: char| "/!^".contains(c) || c.is_ascii_uppercase())
                 || rest.starts_with("sudoedit")
                 || rest.starts_with("sha")
         };
-        let ends = matches!(sign, '#' | ':') || sign == ',' && !begins(&arguments[at + 1..]);
+        let needs_escape =
+            matches!(sign, '#' | ':') || sign == ',' && !starts_command(&arguments[at + 1..]);
         let is_escaped = arguments[..at].chars().rev().take_while(|c| *c == '\\').count() % 2 == 1;
-        out.extend((ends && !is_escaped).then_some('\\'));
+        out.extend((needs_escape && !is_escaped).then_some('\\'));
         out.push(sign);
     }
     out
@@ -214,8 +215,11 @@ mod tests {
         ] {
             let mut args = json!({"name": "rule", "user": "bob", "commands": "ls", "sudoers_path": "/scratch"});
             args[argument] = value.into();
-            let why = bench.failure(&MODULE, args);
-            assert!(why.starts_with(&format!("argument `{argument}` of `sudoers` ")), "{why}");
+            let reason = bench.failure(&MODULE, args);
+            assert!(
+                reason.starts_with(&format!("argument `{argument}` of `sudoers` ")),
+                "{reason}"
+            );
         }
         assert!(
             bench

@@ -123,13 +123,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(ModuleError::failed(format!("`{}` cannot be the name of a user", args.name)));
     }
     validate_local_args(args)?;
-    let named = Outcome::new().with("name", args.name.as_str()).with("state", args.state.word());
+    let base_outcome =
+        Outcome::new().with("name", args.name.as_str()).with("state", args.state.word());
     if args.state == State::Absent {
         host.accounts().remove_user(&args.name, args.remove, args.force, args.local)?;
         return Ok(if host.changed() {
-            named.with("remove", args.remove).with("force", args.force)
+            base_outcome.with("remove", args.remove).with("force", args.force)
         } else {
-            named
+            base_outcome
         });
     }
     let existed = host.accounts().user(&args.name)?.is_some();
@@ -139,22 +140,23 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let user = host
         .accounts()
         .converge_user(&args.name, &DesiredUser { seuser, ..desired_user(args)? })?;
-    let mut outcome = with_warnings(args, add_return_values(args, named, &user, existed));
+    let mut outcome = with_warnings(args, add_return_values(args, base_outcome, &user, existed));
     if let Some(seuser) = ignored_seuser {
-        let why = "SELinux is not enabled on this system. The 'seuser' parameter will be ignored.";
-        outcome = outcome.warn(format!("'seuser' is set to '{seuser}' but {why}"));
+        let warning =
+            "SELinux is not enabled on this system. The 'seuser' parameter will be ignored.";
+        outcome = outcome.warn(format!("'seuser' is set to '{seuser}' but {warning}"));
     }
     if !args.generate_ssh_key {
         return Ok(outcome);
     }
     let key = host.accounts().converge_key(&user, &ssh_key_spec(args))?;
     let outcome = outcome.with("ssh_key_file", key.file.to_string_lossy().into_owned());
-    let or_unknown = |outcome: Outcome, name: &str, value: Option<String>| match value {
+    let with_value_or_unknown = |outcome: Outcome, name: &str, value: Option<String>| match value {
         Some(value) => outcome.with(name, value),
         None => outcome.with_unknown(name),
     };
-    Ok(or_unknown(
-        or_unknown(outcome, "ssh_public_key", key.public),
+    Ok(with_value_or_unknown(
+        with_value_or_unknown(outcome, "ssh_public_key", key.public),
         "ssh_fingerprint",
         key.fingerprint,
     ))
@@ -272,10 +274,10 @@ fn ssh_key_spec(args: &Args) -> KeyPair {
     }
 }
 
-/// Adds the user's return values to the outcome `named`. `existed` is true if the account existed
-/// before the task.
-fn add_return_values(args: &Args, named: Outcome, user: &User, existed: bool) -> Outcome {
-    let outcome = named
+/// Adds the user's return values to the outcome `base_outcome`. `existed` is true if the account
+/// existed before the task.
+fn add_return_values(args: &Args, base_outcome: Outcome, user: &User, existed: bool) -> Outcome {
+    let outcome = base_outcome
         .with("comment", user.entry.comment.as_str())
         .with("home", user.entry.home.as_str())
         .with("shell", user.entry.shell.as_str());

@@ -75,8 +75,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         removes: args.removes.as_deref(),
         chdir: chdir.as_deref(),
     };
-    if let Some(why) = conditions.skip_reason(host)? {
-        return Ok(skipped_outcome(shown, why));
+    if let Some(reason) = conditions.skip_reason(host)? {
+        return Ok(skipped_outcome(shown, reason));
     }
     if args.expand_argument_vars {
         for word in &mut argv {
@@ -108,8 +108,9 @@ fn resolve_argv(args: &Args) -> Result<(Vec<String>, Value), ModuleError> {
                 .into());
         }
         (Some(list), None) => list.iter().map(|v| v.reveal().to_string()).collect(),
-        (None, Some(line)) => shell_words::split(line)
-            .map_err(|why| ModuleError::failed(format!("cannot split the line `{line}`: {why}")))?,
+        (None, Some(line)) => shell_words::split(line).map_err(|reason| {
+            ModuleError::failed(format!("cannot split the line `{line}`: {reason}"))
+        })?,
         (None, None) => Vec::new(),
     };
     if argv.first().is_none_or(String::is_empty) {
@@ -141,45 +142,46 @@ pub(crate) struct Conditions<'a> {
 }
 
 /// Why a command was skipped, worded for `msg`, for `stdout` and for the `script` module.
-pub(crate) struct Reason {
+pub(crate) struct SkipReason {
     message: String,
     stdout: String,
-    pub(crate) of_script: String,
+    pub(crate) script_message: String,
 }
 
 impl Conditions<'_> {
     /// Returns why `creates` or `removes` skips the command, or `None` if it has to run. Checks the
     /// files in plans too.
-    pub(crate) fn skip_reason(&self, host: &mut Host) -> Result<Option<Reason>, ModuleError> {
-        let did = if host.is_live() { "Did" } else { "Would" };
+    pub(crate) fn skip_reason(&self, host: &mut Host) -> Result<Option<SkipReason>, ModuleError> {
+        let auxiliary_verb = if host.is_live() { "Did" } else { "Would" };
         if let Some(creates) = self.creates
             && self.glob_matches_any(host, creates)?
         {
             let (message, stdout) = (
-                format!("{did} not run command since '{creates}' exists"),
+                format!("{auxiliary_verb} not run command since '{creates}' exists"),
                 format!("skipped, since {creates} exists"),
             );
-            return Ok(Some(Reason {
+            return Ok(Some(SkipReason {
                 message,
                 stdout,
-                of_script: format!("{creates} exists, matching creates option"),
+                script_message: format!("{creates} exists, matching creates option"),
             }));
         }
-        let guessed = host.taken();
+        let assumptions_before = host.taken();
         if let Some(removes) = self.removes
             && !self.glob_matches_any(host, removes)?
         {
             // An earlier task may create the path, so plan to run the command. The change reports
             // that assumption.
-            if host.taken() != guessed {
+            if host.taken() != assumptions_before {
                 return Ok(None);
             }
-            let message = format!("{did} not run command since '{removes}' does not exist");
+            let message =
+                format!("{auxiliary_verb} not run command since '{removes}' does not exist");
             let stdout = format!("skipped, since {removes} does not exist");
-            return Ok(Some(Reason {
+            return Ok(Some(SkipReason {
                 message,
                 stdout,
-                of_script: format!("{removes} does not exist, matching removes option"),
+                script_message: format!("{removes} does not exist, matching removes option"),
             }));
         }
         Ok(None)
@@ -203,8 +205,8 @@ impl Conditions<'_> {
 
 /// Expands a glob pattern with `*`, `?` and `[…]` to the paths that exist.
 pub(crate) fn expand_glob(host: &mut Host, pattern: &Path) -> Result<Vec<PathBuf>, ModuleError> {
-    let magic = |name: &str| name.contains(['*', '?', '[']);
-    if !magic(&pattern.to_string_lossy()) {
+    let has_wildcard = |name: &str| name.contains(['*', '?', '[']);
+    if !has_wildcard(&pattern.to_string_lossy()) {
         return Ok(host
             .files()
             .stat(pattern)?
@@ -218,16 +220,16 @@ pub(crate) fn expand_glob(host: &mut Host, pattern: &Path) -> Result<Vec<PathBuf
         let part = name.to_string_lossy().into_owned();
         let mut next = Vec::new();
         for dir in found {
-            if magic(&part) {
+            if has_wildcard(&part) {
                 let names = host.files().names(&dir).ok().flatten().unwrap_or_default();
                 let hidden = part.starts_with('.');
-                let fitting = |name: &str| {
+                let matches_part = |name: &str| {
                     (hidden || !name.starts_with('.')) && wildcard::matches(&part, name)
                 };
                 next.extend(
                     names
                         .iter()
-                        .filter(|name| fitting(&name.to_string_lossy()))
+                        .filter(|name| matches_part(&name.to_string_lossy()))
                         .map(|name| dir.join(name)),
                 );
             } else if host.files().stat(&dir.join(name))?.is_some() {
@@ -273,12 +275,12 @@ pub(crate) fn stdin_bytes(text: Option<&str>, add_newline: bool) -> Option<Vec<u
 }
 
 /// Builds the result of a command that `creates` or `removes` skipped.
-pub(crate) fn skipped_outcome(cmd: Value, why: Reason) -> Outcome {
+pub(crate) fn skipped_outcome(cmd: Value, reason: SkipReason) -> Outcome {
     let mut outcome = Outcome::new()
         .with("cmd", cmd)
         .with("rc", 0)
-        .with("msg", why.message)
-        .with("stdout", why.stdout)
+        .with("msg", reason.message)
+        .with("stdout", reason.stdout)
         .with("stderr", "")
         .with("start", Value::Null)
         .with("end", Value::Null)
@@ -302,7 +304,7 @@ pub(crate) fn run_and_report(
     execute: impl FnOnce(&mut Host) -> Result<Option<Output>, ModuleError>,
 ) -> Result<Outcome, ModuleError> {
     let start = SystemTime::now();
-    let output = execute(host).map_err(|halt| add_start_failure_fields(halt, &cmd))?;
+    let output = execute(host).map_err(|error| add_start_failure_fields(error, &cmd))?;
     let end = SystemTime::now();
     let Some(output) = output else {
         return Ok(deferred_outcome(cmd));
@@ -351,8 +353,8 @@ pub fn unknown_result(result: Result<Outcome, ModuleError>) -> Outcome {
 
 /// Adds `cmd`, `rc` 2 and empty `stdout` and `stderr`, where missing, to the failure of a command
 /// that could not start.
-fn add_start_failure_fields(halt: ModuleError, cmd: &Value) -> ModuleError {
-    match halt {
+fn add_start_failure_fields(error: ModuleError, cmd: &Value) -> ModuleError {
+    match error {
         ModuleError::Failed(mut failure) => {
             for (name, value) in [
                 ("cmd", cmd.clone()),

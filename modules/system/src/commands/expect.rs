@@ -55,11 +55,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         removes: args.removes.as_deref(),
         chdir: chdir.as_deref(),
     };
-    if let Some(why) = conditions.skip_reason(host)? {
-        return Ok(skipped_outcome(shown, why));
+    if let Some(reason) = conditions.skip_reason(host)? {
+        return Ok(skipped_outcome(shown, reason));
     }
-    let argv = shell_words::split(&args.command).map_err(|why| {
-        ModuleError::failed(format!("cannot split the line `{}`: {why}", args.command))
+    let argv = shell_words::split(&args.command).map_err(|reason| {
+        ModuleError::failed(format!("cannot split the line `{}`: {reason}", args.command))
     })?;
     let dialogue = Dialogue {
         questions: args
@@ -70,12 +70,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         echo: args.echo,
         patience: u64::try_from(args.timeout).ok().map(Duration::from_secs),
     };
-    let mut late = false;
+    let mut timed_out = false;
     let done = run_and_report(host, shown, true, NON_ZERO_EXIT, |host| {
-        let ended =
+        let session_result =
             host.run_interactive(&Command { cwd: chdir.clone(), ..Command::new(argv) }, &dialogue)?;
-        late = ended.as_ref().is_some_and(|ended| ended.late);
-        Ok(ended.map(|ended| ended.output))
+        timed_out = session_result.as_ref().is_some_and(|session_result| session_result.late);
+        Ok(session_result.map(|session_result| session_result.output))
     });
     // A terminal has no separate stderr.
     let drop_stderr = |returns: &mut Map| {
@@ -88,7 +88,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         Err(ModuleError::Failed(mut failure)) => {
             drop_stderr(&mut failure.returns);
-            if late {
+            if timed_out {
                 failure.message = "command exceeded timeout".into();
                 failure.hint = Some("the command showed a prompt that is not in `responses`, or takes longer than `timeout`".into());
                 failure.returns.insert(Value::str("rc"), Value::Null);
@@ -104,11 +104,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 fn compile_response(shown: &str, answer: &Value) -> Result<Question, ModuleError> {
     let pattern = Pattern::new(shown, Flags { dotall: true, ..Flags::default() })
         .map_err(ModuleError::failed)?;
-    let (answers, always) = match answer.reveal() {
-        Value::List(list) => (list.iter().map(|one| one.reveal().to_string()).collect(), false),
-        one => (vec![one.to_string()], true),
+    let (answers, repeats) = match answer.reveal() {
+        Value::List(list) => {
+            (list.iter().map(|response| response.reveal().to_string()).collect(), false)
+        }
+        response => (vec![response.to_string()], true),
     };
-    Ok(Question { pattern, answers, always, shown: shown.to_string() })
+    Ok(Question { pattern, answers, always: repeats, shown: shown.to_string() })
 }
 
 #[cfg(test)]

@@ -194,14 +194,16 @@ fn format_key_value_args(arguments: &Map) -> String {
 
 /// Extracts the JSON object from a module's stdout, ignoring any text around it.
 fn extract_json_object(text: &str) -> Option<Map> {
-    let whole = |text: &str| Value::parse_json(text.trim()).ok()?.as_map().cloned();
-    let from_brace =
-        || text.find('{').and_then(|at| text.rfind('}').and_then(|end| whole(text.get(at..=end)?)));
-    whole(text)
+    let parse_object = |text: &str| Value::parse_json(text.trim()).ok()?.as_map().cloned();
+    let from_brace = || {
+        text.find('{')
+            .and_then(|at| text.rfind('}').and_then(|end| parse_object(text.get(at..=end)?)))
+    };
+    parse_object(text)
         .or_else(|| {
             text.lines()
                 .rev()
-                .find_map(|line| whole(line).filter(|_| line.trim_start().starts_with('{')))
+                .find_map(|line| parse_object(line).filter(|_| line.trim_start().starts_with('{')))
         })
         .or_else(from_brace)
 }
@@ -295,11 +297,11 @@ fn plain_deprecation(notice: &Value) -> Value {
 /// Builds the change that an external module reports, named by its argument `path`, `dest` or
 /// `name`, with its diff if it has one.
 fn reported_change(args: &Args, result: &Map) -> Change {
-    let named = ["path", "dest", "name"]
+    let resource_name = ["path", "dest", "name"]
         .iter()
         .find_map(|name| args.arguments.get(*name))
         .map(|value| value.redacted().to_string());
-    let mut change = Change::new(Action::Update, &args.module, named.unwrap_or_default());
+    let mut change = Change::new(Action::Update, &args.module, resource_name.unwrap_or_default());
     let diff =
         result.get("diff").map(|diff| diff.as_list().and_then(<[Value]>::first).unwrap_or(diff));
     if let Some(diff) = diff

@@ -37,7 +37,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(ModuleError::failed("parameters are mutually exclusive: target|targets"));
     }
     let dir = host.expand_home(&args.chdir);
-    let question = Command { cwd: Some(dir.clone()), ..Command::new(make_argv(args, true)) };
+    let question_command =
+        Command { cwd: Some(dir.clone()), ..Command::new(make_argv(args, true)) };
     let command = Command { cwd: Some(dir.clone()), ..Command::new(make_argv(args, false)) };
     let outcome = Outcome::new()
         .with("chdir", dir.display().to_string())
@@ -53,11 +54,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .unwrap_or(Value::Null),
         )
         .with("params", args.params.clone().map_or(Value::Null, Value::from));
-    let asked = host.query(&question)?;
-    if asked.success() {
+    let question_output = host.query(&question_command)?;
+    if question_output.success() {
         return Ok(outcome
-            .with("stdout", asked.text().trim_end())
-            .with("stderr", asked.errors().trim_end()));
+            .with("stdout", question_output.text().trim_end())
+            .with("stderr", question_output.errors().trim_end()));
     }
     let Some(output) = host.execute(&command)? else {
         return Ok(["stdout", "stderr"]
@@ -68,11 +69,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome.with("stdout", output.text().trim_end()).with("stderr", output.errors().trim_end()))
 }
 
-/// Builds the argv of `make`; `question` adds `--question`, which only checks whether the targets
-/// are up to date.
-fn make_argv(args: &Args, question: bool) -> Vec<String> {
+/// Builds the argv of `make`; `question_mode` adds `--question`, which only checks whether the
+/// targets are up to date.
+fn make_argv(args: &Args, question_mode: bool) -> Vec<String> {
     let mut words = vec![args.make.clone().unwrap_or_else(|| "make".into())];
-    if question {
+    if question_mode {
         words.push("--question".into());
     }
     if let Some(jobs) = args.jobs {

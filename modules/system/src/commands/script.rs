@@ -61,8 +61,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .hint("write its path after `script:` or as `cmd`")
             .with("msg", NO_SCRIPT)
     })?;
-    let words = shell_words::split(line)
-        .map_err(|why| ModuleError::failed(format!("cannot split the line `{line}`: {why}")))?;
+    let words = shell_words::split(line).map_err(|reason| {
+        ModuleError::failed(format!("cannot split the line `{line}`: {reason}"))
+    })?;
     let name = args
         ._source_name
         .as_deref()
@@ -75,9 +76,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         removes: args.removes.as_deref(),
         chdir: chdir.as_deref(),
     };
-    if let Some(why) = conditions.skip_reason(host)? {
-        let message = why.of_script.clone();
-        return Ok(skipped_outcome(Value::str(line), why).with("msg", message));
+    if let Some(reason) = conditions.skip_reason(host)? {
+        let message = reason.script_message.clone();
+        return Ok(skipped_outcome(Value::str(line), reason).with("msg", message));
     }
     let blob = args._blob.as_deref().ok_or_else(|| {
         ModuleError::failed(format!("the script {name} was not sent to the host"))

@@ -78,8 +78,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         removes: args.removes.as_deref(),
         chdir: chdir.as_deref(),
     };
-    if let Some(why) = conditions.skip_reason(host)? {
-        return Ok(skipped_outcome(Value::str(line), why));
+    if let Some(reason) = conditions.skip_reason(host)? {
+        return Ok(skipped_outcome(Value::str(line), reason));
     }
     let shell = args.executable.as_deref().unwrap_or("/bin/sh");
     let stdin = stdin_bytes(args.stdin.as_deref(), args.stdin_add_newline);

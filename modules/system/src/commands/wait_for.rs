@@ -63,7 +63,7 @@ contract::module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let began = Instant::now();
+    let started_at = Instant::now();
     validate_args(args)?;
     let groups = RefCell::new(Groups::default());
     if args.port.is_none() && args.path.is_none() {
@@ -79,24 +79,26 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             timeout: Duration::from_secs(args.timeout),
             interval: Duration::from_secs(args.sleep),
         };
-        let look = |host: &mut Host| -> Result<Option<()>, ModuleError> {
-            let so = match (&args.path, args.port) {
+        let poll = |host: &mut Host| -> Result<Option<()>, ModuleError> {
+            let is_ready = match (&args.path, args.port) {
                 (Some(path), _) => file_is_ready(args, host, path, pattern.as_ref(), &groups)?,
                 (None, port) => {
                     port_is_ready(args, host, port.unwrap_or_default(), pattern.as_ref(), &groups)?
                 }
             };
-            Ok(so.then_some(()))
+            Ok(is_ready.then_some(()))
         };
         if host
-            .wait_until(retry_policy, &format!("whether {}", describe_condition(args)), look)?
+            .wait_until(retry_policy, &format!("whether {}", describe_condition(args)), poll)?
             .is_none()
         {
             let message = args.msg.clone().unwrap_or_else(|| timeout_message(args));
-            return Err(Failure::new(message).with("elapsed", began.elapsed().as_secs()).into());
+            return Err(Failure::new(message)
+                .with("elapsed", started_at.elapsed().as_secs())
+                .into());
         }
     }
-    build_outcome(args, host, &groups.into_inner(), began)
+    build_outcome(args, host, &groups.into_inner(), started_at)
 }
 
 /// The capture groups of `search_regex`, for the result.
@@ -107,19 +109,19 @@ struct Groups {
 }
 
 fn validate_args(args: &Args) -> Result<(), ModuleError> {
-    let refused = |message: &str| Err(ModuleError::failed(message));
+    let reject = |message: &str| Err(ModuleError::failed(message));
     match (&args.path, args.port, args.state) {
         (Some(_), Some(_), _) => {
-            refused("port and path parameter can not both be passed to wait_for")
+            reject("port and path parameter can not both be passed to wait_for")
         }
         (Some(_), _, State::Stopped) => {
-            refused("state=stopped should only be used for checking a port in the wait_for module")
+            reject("state=stopped should only be used for checking a port in the wait_for module")
         }
         (Some(_), _, State::Drained) => {
-            refused("state=drained should only be used for checking a port in the wait_for module")
+            reject("state=drained should only be used for checking a port in the wait_for module")
         }
         _ if args.exclude_hosts.is_some() && args.state != State::Drained => {
-            refused("exclude_hosts should only be with state=drained")
+            reject("exclude_hosts should only be with state=drained")
         }
         _ => Ok(()),
     }
@@ -263,7 +265,7 @@ fn count_active(table: &str, port: u16, states: &[String], excluded: &[IpAddr]) 
         "LISTEN",
         "CLOSING",
     ];
-    let counts = |line: &&str| -> Option<bool> {
+    let is_active = |line: &&str| -> Option<bool> {
         let fields: Vec<&str> = line.split_whitespace().collect();
         let local = u16::from_str_radix(fields.get(1)?.rsplit_once(':')?.1, 16).ok()?;
         let remote = parse_address(fields.get(2)?.rsplit_once(':')?.0)?;
@@ -271,7 +273,7 @@ fn count_active(table: &str, port: u16, states: &[String], excluded: &[IpAddr]) 
             TCP_STATE_NAMES.get(usize::from_str_radix(fields.get(3)?, 16).ok()?.checked_sub(1)?)?;
         Some(local == port && states.iter().any(|s| s == state) && !excluded.contains(&remote))
     };
-    table.lines().skip(1).filter(|line| counts(line).unwrap_or(false)).count()
+    table.lines().skip(1).filter(|line| is_active(line).unwrap_or(false)).count()
 }
 
 /// Parses an address as `/proc/net/tcp` and `tcp6` write it: words of 32 bits in hex, each in the
@@ -290,7 +292,7 @@ fn build_outcome(
     args: &Args,
     host: &mut Host,
     groups: &Groups,
-    began: Instant,
+    started_at: Instant,
 ) -> Result<Outcome, ModuleError> {
     let path = args.path.as_ref().map(|path| path.display().to_string());
     let outcome = Outcome::new()
@@ -300,7 +302,7 @@ fn build_outcome(
         .with("match_groups", Value::list(groups.listed.clone()))
         .with("match_groupdict", Value::map(groups.named.clone()))
         .with("path", path)
-        .with("elapsed", began.elapsed().as_secs());
+        .with("elapsed", started_at.elapsed().as_secs());
     match &args.path {
         Some(path) => host.describe(path, outcome),
         None => Ok(outcome),

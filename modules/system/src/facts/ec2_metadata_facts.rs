@@ -55,12 +55,12 @@ fn gather(root: &str, ttl: u64, host: &mut Host) -> Result<Map, ModuleError> {
     let mut request = request(&format!("{root}/api/token"));
     request.method = "PUT".into();
     request.headers.push(("X-aws-ec2-metadata-token-ttl-seconds".into(), ttl.to_string()));
-    let answer = host.question(&request)?;
-    if answer.status != Some(200) {
+    let response = host.question(&request)?;
+    if response.status != Some(200) {
         let failure = Failure::new(format!(
             "Failed to retrieve metadata token from AWS: {} {}",
-            answer.status.unwrap_or(0),
-            answer.reason
+            response.status.unwrap_or(0),
+            response.reason
         ));
         return Err(failure
             .hint("is the host an EC2 instance, and is its metadata service enabled?")
@@ -68,7 +68,7 @@ fn gather(root: &str, ttl: u64, host: &mut Host) -> Result<Map, ModuleError> {
     }
     let mut collector = Collector {
         root,
-        token: String::from_utf8_lossy(&answer.body).into_owned(),
+        token: String::from_utf8_lossy(&response.body).into_owned(),
         facts: Map::default(),
     };
     collector.collect_directory("meta-data/", "", MAX_DEPTH, host)?;
@@ -105,8 +105,9 @@ impl Collector<'_> {
     fn fetch_path(&self, path: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
         let mut request = request(&format!("{}/{path}", self.root));
         request.headers.push(("X-aws-ec2-metadata-token".into(), self.token.clone()));
-        let answer = host.question(&request)?;
-        Ok((answer.status == Some(200)).then(|| String::from_utf8_lossy(&answer.body).into_owned()))
+        let response = host.question(&request)?;
+        Ok((response.status == Some(200))
+            .then(|| String::from_utf8_lossy(&response.body).into_owned()))
     }
 
     /// Stores every entry of a metadata directory as a fact prefixed with `name`, recursing up to
@@ -123,15 +124,20 @@ impl Collector<'_> {
         };
         // Public keys are listed as `0=NAME`, which is not their path.
         for entry in listing.lines().filter(|entry| !entry.is_empty() && !entry.contains('=')) {
-            let (below, fact) = (
+            let (child_path, fact) = (
                 format!("{path}{}", escaped(entry.trim_end_matches('/'))),
                 format!("{name}{}", entry.trim_end_matches('/')),
             );
             if entry.ends_with('/') {
-                self.collect_directory(&format!("{below}/"), &format!("{fact}_"), depth - 1, host)?;
-            } else if let Some(text) = self.fetch_path(&below, host)? {
-                let lists = entry.starts_with("security-group");
-                self.store_fact(&fact, if lists { text.replace('\n', ",") } else { text });
+                self.collect_directory(
+                    &format!("{child_path}/"),
+                    &format!("{fact}_"),
+                    depth - 1,
+                    host,
+                )?;
+            } else if let Some(text) = self.fetch_path(&child_path, host)? {
+                let is_list = entry.starts_with("security-group");
+                self.store_fact(&fact, if is_list { text.replace('\n', ",") } else { text });
             }
         }
         Ok(())
@@ -143,16 +149,17 @@ impl Collector<'_> {
         let name = format!("ansible_ec2_{}", name.replace(['-', ':'], "_"));
         let parts = serde_json::from_str::<Json>(&text).ok();
         let parts = parts.as_ref().and_then(Json::as_object);
-        let holds_keys = parts.is_some_and(|parts| parts.contains_key("SecretAccessKey"));
-        let hide = |value: Value, secret: bool| if secret { value.into_secret() } else { value };
+        let has_credentials = parts.is_some_and(|parts| parts.contains_key("SecretAccessKey"));
+        let mark_secret =
+            |value: Value, secret: bool| if secret { value.into_secret() } else { value };
         for (part, value) in parts.into_iter().flatten() {
-            let secret = holds_keys && matches!(part.as_str(), "SecretAccessKey" | "Token");
+            let secret = has_credentials && matches!(part.as_str(), "SecretAccessKey" | "Token");
             self.facts.insert(
                 Value::from(format!("{name}_{}", part.to_lowercase())),
-                hide(Value::from_json(value), secret),
+                mark_secret(Value::from_json(value), secret),
             );
         }
-        self.facts.insert(Value::from(name), hide(text.into(), holds_keys));
+        self.facts.insert(Value::from(name), mark_secret(text.into(), has_credentials));
     }
 }
 

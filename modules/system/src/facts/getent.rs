@@ -112,13 +112,13 @@ fn apply_planned_changes(
         "group" | "gshadow" => "group",
         _ => return Ok(true),
     };
-    let is_asked =
+    let is_requested =
         |name: &str| args.key.as_deref().is_none_or(|key| key == name) || found.contains_key(name);
     let planned: Vec<String> = host
         .planned_resources(kind)
         .into_iter()
         .map(|(name, _)| name)
-        .filter(|name| is_asked(name))
+        .filter(|name| is_requested(name))
         .collect();
     for name in &planned {
         match planned_fields(&args.database, name, host)? {
@@ -133,9 +133,9 @@ fn apply_planned_changes(
         Some(key) if found.is_empty() && planned.is_empty() => {
             let account =
                 if kind == "user" { HostObject::User(key) } else { HostObject::Group(key) };
-            let may_get_number =
+            let id_may_be_assigned =
                 key.parse::<u32>().is_ok() && !host.planned_resources(kind).is_empty();
-            !may_get_number && host.pending_creator(account).is_none()
+            !id_may_be_assigned && host.pending_creator(account).is_none()
         }
         Some(_) => true,
         None => !host.overlay().installs_packages(),

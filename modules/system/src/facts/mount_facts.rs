@@ -53,70 +53,75 @@ const STATIC_SOURCES: [&str; 1] = ["/etc/fstab"];
 #[derive(Debug, PartialEq)]
 struct MountEntry {
     fields: Map,
-    place: String,
+    mount_point: String,
     source: String,
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut all = Vec::new();
-    let mut read = HashSet::new();
+    let mut seen_sources = HashSet::new();
     for source in resolve_sources(args)? {
         // Read each file only once, even if it is listed under several names.
-        let same = match mount_program(args, &source) {
+        let canonical_source = match mount_program(args, &source) {
             Some(program) => PathBuf::from(program),
             None => host.files().followed(Path::new(&source))?,
         };
-        if read.insert(same) {
+        if seen_sources.insert(canonical_source) {
             all.extend(read_mounts(args, host, &source)?);
         }
     }
-    let fits = |patterns: &Option<Vec<String>>, field: &str, found: &MountEntry| {
+    let matches_patterns = |patterns: &Option<Vec<String>>, field: &str, found: &MountEntry| {
         let text = found.fields.get(field).and_then(Value::as_str).unwrap_or_default();
         patterns
             .as_ref()
             .is_none_or(|patterns| patterns.iter().any(|pattern| matches(pattern, text)))
     };
     all.retain(|found| {
-        fits(&args.devices, "device", found) && fits(&args.fstypes, "fstype", found)
+        matches_patterns(&args.devices, "device", found)
+            && matches_patterns(&args.fstypes, "fstype", found)
     });
     let uuids = uuids();
-    let (mut points, mut aggregate, mut repeated) = (Map::default(), Vec::new(), Vec::new());
+    let (mut mount_points, mut aggregate, mut duplicates) =
+        (Map::default(), Vec::new(), Vec::new());
     for found in all {
-        let place = Value::str(&found.place);
-        let known = points.contains_key(&place);
-        if known && args.include_aggregate_mounts != Some(true) {
-            repeated.push(found.place);
+        let mount_point = Value::str(&found.mount_point);
+        let is_duplicate = mount_points.contains_key(&mount_point);
+        if is_duplicate && args.include_aggregate_mounts != Some(true) {
+            duplicates.push(found.mount_point);
             continue;
         }
-        let described = Value::from(mount_details(args, host, found, &uuids)?);
-        if !known {
-            points.insert(place, described.clone());
+        let details = Value::from(mount_details(args, host, found, &uuids)?);
+        if !is_duplicate {
+            mount_points.insert(mount_point, details.clone());
         }
-        aggregate.push(described);
+        aggregate.push(details);
     }
     if args.include_aggregate_mounts != Some(true) {
         aggregate.clear();
     }
     let outcome = Outcome::new().with(
         "ansible_facts",
-        Value::map([("mount_points", points.into()), ("aggregate_mounts", Value::from(aggregate))]),
+        Value::map([
+            ("mount_points", mount_points.into()),
+            ("aggregate_mounts", Value::from(aggregate)),
+        ]),
     );
-    if repeated.is_empty() || args.include_aggregate_mounts.is_some() {
+    if duplicates.is_empty() || args.include_aggregate_mounts.is_some() {
         return Ok(outcome);
     }
-    repeated.dedup();
+    duplicates.dedup();
     Ok(outcome.warn(format!(
         "several mounts share a mount point: only the first is reported for {}; set `include_aggregate_mounts` to list all of them or to silence this warning",
-        repeated.join(", ")
+        duplicates.join(", ")
     )))
 }
 
 /// Returns the files and programs to read mounts from, in order, with `static`, `dynamic` and `all`
 /// expanded.
 fn resolve_sources(args: &Args) -> Result<Vec<String>, ModuleError> {
-    let usual = ["all".to_string()];
+    let default_sources = ["all".to_string()];
     let mut out = Vec::new();
-    for source in args.sources.as_deref().unwrap_or(&usual) {
+    for source in args.sources.as_deref().unwrap_or(&default_sources) {
         match source.as_str() {
             "" => return Err(ModuleError::failed("sources contains an empty string")),
             "dynamic" => out.extend(DYNAMIC_SOURCES.map(str::to_string)),
@@ -168,12 +173,12 @@ fn read_mounts(args: &Args, host: &mut Host, source: &str) -> Result<Vec<MountEn
 /// Builds a mount's record from device, mount point, type and options, with its source line as
 /// `ansible_context`.
 fn mount_entry(line: &str, source: &str, fields: [(&str, String); 4]) -> MountEntry {
-    let place = fields[1].1.clone();
+    let mount_point = fields[1].1.clone();
     let mut fields: Map =
         fields.into_iter().map(|(name, text)| (Value::str(name), Value::from(text))).collect();
     let context = Value::map([("source", Value::str(source)), ("source_data", Value::str(line))]);
     fields.insert(Value::str("ansible_context"), context);
-    MountEntry { fields, place, source: source.to_string() }
+    MountEntry { fields, mount_point, source: source.to_string() }
 }
 
 /// Parses `DEVICE PLACE TYPE OPTIONS [DUMP [PASSNO]]`, as in fstab; `None` for comments and
@@ -185,8 +190,11 @@ fn parse_fstab_line(line: &str, source: &str) -> Option<MountEntry> {
     }
     let words: Vec<String> =
         line.split_whitespace().take_while(|word| !word.starts_with('#')).map(unescape).collect();
-    let [device, place, fstype, options, numbers @ ..] = words.as_slice() else { return None };
-    let texts = [("device", device), ("mount", place), ("fstype", fstype), ("options", options)];
+    let [device, mount_point, fstype, options, numbers @ ..] = words.as_slice() else {
+        return None;
+    };
+    let texts =
+        [("device", device), ("mount", mount_point), ("fstype", fstype), ("options", options)];
     let mut found = mount_entry(line, source, texts.map(|(name, text)| (name, text.clone())));
     for (name, number) in ["dump", "passno"].into_iter().zip(numbers) {
         found.fields.insert(
@@ -200,10 +208,11 @@ fn parse_fstab_line(line: &str, source: &str) -> Option<MountEntry> {
 /// Parses `DEVICE on PLACE type TYPE (OPTIONS)`, as `mount` prints it.
 fn parse_mount_line(line: &str, source: &str) -> Option<MountEntry> {
     let (device, rest) = line.split_once(" on ")?;
-    let (place, rest) = rest.rsplit_once(" type ")?;
+    let (mount_point, rest) = rest.rsplit_once(" type ")?;
     let (fstype, options) = rest.split_once(' ')?;
     let options = options.trim_start_matches('(').split(')').next().unwrap_or_default();
-    let texts = [("device", device), ("mount", place), ("fstype", fstype), ("options", options)];
+    let texts =
+        [("device", device), ("mount", mount_point), ("fstype", fstype), ("options", options)];
     Some(mount_entry(line, source, texts.map(|(name, text)| (name, text.to_string()))))
 }
 
@@ -215,22 +224,22 @@ fn mount_details(
     found: MountEntry,
     uuids: &HashMap<String, String>,
 ) -> Result<Map, ModuleError> {
-    let MountEntry { mut fields, place, source } = found;
+    let MountEntry { mut fields, mount_point, source } = found;
     let device = fields.get("device").map(ToString::to_string).unwrap_or_default();
     let uuid = device
         .strip_prefix("UUID=")
         .or_else(|| uuids.get(&device).map(String::as_str))
         .map(Value::str);
     fields.insert(Value::str("uuid"), uuid.unwrap_or(Value::Null));
-    match (sizes_within(&place, args.timeout.map(Duration::from_secs_f64)), args.on_timeout) {
+    match (sizes_within(&mount_point, args.timeout.map(Duration::from_secs_f64)), args.on_timeout) {
         (Some(sizes), _) => fields.extend(sizes),
         (None, Late::Ignore) => {}
         (None, Late::Warn) => {
-            host.warn(format!("the mount {place} of {source} did not answer in time"))
+            host.warn(format!("the mount {mount_point} of {source} did not answer in time"))
         }
         (None, Late::Error) => {
             let failure = Failure::new(format!(
-                "the mount {place} of {source} did not answer within {} s",
+                "the mount {mount_point} of {source} did not answer within {} s",
                 args.timeout.unwrap_or_default()
             ));
             return Err(failure.hint("to omit its sizes instead, set `on_timeout: warn`").into());
@@ -288,7 +297,7 @@ mod tests {
     fn reads_what_mount_prints() {
         let found =
             parse_mount_line("tmpfs on /run type tmpfs (rw,nosuid)", "mount").expect("a mount");
-        assert_eq!(found.place, "/run");
+        assert_eq!(found.mount_point, "/run");
         assert_eq!(found.fields.get("options").map(ToString::to_string), Some("rw,nosuid".into()));
     }
 

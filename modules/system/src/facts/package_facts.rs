@@ -38,14 +38,14 @@ type Packages = Vec<(String, Value)>;
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let all = [Manager::Apt, Manager::Rpm, Manager::Apk, Manager::Pacman];
-    let mut asked: Vec<Manager> = Vec::new();
+    let mut requested_managers: Vec<Manager> = Vec::new();
     for manager in &args.manager {
-        let these: &[Manager] =
+        let expanded: &[Manager] =
             if *manager == Manager::Auto { &all } else { std::slice::from_ref(manager) };
-        asked.extend(these);
+        requested_managers.extend(expanded);
     }
-    let (mut found, mut any): (Map, bool) = (Map::default(), false);
-    for manager in &asked {
+    let (mut found, mut found_manager): (Map, bool) = (Map::default(), false);
+    for manager in &requested_managers {
         // A manager with no packages is not the one that the host uses.
         let Some(packages) = list_installed(*manager, host)?.filter(|p| !p.is_empty()) else {
             continue;
@@ -59,13 +59,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             versions.push(package);
             found.insert(Value::str(name), Value::list(versions));
         }
-        any = true;
+        found_manager = true;
         if args.strategy == Strategy::First {
             break;
         }
     }
-    if !any {
-        let names: Vec<String> = asked.iter().map(|m| format!("'{}'", m.word())).collect();
+    if !found_manager {
+        let names: Vec<String> =
+            requested_managers.iter().map(|m| format!("'{}'", m.word())).collect();
         let message = format!(
             "Could not detect a supported package manager from the following list: [{}]",
             names.join(", ")
@@ -157,7 +158,7 @@ fn parse_apt(line: &str) -> Option<(String, Value)> {
     let ["installed", name, version, arch, section, origin] = fields.as_slice() else {
         return None;
     };
-    let of = [
+    let details = [
         ("name", *name),
         ("version", *version),
         ("arch", *arch),
@@ -165,7 +166,7 @@ fn parse_apt(line: &str) -> Option<(String, Value)> {
         ("origin", *origin),
         ("source", "apt"),
     ];
-    Some((name.to_string(), package_details(&of.map(|(k, v)| (k, Value::str(v))))))
+    Some((name.to_string(), package_details(&details.map(|(k, v)| (k, Value::str(v))))))
 }
 
 fn parse_rpm(line: &str) -> Option<(String, Value)> {
@@ -173,7 +174,7 @@ fn parse_rpm(line: &str) -> Option<(String, Value)> {
     let [name, version, release, epoch, arch] = fields.as_slice() else { return None };
     let number = epoch.parse::<i64>().map_or(Value::Null, Value::from);
     let text = |v: &str| Value::str(v);
-    let of = [
+    let details = [
         ("name", text(name)),
         ("version", text(version)),
         ("release", text(release)),
@@ -181,7 +182,7 @@ fn parse_rpm(line: &str) -> Option<(String, Value)> {
         ("arch", if *arch == "(none)" { Value::Null } else { text(arch) }),
         ("source", text("rpm")),
     ];
-    Some((name.to_string(), package_details(&of)))
+    Some((name.to_string(), package_details(&details)))
 }
 
 fn parse_apk(line: &str) -> Option<(String, Value)> {
@@ -189,23 +190,23 @@ fn parse_apk(line: &str) -> Option<(String, Value)> {
     let (rest, release) = line.trim().rsplit_once('-')?;
     let (name, version) = rest.rsplit_once('-')?;
     let full = format!("{version}-{release}");
-    let of = [
+    let details = [
         ("name", Value::str(name)),
         ("version", Value::str(full)),
         ("release", Value::str(release)),
         ("source", Value::str("apk")),
     ];
-    Some((name.to_string(), package_details(&of)))
+    Some((name.to_string(), package_details(&details)))
 }
 
 fn parse_pacman(line: &str) -> Option<(String, Value)> {
     let (name, version) = line.trim().split_once(' ')?;
-    let of = [
+    let details = [
         ("name", Value::str(name)),
         ("version", Value::str(version)),
         ("source", Value::str("pacman")),
     ];
-    Some((name.to_string(), package_details(&of)))
+    Some((name.to_string(), package_details(&details)))
 }
 
 #[cfg(test)]

@@ -138,11 +138,11 @@ fn apply_planned_changes(host: &mut Host, services: &mut Map) -> Result<(), Modu
 /// Fills in systemd's `ActiveState` for services known only by their unit file: some are aliases of
 /// running services.
 fn fill_active_states(host: &mut Host, services: &mut Map) -> Result<(), ModuleError> {
-    let is_open =
+    let lacks_state =
         |service: &Value| service.get("state").is_some_and(|state| state.as_str() == Some(""));
     let names: Vec<String> = services
         .iter()
-        .filter(|(_, service)| is_open(service))
+        .filter(|(_, service)| lacks_state(service))
         .map(|(name, _)| name.to_string())
         .collect();
     if names.is_empty() {
@@ -174,8 +174,8 @@ fn service_entry(name: &str, state: &str, status: &str, source: &str) -> (Value,
 /// Parses lines such as ` [ + ]  ssh`, where `+` means running, `-` stopped and `?` unknown.
 fn parse_sysv(text: &str) -> Map {
     let line = |line: &str| {
-        let (mark, name) = line.trim().strip_prefix('[')?.split_once(']')?;
-        let state = if mark.trim() == "+" { "running" } else { "stopped" };
+        let (status_symbol, name) = line.trim().strip_prefix('[')?.split_once(']')?;
+        let state = if status_symbol.trim() == "+" { "running" } else { "stopped" };
         Some(service_entry(name.trim(), state, "", "sysv"))
     };
     text.lines().filter_map(line).collect()

@@ -32,8 +32,8 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let choice = Choice::of(&args.gather_subset).map_err(|why| {
-        Failure::new(format!("argument `gather_subset` of `setup`: {why}"))
+    let choice = Choice::of(&args.gather_subset).map_err(|reason| {
+        Failure::new(format!("argument `gather_subset` of `setup`: {reason}"))
             .hint("groups are all, min, hardware, network, virtual")
     })?;
     let fact_path = host.expand_home(&args.fact_path);

@@ -66,10 +66,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let entry = build_entry(args)?;
         msg = format!("{} is {}", entry.trim_start_matches("default:"), args.state.word());
         let option = if args.state == State::Present { "-m" } else { "-x" };
-        let tested = host.query(&Command::new(setfacl_argv(args, &["--test", option, &entry])))?;
-        let tested = tested.require("`setfacl` refuses the entry")?;
+        let test_output =
+            host.query(&Command::new(setfacl_argv(args, &["--test", option, &entry])))?;
+        let test_output = test_output.require("`setfacl` refuses the entry")?;
         // `setfacl --test` prints `*` for an unchanged list.
-        if tested.text().lines().any(|line| !line.trim_end().ends_with("*,*")) {
+        if test_output.text().lines().any(|line| !line.trim_end().ends_with("*,*")) {
             let (before, after) = if args.state == State::Present {
                 (None, Some(entry.clone()))
             } else {
@@ -98,16 +99,17 @@ fn getfacl_argv(args: &Args) -> Vec<String> {
             .is_some_and(|entry| entry.starts_with("default:") || entry.starts_with("d:"));
     let flags =
         [(default, "--default"), (args.recursive, "--recursive"), (!args.follow, "--physical")];
-    let own = ["getfacl", "--omit-header", "--absolute-names"];
-    let words = own
+    let base_argv = ["getfacl", "--omit-header", "--absolute-names"];
+    let words = base_argv
         .into_iter()
         .chain(flags.into_iter().filter_map(|(given, flag)| given.then_some(flag)))
         .map(str::to_string);
     words.chain([args.path.display().to_string()]).collect()
 }
 
-/// Returns the `setfacl` command line with the task's flags, the arguments `own` and the path.
-fn setfacl_argv(args: &Args, own: &[&str]) -> Vec<String> {
+/// Returns the `setfacl` command line with the task's flags, the arguments `extra_args` and the
+/// path.
+fn setfacl_argv(args: &Args, extra_args: &[&str]) -> Vec<String> {
     let mut words = vec!["setfacl".to_string()];
     words.extend(args.recursive.then(|| "--recursive".to_string()));
     words.extend((!args.follow).then(|| "--physical".to_string()));
@@ -116,7 +118,7 @@ fn setfacl_argv(args: &Args, own: &[&str]) -> Vec<String> {
         Mask::Mask => Some("--mask".to_string()),
         Mask::NoMask => Some("--no-mask".to_string()),
     });
-    words.extend(own.iter().map(ToString::to_string));
+    words.extend(extra_args.iter().map(ToString::to_string));
     words.push(args.path.display().to_string());
     words
 }
@@ -124,11 +126,11 @@ fn setfacl_argv(args: &Args, own: &[&str]) -> Vec<String> {
 /// Builds the ACL entry for `setfacl` from `entry`, or from `etype`, `entity` and `permissions`.
 /// Fails if those options conflict.
 fn build_entry(args: &Args) -> Result<String, ModuleError> {
-    let wrong = |message: &str| Err(Failure::new(message).into());
-    let removes = args.state == State::Absent;
+    let reject = |message: &str| Err(Failure::new(message).into());
+    let is_removal = args.state == State::Absent;
     if let Some(entry) = &args.entry {
         if args.etype.is_some() || args.permissions.is_some() || !args.entity.is_empty() {
-            return wrong(
+            return reject(
                 "'entry' MUST NOT be set when 'entity', 'etype' or 'permissions' are set.",
             );
         }
@@ -139,7 +141,7 @@ fn build_entry(args: &Args) -> Result<String, ModuleError> {
         };
         // An entry to remove has no permissions: `[default:]user:name`.
         let parts = if entry.starts_with("default:") || entry.starts_with("d:") { 3 } else { 2 };
-        let entry = if removes {
+        let entry = if is_removal {
             entry.splitn(parts + 1, ':').take(parts).collect::<Vec<_>>().join(":")
         } else {
             entry.clone()
@@ -147,17 +149,17 @@ fn build_entry(args: &Args) -> Result<String, ModuleError> {
         return Ok(format!("{prefix}{entry}"));
     }
     let Some(etype) = args.etype else {
-        return wrong(
+        return reject(
             "'etype' MUST be set to 'user', 'group', 'mask' or 'other', or 'entry' be given.",
         );
     };
     let default = if args.default { "default:" } else { "" };
-    let named = format!("{default}{}:{}", etype.word(), args.entity);
+    let qualifier = format!("{default}{}:{}", etype.word(), args.entity);
     match &args.permissions {
-        Some(_) if removes => wrong("'permissions' MUST NOT be set when 'state=absent'."),
-        Some(permissions) => Ok(format!("{named}:{permissions}")),
-        None if removes => Ok(named),
-        None => wrong("'permissions' MUST be set when 'state=present'."),
+        Some(_) if is_removal => reject("'permissions' MUST NOT be set when 'state=absent'."),
+        Some(permissions) => Ok(format!("{qualifier}:{permissions}")),
+        None if is_removal => Ok(qualifier),
+        None => reject("'permissions' MUST be set when 'state=present'."),
     }
 }
 
@@ -198,9 +200,9 @@ mod tests {
             given["path"] = "/x".into();
             let value = Value::from_json(&given);
             let args = Args::parse("acl", value.as_map().expect("an object")).expect("valid");
-            let found = build_entry(&args).map_err(|halt| match halt {
+            let found = build_entry(&args).map_err(|error| match error {
                 ModuleError::Failed(failure) => failure.message,
-                ModuleError::Unknown(why) => why,
+                ModuleError::Unknown(reason) => reason,
             });
             assert_eq!(found.as_deref().map_err(String::as_str), expected, "{given}");
         }

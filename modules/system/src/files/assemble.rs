@@ -54,7 +54,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let shown = args.src.display().to_string();
     let pattern = args.regexp.as_deref().map(|source| Pattern::new(source, Flags::default()));
     let pattern =
-        pattern.transpose().map_err(|why| Failure::new(format!("Invalid Regexp ({why})")))?;
+        pattern.transpose().map_err(|reason| Failure::new(format!("Invalid Regexp ({reason})")))?;
     let mut out: Vec<u8> = Vec::new();
     for (name, content) in read_fragments(args, host)? {
         let hidden = args.ignore_hidden && name.starts_with('.');
@@ -76,13 +76,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         desired.group.get_or_insert(old.gid.to_string());
         desired.mode.get_or_insert(Mode::Bits(old.mode));
     }
-    let kept =
+    let backup_path =
         host.edit(&args.dest, Content::of(out), desired, args.backup, args.validate.as_deref())?;
     let outcome = Outcome::new()
         .with("src", shown)
         .with("dest", args.dest.display().to_string())
         .with("msg", "OK");
-    let mut outcome = host.with_copy(outcome, kept);
+    let mut outcome = host.with_copy(outcome, backup_path);
     for (field, algorithm) in [("checksum", "sha1"), ("md5sum", "md5")] {
         if let Some(digest) = host.files().digest(&args.dest, algorithm)? {
             outcome = outcome.with(field, digest);

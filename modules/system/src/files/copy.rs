@@ -24,7 +24,7 @@ pub enum CopyMode {
     /// Use the source's mode.
     Preserve,
     /// Use this mode.
-    Exactly(Mode),
+    Explicit(Mode),
 }
 
 impl FromValue for CopyMode {
@@ -33,7 +33,7 @@ impl FromValue for CopyMode {
     fn from_value(value: &Value) -> Result<Self, String> {
         match value.as_str() {
             Some("preserve") => Ok(CopyMode::Preserve),
-            _ => Mode::from_value(value).map(CopyMode::Exactly),
+            _ => Mode::from_value(value).map(CopyMode::Explicit),
         }
     }
     fn blank() -> Self {
@@ -289,7 +289,7 @@ fn directory_attributes(args: &Args) -> Desired {
 /// `mode: preserve`.
 fn file_attributes(args: &Args, original: Option<Mode>) -> Desired {
     let mode = match &args.mode {
-        Some(CopyMode::Exactly(mode)) => Some(mode.clone()),
+        Some(CopyMode::Explicit(mode)) => Some(mode.clone()),
         Some(CopyMode::Preserve) => original,
         None => None,
     };
@@ -351,8 +351,8 @@ fn copy_one_file(
     }
     // `dest` has already been resolved if `follow` is set.
     let desired = Desired { follow: false, ..file_attributes(args, original) };
-    let kept = host.edit(&dest, content, desired, args.backup, args.validate.as_deref())?;
-    outcome = host.with_copy(outcome, kept);
+    let backup_path = host.edit(&dest, content, desired, args.backup, args.validate.as_deref())?;
+    outcome = host.with_copy(outcome, backup_path);
     let writes = |change: &Change| change.fields.iter().any(|field| field.name == "content");
     if !host.changes().iter().any(writes) {
         outcome = outcome.with("path", dest.display().to_string());
@@ -370,7 +370,7 @@ fn with_digests(host: &mut Host, path: &Path, outcome: Outcome) -> Result<Outcom
     let wanted = if host.changed() { 2 } else { 1 };
     let digests = match host.files().digests(path, &algorithms[..wanted]) {
         // The content is too large to be sent for a plan.
-        Err(ModuleError::Unknown(why)) => vec![Value::unknown(why); wanted],
+        Err(ModuleError::Unknown(reason)) => vec![Value::unknown(reason); wanted],
         found => found?.into_iter().flatten().map(Value::from).collect(),
     };
     Ok(fields
@@ -396,7 +396,7 @@ fn refuse_copy_into_itself(host: &mut Host, source: &Path, dest: &Path) -> Resul
 /// Copies a file or directory that is already on the host (`remote_src: true`).
 fn copy_remote_src(args: &Args, host: &mut Host, src: &str) -> Result<Outcome, ModuleError> {
     let path = PathBuf::from_value(&Value::str(src))
-        .map_err(|why| ModuleError::failed(format!("argument `src` of `copy` {why}")))?;
+        .map_err(|reason| ModuleError::failed(format!("argument `src` of `copy` {reason}")))?;
     let Some(stat) = host.files().stat_followed(&path)? else {
         return Err(Failure::new(format!("Source {src} not found"))
             .hint("with `remote_src: true`, `src` is a path on the host")

@@ -182,8 +182,9 @@ fn build_diff(args: &Args, host: &Host, removed_tree: Option<Value>) -> Value {
     let mut before = Map::from_iter([(Value::str("path"), Value::from(display_path(&args.path)))]);
     let mut after = before.clone();
     let all = host.changes();
-    let own = all.iter().filter(|change| all.len() == 1 || Path::new(&change.name) == args.path);
-    for field in own.flat_map(|change| &change.fields) {
+    let path_changes =
+        all.iter().filter(|change| all.len() == 1 || Path::new(&change.name) == args.path);
+    for field in path_changes.flat_map(|change| &change.fields) {
         let name = match field.name.as_str() {
             "target" => "src",
             "modified" => "mtime",
@@ -347,9 +348,9 @@ fn set_attributes_recursively(
                 continue;
             }
             let target = host.resolve(&path)?;
-            let Some(leads_to) = host.files().stat(&target)? else { continue };
+            let Some(target_stat) = host.files().stat(&target)? else { continue };
             host.files().converge(&target, desired)?;
-            if leads_to.kind == FileKind::Directory {
+            if target_stat.kind == FileKind::Directory {
                 set_attributes_recursively(host, &target, desired, follow, seen)?;
             }
         } else {
@@ -451,17 +452,17 @@ fn ensure_symlink(
     } else {
         args.path.parent().unwrap_or(Path::new("/"))
     };
-    let leads_to = normal(&base.join(&src));
-    let guessed = host.taken();
+    let resolved_target = normal(&base.join(&src));
+    let assumptions_before = host.taken();
     // Assume that a target which an earlier task may create exists. The apply fails if it does not.
     if !args.force
         && args.src.is_some()
-        && host.files().stat_followed(&leads_to)?.is_none()
-        && host.taken() == guessed
+        && host.files().stat_followed(&resolved_target)?.is_none()
+        && host.taken() == assumptions_before
     {
         let message = format!(
             "src file does not exist, use 'force=yes' if you really want to create the link: {}",
-            display_path(&leads_to)
+            display_path(&resolved_target)
         );
         return Err(Failure::new(message)
             .with("path", lossless_path(&args.path))
@@ -478,9 +479,11 @@ fn ensure_symlink(
         || attributes.group.is_some()
         || attributes.mode.is_some()
         || attributes.flags.is_some();
-    let leads_to =
+    let resolved_target =
         if args.follow && given { Some(host.files().followed(&args.path)?) } else { None };
-    if leads_to.is_some_and(|target| host.files().stat(&target).is_ok_and(|stat| stat.is_none())) {
+    if resolved_target
+        .is_some_and(|target| host.files().stat(&target).is_ok_and(|stat| stat.is_none()))
+    {
         outcome = outcome.warn(format!(
             "{}: the link's target does not exist, so its owner, group and mode are not set; `follow: false` sets those of the link",
             display_path(&args.path)
@@ -514,11 +517,12 @@ fn ensure_hard_link(
             .with("src", src.as_str())
             .into());
     };
-    let same = existing.as_ref().is_some_and(|stat| {
+    let is_same_inode = existing.as_ref().is_some_and(|stat| {
         (stat.device, stat.inode) == (original.device, original.inode) && stat.inode != 0
     });
-    if let Some(stat) =
-        existing.as_ref().filter(|stat| !same && !args.force && stat.kind != FileKind::Link)
+    if let Some(stat) = existing
+        .as_ref()
+        .filter(|stat| !is_same_inode && !args.force && stat.kind != FileKind::Link)
     {
         return Err(path_error(
             args,

@@ -47,16 +47,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         parse_size_argument(given, 1)
             .and_then(|size| if size > 0 { Ok(size) } else { Err(NOT_A_SIZE_MESSAGE) })
     });
-    let given = given.transpose().map_err(|why| match why {
+    let given = given.transpose().map_err(|reason| match reason {
         FRACTIONAL_BYTES_MESSAGE => invalid_size(
             "blocksize",
             args.blocksize.as_ref(),
             "invalid blocksize value: bytes require an integer value",
         ),
-        why => invalid_size("blocksize", args.blocksize.as_ref(), why),
+        reason => invalid_size("blocksize", args.blocksize.as_ref(), reason),
     })?;
     let size = parse_size_argument(&args.size, given.unwrap_or(DEFAULT_BLOCK_BYTES))
-        .map_err(|why| invalid_size("size", Some(&args.size), why))?;
+        .map_err(|reason| invalid_size("size", Some(&args.size), reason))?;
     let block = given.unwrap_or_else(|| default_block_size(&args.size.to_string(), size));
     let path = host.resolve(&args.path)?;
     let existing = host.files().stat(&path)?;
@@ -101,8 +101,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             args.source.display()
         );
         let done = host.run_unrecorded(&steps);
-        done.map_err(|halt| {
-            halt.returning(format!("dd error while {error_context}: see stderr for details"))
+        done.map_err(|error| {
+            error.returning(format!("dd error while {error_context}: see stderr for details"))
         })?;
         let length = if host.is_live() {
             host.files().stat(&path)?.map_or(0, |stat| stat.size)
@@ -136,10 +136,10 @@ const INVALID_UNIT_MESSAGE: &str = "invalid size unit";
 const FRACTIONAL_BYTES_MESSAGE: &str = "byte is the smallest unit and requires an integer value";
 
 /// Returns the error for the argument `name`, whose value is not a valid size.
-fn invalid_size(name: &str, given: Option<&Value>, why: &str) -> ModuleError {
+fn invalid_size(name: &str, given: Option<&Value>, reason: &str) -> ModuleError {
     let given = given.map(Value::to_string).unwrap_or_default();
-    let failure =
-        Failure::new(format!("{name}: `{given}` is not a valid size: {why}")).with("msg", why);
+    let failure = Failure::new(format!("{name}: `{given}` is not a valid size: {reason}"))
+        .with("msg", reason);
     failure.hint("write a number with a unit: 512, 10M, 1.5GiB, 8GB").into()
 }
 
@@ -222,9 +222,9 @@ fn parse_size(text: &str, block: u64) -> Result<u64, &'static str> {
     }
 }
 
-/// Formats a human-readable size, such as `1.5 GiB`. `base` is 1000 or 1024, and `ending` follows
+/// Formats a human-readable size, such as `1.5 GiB`. `base` is 1000 or 1024, and `suffix` follows
 /// the unit's letter.
-fn format_size(size: u64, base: u64, ending: &str) -> String {
+fn format_size(size: u64, base: u64, suffix: &str) -> String {
     let (mut number, mut power) = (size as f64, 0);
     while number >= base as f64 && power < 8 {
         number /= base as f64;
@@ -232,7 +232,7 @@ fn format_size(size: u64, base: u64, ending: &str) -> String {
     }
     let letters = if base == 1000 { " kMGTPEZY" } else { " KMGTPEZY" };
     let unit =
-        if power == 0 { "B".to_string() } else { format!("{}{ending}", &letters[power..=power]) };
+        if power == 0 { "B".to_string() } else { format!("{}{suffix}", &letters[power..=power]) };
     match power {
         0 => format!("{size} {unit}"),
         _ => format!("{:?} {unit}", (number * 100.0).round() / 100.0),
@@ -284,7 +284,7 @@ mod tests {
             assert_eq!(length(&bench), wanted);
         }
         assert_eq!(bench.read("f").as_deref(), Some("begi\0\0\0\0\0\0"));
-        for (more, why) in [
+        for (more, reason) in [
             (json!({"size": "1M", "source": "/dev/null"}), "file is 0 bytes long"),
             (json!({"size": "1M", "source": "/dev/missing"}), "No such file"),
             (json!({"size": {"bytes": 1}}), "invalid value type"),
@@ -292,7 +292,7 @@ mod tests {
         ] {
             let given = merged(json!({"path": "/scratch/wrong"}), &more);
             let message = bench.failure(&MODULE, given);
-            assert!(message.contains(why), "{message}");
+            assert!(message.contains(reason), "{message}");
         }
         bench.assert_converges(
             &MODULE,

@@ -106,20 +106,20 @@ impl Name {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     // Include the working directory in the cache key, because relative paths depend on it.
-    let question = format!("{args:?} {:?}", std::env::current_dir().ok());
-    host.search_once(question, |host| search(args, host))
+    let cache_key = format!("{args:?} {:?}", std::env::current_dir().ok());
+    host.search_once(cache_key, |host| search(args, host))
 }
 
 /// Walks the task's paths and returns the matches.
 fn search(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let names = |sources: &[String]| -> Result<Vec<Name>, ModuleError> {
-        let read = |source: &String| match args.use_regex {
+        let compile_name_pattern = |source: &String| match args.use_regex {
             true => Pattern::at_start(source, Flags::default())
                 .map(Name::Regex)
                 .map_err(ModuleError::failed),
             false => Ok(Name::Wildcard(source.clone())),
         };
-        sources.iter().map(read).collect()
+        sources.iter().map(compile_name_pattern).collect()
     };
     let contains = args.contains.as_ref().map(|source| {
         let compile = if args.read_whole_file { Pattern::new } else { Pattern::at_start };
@@ -150,12 +150,12 @@ fn search(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Some(stat) if stat.kind == FileKind::Directory => {
                 match search.search_directory(host, path, 1)? {
                     Ok(()) => {}
-                    Err(why) => search.skip(host, path, why),
+                    Err(reason) => search.skip(host, path, reason),
                 }
             }
             _ => {
-                let why = format!("'{}' is not a directory", path.display());
-                search.skip(host, path, why);
+                let reason = format!("'{}' is not a directory", path.display());
+                search.skip(host, path, reason);
             }
         }
     }
@@ -202,9 +202,9 @@ impl Search<'_> {
     }
 
     /// Records a skipped path and warns with the reason.
-    fn skip(&mut self, host: &mut Host, path: &Path, why: String) {
-        host.warn(format!("Skipped '{}' path due to this access issue: {why}", path.display()));
-        self.skipped.insert(Value::str(path.display().to_string()), why.into());
+    fn skip(&mut self, host: &mut Host, path: &Path, reason: String) {
+        host.warn(format!("Skipped '{}' path due to this access issue: {reason}", path.display()));
+        self.skipped.insert(Value::str(path.display().to_string()), reason.into());
     }
 
     /// Searches a directory. The inner error says why the search of this whole path was abandoned.
@@ -214,7 +214,7 @@ impl Search<'_> {
         dir: &Path,
         level: u64,
     ) -> Result<Result<(), String>, ModuleError> {
-        let mut below = Vec::new();
+        let mut subdirectories = Vec::new();
         host.files().require_known_entries(dir)?;
         let names = match host.files().names(dir) {
             Ok(names) => names.unwrap_or_default(),
@@ -238,7 +238,7 @@ impl Search<'_> {
             if stat.kind == FileKind::Directory
                 || followed.as_ref().is_some_and(|f| f.kind == FileKind::Directory)
             {
-                below.push(path.clone());
+                subdirectories.push(path.clone());
             }
             if self.limit_reached() || name.starts_with('.') && !self.args.hidden {
                 continue;
@@ -246,12 +246,12 @@ impl Search<'_> {
             match self.passes_filters(host, &name, &path, &stat)? {
                 Ok(true) => self.add_match(host, &path, &stat)?,
                 Ok(false) => {}
-                Err(why) => return Ok(Err(why)),
+                Err(reason) => return Ok(Err(reason)),
             }
         }
-        for path in below.into_iter().filter(|_| self.args.recurse && level < 200) {
-            if let Err(why) = self.search_directory(host, &path, level + 1)? {
-                return Ok(Err(why));
+        for path in subdirectories.into_iter().filter(|_| self.args.recurse && level < 200) {
+            if let Err(reason) = self.search_directory(host, &path, level + 1)? {
+                return Ok(Err(reason));
             }
         }
         Ok(Ok(()))
@@ -277,7 +277,7 @@ impl Search<'_> {
             Stamp::Mtime => stat.times.1,
             Stamp::Ctime => stat.times.2,
         };
-        let within = |value: f64, bound: Option<(i64, bool)>| match bound {
+        let is_within_bound = |value: f64, bound: Option<(i64, bool)>| match bound {
             Some((bound, true)) => value <= bound as f64,
             Some((bound, false)) => value >= bound as f64,
             None => true,
@@ -291,14 +291,14 @@ impl Search<'_> {
         };
         // As in Ansible, the size and content filters only apply to regular files.
         let is_file = stat.kind == FileKind::File;
-        let fits = kind
+        let passes = kind
             && mode
             && (self.patterns.is_empty()
                 || self.patterns.iter().any(|pattern| pattern.matches(name)))
             && !self.excludes.iter().any(|pattern| pattern.matches(name))
-            && within(self.now - time, self.age)
-            && (!is_file || within(stat.size as f64, self.size));
-        if fits && is_file { self.content_matches(host, path) } else { Ok(Ok(fits)) }
+            && is_within_bound(self.now - time, self.age)
+            && (!is_file || is_within_bound(stat.size as f64, self.size));
+        if passes && is_file { self.content_matches(host, path) } else { Ok(Ok(passes)) }
     }
 
     /// Returns true if the file matches `contains`, or that is not given. The inner error says why

@@ -44,9 +44,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .hint("permission denied: does it need `become: true`?")
             .into());
     }
-    let through_file =
+    let parent_stat =
         args.src.parent().map(|parent| host.files().stat_followed(parent)).transpose()?.flatten();
-    if through_file.is_some_and(|stat| stat.kind != FileKind::Directory) {
+    if parent_stat.is_some_and(|stat| stat.kind != FileKind::Directory) {
         return Err(ModuleError::failed(format!(
             "Unable to slurp file: {shown}: a part of the path is a file, not a directory"
         )));
@@ -69,7 +69,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(_) => {}
     }
     let is_secret = host.holds_secret(&args.src);
-    let marked = |content: String| {
+    let content_value = |content: String| {
         if is_secret { Value::from(content).into_secret() } else { Value::from(content) }
     };
     if !args.armor {
@@ -80,13 +80,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(Outcome::new()
             .with("source", shown)
             .with("encoding", "utf-8")
-            .with("content", marked(content)));
+            .with("content", content_value(content)));
     }
     let outcome = Outcome::new().with("source", shown).with("encoding", "base64");
     let Some(max_bytes) = args.most else {
         return Ok(outcome.with(
             "content",
-            marked(STANDARD.encode(host.files().read(&args.src)?.unwrap_or_default())),
+            content_value(STANDARD.encode(host.files().read(&args.src)?.unwrap_or_default())),
         ));
     };
     let part = host.files().part(&args.src, args.from, max_bytes)?;

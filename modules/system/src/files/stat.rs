@@ -97,11 +97,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         found.insert(Value::str("md5"), digest);
     }
     if args.get_mime {
-        let nature = match host.files().mime_type_and_charset(&args.path, &stat) {
+        let mime_info = match host.files().mime_type_and_charset(&args.path, &stat) {
             Err(ModuleError::Unknown(_)) => None,
-            nature => nature?,
+            mime_info => mime_info?,
         };
-        let (mimetype, charset) = nature.unwrap_or(("unknown", "unknown"));
+        let (mimetype, charset) = mime_info.unwrap_or(("unknown", "unknown"));
         found.insert(Value::str("mimetype"), mimetype.into());
         found.insert(Value::str("charset"), charset.into());
     }
@@ -132,7 +132,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// content.
 fn digest_or_unknown(digest: Result<Option<String>, ModuleError>) -> Result<Value, ModuleError> {
     match digest {
-        Err(ModuleError::Unknown(why)) => Ok(Value::unknown(why)),
+        Err(ModuleError::Unknown(reason)) => Ok(Value::unknown(reason)),
         digest => digest.map(Value::from),
     }
 }

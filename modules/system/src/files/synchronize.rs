@@ -124,22 +124,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         timeout: Some(Duration::from_secs(24 * 3600)),
         ..Command::new(argv)
     };
-    let look = run(argv
+    let dry_run_command = run(argv
         .iter()
         .take(1)
         .cloned()
         .chain(["--dry-run".to_string()])
         .chain(argv.iter().skip(1).cloned())
         .collect());
-    let would = host.query(&look)?;
-    if !would.success() {
-        let failure = Failure::new(would.errors().trim().to_string())
-            .with("rc", would.code)
-            .with("cmd", look.line());
+    let dry_run_output = host.query(&dry_run_command)?;
+    if !dry_run_output.success() {
+        let failure = Failure::new(dry_run_output.errors().trim().to_string())
+            .with("rc", dry_run_output.code)
+            .with("cmd", dry_run_command.line());
         // An earlier task may still provide the directory, rsync or the connection.
         return Err(host.defer_failure(failure.hint("rsync must be installed on both sides")));
     }
-    let query_output = would.text();
+    let query_output = dry_run_output.text();
     let lines: Vec<&str> = query_output
         .lines()
         .filter_map(|line| line.strip_prefix(CHANGE_PREFIX))
@@ -159,8 +159,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     }
     if unlisted > 0 {
-        let more = format!("{unlisted} more beneath {}", args.dest);
-        host.record(Change::new(Action::Update, "file", more));
+        let overflow_summary = format!("{unlisted} more beneath {}", args.dest);
+        host.record(Change::new(Action::Update, "file", overflow_summary));
     }
     let shown = |text: &str| text.replace(CHANGE_PREFIX, "");
     let command = run(argv);
@@ -189,13 +189,15 @@ fn require_no_mounts(args: &Args, lines: &[&str], host: &mut Host) -> Result<(),
     let mounts: Vec<PathBuf> =
         host.mounts_within(&dest).into_iter().filter(|mount| *mount != dest).collect();
     for line in lines.iter().filter(|line| line.starts_with("*deleting") && !mounts.is_empty()) {
-        let gone = PathBuf::from(parse_itemized_change(line, &dest.display().to_string()).name);
-        if let Some(mount) =
-            mounts.iter().find(|mount| gone.starts_with(mount) || mount.starts_with(&gone))
+        let deleted_path =
+            PathBuf::from(parse_itemized_change(line, &dest.display().to_string()).name);
+        if let Some(mount) = mounts
+            .iter()
+            .find(|mount| deleted_path.starts_with(mount) || mount.starts_with(&deleted_path))
         {
             let message = format!(
                 "`delete` would remove {}, and something is mounted at {}",
-                gone.display(),
+                deleted_path.display(),
                 mount.display()
             );
             return Err(host.unless_prevented(
@@ -261,10 +263,10 @@ fn rsync_argv(args: &Args) -> Vec<String> {
         // Never delete inside file systems mounted beneath the destination. Pass the option only to
         // the deleting side, so that the sender still crosses mount points. rsync garbles such
         // options if both sides are local.
-        let [here, remote_path] =
+        let [local_is_dest, remote_path] =
             if args.mode == Mode::Pull { [true, false] } else { [false, true] };
-        flag(here, "--one-file-system");
-        flag(here, "--remote-option=--no-one-file-system");
+        flag(local_is_dest, "--one-file-system");
+        flag(local_is_dest, "--remote-option=--no-one-file-system");
         flag(remote_path, "--remote-option=--one-file-system");
     }
     argv.extend(args.rsync_opts.iter().cloned());
@@ -298,12 +300,13 @@ fn parse_itemized_change(line: &str, dest: &str) -> Change {
         Some('D' | 'S') => "device",
         _ => "file",
     };
-    let below = name.trim_start_matches("./").trim_end_matches('/');
-    let is_single_file = dest.rsplit('/').next() == Some(below) && !below.is_empty();
-    let path = if below.is_empty() || is_single_file {
+    let relative_path = name.trim_start_matches("./").trim_end_matches('/');
+    let is_single_file =
+        dest.rsplit('/').next() == Some(relative_path) && !relative_path.is_empty();
+    let path = if relative_path.is_empty() || is_single_file {
         dest.to_string()
     } else {
-        format!("{}/{below}", dest.trim_end_matches('/'))
+        format!("{}/{relative_path}", dest.trim_end_matches('/'))
     };
     if flags.starts_with("*deleting") {
         let kind = if name.ends_with('/') { "directory" } else { "file" };

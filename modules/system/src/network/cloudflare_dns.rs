@@ -119,8 +119,8 @@ impl Zone<'_> {
 
     /// Sends a GET request to the API, in plans too, and returns the items of its `result` list.
     fn get_items(&self, path: &str, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
-        let answer = parse_response(host.question(&self.request("GET", path, None))?)?;
-        Ok(answer.as_array().cloned().unwrap_or_default())
+        let response = parse_response(host.question(&self.request("GET", path, None))?)?;
+        Ok(response.as_array().cloned().unwrap_or_default())
     }
 
     /// Sends a modifying request to the API and returns its `result`; in a plan sends nothing and
@@ -138,8 +138,8 @@ impl Zone<'_> {
 
 /// Returns `result` from a Cloudflare API response, or fails with its errors unless it reports
 /// `success`.
-fn parse_response(answer: Response) -> Result<Json, ModuleError> {
-    let json: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
+fn parse_response(response: Response) -> Result<Json, ModuleError> {
+    let json: Json = serde_json::from_slice(&response.body).unwrap_or_default();
     if json["success"] == true {
         return Ok(json["result"].clone());
     }
@@ -151,8 +151,8 @@ fn parse_response(answer: Response) -> Result<Json, ModuleError> {
         .collect();
     let failure = Failure::new(format!(
         "Cloudflare refuses it: {} {}: {}",
-        answer.status.unwrap_or(0),
-        answer.reason,
+        response.status.unwrap_or(0),
+        response.reason,
         errors.join(", ")
     ));
     Err(failure.hint("check that the token has permission to edit the zone").into())
@@ -283,7 +283,9 @@ fn full_name(args: &Args) -> Result<String, ModuleError> {
         (args.record.trim_end_matches('.').to_lowercase(), args.zone.to_lowercase());
     let name = match record.as_str() {
         "@" | "" => zone,
-        own if own == zone || own.ends_with(&format!(".{zone}")) => own.to_string(),
+        record_name if record_name == zone || record_name.ends_with(&format!(".{zone}")) => {
+            record_name.to_string()
+        }
         short => format!("{short}.{zone}"),
     };
     let part = |text: &str| format!("_{}", text.trim_start_matches('_').to_lowercase());
@@ -357,13 +359,13 @@ fn has_same_content(record: &Json, wanted: &Json) -> bool {
             .filter(|(_, value)| !value.is_null())
             .all(|(key, value)| record["data"][key] == *value);
     }
-    let plain = |json: &Json| plain(json["content"].as_str().unwrap_or_default());
-    plain(record) == plain(wanted)
+    let content = |json: &Json| normalize_content(json["content"].as_str().unwrap_or_default());
+    content(record) == content(wanted)
 }
 
 /// Normalises a record's content for comparison: drops trailing dots, or unquotes and joins the
 /// strings of a TXT record, of at most 255 bytes each (RFC 1035, 3.3.14 and 5.1).
-fn plain(content: &str) -> String {
+fn normalize_content(content: &str) -> String {
     if !content.starts_with('"') {
         return content.trim_end_matches('.').to_string();
     }
@@ -489,8 +491,8 @@ mod tests {
                 run(&server, true, json!({"type": "TXT", "value": value, "solo": true}));
             assert_eq!((applied.is_ok(), changes), (true, vec![]));
         }
-        assert_eq!(plain(r#""say \"a\" " "b""#), r#"say "a" b"#);
-        assert_eq!(plain("mail.example.net."), "mail.example.net");
+        assert_eq!(normalize_content(r#""say \"a\" " "b""#), r#"say "a" b"#);
+        assert_eq!(normalize_content("mail.example.net."), "mail.example.net");
     }
 
     #[test]

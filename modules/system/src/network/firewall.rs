@@ -101,8 +101,8 @@ fn parse_openings(args: &Args) -> Result<Vec<OpenPorts>, ModuleError> {
     let mut openings: Vec<OpenPorts> = Vec::new();
     for port in &args.ports {
         for source in &sources {
-            let opening = OpenPorts::parse(port, *source).map_err(|why| {
-                Failure::new(format!("argument `ports` of `firewall`: {why}"))
+            let opening = OpenPorts::parse(port, *source).map_err(|reason| {
+                Failure::new(format!("argument `ports` of `firewall`: {reason}"))
                     .hint("write `22/tcp` or `46656-46658/tcp`")
             })?;
             if !openings.contains(&opening) {

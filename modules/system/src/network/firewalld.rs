@@ -96,7 +96,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         && host.query(&Command::new(["firewall-cmd", "--state"]))?.success();
     if !running && !args.offline {
         return Err(match host.pending_creator(HostObject::Program("firewall-cmd")) {
-            Some(why) => ModuleError::Unknown(format!("firewalld ({why})")),
+            Some(reason) => ModuleError::Unknown(format!("firewalld ({reason})")),
             None => Failure::new("firewalld does not run on this host")
                 .hint("start firewalld first, or set `offline: true`")
                 .into(),
@@ -114,13 +114,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let permanent = args.permanent || !running;
     let immediate = running && (args.immediate || !args.permanent);
     let scopes = [(permanent, true), (immediate, false)];
-    for kept in scopes.into_iter().filter(|(wanted, _)| *wanted).map(|(_, kept)| kept) {
-        let own = FirewallCli { program, kept: kept && running, zone: args.zone.as_deref() };
+    for is_permanent in
+        scopes.into_iter().filter(|(wanted, _)| *wanted).map(|(_, is_permanent)| is_permanent)
+    {
+        let cli = FirewallCli {
+            program,
+            use_permanent: is_permanent && running,
+            zone: args.zone.as_deref(),
+        };
         for item in &items {
-            converge_item(args, &own, item, host)?;
+            converge_item(args, &cli, item, host)?;
         }
-        if kept {
-            converge_zone(args, &own, &items, host)?;
+        if is_permanent {
+            converge_zone(args, &cli, &items, host)?;
         }
     }
     Ok(outcome)
@@ -129,7 +135,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// The firewalld program and the options that all its calls share.
 struct FirewallCli<'a> {
     program: &'a str,
-    kept: bool,
+    use_permanent: bool,
     zone: Option<&'a str>,
 }
 
@@ -137,17 +143,21 @@ impl FirewallCli<'_> {
     /// Builds the firewalld command with these arguments, adding `--permanent` and `--zone` as
     /// needed.
     fn command(&self, words: &[String]) -> Command {
-        let kept = self.kept.then(|| "--permanent".to_string());
+        let permanent_flag = self.use_permanent.then(|| "--permanent".to_string());
         let zone = self.zone.map(|z| format!("--zone={z}"));
         let argv = std::iter::once(self.program.to_string())
-            .chain(kept)
+            .chain(permanent_flag)
             .chain(zone)
             .chain(words.iter().cloned());
         Command::new(argv)
     }
     /// Returns which configuration the commands act on: `permanent` or `runtime`.
     fn config_name(&self) -> &'static str {
-        if self.kept || self.program == "firewall-offline-cmd" { "permanent" } else { "runtime" }
+        if self.use_permanent || self.program == "firewall-offline-cmd" {
+            "permanent"
+        } else {
+            "runtime"
+        }
     }
 }
 
@@ -155,7 +165,7 @@ impl FirewallCli<'_> {
 /// needs to change.
 fn converge_item(
     args: &Args,
-    own: &FirewallCli<'_>,
+    cli: &FirewallCli<'_>,
     item: &ZoneSetting,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
@@ -166,55 +176,56 @@ fn converge_item(
         Some(value) => format!("--{verb}-{}={value}", item.kind),
         None => format!("--{verb}-{}", item.kind),
     };
-    let zone = own.zone.unwrap_or("default zone");
+    let zone = cli.zone.unwrap_or("default zone");
     let name = format!(
         "{zone} {}{}",
         item.kind,
         item.value.as_ref().map(|v| format!(" {v}")).unwrap_or_default()
     );
-    let setting = Setting { kind: "firewalld", name: &name, field: own.config_name() };
-    let look = own.command(&[word("query")]);
+    let setting = Setting { kind: "firewalld", name: &name, field: cli.config_name() };
+    let query_command = cli.command(&[word("query")]);
     let observe = |host: &mut Host| {
-        let mut output = host.query(&look)?;
+        let mut output = host.query(&query_command)?;
         if let Some(zone) =
-            own.zone.filter(|_| output.code == INVALID_ZONE && own.program == "firewall-cmd")
+            cli.zone.filter(|_| output.code == INVALID_ZONE && cli.program == "firewall-cmd")
         {
             host.activate_zone(zone)?;
-            output = host.query(&look)?;
+            output = host.query(&query_command)?;
         }
         if output.success() != on {
-            let commands = ["query", "add", "remove"].map(|verb| own.command(&[word(verb)]));
+            let commands = ["query", "add", "remove"].map(|verb| cli.command(&[word(verb)]));
             host.before_flag_change(setting, !on, commands);
         }
         Ok(if output.success() { present_value.clone() } else { Value::Null })
     };
-    let act = |_: &Value| {
-        let timed = (args.timeout > 0 && own.config_name() == "runtime")
+    let build_commands = |_: &Value| {
+        let timeout_flag = (args.timeout > 0 && cli.config_name() == "runtime")
             .then(|| format!("--timeout={}", args.timeout));
         let verb = if wanted == Value::Null { "remove" } else { "add" };
-        vec![own.command(&[vec![word(verb)], timed.into_iter().collect()].concat())]
+        vec![cli.command(&[vec![word(verb)], timeout_flag.into_iter().collect()].concat())]
     };
-    host.converge_setting(setting, &wanted, observe, act).map(|_| ())
+    host.converge_setting(setting, &wanted, observe, build_commands).map(|_| ())
 }
 
 /// Creates or deletes the zone itself if the task names nothing in it, or sets its `target`.
 fn converge_zone(
     args: &Args,
-    own: &FirewallCli<'_>,
+    cli: &FirewallCli<'_>,
     items: &[ZoneSetting],
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let Some(zone) = own
+    let Some(zone) = cli
         .zone
         .filter(|_| args.target.is_some() || matches!(args.state, State::Present | State::Absent))
     else {
         return Ok(());
     };
-    let bare = FirewallCli { zone: None, program: own.program, kept: own.kept };
+    let global_cli =
+        FirewallCli { zone: None, program: cli.program, use_permanent: cli.use_permanent };
     if items.is_empty() && args.target.is_none() {
         let present_value = Value::str("present");
         let wanted = if args.state == State::Present { present_value.clone() } else { Value::Null };
-        let list = bare.command(&["--get-zones".into()]);
+        let list = global_cli.command(&["--get-zones".into()]);
         let observe = |host: &mut Host| {
             let output = host.query(&list)?.text();
             Ok(if output.split_whitespace().any(|z| z == zone) {
@@ -224,12 +235,13 @@ fn converge_zone(
             })
         };
         let verb = if args.state == State::Present { "new" } else { "delete" };
-        let act = |_: &Value| vec![bare.command(&[format!("--{verb}-zone={zone}")])];
+        let build_commands =
+            |_: &Value| vec![global_cli.command(&[format!("--{verb}-zone={zone}")])];
         host.converge_setting(
             Setting { kind: "firewalld zone", name: zone, field: "state" },
             &wanted,
             observe,
-            act,
+            build_commands,
         )?;
     }
     if let Some(target) = args.target {
@@ -238,14 +250,14 @@ fn converge_zone(
         } else {
             "default"
         });
-        let look = own.command(&["--get-target".into()]);
-        let observe = |host: &mut Host| Ok(Value::str(host.query(&look)?.text().trim()));
-        let act = |_: &Value| vec![own.command(&[format!("--set-target={wanted}")])];
+        let query_command = cli.command(&["--get-target".into()]);
+        let observe = |host: &mut Host| Ok(Value::str(host.query(&query_command)?.text().trim()));
+        let build_commands = |_: &Value| vec![cli.command(&[format!("--set-target={wanted}")])];
         host.converge_setting(
             Setting { kind: "firewalld zone", name: zone, field: "target" },
             &wanted,
             observe,
-            act,
+            build_commands,
         )?;
     }
     Ok(())
@@ -278,15 +290,17 @@ fn requested_items(args: &Args) -> Result<Vec<ZoneSetting>, ModuleError> {
         items.extend(given.map(|on| ZoneSetting { kind, value: None, inverted: !on }));
     }
     for forward in args.port_forward.iter().flatten() {
-        let of = |key: &str| forward.get(key).map(Value::to_string).filter(|v| !v.is_empty());
-        let (Some(port), Some(proto), Some(toport)) = (of("port"), of("proto"), of("toport"))
+        let get_field =
+            |key: &str| forward.get(key).map(Value::to_string).filter(|v| !v.is_empty());
+        let (Some(port), Some(proto), Some(toport)) =
+            (get_field("port"), get_field("proto"), get_field("toport"))
         else {
             return Err(ModuleError::failed("port_forward needs `port`, `proto` and `toport`"));
         };
-        let to = of("toaddr").map(|a| format!(":toaddr={a}")).unwrap_or_default();
+        let toaddr_suffix = get_field("toaddr").map(|a| format!(":toaddr={a}")).unwrap_or_default();
         items.push(ZoneSetting {
             kind: "forward-port",
-            value: Some(format!("port={port}:proto={proto}:toport={toport}{to}")),
+            value: Some(format!("port={port}:proto={proto}:toport={toport}{toaddr_suffix}")),
             inverted: false,
         });
     }
@@ -351,7 +365,7 @@ mod tests {
                 expected
             );
         }
-        let words = FirewallCli { program: "firewall-cmd", kept: true, zone: Some("dmz") };
+        let words = FirewallCli { program: "firewall-cmd", use_permanent: true, zone: Some("dmz") };
         assert_eq!(
             words.command(&["--query-port=1/tcp".into()]).line(),
             "firewall-cmd --permanent --zone=dmz --query-port=1/tcp"

@@ -229,9 +229,9 @@ fn converge_rule(
     let present_value = Value::str("present");
     let wanted = if args.state == State::Present { present_value.clone() } else { Value::Null };
     let name = format!("{program} -t {} {chain} {}", args.table.word(), rule.join(" "));
-    let look = command(args, program, &["-C", chain], rule);
+    let query_command = command(args, program, &["-C", chain], rule);
     let observe = |host: &mut Host| {
-        let output = host.query(&look)?;
+        let output = host.query(&query_command)?;
         if is_invalid_rule(&output) {
             return output
                 .require(&format!("cannot set the state of the rule {name}: `iptables`"))
@@ -239,7 +239,7 @@ fn converge_rule(
         }
         Ok(if output.success() { present_value.clone() } else { Value::Null })
     };
-    let act = |_: &Value| {
+    let build_commands = |_: &Value| {
         if args.state == State::Absent {
             // The rule may exist several times, and each call deletes one copy.
             let delete = command(args, program, &["-D", chain], rule);
@@ -259,7 +259,7 @@ fn converge_rule(
         Setting { kind: "rule", name: &name, field: "state" },
         &wanted,
         observe,
-        act,
+        build_commands,
     )
     .map(|_| ())
 }
@@ -309,11 +309,11 @@ fn converge_chain(
     let present_value = Value::str("present");
     let wanted = if args.state == State::Present { present_value.clone() } else { Value::Null };
     let name = format!("{program} -t {} {chain}", args.table.word());
-    let look = command(args, program, &["-S", chain], &[]);
+    let query_command = command(args, program, &["-S", chain], &[]);
     let observe = |host: &mut Host| {
-        Ok(if host.query(&look)?.success() { present_value.clone() } else { Value::Null })
+        Ok(if host.query(&query_command)?.success() { present_value.clone() } else { Value::Null })
     };
-    let act = |_: &Value| {
+    let build_commands = |_: &Value| {
         vec![command(
             args,
             program,
@@ -325,7 +325,7 @@ fn converge_chain(
         Setting { kind: "chain", name: &name, field: "state" },
         &wanted,
         observe,
-        act,
+        build_commands,
     )
     .map(|_| ())
 }
@@ -338,41 +338,43 @@ fn set_policy(
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     let name = format!("{program} -t {} {chain}", args.table.word());
-    let look = command(args, program, &["-S", chain], &[]);
+    let query_command = command(args, program, &["-S", chain], &[]);
     let observe = |host: &mut Host| {
-        let output = host.query(&look)?.require("cannot read the policy")?.text();
+        let output = host.query(&query_command)?.require("cannot read the policy")?.text();
         let line = output
             .lines()
             .find_map(|l| l.strip_prefix(&format!("-P {chain} ")).map(|p| Value::str(p.trim())));
         Ok(line.unwrap_or(Value::Null))
     };
-    let act = |_: &Value| vec![command(args, program, &["-P", chain, policy.word()], &[])];
+    let build_commands =
+        |_: &Value| vec![command(args, program, &["-P", chain, policy.word()], &[])];
     host.converge_setting(
         Setting { kind: "chain", name: &name, field: "policy" },
         &Value::str(policy.word()),
         observe,
-        act,
+        build_commands,
     )
     .map(|_| ())
 }
 
 fn flush(args: &Args, program: &str, host: &mut Host) -> Result<(), ModuleError> {
-    let of: Vec<&str> = args.chain.as_deref().into_iter().collect();
-    let name = format!("{program} -t {} {}", args.table.word(), of.join(""));
-    let look = command(args, program, &[&["-S"], of.as_slice()].concat(), &[]);
+    let chain_args: Vec<&str> = args.chain.as_deref().into_iter().collect();
+    let name = format!("{program} -t {} {}", args.table.word(), chain_args.join(""));
+    let query_command = command(args, program, &[&["-S"], chain_args.as_slice()].concat(), &[]);
     let observe = |host: &mut Host| {
-        let output = host.query(&look)?.text();
+        let output = host.query(&query_command)?.text();
         Ok(Value::from(
             output.lines().filter(|l| l.starts_with("-A")).map(str::to_string).collect::<Vec<_>>(),
         ))
     };
-    let act = |_: &Value| vec![command(args, program, &[&["-F"], of.as_slice()].concat(), &[])];
-    let none = Value::from(Vec::<String>::new());
+    let build_commands =
+        |_: &Value| vec![command(args, program, &[&["-F"], chain_args.as_slice()].concat(), &[])];
+    let no_rules = Value::from(Vec::<String>::new());
     host.converge_setting(
         Setting { kind: "chain", name: name.trim(), field: "rules" },
-        &none,
+        &no_rules,
         observe,
-        act,
+        build_commands,
     )
     .map(|_| ())
 }
@@ -398,11 +400,10 @@ fn rule_arguments(args: &Args) -> Vec<String> {
         rule.load_extension(name);
     }
     if let Some(flags) = args.tcp_flags.as_ref().filter(|flags| !flags.is_empty()) {
-        let [looked_at, set] =
-            ["flags", "flags_set"].map(|name| tcp_flag_list(flags, name).join(","));
+        let [mask, set] = ["flags", "flags_set"].map(|name| tcp_flag_list(flags, name).join(","));
         rule.words.extend([
             "--tcp-flags".into(),
-            looked_at,
+            mask,
             if set.is_empty() { "NONE".into() } else { set },
         ]);
     }
@@ -461,8 +462,11 @@ fn rule_arguments(args: &Args) -> Vec<String> {
     rule.push_negatable("--uid-owner", args.uid_owner.as_ref());
     rule.push_negatable("--gid-owner", args.gid_owner.as_ref());
     rule.push_option("--reject-with", args.reject_with.as_ref());
-    let six = args.ip_version == Family::V6;
-    rule.push_option(if six { "--icmpv6-type" } else { "--icmp-type" }, args.icmp_type.as_ref());
+    let is_ipv6 = args.ip_version == Family::V6;
+    rule.push_option(
+        if is_ipv6 { "--icmpv6-type" } else { "--icmp-type" },
+        args.icmp_type.as_ref(),
+    );
     if let Some(comment) = &args.comment {
         rule.load_extension("comment");
         rule.push_option("--comment", Some(comment));

@@ -155,15 +155,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     {
         // The existing line may list other hostnames too, or may have held another key of this
         // type.
-        let is_slot = |line: &&str| {
+        let has_same_host_and_type = |line: &&str| {
             HostKeyEntry::parse(line).is_some_and(|existing| {
                 existing.lists_host(&name)
                     && (existing.marker, existing.kind) == (entry.marker, entry.kind)
             })
         };
         let before = before.as_deref().unwrap_or_default();
-        let replaced = before.lines().find(is_slot).filter(|_| entry.marker.is_none());
-        if let Some(line) = lines.texts().filter(is_slot).find(|line| line.contains(entry.key)) {
+        let replaced =
+            before.lines().find(has_same_host_and_type).filter(|_| entry.marker.is_none());
+        if let Some(line) =
+            lines.texts().filter(has_same_host_and_type).find(|line| line.contains(entry.key))
+        {
             host.declare_part(&args.path, before, &Part::lines(line).replacing(replaced))?;
         }
     }
@@ -199,19 +202,20 @@ fn converge_key(args: &Args, name: &str, line: &str, lines: &mut Lines) -> Resul
     let Some(entry) = HostKeyEntry::parse(line) else { return Ok(()) };
     // A host has one key of each type, but may have several certificate authorities and revoked
     // keys.
-    let same_place = |existing: &HostKeyEntry<'_>| {
+    let has_same_type = |existing: &HostKeyEntry<'_>| {
         (existing.marker, existing.kind) == (entry.marker, entry.kind)
             && (existing.marker.is_none() || existing.key == entry.key)
     };
-    let same = |existing: &HostKeyEntry<'_>| same_place(existing) && existing.key == entry.key;
+    let has_same_key =
+        |existing: &HostKeyEntry<'_>| has_same_type(existing) && existing.key == entry.key;
     if args.state == State::Absent {
-        return remove_host(lines, name, same);
+        return remove_host(lines, name, has_same_key);
     }
     let (mut found, hashed) = (false, args.hash_host || entry.is_hashed());
     remove_host(lines, name, |existing| {
-        let is_exact_match = same(existing) && existing.is_hashed() == hashed && !found;
+        let is_exact_match = has_same_key(existing) && existing.is_hashed() == hashed && !found;
         found |= is_exact_match;
-        !is_exact_match && same_place(existing)
+        !is_exact_match && has_same_type(existing)
     })?;
     if found { Ok(()) } else { lines.push(&line_to_add(args, name, line, &entry)) }
 }

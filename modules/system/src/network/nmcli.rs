@@ -73,7 +73,7 @@ arguments! {
 /// A task's arguments: the module's own, and those that each map to one property.
 #[derive(Debug, Clone)]
 pub struct Args {
-    own: Own,
+    general: Own,
     options: Vec<(&'static str, String)>,
 }
 
@@ -95,7 +95,7 @@ impl Arguments for Args {
         let is_option = |name: &Value| {
             OPTIONS.iter().any(|OptionSpec(option, ..)| name.as_str() == Some(option))
         };
-        let own = given
+        let general = given
             .iter()
             .filter(|(name, _)| !is_option(name))
             .map(|(name, value)| (name.clone(), value.clone()))
@@ -116,7 +116,7 @@ impl Arguments for Args {
             options
                 .extend(text.or_else(|| default.map(str::to_string)).map(|text| (*property, text)));
         }
-        Ok(Args { own: Own::parse(module, &own)?, options })
+        Ok(Args { general: Own::parse(module, &general)?, options })
     }
 }
 
@@ -145,15 +145,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "install the package `network-manager` or `NetworkManager`",
         ));
     }
-    let (own, name) = (&args.own, args.own.conn_name.as_str());
+    let (general, name) = (&args.general, args.general.conn_name.as_str());
     let existing = match host.remembered(KIND, name) {
         Some(planned) => planned.as_map().map(|map| {
             map.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect()
         }),
         None => read_properties(name, host)?,
     };
-    let outcome = Outcome::new().with("conn_name", name).with("state", own.state.word());
-    match (own.state, existing) {
+    let outcome = Outcome::new().with("conn_name", name).with("state", general.state.word());
+    match (general.state, existing) {
         (State::Absent, None) => {}
         (State::Absent, Some(_)) => {
             let change =
@@ -166,7 +166,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         (State::Up | State::Down, None) => {
             return Err(host.defer_failure(Failure::new(format!("there is no connection {name}"))));
         }
-        (State::Up | State::Down, Some(existing)) => set_up_or_down(own, existing, host)?,
+        (State::Up | State::Down, Some(existing)) => set_up_or_down(general, existing, host)?,
     }
     Ok(outcome)
 }
@@ -201,8 +201,12 @@ fn read_properties(name: &str, host: &mut Host) -> Result<Option<Properties>, Mo
 
 /// Activates or deactivates the connection according to `state`, if needed. `existing` holds its
 /// current properties.
-fn set_up_or_down(own: &Own, mut existing: Properties, host: &mut Host) -> Result<(), ModuleError> {
-    let (name, up) = (own.conn_name.as_str(), own.state == State::Up);
+fn set_up_or_down(
+    general: &Own,
+    mut existing: Properties,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let (name, up) = (general.conn_name.as_str(), general.state == State::Up);
     let is_up = existing.get("GENERAL.STATE").is_some_and(|state| state == "activated");
     if is_up == up {
         return Ok(());
@@ -227,9 +231,9 @@ fn ensure_present(
     existing: Option<Properties>,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let (own, name) = (&args.own, args.own.conn_name.as_str());
+    let (general, name) = (&args.general, args.general.conn_name.as_str());
     let wanted = desired_properties(args, existing.as_ref());
-    let kind = own.kind.or_else(|| existing.as_ref().map(|_| Kind::Generic));
+    let kind = general.kind.or_else(|| existing.as_ref().map(|_| Kind::Generic));
     let Some(kind) = kind else {
         return Err(ModuleError::failed(
             "state is present but all of the following are missing: type",
@@ -258,23 +262,23 @@ fn ensure_present(
                 .filter(|text| !text.is_empty())
                 .cloned(),
         );
-        let hide = |value: Value| {
+        let mark_secret = |value: Value| {
             if is_secret(key) && value != Value::Null { value.into_secret() } else { value }
         };
-        change = change.field(key, hide(before), hide(Value::str(value)));
+        change = change.field(key, mark_secret(before), mark_secret(Value::str(value)));
     }
-    let (secrets, open): (Properties, Properties) =
+    let (secrets, non_secret): (Properties, Properties) =
         differing.into_iter().partition(|(key, _)| is_secret(key));
-    let mut open: Vec<(String, String)> = open.into_iter().collect();
+    let mut non_secret: Vec<(String, String)> = non_secret.into_iter().collect();
     // Set `connection.*` first: a connection's master determines which other settings it has.
-    open.sort_by_key(|(key, _)| !key.starts_with("connection."));
-    let changes_some = !open.is_empty();
-    let pairs = open.into_iter().flat_map(|(key, value)| [key, value]);
+    non_secret.sort_by_key(|(key, _)| !key.starts_with("connection."));
+    let has_non_secret_changes = !non_secret.is_empty();
+    let pairs = non_secret.into_iter().flat_map(|(key, value)| [key, value]);
     let mut steps = Vec::new();
     if existing.is_none() {
         let head = ["con", "add", "type", nm_type(kind), "con-name", name].map(str::to_string);
         steps.push(nmcli(head.into_iter().chain(pairs)));
-    } else if changes_some {
+    } else if has_non_secret_changes {
         steps.push(nmcli(
             ["con", "modify", "id", name].map(str::to_string).into_iter().chain(pairs),
         ));
@@ -282,14 +286,14 @@ fn ensure_present(
     secrets.values().try_for_each(|value| lines::one(value).map(drop))?;
     if !secrets.is_empty() {
         // The editor reads the secrets from stdin, which other users on the host cannot see.
-        let told: String =
+        let editor_script: String =
             secrets.iter().map(|(key, value)| format!("set {key} {value}\n")).collect();
         steps.push(Command {
-            stdin: Some(format!("{told}save\nquit\n").into_bytes()),
+            stdin: Some(format!("{editor_script}save\nquit\n").into_bytes()),
             ..nmcli(["con", "edit", "id", name])
         });
     }
-    steps.extend(own.conn_reload.then(|| nmcli(["con", "reload"])));
+    steps.extend(general.conn_reload.then(|| nmcli(["con", "reload"])));
     let planned: Properties = existing.into_iter().flatten().chain(wanted.clone()).collect();
     host.perform_change(change, to_planned_state(&planned), |host| {
         host.run_unrecorded(&steps)?;
@@ -300,9 +304,9 @@ fn ensure_present(
                 Err(ModuleError::failed(format!("the connection {name} did not converge: NetworkManager refuses {key}")))
             }
             Some((key, value)) => {
-                let is = existing.get(&key).cloned().unwrap_or_default();
+                let current = existing.get(&key).cloned().unwrap_or_default();
                 Err(ModuleError::failed(format!(
-                    "the connection {name} did not converge: {key} is `{is}`, not `{value}`, though nmcli did not complain"
+                    "the connection {name} did not converge: {key} is `{current}`, not `{value}`, though nmcli did not complain"
                 )))
             }
         }
@@ -338,22 +342,22 @@ fn is_secret(property: &str) -> bool {
 
 /// Returns the properties that the task requests.
 fn desired_properties(args: &Args, existing: Option<&Properties>) -> Properties {
-    let own = &args.own;
-    let slave = own.slave_type.map(Slave::word).or(match own.kind {
+    let general = &args.general;
+    let slave = general.slave_type.map(Slave::word).or(match general.kind {
         Some(Kind::BondSlave) => Some("bond"),
         Some(Kind::BridgeSlave) => Some("bridge"),
         Some(Kind::TeamSlave) => Some("team"),
         _ => None,
     });
-    let is_part = slave.is_some_and(|slave| slave != "vrf");
-    let fits = |property: &str| match property.split('.').next().unwrap_or_default() {
+    let is_port = slave.is_some_and(|slave| slave != "vrf");
+    let is_applicable = |property: &str| match property.split('.').next().unwrap_or_default() {
         "connection" => true,
-        "ipv4" | "ipv6" => !is_part && !matches!(own.kind, Some(Kind::Vxlan)),
+        "ipv4" | "ipv6" => !is_port && !matches!(general.kind, Some(Kind::Vxlan)),
         "bridge-port" => slave == Some("bridge"),
         "802-3-ethernet" => {
-            !matches!(own.kind, Some(Kind::Wifi | Kind::Infiniband | Kind::Vpn | Kind::Gsm))
+            !matches!(general.kind, Some(Kind::Wifi | Kind::Infiniband | Kind::Vpn | Kind::Gsm))
         }
-        name => own.kind.is_some_and(|kind| setting_group(kind) == name),
+        name => general.kind.is_some_and(|kind| setting_group(kind) == name),
     };
     let mut all = Properties::new();
     // Keep bond options that the task omits.
@@ -364,13 +368,13 @@ fn desired_properties(args: &Args, existing: Option<&Properties>) -> Properties 
         .filter_map(|pair| pair.split_once('='))
         .map(|(key, value)| (key.into(), value.into()))
         .collect();
-    for (property, text) in args.options.iter().filter(|(property, _)| fits(property)) {
+    for (property, text) in args.options.iter().filter(|(property, _)| is_applicable(property)) {
         match property.split_once(' ') {
             Some((_, option)) => drop(bond.insert(option.to_string(), text.clone())),
             None => drop(all.insert((*property).to_string(), text.clone())),
         }
     }
-    if own.kind == Some(Kind::Bond) {
+    if general.kind == Some(Kind::Bond) {
         all.insert(
             "bond.options".into(),
             bond.iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(","),
@@ -379,37 +383,41 @@ fn desired_properties(args: &Args, existing: Option<&Properties>) -> Properties 
     if let Some(slave) = slave {
         all.insert("connection.slave-type".into(), slave.into());
     }
-    let vpn = own.kind == Some(Kind::Vpn);
-    let interface =
-        own.ifname.clone().or_else(|| (existing.is_none() && !vpn).then(|| own.conn_name.clone()));
+    let vpn = general.kind == Some(Kind::Vpn);
+    let interface = general
+        .ifname
+        .clone()
+        .or_else(|| (existing.is_none() && !vpn).then(|| general.conn_name.clone()));
     all.extend(interface.map(|name| {
         ("connection.interface-name".to_string(), if name == "*" { String::new() } else { name })
     }));
-    if let Some(mac) = &own.mac {
-        let property = match own.kind {
+    if let Some(mac) = &general.mac {
+        let property = match general.kind {
             Some(Kind::Bridge) => "bridge.mac-address",
             Some(Kind::Wifi) => "802-11-wireless.cloned-mac-address",
             _ => "802-3-ethernet.cloned-mac-address",
         };
         all.insert(property.into(), mac.clone());
     }
-    if let Some(kind @ (Kind::Gre | Kind::Ipip | Kind::Sit)) = own.kind {
+    if let Some(kind @ (Kind::Gre | Kind::Ipip | Kind::Sit)) = general.kind {
         all.insert("ip-tunnel.mode".into(), kind.word().into());
     }
     for (prefix, map, kind) in [
-        ("802-11-wireless", &own.wifi, Some(Kind::Wifi)),
-        ("802-11-wireless-security", &own.wifi_sec, Some(Kind::Wifi)),
-        ("gsm", &own.gsm, Some(Kind::Gsm)),
-        ("wireguard", &own.wireguard, Some(Kind::Wireguard)),
-        ("macvlan", &own.macvlan, Some(Kind::Macvlan)),
-        ("sriov", &own.sriov, own.kind),
+        ("802-11-wireless", &general.wifi, Some(Kind::Wifi)),
+        ("802-11-wireless-security", &general.wifi_sec, Some(Kind::Wifi)),
+        ("gsm", &general.gsm, Some(Kind::Gsm)),
+        ("wireguard", &general.wireguard, Some(Kind::Wireguard)),
+        ("macvlan", &general.macvlan, Some(Kind::Macvlan)),
+        ("sriov", &general.sriov, general.kind),
     ] {
         // Ignore settings for other types, since one task may serve several types.
-        let applicable = map.iter().filter(|_| own.kind.is_none() || own.kind == kind);
+        let applicable = map.iter().filter(|_| general.kind.is_none() || general.kind == kind);
         all.extend(applicable.map(|(key, value)| (format!("{prefix}.{key}"), format_value(value))));
     }
-    all.extend(vpn_properties(&own.vpn));
-    for (family, routes) in [("ipv4", &own.routes4_extended), ("ipv6", &own.routes6_extended)] {
+    all.extend(vpn_properties(&general.vpn));
+    for (family, routes) in
+        [("ipv4", &general.routes4_extended), ("ipv6", &general.routes6_extended)]
+    {
         if !routes.is_empty() {
             all.insert(
                 format!("{family}.routes"),
@@ -417,14 +425,14 @@ fn desired_properties(args: &Args, existing: Option<&Properties>) -> Properties 
             );
         }
         let defaults_to_no_ip =
-            matches!(own.kind, Some(Kind::Dummy | Kind::Macvlan | Kind::Wireguard));
+            matches!(general.kind, Some(Kind::Dummy | Kind::Macvlan | Kind::Wireguard));
         let method = if all.get(&format!("{family}.addresses")).is_some_and(|text| !text.is_empty())
         {
             Some("manual")
         } else {
             defaults_to_no_ip.then_some("disabled")
         };
-        if let Some(method) = method.filter(|_| fits(family)) {
+        if let Some(method) = method.filter(|_| is_applicable(family)) {
             all.entry(format!("{family}.method")).or_insert_with(|| method.into());
         }
     }
@@ -467,8 +475,9 @@ fn format_route(route: &Map) -> String {
     let given = route.iter().filter(|(key, value)| {
         !plain.contains(&key.to_string().as_str()) && !matches!(value, Value::Null)
     });
-    let more = given.map(|(key, value)| format!("{key}={}", value.to_string().to_lowercase()));
-    head.chain(more).collect::<Vec<_>>().join(" ")
+    let attributes =
+        given.map(|(key, value)| format!("{key}={}", value.to_string().to_lowercase()));
+    head.chain(attributes).collect::<Vec<_>>().join(" ")
 }
 
 /// Normalises a property's value into a list of items, so that nmcli's spelling and the task's
@@ -478,8 +487,8 @@ fn normalize_value(property: &str, text: &str) -> Vec<String> {
         let word = word.to_lowercase();
         let (address, length) = word.split_once('/').unwrap_or((&word, ""));
         if let Ok(address) = address.parse::<std::net::IpAddr>() {
-            let whole = if address.is_ipv4() { "32" } else { "128" };
-            return if length.is_empty() || length == whole {
+            let host_prefix_length = if address.is_ipv4() { "32" } else { "128" };
+            return if length.is_empty() || length == host_prefix_length {
                 address.to_string()
             } else {
                 format!("{address}/{length}")

@@ -123,8 +123,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let ports =
         args.to_port.as_deref().filter(|_| args.rule.is_some() && !args.route).unwrap_or_default();
-    let named: Vec<OpenPorts> = parse_ports(ports, args.proto.as_deref());
-    let outcome = match host.published(&named)? {
+    let rule_ports: Vec<OpenPorts> = parse_ports(ports, args.proto.as_deref());
+    let outcome = match host.published(&rule_ports)? {
         Some(port) => Outcome::new().warn(format!(
             "ufw does not control {port}: a container publishes it; {PUBLISHED_PORT_HINT}"
         )),
@@ -138,7 +138,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         set_default(args, default, host)?;
     }
     if args.state == Some(State::Reset) {
-        act(args.state, &["ufw", "--force", "reset"], host)?;
+        run_state_command(args.state, &["ufw", "--force", "reset"], host)?;
     }
     if let Some(rule) = args.rule {
         set_rule(args, rule, host)?;
@@ -146,7 +146,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     match args.state {
         Some(State::Enabled) => set_enabled(true, host)?,
         Some(State::Disabled) => set_enabled(false, host)?,
-        Some(State::Reloaded) => act(args.state, &["ufw", "reload"], host)?,
+        Some(State::Reloaded) => run_state_command(args.state, &["ufw", "reload"], host)?,
         _ => {}
     }
     Ok(outcome)
@@ -158,17 +158,22 @@ fn parse_ports(ports: &str, protocol: Option<&str>) -> Vec<OpenPorts> {
         None | Some("any") => &["tcp", "udp"],
         Some(ref one) => std::slice::from_ref(one),
     };
-    let each = ports.split(',').filter(|port| !port.is_empty());
-    each.flat_map(|port| {
-        protocols
-            .iter()
-            .filter_map(move |protocol| OpenPorts::parse(&format!("{port}/{protocol}"), None).ok())
-    })
-    .collect()
+    let port_specs = ports.split(',').filter(|port| !port.is_empty());
+    port_specs
+        .flat_map(|port| {
+            protocols.iter().filter_map(move |protocol| {
+                OpenPorts::parse(&format!("{port}/{protocol}"), None).ok()
+            })
+        })
+        .collect()
 }
 
 /// Runs a ufw command (`reset`, `reload`) unconditionally and records it as a change.
-fn act(state: Option<State>, argv: &[&str], host: &mut Host) -> Result<(), ModuleError> {
+fn run_state_command(
+    state: Option<State>,
+    argv: &[&str],
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     let change = Change::new(Action::Update, "firewall", "ufw").field(
         "state",
         Value::Null,
@@ -189,13 +194,13 @@ fn status(host: &mut Host) -> Result<String, ModuleError> {
 fn set_enabled(on: bool, host: &mut Host) -> Result<(), ModuleError> {
     let word = |on: bool| Value::str(if on { "enabled" } else { "disabled" });
     let observe = |host: &mut Host| Ok(word(status(host)?.contains("Status: active")));
-    let act =
+    let build_commands =
         |_: &Value| vec![Command::new(["ufw", "--force", if on { "enable" } else { "disable" }])];
     host.converge_setting(
         Setting { kind: "firewall", name: "ufw", field: "state" },
         &word(on),
         observe,
-        act,
+        build_commands,
     )
     .map(|_| ())
 }
@@ -215,10 +220,10 @@ fn set_logging(logging: Logging, host: &mut Host) -> Result<(), ModuleError> {
             .to_string();
         Ok(Value::str(if logging == Logging::On && level != "off" { "on" } else { &level }))
     };
-    let act = |_: &Value| vec![Command::new(["ufw", "logging", logging.word()])];
+    let build_commands = |_: &Value| vec![Command::new(["ufw", "logging", logging.word()])];
     let wanted = Value::str(logging.word());
-    let settled = Setting { kind: "firewall", name: "ufw", field: "logging" };
-    host.converge_setting(settled, &wanted, observe, act).map(|_| ())
+    let setting = Setting { kind: "firewall", name: "ufw", field: "logging" };
+    host.converge_setting(setting, &wanted, observe, build_commands).map(|_| ())
 }
 
 fn set_default(args: &Args, policy: Policy, host: &mut Host) -> Result<(), ModuleError> {
@@ -243,13 +248,14 @@ fn set_default(args: &Args, policy: Policy, host: &mut Host) -> Result<(), Modul
             other => other,
         }))
     };
-    let act = |_: &Value| vec![Command::new(["ufw", "default", policy.word(), direction])];
+    let build_commands =
+        |_: &Value| vec![Command::new(["ufw", "default", policy.word(), direction])];
     let name = format!("ufw {direction}");
     host.converge_setting(
         Setting { kind: "firewall", name: &name, field: "default" },
         &Value::str(policy.word()),
         observe,
-        act,
+        build_commands,
     )
     .map(|_| ())
 }
@@ -279,11 +285,13 @@ fn set_rule(args: &Args, rule: Rule, host: &mut Host) -> Result<(), ModuleError>
     let wanted = if args.delete { Value::Null } else { present_value.clone() };
     // Detect the rule with a dry run of adding it, since ufw lists rules in a different syntax than
     // it accepts.
-    let mut dry = vec!["ufw".to_string(), "--dry-run".into()];
-    dry.extend(rule_arguments(&Args { delete: false, insert: None, ..args.clone() }, rule));
-    let look = Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(dry) };
+    let mut dry_run_argv = vec!["ufw".to_string(), "--dry-run".into()];
+    dry_run_argv
+        .extend(rule_arguments(&Args { delete: false, insert: None, ..args.clone() }, rule));
+    let dry_run_command =
+        Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(dry_run_argv) };
     let observe = |host: &mut Host| {
-        let output = host.query(&look)?.require("ufw refuses the rule")?;
+        let output = host.query(&dry_run_command)?.require("ufw refuses the rule")?;
         let text = output.text() + &output.errors();
         Ok(if text.contains("Skipping adding existing rule") {
             present_value.clone()
@@ -291,14 +299,14 @@ fn set_rule(args: &Args, rule: Rule, host: &mut Host) -> Result<(), ModuleError>
             Value::Null
         })
     };
-    let act = |_: &Value| vec![Command::new(rule_command(args, &words))];
+    let build_commands = |_: &Value| vec![Command::new(rule_command(args, &words))];
     let name =
         rule_arguments(&Args { delete: false, insert: None, ..args.clone() }, rule).join(" ");
     host.converge_setting(
         Setting { kind: "firewall rule", name: &name, field: "state" },
         &wanted,
         observe,
-        act,
+        build_commands,
     )
     .map(|_| ())
 }
@@ -324,17 +332,18 @@ fn count_rules(host: &mut Host) -> i64 {
 /// `ufw status numbered`, in which IPv4 rules come first. `None` if that is past the last rule.
 fn absolute_rule_number(insert: i64, relative: Relative, numbered: &str) -> Option<i64> {
     let rules = numbered.lines().filter(|line| line.trim_start().starts_with('['));
-    let (of_6, of_4): (Vec<&str>, Vec<&str>) =
+    let (ipv6_rules, ipv4_rules): (Vec<&str>, Vec<&str>) =
         rules.partition(|line| line.contains("(v6)") || line.contains("::"));
-    let (of_4, all) = (of_4.len() as i64, (of_4.len() + of_6.len()) as i64);
-    let from = match relative {
+    let (ipv4_rules, total) =
+        (ipv4_rules.len() as i64, (ipv4_rules.len() + ipv6_rules.len()) as i64);
+    let base = match relative {
         Relative::Zero => 0,
         Relative::FirstIpv4 => 1,
-        Relative::LastIpv4 => of_4.max(1),
-        Relative::FirstIpv6 => of_4 + 1,
-        Relative::LastIpv6 => all.max(of_4 + 1),
+        Relative::LastIpv4 => ipv4_rules.max(1),
+        Relative::FirstIpv6 => ipv4_rules + 1,
+        Relative::LastIpv6 => total.max(ipv4_rules + 1),
     };
-    Some((from + insert).max(1)).filter(|place| *place <= all)
+    Some((base + insert).max(1)).filter(|position| *position <= total)
 }
 
 /// Builds the command for a rule. Only deletion prompts for confirmation, and only then does ufw
@@ -349,8 +358,8 @@ fn rule_arguments(args: &Args, rule: Rule) -> Vec<String> {
     let mut words: Vec<String> = Vec::new();
     words.extend(args.route.then(|| "route".to_string()));
     words.extend(args.delete.then(|| "delete".to_string()));
-    if let Some(place) = args.insert.filter(|_| !args.delete) {
-        words.extend(["insert".to_string(), place.to_string()]);
+    if let Some(position) = args.insert.filter(|_| !args.delete) {
+        words.extend(["insert".to_string(), position.to_string()]);
     }
     words.push(rule.word().into());
     words.extend(args.direction.filter(|_| !args.route).map(|d| d.word().to_string()));

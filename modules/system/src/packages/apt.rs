@@ -146,9 +146,9 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     if args.clean {
         packages.clean_apt("clean", &options)?;
     }
-    let fetched = packages.lists_fetched();
+    let cache_update_time = packages.lists_fetched();
     let mut outcome =
-        Outcome::new().with("cache_updated", updated).with("cache_update_time", fetched);
+        Outcome::new().with("cache_updated", updated).with("cache_update_time", cache_update_time);
     if let Some(prepared) = output.as_ref().and_then(|output| extract_summary(&output.text())) {
         outcome = outcome.with("_diff", Value::map([("prepared", Value::from(prepared))]));
     }
@@ -159,11 +159,11 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
 /// the count of packages. `None` if there is none.
 fn extract_summary(stdout: &str) -> Option<String> {
     let lines = stdout.lines().skip_while(|line| !line.starts_with("The following "));
-    let mut kept: Vec<&str> = Vec::new();
+    let mut summary: Vec<&str> = Vec::new();
     for line in lines {
-        kept.push(line);
+        summary.push(line);
         if line.contains(" newly installed, ") {
-            return Some(kept.join("\n"));
+            return Some(summary.join("\n"));
         }
     }
     None

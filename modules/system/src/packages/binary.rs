@@ -97,8 +97,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let program = extract_program(args, host, bytes, &path)?;
     crate::files::edit::lineinfile::create_parents(host, &path)?;
     let before = host.changed();
-    let kept = host.edit(&path, Content::of(program), desired, args.backup, None)?;
-    outcome = host.with_copy(outcome, kept);
+    let backup_path = host.edit(&path, Content::of(program), desired, args.backup, None)?;
+    outcome = host.with_copy(outcome, backup_path);
     if let (Some(version), false, false) = (&args.version, before, host.changed()) {
         let reported_version = previous.as_deref().unwrap_or("no version");
         outcome = outcome.warn(format!(
@@ -187,19 +187,19 @@ fn read_source(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError
                 .map(|(name, value)| (name.to_string(), value.to_string()))
                 .collect();
             let timeout = Duration::from_secs(args.timeout);
-            let answer = host.fetch(&Request {
+            let response = host.fetch(&Request {
                 validate_certs: args.validate_certs,
                 timeout,
                 headers,
                 ..Request::get(url)
             })?;
-            match answer.status {
-                None | Some(200..300) => Ok(answer.body),
+            match response.status {
+                None | Some(200..300) => Ok(response.body),
                 Some(status) => {
                     let message = format!(
                         "{} cannot be downloaded: {status} {}",
                         without_password(url),
-                        answer.reason
+                        response.reason
                     );
                     Err(host.defer_failure(
                         Failure::new(message).with("status_code", i64::from(status)),
@@ -250,7 +250,7 @@ fn select_member(
         .clone()
         .or_else(|| path.file_name().map(|name| name.to_string_lossy().into_owned()))
         .unwrap_or_default();
-    let fits = |member: &Member| match &args.member {
+    let is_candidate = |member: &Member| match &args.member {
         Some(pattern) => {
             wildcard::matches(pattern.trim_start_matches("./"), &member.path.display().to_string())
         }
@@ -258,19 +258,22 @@ fn select_member(
     };
     let files = |member: &&Member| matches!(member.kind, Kind::File(_));
     let found: Vec<&Member> =
-        archive.members.iter().filter(files).filter(|member| fits(member)).collect();
+        archive.members.iter().filter(files).filter(|member| is_candidate(member)).collect();
     match found.as_slice() {
         [Member { kind: Kind::File(content), .. }] => Ok(content.clone()),
-        several => {
-            let named = if several.is_empty() {
+        candidates => {
+            let members_to_list = if candidates.is_empty() {
                 archive.members.iter().filter(files).collect()
             } else {
-                several.to_vec()
+                candidates.to_vec()
             };
-            let names: Vec<String> =
-                named.iter().take(8).map(|member| member.path.display().to_string()).collect();
+            let names: Vec<String> = members_to_list
+                .iter()
+                .take(8)
+                .map(|member| member.path.display().to_string())
+                .collect();
             let member_name = args.member.clone().unwrap_or(name);
-            let message = match several.len() {
+            let message = match candidates.len() {
                 0 => format!("{what} holds no file {member_name}"),
                 n => format!("{what} holds {n} files {member_name}"),
             };

@@ -174,7 +174,7 @@ fn options(args: &Args) -> DnfOptions {
     ] {
         flags.extend(value.iter().map(|v| format!("--{name}={v}")));
     }
-    let from_web = args.name.iter().flatten().any(|name| name.contains("://"));
+    let has_url = args.name.iter().flatten().any(|name| name.contains("://"));
     for (given, flag) in [
         (args.disable_gpg_check, "--nogpgcheck"),
         // By default, dnf and yum only verify packages that come from repositories.
@@ -184,7 +184,7 @@ fn options(args: &Args) -> DnfOptions {
         (args.nobest == Some(true) || args.best == Some(false), "--nobest"),
         (args.best == Some(true) || args.nobest == Some(false), "--best"),
         (args.cacheonly, "--cacheonly"),
-        (!args.sslverify || (!args.validate_certs && from_web), "--setopt=sslverify=False"),
+        (!args.sslverify || (!args.validate_certs && has_url), "--setopt=sslverify=False"),
         (args.skip_broken, "--setopt=strict=False"),
         (args.autoremove, "--setopt=clean_requirements_on_remove=True"),
         (!args.autoremove, "--setopt=clean_requirements_on_remove=False"),

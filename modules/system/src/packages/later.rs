@@ -50,9 +50,9 @@ fn install_args(request: &Request) -> Option<(Map, Vec<String>)> {
 /// unless its state is `present` and it has neither `undo` nor `only`.
 fn split_install_args(request: &Request) -> Option<(Map, Vec<String>)> {
     let is_plain = request.undo.is_none() && request.only.is_none();
-    let (mut how, mut names) = (request.args.clone(), Vec::new());
+    let (mut options, mut names) = (request.args.clone(), Vec::new());
     for key in ["name", "package", "pkg"] {
-        match how.shift_remove(&Value::str(key)).as_ref().map(Value::reveal) {
+        match options.shift_remove(&Value::str(key)).as_ref().map(Value::reveal) {
             Some(Value::Str(text)) => names.extend(text.split(',').map(str::to_string)),
             Some(Value::List(all)) => names.extend(all.iter().map(ToString::to_string)),
             _ => {}
@@ -60,15 +60,15 @@ fn split_install_args(request: &Request) -> Option<(Map, Vec<String>)> {
     }
     let names: Vec<String> =
         names.iter().map(|name| name.trim().to_string()).filter(|name| !name.is_empty()).collect();
-    how.shift_remove(REVIEW_ARGUMENT);
-    how.shift_remove(TaskSecrets::ARGUMENT);
-    how.shift_remove(Recording::ARGUMENT);
-    let state = how.shift_remove(&Value::str("state")).map(|state| state.to_string());
-    let installs = state.is_none_or(|state| matches!(&*state, "present" | "installed"));
-    how.retain(|name, value| {
+    options.shift_remove(REVIEW_ARGUMENT);
+    options.shift_remove(TaskSecrets::ARGUMENT);
+    options.shift_remove(Recording::ARGUMENT);
+    let state = options.shift_remove(&Value::str("state")).map(|state| state.to_string());
+    let is_install = state.is_none_or(|state| matches!(&*state, "present" | "installed"));
+    options.retain(|name, value| {
         !IRRELEVANT_ARGUMENTS.contains(&name.as_str().unwrap_or_default()) && *value != Value::Null
     });
-    (is_plain && installs).then_some((how, names))
+    (is_plain && is_install).then_some((options, names))
 }
 
 /// If a planned task installs new packages, waits for the requests in flight, so that all their
@@ -93,9 +93,9 @@ pub fn await_others(
     if !manager.is_some_and(|manager| host.packages().may_be_new(manager, &names)) {
         return false;
     }
-    let may_follow = |job: &ToAgent| matches!(job, ToAgent::Run(_));
+    let is_run_job = |job: &ToAgent| matches!(job, ToAgent::Run(_));
     let end = Instant::now() + MAX_WAIT;
-    while Instant::now() < end && waiting.back().is_none_or(may_follow) {
+    while Instant::now() < end && waiting.back().is_none_or(is_run_job) {
         let Ok(job) = jobs.recv_timeout(IDLE_TIMEOUT) else { break };
         waiting.push_back(job);
     }
@@ -104,11 +104,11 @@ pub fn await_others(
 
 /// Returns the packages that queued tasks install with the same options as this one.
 pub fn wanted_later(request: &Request, waiting: &VecDeque<ToAgent>) -> Vec<String> {
-    let Some((how, _)) = install_args(request) else { return Vec::new() };
-    let later = waiting
+    let Some((options, _)) = install_args(request) else { return Vec::new() };
+    let queued_installs = waiting
         .iter()
         .filter_map(|job| if let ToAgent::Run(next) = job { install_args(next) } else { None });
-    later.filter(|(other, _)| *other == how).flat_map(|(_, names)| names).collect()
+    queued_installs.filter(|(other, _)| *other == options).flat_map(|(_, names)| names).collect()
 }
 
 #[cfg(test)]

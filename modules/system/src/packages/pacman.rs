@@ -68,13 +68,14 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
         Program { executable: Some(executable), ..Program::new(Manager::Pacman, Vec::new()) };
     let mut packages = host.packages();
     if update {
-        let again = args.force.then(|| "--refresh".to_string());
-        let options = words(&args.update_cache_extra_args).into_iter().chain(again).collect();
+        let force_refresh_flag = args.force.then(|| "--refresh".to_string());
+        let options =
+            words(&args.update_cache_extra_args).into_iter().chain(force_refresh_flag).collect();
         packages.fetch_lists_with(&Program { options, ..program.clone() })?;
     }
     let output = match &args.name {
         Some(names) => {
-            let mut of_command = words(&args.extra_args);
+            let mut subcommand_options = words(&args.extra_args);
             if args.state == State::Absent {
                 // Pass `--nodeps` twice; with only one, pacman still checks for dependents.
                 let flags = [
@@ -82,18 +83,18 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
                     (args.force, "--nodeps"),
                     (args.remove_nosave, "--nosave"),
                 ];
-                of_command.extend(
+                subcommand_options.extend(
                     flags.into_iter().filter(|(given, _)| *given).map(|(_, flag)| flag.to_string()),
                 );
             }
             let reason = args.reason.filter(|_| args.state != State::Absent);
-            let named = match (reason, args.reason_for) {
+            let reason_targets = match (reason, args.reason_for) {
                 (None, _) => Vec::new(),
                 (_, ReasonFor::All) => names.clone(),
                 (_, ReasonFor::New) => packages.missing(&program, names)?,
             };
             let output = packages.converge_with(
-                &Program { of_command, ..program.clone() },
+                &Program { of_command: subcommand_options, ..program.clone() },
                 names,
                 args.state.wanted(),
             )?;
@@ -101,7 +102,7 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
                 let flag = if reason == Reason::Explicit { "--asexplicit" } else { "--asdeps" };
                 packages.keep_as(
                     &program,
-                    &named,
+                    &reason_targets,
                     reason.word(),
                     |host| explicit_packages(&program, host),
                     &["-D", flag],

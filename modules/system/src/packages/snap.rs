@@ -73,10 +73,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         let mut change = Change::new(action, KIND, name);
         for field in ["channel", "state"] {
-            let [is, shall] =
+            let [current, desired] =
                 [&before, &after].map(|all| all.get(field).cloned().unwrap_or_default());
-            if is != shall {
-                change = change.field(field, is, shall);
+            if current != desired {
+                change = change.field(field, current, desired);
             }
         }
         host.perform_change(change, after, |host| host.run_unrecorded(&[step]))?;
@@ -132,7 +132,7 @@ fn state_command(
     let channel = args.channel.as_ref().map(|channel| {
         if channel.contains('/') { channel.clone() } else { format!("latest/{channel}") }
     });
-    let is = |field: &str| before.get(field).and_then(Value::as_str).unwrap_or_default();
+    let current_field = |field: &str| before.get(field).and_then(Value::as_str).unwrap_or_default();
     let mut argv = vec!["snap".to_string()];
     let after = match (args.state, before) {
         (State::Absent, Value::Null) => return Ok(None),
@@ -144,22 +144,24 @@ fn state_command(
             return Err(ModuleError::failed(format!("the snap {name} is not installed")));
         }
         (State::Enabled | State::Disabled, _) => {
-            if is("state") == args.state.word() {
+            if current_field("state") == args.state.word() {
                 return Ok(None);
             }
             argv.push(if args.state == State::Enabled { "enable" } else { "disable" }.into());
-            state_value(is("channel"), args.state == State::Enabled)
+            state_value(current_field("channel"), args.state == State::Enabled)
         }
         (State::Present, _) => {
             let missing = *before == Value::Null;
-            if !missing && channel.as_ref().is_none_or(|channel| channel == is("channel")) {
+            if !missing
+                && channel.as_ref().is_none_or(|channel| channel == current_field("channel"))
+            {
                 return Ok(None);
             }
             argv.push(if missing { "install" } else { "refresh" }.into());
             argv.extend(args.classic.then(|| "--classic".to_string()));
             argv.extend((missing && args.dangerous).then(|| "--dangerous".to_string()));
             argv.extend(channel.iter().map(|channel| format!("--channel={channel}")));
-            let enabled = missing || is("state") == "enabled";
+            let enabled = missing || current_field("state") == "enabled";
             state_value(channel.as_deref().unwrap_or("latest/stable"), enabled)
         }
     };
@@ -186,7 +188,7 @@ fn set_options(args: &Args, name: &str, host: &mut Host) -> Result<Vec<String>, 
     if wanted.is_empty() || args.state != State::Present {
         return Ok(Vec::new());
     }
-    let known = match host.remembered("snap settings", name) {
+    let current_options = match host.remembered("snap settings", name) {
         Some(planned) => planned.to_json(),
         // A snap that this plan would install has no options yet, and `snap get` fails if there are
         // none.
@@ -196,27 +198,31 @@ fn set_options(args: &Args, name: &str, host: &mut Host) -> Result<Vec<String>, 
                 .unwrap_or_default()
         }
     };
-    let is = |key: &str| {
-        known
+    let current_value = |key: &str| {
+        current_options
             .get(key)
-            .or_else(|| key.split('.').try_fold(&known, |json, part| json.get(part)))
+            .or_else(|| key.split('.').try_fold(&current_options, |json, part| json.get(part)))
             .map(format_option_value)
     };
-    let missing: Vec<(&str, &str)> =
-        wanted.into_iter().filter(|(key, value)| is(key).as_deref() != Some(value)).collect();
+    let missing: Vec<(&str, &str)> = wanted
+        .into_iter()
+        .filter(|(key, value)| current_value(key).as_deref() != Some(value))
+        .collect();
     if missing.is_empty() {
         return Ok(Vec::new());
     }
     let mut change = Change::new(Action::Update, "snap settings", name);
     for (key, value) in &missing {
-        change = change.field(key, is(key).map_or(Value::Null, Value::from), *value);
+        change = change.field(key, current_value(key).map_or(Value::Null, Value::from), *value);
     }
-    let set = missing.iter().map(|(key, value)| format!("{key}={value}"));
-    let command =
-        Command::new(["snap".to_string(), "set".into(), name.into()].into_iter().chain(set));
-    let mut becomes = Value::from_json(&known).as_map().cloned().unwrap_or_else(Map::default);
-    becomes.extend(missing.iter().map(|(key, value)| (Value::str(key), Value::str(value))));
-    host.perform_change(change, becomes.into(), |host| host.run_unrecorded(&[command]))?;
+    let assignments = missing.iter().map(|(key, value)| format!("{key}={value}"));
+    let command = Command::new(
+        ["snap".to_string(), "set".into(), name.into()].into_iter().chain(assignments),
+    );
+    let mut options_after =
+        Value::from_json(&current_options).as_map().cloned().unwrap_or_else(Map::default);
+    options_after.extend(missing.iter().map(|(key, value)| (Value::str(key), Value::str(value))));
+    host.perform_change(change, options_after.into(), |host| host.run_unrecorded(&[command]))?;
     Ok(missing.iter().map(|(key, value)| format!("{name}:{key}={value}")).collect())
 }
 

@@ -130,16 +130,17 @@ impl Args {
 /// Returns the options for `zypper install`, `remove`, `update` or `dist-upgrade`.
 fn subcommand_options(args: &Args) -> Vec<String> {
     // An explicit version should be installed even if that is a downgrade.
-    let is_older = args.oldpackage || args.name.iter().any(|name| name.contains(['=', '<', '>']));
-    let installs = args.state != State::Absent;
+    let allows_downgrade =
+        args.oldpackage || args.name.iter().any(|name| name.contains(['=', '<', '>']));
+    let is_install = args.state != State::Absent;
     let flags = [
-        (!installs && args.clean_deps, "--clean-deps"),
-        (installs, "--auto-agree-with-licenses"),
-        (installs && args.disable_recommends, "--no-recommends"),
-        (installs && !args.targets_all_packages() && args.force, "--force"),
+        (!is_install && args.clean_deps, "--clean-deps"),
+        (is_install, "--auto-agree-with-licenses"),
+        (is_install && args.disable_recommends, "--no-recommends"),
+        (is_install && !args.targets_all_packages() && args.force, "--force"),
         (args.force_resolution, "--force-resolution"),
-        (installs && !args.targets_all_packages() && is_older, "--oldpackage"),
-        (installs && args.replacefiles, "--replacefiles"),
+        (is_install && !args.targets_all_packages() && allows_downgrade, "--oldpackage"),
+        (is_install && args.replacefiles, "--replacefiles"),
         (args.state == State::DistUpgrade && args.allow_vendor_change, "--allow-vendor-change"),
     ];
     let flags = flags.iter().filter(|(given, _)| *given).map(|(_, flag)| (*flag).to_string());

@@ -57,21 +57,26 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let entry = Some(Entry::File(Content::of(lines.bytes())));
     host.files()
         .converge(&args.configfile, &Desired { entry, follow: true, ..Desired::default() })?;
-    let now = running_mode(host)?;
-    let runs = now.as_str().is_some_and(|mode| mode != "disabled");
-    let reboot = match (args.state, runs) {
+    let current_mode = running_mode(host)?;
+    let is_enabled = current_mode.as_str().is_some_and(|mode| mode != "disabled");
+    let reboot = match (args.state, is_enabled) {
         (State::Disabled, true) => true,
         (State::Disabled, false) => false,
         (_, false) => true,
         (_, true) => {
-            let act = |_: &Value| {
+            let build_commands = |_: &Value| {
                 vec![Command::new([
                     "setenforce",
                     if args.state == State::Enforcing { "1" } else { "0" },
                 ])]
             };
             let setting = Setting { kind: "SELinux", name: "kernel", field: "mode" };
-            host.converge_setting(setting, &Value::str(args.state.word()), running_mode, act)?;
+            host.converge_setting(
+                setting,
+                &Value::str(args.state.word()),
+                running_mode,
+                build_commands,
+            )?;
             false
         }
     };
@@ -98,10 +103,10 @@ fn running_mode(host: &mut Host) -> Result<Value, ModuleError> {
 
 /// Sets a key in the configuration, appending it if it is missing.
 fn set_config_key(lines: &mut Lines, key: &str, value: &str) -> Result<(), ModuleError> {
-    let is =
+    let sets_key =
         |line: &str| line.trim_start().split_once('=').is_some_and(|(name, _)| name.trim() == key);
     let existing: Vec<usize> =
-        lines.texts().enumerate().filter(|(_, line)| is(line)).map(|(at, _)| at).collect();
+        lines.texts().enumerate().filter(|(_, line)| sets_key(line)).map(|(at, _)| at).collect();
     let wanted = format!("{key}={value}");
     match existing.is_empty() {
         true => lines.push(&wanted),

@@ -37,13 +37,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("name", args.name.as_str())
         .with("state", args.state)
         .with("persistent", args.persistent);
-    let look = |host: &mut Host| host.query(&Command::new(["getsebool", &args.name]));
-    let first = look(host)?;
+    let query_runtime = |host: &mut Host| host.query(&Command::new(["getsebool", &args.name]));
+    let first = query_runtime(host)?;
     let stderr = first.errors();
     let disabled = !first.success() && stderr.contains("disabled");
     // The persistent value can be set even while SELinux is disabled.
-    let later = disabled && args.ignore_selinux_state && args.persistent;
-    if !first.success() && !later {
+    let persistent_only = disabled && args.ignore_selinux_state && args.persistent;
+    if !first.success() && !persistent_only {
         let failure = match disabled {
             true => Failure::new("SELinux is disabled on this host.")
                 .hint("with `persistent`, `ignore_selinux_state: true` sets it anyway"),
@@ -51,37 +51,37 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         };
         return Err(failure.with("stderr", stderr).into());
     }
-    let lists = host.has_program("semanage");
-    if later && !lists {
+    let has_semanage = host.has_program("semanage");
+    if persistent_only && !has_semanage {
         return Err(host.missing_program("semanage", "install `policycoreutils-python-utils`"));
     }
     let word = |on: bool| if on { "on" } else { "off" };
-    let kept = |host: &mut Host| {
-        Ok::<_, ModuleError>(kept(
+    let persistent_value = |host: &mut Host| {
+        Ok::<_, ModuleError>(persistent_value(
             &host.query(&Command::new(["semanage", "boolean", "-l", "-n"]))?.text(),
             &args.name,
         ))
     };
     let observe = |host: &mut Host| {
-        if later {
-            return Ok(kept(host)?.map_or(Value::Null, |on| word(on).into()));
+        if persistent_only {
+            return Ok(persistent_value(host)?.map_or(Value::Null, |on| word(on).into()));
         }
         // `NAME --> on`
-        let now = look(host)?.text().contains("--> on");
+        let runtime_value = query_runtime(host)?.text().contains("--> on");
         // `semanage` is slow, so query it only if the runtime value is already correct.
-        let passes = now == args.state
+        let reverts_at_boot = runtime_value == args.state
             && args.persistent
-            && lists
-            && kept(host)?.is_some_and(|on| on != now);
-        Ok(Value::from(if passes {
-            format!("{} until the next boot", word(now))
+            && has_semanage
+            && persistent_value(host)?.is_some_and(|on| on != runtime_value);
+        Ok(Value::from(if reverts_at_boot {
+            format!("{} until the next boot", word(runtime_value))
         } else {
-            word(now).to_string()
+            word(runtime_value).to_string()
         }))
     };
-    let act = |_: &Value| {
-        let keep = args.persistent.then_some("-P");
-        vec![match later {
+    let build_commands = |_: &Value| {
+        let persistent_flag = args.persistent.then_some("-P");
+        vec![match persistent_only {
             true => Command::new([
                 "semanage",
                 "boolean",
@@ -90,7 +90,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 &args.name,
             ]),
             false => Command::new(
-                ["setsebool"].into_iter().chain(keep).chain([args.name.as_str(), word(args.state)]),
+                ["setsebool"]
+                    .into_iter()
+                    .chain(persistent_flag)
+                    .chain([args.name.as_str(), word(args.state)]),
             ),
         }]
     };
@@ -98,17 +101,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Setting { kind: "SELinux boolean", name: &args.name, field: "state" },
         &Value::str(word(args.state)),
         observe,
-        act,
+        build_commands,
     )?;
     Ok(outcome)
 }
 
 /// Returns a boolean's persistent value from `semanage boolean -l`, whose lines are
 /// `NAME   (off  ,   on)  What it allows`; `None` if it is not listed.
-fn kept(list: &str, name: &str) -> Option<bool> {
+fn persistent_value(list: &str, name: &str) -> Option<bool> {
     let line = list.lines().find(|line| line.split_whitespace().next() == Some(name))?;
-    let (_, then) = line.split_once('(')?.1.split_once(')')?.0.split_once(',')?;
-    Some(then.trim() == "on")
+    let (_, persistent) = line.split_once('(')?.1.split_once(')')?.0.split_once(',')?;
+    Some(persistent.trim() == "on")
 }
 
 #[cfg(test)]

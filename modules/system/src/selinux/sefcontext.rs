@@ -112,7 +112,7 @@ fn converge_context(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
         Ok(find_context(&list_local_rules(host)?, &args.target, args.ftype)
             .map_or(Value::Null, Value::from))
     };
-    let act = |before: &Value| {
+    let build_commands = |before: &Value| {
         let verb = match (args.state, before) {
             (State::Absent, _) => "-d",
             (_, Value::Null) => "-a",
@@ -134,7 +134,7 @@ fn converge_context(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
         Setting { kind: "SELinux file context", name: &name, field: "context" },
         &wanted,
         observe,
-        act,
+        build_commands,
     )
     .map(drop)
 }
@@ -150,13 +150,13 @@ fn converge_equivalence(args: &Args, host: &mut Host) -> Result<(), ModuleError>
         Ok(find_equivalent_path(&list_local_rules(host)?, &args.target)
             .map_or(Value::Null, Value::from))
     };
-    let act = |before: &Value| match (&wanted, before) {
+    let build_commands = |before: &Value| match (&wanted, before) {
         (Value::Null, Value::Str(old)) => semanage(args, ["-d", "-e", old, &args.target]),
         (new, Value::Null) => semanage(args, ["-a", "-e", &new.to_string(), &args.target]),
         (new, _) => semanage(args, ["-m", "-e", &new.to_string(), &args.target]),
     };
     let setting = Setting { kind: "SELinux file context", name: &args.target, field: "equal to" };
-    host.converge_setting(setting, &wanted, observe, act).map(drop)
+    host.converge_setting(setting, &wanted, observe, build_commands).map(drop)
 }
 
 /// Returns `semanage`'s name for a file type.

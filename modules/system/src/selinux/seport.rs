@@ -43,8 +43,8 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    if let Some(wrong) = args.ports.iter().find(|port| parse_range(port).is_none()) {
-        return Err(Failure::new(format!("{wrong:?} is not a valid port"))
+    if let Some(invalid_port) = args.ports.iter().find(|port| parse_range(port).is_none()) {
+        return Err(Failure::new(format!("{invalid_port:?} is not a valid port"))
             .hint("a port is a number from 1 to 65535, a range is `10000-10100`")
             .into());
     }

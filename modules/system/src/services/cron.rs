@@ -81,12 +81,12 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     validate_args(args)?;
-    let of = match &args.cron_file {
+    let crontab = match &args.cron_file {
         Some(file) => Crontab::File(Path::new(entry::CRON_DIR).join(file)),
         None => Crontab::User(args.user.clone()),
     };
     let mut warnings = Vec::new();
-    if let Crontab::File(path) = &of {
+    if let Crontab::File(path) = &crontab {
         if host.resolve(path)? == Path::new("/etc/crontab") {
             return Err(ModuleError::failed(
                 "Will not manage /etc/crontab via cron_file, see documentation.",
@@ -100,7 +100,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         args.job.as_deref().filter(|_| args.state == State::Present && !args.env && !args.disabled)
     {
         entry::check(args, job, host)?;
-        if let (Crontab::File(path), Some(user)) = (&of, &args.user) {
+        if let (Crontab::File(path), Some(user)) = (&crontab, &args.user) {
             entry::check_user(path, user, host)?;
         }
         if has_unescaped_percent(job) {
@@ -111,7 +111,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         // The length limit includes the name, `=` and the quotes.
         entry::check_line_length(&entry::format_variable(&args.name, value)?, host)?;
     }
-    let before = host.crontab(&of)?;
+    let before = host.crontab(&crontab)?;
     let after = edit_crontab(&before, args)?;
     if let Some(file) = args.cron_file.as_ref().filter(|_| args.state == State::Present) {
         entry::warn_if_unreadable(file, &after, host);
@@ -122,9 +122,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         } else {
             Part::new(PartKind::CronJob, &args.name, "cron job", &args.name)
         };
-        host.declare_cron_part(&of, &before, &part)?;
+        host.declare_cron_part(&crontab, &before, &part)?;
     }
-    let kept = host.converge_crontab(&of, &after, args.backup)?;
+    let backup_path = host.converge_crontab(&crontab, &after, args.backup)?;
     let names = |prefix: fn(&str) -> Option<&str>| {
         after.lines().filter_map(prefix).map(encoding::legible).collect::<Vec<_>>()
     };
@@ -133,7 +133,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if let Some(file) = &args.cron_file {
         outcome = outcome.with("cron_file", file.to_string_lossy().into_owned());
     }
-    outcome = host.with_copy(outcome, kept);
+    outcome = host.with_copy(outcome, backup_path);
     Ok(warnings.into_iter().fold(outcome, Outcome::warn))
 }
 
@@ -145,12 +145,12 @@ fn has_unescaped_percent(job: &str) -> bool {
 /// Rejects missing or conflicting arguments.
 fn validate_args(args: &Args) -> Result<(), ModuleError> {
     let refuse = |message: &str| Err(Failure::new(message).into());
-    let timed = [&args.minute, &args.hour, &args.day, &args.month, &args.weekday]
+    let has_schedule = [&args.minute, &args.hour, &args.day, &args.month, &args.weekday]
         .iter()
         .any(|field| *field != "*");
-    let placed = args.insertafter.is_some() || args.insertbefore.is_some();
+    let has_anchor = args.insertafter.is_some() || args.insertbefore.is_some();
     match args.state {
-        _ if args.special_time.is_some() && timed => {
+        _ if args.special_time.is_some() && has_schedule => {
             refuse("You cannot combine special_time with any of the time or day/date parameters.")
         }
         State::Present if args.cron_file.is_some() && args.user.is_none() => {
@@ -159,7 +159,7 @@ fn validate_args(args: &Args) -> Result<(), ModuleError> {
         State::Present if args.job.is_none() => {
             refuse("You must specify 'job' to install a new cron job or variable")
         }
-        _ if placed && !(args.env && args.state == State::Present) => {
+        _ if has_anchor && !(args.env && args.state == State::Present) => {
             refuse("Insertafter and insertbefore parameters are valid only with env=yes")
         }
         _ => Ok(()),
@@ -199,12 +199,13 @@ fn set_variable(lines: &mut Lines, args: &Args, value: &str) -> Result<(), Modul
             "must be a variable name: letters, digits and underscores",
         ));
     }
-    let place = |name: &str| lines.texts().position(|line| variable_name(line) == Some(name));
-    if let Some(at) = place(&args.name) {
+    let find_variable =
+        |name: &str| lines.texts().position(|line| variable_name(line) == Some(name));
+    if let Some(at) = find_variable(&args.name) {
         return lines.set(at, &line);
     }
     let anchor = |name: &str| {
-        place(name)
+        find_variable(name)
             .ok_or_else(|| ModuleError::failed(format!("Variable named '{name}' not found.")))
     };
     let at = match (&args.insertafter, &args.insertbefore) {
@@ -225,14 +226,14 @@ fn set_job(lines: &mut Lines, name: &str, mut entry: Option<String>) -> Result<(
             continue;
         }
         // The next line belongs to this entry, unless it is another entry's comment.
-        let own = lines.text(at + 1).is_some_and(|next| job_name(next).is_none());
+        let has_job_line = lines.text(at + 1).is_some_and(|next| job_name(next).is_none());
         match entry.take() {
-            Some(entry) if own => lines.set(at + 1, &entry)?,
+            Some(entry) if has_job_line => lines.set(at + 1, &entry)?,
             Some(entry) => lines.insert(at + 1, &entry)?,
             // Remove a duplicate or unwanted entry.
             None => {
-                lines.remove(at + usize::from(own));
-                if own {
+                lines.remove(at + usize::from(has_job_line));
+                if has_job_line {
                     lines.remove(at);
                 }
                 continue;

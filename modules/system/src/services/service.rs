@@ -58,11 +58,11 @@ pub const MODULE_TRAITS: ModuleTraits =
 
 fn declared() -> &'static [Argument] {
     static ALL: LazyLock<Vec<Argument>> = LazyLock::new(|| {
-        let own = Args::declared();
-        let more = crate::services::systemd::Args::declared()
+        let service_arguments = Args::declared();
+        let systemd_arguments = crate::services::systemd::Args::declared()
             .iter()
-            .filter(|argument| !own.iter().any(|known| known.name == argument.name));
-        own.iter().chain(more).copied().collect()
+            .filter(|argument| !service_arguments.iter().any(|known| known.name == argument.name));
+        service_arguments.iter().chain(systemd_arguments).copied().collect()
     });
     &ALL
 }
@@ -101,11 +101,11 @@ fn converge(given: &Map, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     match init {
         None => {
-            let foreign = ["pattern", "runlevel", "sleep", "arguments", "args", "use"];
-            let own =
-                given.iter().filter(|(k, _)| k.as_str().is_none_or(|k| !foreign.contains(&k)));
-            let own: Map = own.map(|(k, v)| (k.clone(), v.clone())).collect();
-            converge_with("systemd", &own, host, crate::services::systemd::converge)
+            let unsupported = ["pattern", "runlevel", "sleep", "arguments", "args", "use"];
+            let systemd_args =
+                given.iter().filter(|(k, _)| k.as_str().is_none_or(|k| !unsupported.contains(&k)));
+            let systemd_args: Map = systemd_args.map(|(k, v)| (k.clone(), v.clone())).collect();
+            converge_with("systemd", &systemd_args, host, crate::services::systemd::converge)
         }
         Some(Init::Openrc) => converge_with("service", given, host, |args: &Args, host| {
             converge_with_scripts(Init::Openrc, args, host)

@@ -61,9 +61,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(host.missing_program(&program, "install `supervisor`"));
     }
     let server = resolve_server_url(args, host)?;
-    let own = |words: &[&str]| command(args, &program, server.as_deref(), words);
+    let supervisorctl = |words: &[&str]| command(args, &program, server.as_deref(), words);
     let status = |host: &mut Host| -> Result<Vec<(String, String)>, ModuleError> {
-        let output = host.query(&own(&["status"]))?;
+        let output = host.query(&supervisorctl(&["status"]))?;
         let found = parse_status(&output.text());
         Ok(found.into_iter().filter(|(name, _)| name_matches(&args.name, name)).collect())
     };
@@ -76,41 +76,48 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             let observe = |host: &mut Host| {
                 Ok(if status(host)?.is_empty() { Value::Null } else { present_value.clone() })
             };
-            let act = |_: &Value| match args.state {
-                State::Present => vec![own(&["reread"]), own(&["add", &args.name])],
-                _ if args.stop_before_removing => {
-                    vec![own(&["reread"]), own(&["stop", &args.name]), own(&["remove", &args.name])]
+            let build_commands = |_: &Value| match args.state {
+                State::Present => {
+                    vec![supervisorctl(&["reread"]), supervisorctl(&["add", &args.name])]
                 }
-                _ => vec![own(&["reread"]), own(&["remove", &args.name])],
+                _ if args.stop_before_removing => {
+                    vec![
+                        supervisorctl(&["reread"]),
+                        supervisorctl(&["stop", &args.name]),
+                        supervisorctl(&["remove", &args.name]),
+                    ]
+                }
+                _ => vec![supervisorctl(&["reread"]), supervisorctl(&["remove", &args.name])],
             };
-            host.converge_setting(setting, &wanted, observe, act)?;
+            host.converge_setting(setting, &wanted, observe, build_commands)?;
         }
         State::Started | State::Stopped => {
             require_program(args, host, status)?;
             let on = args.state == State::Started;
             let word = |on: bool| Value::str(if on { "started" } else { "stopped" });
-            let runs = |state: &str| matches!(state, "RUNNING" | "STARTING");
+            let is_running = |state: &str| matches!(state, "RUNNING" | "STARTING");
             let observe = |host: &mut Host| {
                 Ok(word(if on {
-                    status(host)?.iter().all(|(_, s)| runs(s))
+                    status(host)?.iter().all(|(_, s)| is_running(s))
                 } else {
-                    status(host)?.iter().any(|(_, s)| runs(s))
+                    status(host)?.iter().any(|(_, s)| is_running(s))
                 }))
             };
-            let act = |_: &Value| vec![own(&[if on { "start" } else { "stop" }, &args.name])];
-            host.converge_setting(setting, &word(on), observe, act)?;
+            let build_commands =
+                |_: &Value| vec![supervisorctl(&[if on { "start" } else { "stop" }, &args.name])];
+            host.converge_setting(setting, &word(on), observe, build_commands)?;
         }
         State::Restarted => {
             require_program(args, host, status)?;
-            host.execute(&own(&["update", args.name.trim_end_matches(':')]))?;
-            host.execute(&own(&["restart", &args.name]))?
+            host.execute(&supervisorctl(&["update", args.name.trim_end_matches(':')]))?;
+            host.execute(&supervisorctl(&["restart", &args.name]))?
                 .map(|o| o.require("supervisorctl restart failed"))
                 .transpose()?;
         }
         State::Signalled => {
             require_program(args, host, status)?;
             let signal = args.signal.as_deref().unwrap_or_default();
-            host.execute(&own(&["signal", signal, &args.name]))?
+            host.execute(&supervisorctl(&["signal", signal, &args.name]))?
                 .map(|o| o.require("supervisorctl signal failed"))
                 .transpose()?;
         }
@@ -129,7 +136,7 @@ fn require_program(
         return Ok(());
     }
     Err(match host.pending_creator(HostObject::Other) {
-        Some(why) => ModuleError::Unknown(format!("the program {} ({why})", args.name)),
+        Some(reason) => ModuleError::Unknown(format!("the program {} ({reason})", args.name)),
         None => Failure::new(format!("ERROR (no such process): {}", args.name))
             .hint("`state: present` makes supervisord read it")
             .into(),
@@ -150,8 +157,8 @@ fn resolve_server_url(args: &Args, host: &mut Host) -> Result<Option<String>, Mo
     if args.password.is_none() || args.server_url.is_some() {
         return Ok(args.server_url.clone());
     }
-    let usual = CONFIG_FILES.iter().map(PathBuf::from).filter(|_| args.config.is_none());
-    for path in args.config.iter().cloned().chain(usual) {
+    let default_paths = CONFIG_FILES.iter().map(PathBuf::from).filter(|_| args.config.is_none());
+    for path in args.config.iter().cloned().chain(default_paths) {
         if let Some(bytes) = host.files().read(&path)? {
             return Ok(parse_server_url(&String::from_utf8_lossy(&bytes)));
         }
@@ -161,11 +168,11 @@ fn resolve_server_url(args: &Args, host: &mut Host) -> Result<Option<String>, Mo
 
 /// Returns `serverurl` from the section `[supervisorctl]` of a configuration's text.
 fn parse_server_url(text: &str) -> Option<String> {
-    let mut inside = false;
+    let mut in_section = false;
     for line in ini::lines(text) {
         if line.text.starts_with('[') {
-            inside = line.text == "[supervisorctl]";
-        } else if inside && let Some(("serverurl", value)) = line.entry(&['=', ':'], &[" ;"]) {
+            in_section = line.text == "[supervisorctl]";
+        } else if in_section && let Some(("serverurl", value)) = line.entry(&['=', ':'], &[" ;"]) {
             return Some(value.to_string());
         }
     }

@@ -122,10 +122,10 @@ fn resolve_unit_name(name: &str, args: &Args, host: &mut Host) -> Result<String,
     let is_file = named_by_path
         && host.files().stat_followed(file)?.is_some_and(|stat| stat.kind == FileKind::File);
     let Some(unit) = file.file_name().filter(|_| is_file) else { return Ok(full_name(name)) };
-    let place = Path::new("/etc/systemd/system").join(unit);
-    if host.files().stat_followed(&place)?.is_none() {
+    let unit_path = Path::new("/etc/systemd/system").join(unit);
+    if host.files().stat_followed(&unit_path)?.is_none() {
         host.files().converge(
-            &place,
+            &unit_path,
             &Desired { entry: Some(Entry::Link(file.to_path_buf())), ..Desired::default() },
         )?;
     }

@@ -80,18 +80,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         mode: Some(args.mode.clone().unwrap_or(Mode::Bits(0o644))),
         ..Desired::default()
     };
-    let written = host.files().converge(&file, &desired)?;
+    let file_changed = host.files().converge(&file, &desired)?;
     let mut units = host.units(scope);
     let mut unit = units.observe(&name)?;
     // An interrupted apply may have written the file without reloading systemd.
-    if written || unit.property("NeedDaemonReload") == "yes" {
+    if file_changed || unit.property("NeedDaemonReload") == "yes" {
         let enabled = DesiredUnit { enabled: Some(args.enabled), ..DesiredUnit::default() };
         units.reload_manager_for(&name, &enabled)?;
         unit = units.observe(&name)?;
     }
     let run = match args.state {
         State::Started if unit.running() && args.restart_on_change => {
-            match changed_since_start(args, &unit, written, file.clone(), scope, host)? {
+            match changed_since_start(args, &unit, file_changed, file.clone(), scope, host)? {
                 Some(_) => Run::Restarted,
                 None => Run::Started,
             }
@@ -131,12 +131,12 @@ fn unit_directory(args: &Args, host: &Host) -> PathBuf {
 fn changed_since_start(
     args: &Args,
     unit: &Unit,
-    written: bool,
+    file_changed: bool,
     file: PathBuf,
     scope: Scope,
     host: &mut Host,
 ) -> Result<Option<PathBuf>, ModuleError> {
-    if written {
+    if file_changed {
         return Ok(Some(file));
     }
     let mut paths = vec![file];
@@ -252,11 +252,11 @@ mod tests {
 
     #[test]
     fn values_add_no_lines() {
-        let written = render_unit(&args(
+        let unit_text = render_unit(&args(
             r#"{"name": "x", "service": {"ExecStart": "/bin/x\n--port 80\n", "Nice": "5\\"}}"#,
         ))
         .unwrap();
-        assert_eq!(written, "[Service]\nExecStart=/bin/x \\\n  --port 80\nNice=5\n");
+        assert_eq!(unit_text, "[Service]\nExecStart=/bin/x \\\n  --port 80\nNice=5\n");
         for wrong in [
             r#"{"User": "a\rExecStart=/bin/y"}"#,
             r#"{"User=a\nNice": "1"}"#,

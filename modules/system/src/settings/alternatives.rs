@@ -94,7 +94,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.state != State::Absent && host.files().stat_followed(Path::new(path))?.is_none() {
         return Err(Failure::new(format!("Specified path {path} does not exist")).into());
     }
-    let followers = args.subcommands.as_ref().map_or_else(
+    let slaves = args.subcommands.as_ref().map_or_else(
         || group.slave_links(path),
         |given| given.iter().map(SlaveLink::read).collect(),
     );
@@ -105,14 +105,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         path,
         link.as_deref().unwrap_or_default(),
         priority,
-        &followers,
+        &slaves,
     );
-    let act = |_: &Value| match args.state {
+    let build_commands = |_: &Value| match args.state {
         State::Absent => vec![Command::new([program, "--remove", &args.name, path])],
         _ => vec![install.clone()],
     };
     let mut messages = Vec::new();
-    if host.converge_setting(known, &wanted, observe, act)?.differed {
+    if host.converge_setting(known, &wanted, observe, build_commands)?.differed {
         messages.push(match args.state {
             State::Absent => format!("Remove alternative '{path}' from '{}'.", args.name),
             _ => format!("Install alternative '{path}' for '{}'.", args.name),
@@ -130,14 +130,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         };
         let setting = Setting { field: "subcommands", ..known };
         if host
-            .converge_setting(setting, &shown(&followers), observe, |_| vec![install.clone()])?
+            .converge_setting(setting, &shown(&slaves), observe, |_| vec![install.clone()])?
             .differed
         {
             messages.push(format!("Install alternative '{path}' for '{}'.", args.name));
         }
     }
-    if let (Some(now), Some(wanted)) = (priority, args.priority)
-        && now != wanted
+    if let (Some(current_priority), Some(wanted)) = (priority, args.priority)
+        && current_priority != wanted
         && args.state != State::Absent
     {
         let observe = |host: &mut Host| {
@@ -156,14 +156,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         State::Selected => {
             // A new alternative may already be active because of its priority, but must still be
             // selected explicitly.
-            let unseen = Cell::new(new);
-            let observe = |host: &mut Host| match unseen.replace(false) {
+            let use_initial_value = Cell::new(new);
+            let observe = |host: &mut Host| match use_initial_value.replace(false) {
                 true => Ok(group.value.clone().into()),
                 false => Ok(LinkGroup::read(program, &args.name, host)?.value.into()),
             };
-            let act = |_: &Value| vec![Command::new([program, "--set", &args.name, path])];
+            let build_commands =
+                |_: &Value| vec![Command::new([program, "--set", &args.name, path])];
             let setting = Setting { kind: "alternative", name: &args.name, field: "path" };
-            if host.converge_setting(setting, &path.as_str().into(), observe, act)?.differed {
+            if host
+                .converge_setting(setting, &path.as_str().into(), observe, build_commands)?
+                .differed
+            {
                 messages.push(format!("Set alternative '{path}' for '{}'.", args.name));
             }
         }
@@ -178,10 +182,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// empty if nothing changed.
 fn set_auto_mode(args: &Args, program: &str, host: &mut Host) -> Result<String, ModuleError> {
     let observe = |host: &mut Host| Ok(LinkGroup::read(program, &args.name, host)?.status.into());
-    let act = |_: &Value| vec![Command::new([program, "--auto", &args.name])];
+    let build_commands = |_: &Value| vec![Command::new([program, "--auto", &args.name])];
     let setting = Setting { kind: "alternative", name: &args.name, field: "mode" };
-    let settled = host.converge_setting(setting, &Value::str("auto"), observe, act)?;
-    Ok(if settled.differed {
+    let converged = host.converge_setting(setting, &Value::str("auto"), observe, build_commands)?;
+    Ok(if converged.differed {
         format!("Set alternative to auto for '{}'.", args.name)
     } else {
         String::new()
@@ -189,20 +193,20 @@ fn set_auto_mode(args: &Args, program: &str, host: &mut Host) -> Result<String, 
 }
 
 /// Builds the `--install` command for a path with its slave links. The priority is the task's, else
-/// the current one `now`, else 50.
+/// the current one `current_priority`, else 50.
 fn install_command(
     args: &Args,
     program: &str,
     path: &str,
     link: &str,
-    now: Option<i64>,
-    followers: &[SlaveLink],
+    current_priority: Option<i64>,
+    slaves: &[SlaveLink],
 ) -> Command {
-    let priority = args.priority.or(now).unwrap_or(50).to_string();
+    let priority = args.priority.or(current_priority).unwrap_or(50).to_string();
     let mut argv: Vec<String> =
         [program, "--install", link, &args.name, path, &priority].map(String::from).to_vec();
     argv.extend(args.family.iter().flat_map(|f| ["--family".to_string(), f.clone()]));
-    for SlaveLink { name, path, link } in followers {
+    for SlaveLink { name, path, link } in slaves {
         argv.extend(["--slave".to_string(), link.clone(), name.clone(), path.clone()]);
     }
     Command::new(argv)
@@ -218,8 +222,8 @@ struct SlaveLink {
 
 impl SlaveLink {
     fn read(given: &Map) -> SlaveLink {
-        let of = |key: &str| given.get(key).map(Value::to_string).unwrap_or_default();
-        SlaveLink { name: of("name"), path: of("path"), link: of("link") }
+        let get_field = |key: &str| given.get(key).map(Value::to_string).unwrap_or_default();
+        SlaveLink { name: get_field("name"), path: get_field("path"), link: get_field("link") }
     }
 }
 
@@ -248,13 +252,14 @@ impl LinkGroup {
                 .map(|(_, link)| link.clone())
                 .unwrap_or_default()
         };
-        let own = self.slave_targets.iter().filter(|(place, ..)| Some(*place) == at);
-        own.map(|(_, name, path)| SlaveLink {
-            name: name.clone(),
-            path: path.clone(),
-            link: link(name),
-        })
-        .collect()
+        let targets = self.slave_targets.iter().filter(|(index, ..)| Some(*index) == at);
+        targets
+            .map(|(_, name, path)| SlaveLink {
+                name: name.clone(),
+                path: path.clone(),
+                link: link(name),
+            })
+            .collect()
     }
 
     /// Reads a link group from `update-alternatives --query`, or on Red Hat-based hosts from
@@ -304,7 +309,7 @@ impl LinkGroup {
                     };
                     match group.paths.len().checked_sub(1) {
                         None => group.links.push((name.into(), path.into())),
-                        Some(place) => group.slave_targets.push((place, name.into(), path.into())),
+                        Some(index) => group.slave_targets.push((index, name.into(), path.into())),
                     }
                 }
             }
@@ -383,9 +388,16 @@ mod tests {
     fn a_path_keeps_its_priority() {
         let args = json!({"name": "editor", "path": "/bin/nano"});
         let args = Args::parse("alternatives", Value::from_json(&args).as_map().unwrap()).unwrap();
-        let line = |now| {
-            install_command(&args, "update-alternatives", "/bin/nano", "/usr/bin/editor", now, &[])
-                .line()
+        let line = |current_priority| {
+            install_command(
+                &args,
+                "update-alternatives",
+                "/bin/nano",
+                "/usr/bin/editor",
+                current_priority,
+                &[],
+            )
+            .line()
         };
         assert_eq!(
             line(Some(10)),
@@ -419,10 +431,10 @@ mod tests {
         let args = json!({"name": "java", "path": "/jvm/java", "priority": 5, "family": "java-17",
             "subcommands": [{"name": "jre", "path": "/jvm", "link": "/usr/lib/jre"}]});
         let args = Args::parse("alternatives", Value::from_json(&args).as_map().unwrap()).unwrap();
-        let followers: Vec<SlaveLink> =
+        let slaves: Vec<SlaveLink> =
             args.subcommands.iter().flatten().map(SlaveLink::read).collect();
         assert_eq!(
-            install_command(&args, "alternatives", "/jvm/java", "/usr/bin/java", None, &followers)
+            install_command(&args, "alternatives", "/jvm/java", "/usr/bin/java", None, &slaves)
                 .line(),
             "alternatives --install /usr/bin/java java /jvm/java 5 --family java-17 --slave /usr/lib/jre jre /jvm"
         );

@@ -42,7 +42,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = args.path.display().to_string();
     if host.files().stat_followed(&args.path)?.is_none() {
         return Err(match host.pending_creator(HostObject::Path(&args.path)) {
-            Some(why) => ModuleError::Unknown(format!("the file {path} ({why})")),
+            Some(reason) => ModuleError::Unknown(format!("the file {path} ({reason})")),
             None => Failure::new(format!("there is no file {path}")).into(),
         });
     }

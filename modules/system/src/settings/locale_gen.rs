@@ -47,7 +47,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     .into_owned();
     let mut existing = host.lines(Path::new(LOCALE_GEN_FILE))?;
     let file = existing.whole();
-    let lost: Vec<&str> = args
+    let unsupported: Vec<&str> = args
         .name
         .iter()
         .filter(|name| {
@@ -55,10 +55,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         })
         .map(String::as_str)
         .collect();
-    if !lost.is_empty() && !host.is_guessing() {
+    if !unsupported.is_empty() && !host.is_guessing() {
         return Err(Failure::new(format!(
             "The following locales are not available on your system: {}",
-            lost.join(", ")
+            unsupported.join(", ")
         ))
         .into());
     }
@@ -92,13 +92,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             })
         };
         // Without `--purge`, previously generated locales are kept.
-        let make: Vec<&str> =
+        let generate_argv: Vec<&str> =
             if present { vec!["locale-gen"] } else { vec!["locale-gen", "--purge"] };
         host.converge_setting(
             Setting { kind: "locale", name, field: "state" },
             &wanted,
             observe,
-            |_| vec![Command::new(make)],
+            |_| vec![Command::new(generate_argv)],
         )?;
     }
     Ok(Outcome::new().with("mechanism", "debian"))
@@ -142,17 +142,21 @@ fn normalize_name(name: &str) -> String {
 /// Uncomments or appends the locale's line in locale.gen if `present` is true; else comments it
 /// out.
 fn set_locale_line(lines: &mut Lines, line: &str, present: bool) -> Result<(), ModuleError> {
-    let bare = |text: &str| text.trim().trim_start_matches('#').trim() == line;
-    let asks = |text: &str| bare(text) && !text.trim_start().starts_with('#');
+    let matches_locale = |text: &str| text.trim().trim_start_matches('#').trim() == line;
+    let is_enabled = |text: &str| matches_locale(text) && !text.trim_start().starts_with('#');
     if !present {
-        let asked: Vec<usize> =
-            lines.texts().enumerate().filter(|(_, text)| asks(text)).map(|(at, _)| at).collect();
-        return asked.into_iter().try_for_each(|at| lines.set(at, &format!("# {line}")));
+        let enabled_lines: Vec<usize> = lines
+            .texts()
+            .enumerate()
+            .filter(|(_, text)| is_enabled(text))
+            .map(|(at, _)| at)
+            .collect();
+        return enabled_lines.into_iter().try_for_each(|at| lines.set(at, &format!("# {line}")));
     }
-    if lines.texts().any(asks) {
+    if lines.texts().any(is_enabled) {
         return Ok(());
     }
-    let existing = lines.texts().position(bare);
+    let existing = lines.texts().position(matches_locale);
     match existing {
         Some(at) => lines.set(at, line),
         None => lines.push(line),

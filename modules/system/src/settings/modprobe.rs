@@ -56,7 +56,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             String::from_utf8_lossy(&loaded).lines().any(|l| l.split(' ').next() == Some(&name));
         Ok(if loaded || is_built_in(host, &name)? { present_value.clone() } else { Value::Null })
     };
-    let act = |_: &Value| {
+    let build_commands = |_: &Value| {
         let words: Vec<String> = match args.state {
             State::Present => ["modprobe".into(), args.name.clone()]
                 .into_iter()
@@ -67,9 +67,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         vec![Command::new(words)]
     };
     if !host.is_live() && args.state == State::Present && observe(host)? != wanted {
-        let tried = host.query(&Command::new(["modprobe", "-n", "--", &args.name]));
+        let dry_run = host.query(&Command::new(["modprobe", "-n", "--", &args.name]));
         if let Some(output) =
-            tried.ok().filter(|output| !output.success() && output.errors().contains("not found"))
+            dry_run.ok().filter(|output| !output.success() && output.errors().contains("not found"))
         {
             let failure = Failure::new(format!(
                 "the kernel has no module {}: {}",
@@ -86,7 +86,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Setting { kind: "kernel module", name: &args.name, field: "state" },
         &wanted,
         observe,
-        act,
+        build_commands,
     )?;
     persist(args, host)?;
     Ok(Outcome::new()
@@ -102,13 +102,13 @@ fn is_built_in(host: &mut Host, name: &str) -> Result<bool, ModuleError> {
         .files()
         .read(&PathBuf::from(format!("/lib/modules/{release}/modules.builtin")))?
         .unwrap_or_default();
-    let is = |line: &str| {
+    let matches_module = |line: &str| {
         line.rsplit('/')
             .next()
             .and_then(|f| f.strip_suffix(".ko"))
             .is_some_and(|m| m.replace('-', "_") == name)
     };
-    Ok(String::from_utf8_lossy(&list).lines().any(is))
+    Ok(String::from_utf8_lossy(&list).lines().any(matches_module))
 }
 
 /// Writes or removes the module's lines in `/etc/modules-load.d` and `/etc/modprobe.d`, according

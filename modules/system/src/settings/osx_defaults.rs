@@ -50,12 +50,12 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let places = args
+    let candidates = args
         .path
         .split(':')
         .filter(|dir| !dir.is_empty())
         .map(|dir| format!("{}/defaults", dir.trim_end_matches('/')));
-    let Some(program) = places.into_iter().find(|program| host.has_program(program)) else {
+    let Some(program) = candidates.into_iter().find(|program| host.has_program(program)) else {
         return Err(host.missing_program("defaults", "only macOS has it"));
     };
     let Some(key) = args.key.as_deref() else {
@@ -85,11 +85,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     // Do not append values that the array already contains.
     let (wanted, write_value) =
         match (args.array_add && args.kind == Type::Array, present.as_list(), wanted.as_list()) {
-            (true, Some(has), Some(more)) => {
-                let missing: Vec<Value> =
-                    more.iter().filter(|value| !has.contains(value)).cloned().collect();
+            (true, Some(existing_items), Some(new_items)) => {
+                let missing: Vec<Value> = new_items
+                    .iter()
+                    .filter(|value| !existing_items.contains(value))
+                    .cloned()
+                    .collect();
                 (
-                    Value::list(has.iter().cloned().chain(missing.iter().cloned())),
+                    Value::list(existing_items.iter().cloned().chain(missing.iter().cloned())),
                     Value::list(missing),
                 )
             }
@@ -195,19 +198,23 @@ fn type_name(kind: Type) -> &'static str {
 
 /// Converts the task's value to the declared type; fails if it does not fit.
 fn convert_to_type(kind: Type, value: &Value) -> Result<Value, ModuleError> {
-    let wrong =
+    let type_error =
         || ModuleError::failed(format!("`value` is not of type {}: {value}", type_name(kind)));
     let text = value.to_string();
     Ok(match type_name(kind) {
         "boolean" => Value::Bool(match text.to_lowercase().as_str() {
             "true" | "yes" | "on" | "1" => true,
             "false" | "no" | "off" | "0" => false,
-            _ => return Err(wrong()),
+            _ => return Err(type_error()),
         }),
-        "integer" => Value::Int(text.trim().parse().map_err(|_| wrong())?),
-        "float" => Value::Float(text.trim().parse().map_err(|_| wrong())?),
+        "integer" => Value::Int(text.trim().parse().map_err(|_| type_error())?),
+        "float" => Value::Float(text.trim().parse().map_err(|_| type_error())?),
         "array" => Value::list(
-            value.as_list().ok_or_else(wrong)?.iter().map(|item| Value::from(item.to_string())),
+            value
+                .as_list()
+                .ok_or_else(type_error)?
+                .iter()
+                .map(|item| Value::from(item.to_string())),
         ),
         _ => Value::from(text),
     })

@@ -88,24 +88,25 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             ),
         )?;
     }
-    let mut written = false;
+    let mut file_changed = false;
     if after != existing || (before.is_none() && wanted.is_some()) {
         let desired = Desired {
             entry: Some(Entry::File(Content::of(after.bytes()))),
             follow: true,
             ..Desired::default()
         };
-        written = host.files().converge(&file, &desired)?;
+        file_changed = host.files().converge(&file, &desired)?;
     }
     if let Some(value) = &wanted
-        && (args.sysctl_set || (written && args.reload))
+        && (args.sysctl_set || (file_changed && args.reload))
     {
-        let set = converge_parameter(host, &args.name, value, args.sysctl_set, args.ignoreerrors);
+        let set_result =
+            converge_parameter(host, &args.name, value, args.sysctl_set, args.ignoreerrors);
         // Restore the file; otherwise the next run would see no change and skip the kernel.
-        if set.is_err() && written {
+        if set_result.is_err() && file_changed {
             host.roll_back_file(&file, before.map(Into::into))?;
         }
-        set?;
+        set_result?;
     }
     if wanted.is_some() && file == Path::new(DEFAULT_FILE) {
         ensure_read_at_boot(
@@ -127,18 +128,22 @@ fn ensure_read_at_boot(
     dir: &Path,
     reader: &Path,
 ) -> Result<(), ModuleError> {
-    let reads = host.files().stat_followed(reader)?.is_some();
-    let Some(names) = host.files().list(dir)?.filter(|_| reads) else { return Ok(()) };
+    let reader_exists = host.files().stat_followed(reader)?.is_some();
+    let Some(names) = host.files().list(dir)?.filter(|_| reader_exists) else { return Ok(()) };
     for name in names.iter().filter(|name| name.ends_with(".conf")) {
-        if host.files().followed(&dir.join(name)).is_ok_and(|leads_to| normal(&leads_to) == file) {
+        if host
+            .files()
+            .followed(&dir.join(name))
+            .is_ok_and(|resolved_path| normal(&resolved_path) == file)
+        {
             return Ok(());
         }
     }
     // A user's own file may already have the link's traditional name.
-    let free = ["99-sysctl.conf", "99-zz-sysctl.conf"]
+    let unused_name = ["99-sysctl.conf", "99-zz-sysctl.conf"]
         .into_iter()
         .find(|name| !names.iter().any(|known| known == name));
-    let Some(link) = free.map(|name| dir.join(name)) else { return Ok(()) };
+    let Some(link) = unused_name.map(|name| dir.join(name)) else { return Ok(()) };
     let target = Path::new("..").join(file.file_name().unwrap_or_default());
     host.files()
         .converge(&link, &Desired { entry: Some(Entry::Link(target)), ..Desired::default() })
@@ -167,7 +172,7 @@ fn to_dotted_name(name: &str) -> String {
 /// Sets the parameter's line to `value`, or removes it if `value` is `None`. Other lines are left
 /// unchanged.
 fn edit(mut lines: Lines, name: &str, value: Option<&str>) -> Result<Lines, ModuleError> {
-    let (mut placed, mut at) = (false, 0);
+    let (mut is_written, mut at) = (false, 0);
     while let Some(line) = lines.text(at) {
         let entry = line.split_once('=').filter(|_| !line.trim_start().starts_with(['#', ';']));
         let Some((_, old)) =
@@ -176,52 +181,54 @@ fn edit(mut lines: Lines, name: &str, value: Option<&str>) -> Result<Lines, Modu
             at += 1;
             continue;
         };
-        match value.filter(|_| !placed) {
+        match value.filter(|_| !is_written) {
             Some(value) => {
                 if collapse_whitespace(old) != value {
                     lines.set(at, &format!("{name}={value}"))?;
                 }
-                (placed, at) = (true, at + 1);
+                (is_written, at) = (true, at + 1);
             }
             None => lines.remove(at),
         }
     }
-    if let Some(value) = value.filter(|_| !placed) {
+    if let Some(value) = value.filter(|_| !is_written) {
         lines.push(&format!("{name}={value}"))?;
     }
     Ok(lines)
 }
 
 /// Sets a parameter in the running kernel if it differs. This is recorded as a change only if
-/// `record` is true; otherwise the file's change covers it. `lenient` skips a parameter that cannot
-/// be read.
+/// `record` is true; otherwise the file's change covers it. `ignore_errors` skips a parameter that
+/// cannot be read.
 fn converge_parameter(
     host: &mut Host,
     name: &str,
     value: &str,
     record: bool,
-    lenient: bool,
+    ignore_errors: bool,
 ) -> Result<(), ModuleError> {
-    let now = host.query(&Command::new(["sysctl", "-n", "--", name]))?;
-    if now.success() && kernel_value::is_in_effect(&to_dotted_name(name), &now.text(), value) {
+    let current = host.query(&Command::new(["sysctl", "-n", "--", name]))?;
+    if current.success()
+        && kernel_value::is_in_effect(&to_dotted_name(name), &current.text(), value)
+    {
         return Ok(());
     }
-    if !now.success() && lenient {
+    if !current.success() && ignore_errors {
         return Ok(());
     }
-    if !now.success() && !host.is_live() {
+    if !current.success() && !host.is_live() {
         // An earlier task may provide the parameter by loading a kernel module or starting a
         // service.
         let failure = Failure::new(format!(
             "cannot set {name}: exit code {}: {}",
-            now.code,
-            now.errors().trim()
+            current.code,
+            current.errors().trim()
         ));
         if let failed @ ModuleError::Failed(_) = host.defer_failure(failure) {
             return Err(failed);
         }
     }
-    host.set_parameter(name, &collapse_whitespace(&now.text()), value, record)?
+    host.set_parameter(name, &collapse_whitespace(&current.text()), value, record)?
         .map(|o| o.require(&format!("cannot set {name}")))
         .transpose()?;
     Ok(())

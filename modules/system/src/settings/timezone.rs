@@ -35,10 +35,12 @@ const ZONEINFO_DIR: &str = "/usr/share/zoneinfo";
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut outcome = Outcome::new();
     if let Some(name) = &args.name {
-        let side = |name: &str| Value::map([("name", Value::str(name))]);
+        let diff_side = |name: &str| Value::map([("name", Value::str(name))]);
         if let Some(before) = set_zone(name, host)? {
-            outcome = outcome
-                .with("diff", Value::map([("before", side(&before)), ("after", side(name))]));
+            outcome = outcome.with(
+                "diff",
+                Value::map([("before", diff_side(&before)), ("after", diff_side(name))]),
+            );
         }
     }
     if let Some(clock) = args.hwclock {
@@ -51,10 +53,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// previous zone if the link changed.
 fn set_zone(name: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
     let target = Path::new(ZONEINFO_DIR).join(name);
-    let proper = !name.is_empty()
+    let is_valid_name = !name.is_empty()
         && !name.starts_with('/')
         && !name.split('/').any(|part| matches!(part, ".." | "." | ""));
-    if !proper {
+    if !is_valid_name {
         return Err(ModuleError::failed(format!("`{name}` cannot be the name of a time zone")));
     }
     if host.files().stat_followed(&target)?.is_none() {
@@ -65,11 +67,14 @@ fn set_zone(name: &str, host: &mut Host) -> Result<Option<String>, ModuleError> 
         return Err(failure.hint("is the name right, and the package `tzdata` installed?").into());
     }
     let link = PathBuf::from("/etc/localtime");
-    let now = host.files().stat(&link)?.and_then(|s| s.target);
-    let points_to_zone = |to: &Path| {
-        to.to_string_lossy().trim_start_matches("..").ends_with(&format!("zoneinfo/{name}"))
+    let current_target = host.files().stat(&link)?.and_then(|s| s.target);
+    let points_to_zone = |link_target: &Path| {
+        link_target
+            .to_string_lossy()
+            .trim_start_matches("..")
+            .ends_with(&format!("zoneinfo/{name}"))
     };
-    let differs = !now.as_deref().is_some_and(points_to_zone);
+    let differs = !current_target.as_deref().is_some_and(points_to_zone);
     if differs {
         // Remove it first, since it may be a copy of the zone file instead of a symlink.
         host.files()
@@ -88,10 +93,10 @@ fn set_zone(name: &str, host: &mut Host) -> Result<Option<String>, ModuleError> 
         let entry = Some(Entry::File(Content::of(format!("{name}\n").into_bytes())));
         host.files().converge(text, &Desired { entry, ..Desired::default() })?;
     }
-    let before = now
+    let before = current_target
         .as_deref()
         .and_then(Path::to_str)
-        .and_then(|to| to.split_once("zoneinfo/"))
+        .and_then(|link_target| link_target.split_once("zoneinfo/"))
         .map_or("n/a", |(_, name)| name);
     Ok(differs.then(|| before.to_string()))
 }

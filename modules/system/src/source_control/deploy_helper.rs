@@ -99,8 +99,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             if host.files().stat_followed(&release)?.is_none() {
                 let message = format!("there is no release {}", release.display());
                 return Err(match host.pending_creator(HostObject::Path(&release)) {
-                    Some(why) => {
-                        ModuleError::Unknown(format!("the release {} ({why})", release.display()))
+                    Some(reason) => {
+                        ModuleError::Unknown(format!("the release {} ({reason})", release.display()))
                     }
                     None => Failure::new(message)
                         .hint("the current release is kept; `state: present` returns the path for a new release")
@@ -145,7 +145,7 @@ fn build_facts(
     host: &mut Host,
 ) -> Value {
     let text = |path: &Path| Value::from(path.display().to_string());
-    let (release, place) = match &args.release {
+    let (release, release_path) = match &args.release {
         Some(release) => (Value::str(release), text(&releases.join(release))),
         // The apply would generate a different timestamp than the plan.
         None if !host.is_live() => {
@@ -173,7 +173,7 @@ fn build_facts(
         ("previous_release", Value::from(name)),
         ("previous_release_path", previous.map_or(Value::Null, |path| text(&args.path.join(path)))),
         ("new_release", release),
-        ("new_release_path", place),
+        ("new_release_path", release_path),
         ("unfinished_filename", Value::str(&args.unfinished_filename)),
     ])
 }

@@ -88,7 +88,7 @@ contract::module! {
 /// The context of one run: the task's arguments and its checkout.
 struct Git<'a> {
     args: &'a Args,
-    address: RepoUrl,
+    repo_url: RepoUrl,
     dest: PathBuf,
 }
 
@@ -107,7 +107,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "parameters are mutually exclusive: separate_git_dir|bare",
         ));
     }
-    let git = Git { args, address: RepoUrl::parse(&args.repo), dest };
+    let git = Git { args, repo_url: RepoUrl::parse(&args.repo), dest };
     let config = if args.bare { git.dest.join("config") } else { git.dest.join(".git") };
     if args.dest.is_none() || host.files().stat_followed(&config)?.is_none() {
         return git.clone_new(host);
@@ -121,10 +121,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 impl Git<'_> {
     /// Builds a git command with the task's umask, SSH options and credentials. It runs in the
-    /// checkout if `inside` is true.
-    fn git_command<'w>(&self, inside: bool, words: impl IntoIterator<Item = &'w str>) -> Command {
+    /// checkout if `in_repository` is true.
+    fn git_command<'w>(
+        &self,
+        in_repository: bool,
+        words: impl IntoIterator<Item = &'w str>,
+    ) -> Command {
         let program = self.args.executable.as_deref().unwrap_or("git");
-        let (options, mut environment) = self.address.credential_helper_options();
+        let (options, mut environment) = self.repo_url.credential_helper_options();
         let umask = self
             .args
             .umask
@@ -140,7 +144,7 @@ impl Git<'_> {
             ("LC_ALL".into(), "C".into()),
         ]);
         environment.push(("GIT_SSH_COMMAND".into(), self.ssh_command()));
-        Command { cwd: inside.then(|| self.dest.clone()), environment, ..Command::new(argv) }
+        Command { cwd: in_repository.then(|| self.dest.clone()), environment, ..Command::new(argv) }
     }
 
     /// Returns the value of `GIT_SSH_COMMAND` for the task's host key, key file and SSH options.
@@ -194,10 +198,10 @@ impl Git<'_> {
     fn clone_new(&self, host: &mut Host) -> Result<Outcome, ModuleError> {
         let args = self.args;
         let names = match self.list_remote_refs(host, false) {
-            Err(ModuleError::Unknown(why))
+            Err(ModuleError::Unknown(reason))
                 if args.clone && args.dest.is_some() && !host.is_live() =>
             {
-                return self.plan_clone(host, &why);
+                return self.plan_clone(host, &reason);
             }
             names => names?,
         };
@@ -224,7 +228,7 @@ impl Git<'_> {
             .separate_git_dir
             .as_ref()
             .map(|path| format!("--separate-git-dir={}", path.display()));
-        let named = args.version != "HEAD"
+        let is_named_ref = args.version != "HEAD"
             && names.iter().any(|(name, _)| {
                 name.strip_prefix("refs/heads/").or(name.strip_prefix("refs/tags/"))
                     == Some(args.version.as_str())
@@ -233,16 +237,16 @@ impl Git<'_> {
         words.extend(args.bare.then_some("--bare"));
         words.extend(args.single_branch.then_some("--single-branch"));
         words.extend(separate.as_deref());
-        if let Some(depth) = depth.as_deref().filter(|_| named || args.version == "HEAD") {
+        if let Some(depth) = depth.as_deref().filter(|_| is_named_ref || args.version == "HEAD") {
             words.extend(["--depth", depth]);
         }
         if let Some(reference) = &args.reference {
             words.extend(["--reference", reference]);
         }
-        if named {
+        if is_named_ref {
             words.extend(["--branch", &args.version]);
         }
-        words.extend(["--", &self.address.url, &dest]);
+        words.extend(["--", &self.repo_url.url, &dest]);
         let mut steps = vec![self.git_command(false, words)];
         if let Some(parent) = self.dest.parent() {
             steps.insert(0, Command::new(["mkdir", "-p", &parent.display().to_string()]));
@@ -250,7 +254,7 @@ impl Git<'_> {
         steps.extend(args.refspec.as_ref().map(|refspec| {
             self.git_command(true, ["fetch", args.remote.as_str(), refspec.as_str()])
         }));
-        if !args.bare && !is_branch && !named {
+        if !args.bare && !is_branch && !is_named_ref {
             steps.push(self.git_command(true, ["checkout", "--force", args.version.as_str()]));
         }
         host.apply_with_commands(change, &steps)?;
@@ -262,7 +266,7 @@ impl Git<'_> {
         }
         self.verify_signature(host, true)?;
         self.update_submodules(host)?;
-        if self.address.has_login() {
+        if self.repo_url.has_login() {
             host.run_unrecorded(&self.set_remote_commands("set-url"))?;
         }
         self.write_archive(host, &after, true)?;
@@ -270,12 +274,12 @@ impl Git<'_> {
         Ok(self.outcome(None, Some(after)))
     }
 
-    /// Plans the clone if the remote cannot be queried yet, because of `why`. The commit is unknown
-    /// unless `version` is a full hash.
-    fn plan_clone(&self, host: &mut Host, why: &str) -> Result<Outcome, ModuleError> {
+    /// Plans the clone if the remote cannot be queried yet, because of `reason`. The commit is
+    /// unknown unless `version` is a full hash.
+    fn plan_clone(&self, host: &mut Host, reason: &str) -> Result<Outcome, ModuleError> {
         let version = &self.args.version;
         let is_commit = version.len() == 40 && version.bytes().all(|byte| byte.is_ascii_hexdigit());
-        let after = if is_commit { Value::str(version) } else { Value::unknown(why) };
+        let after = if is_commit { Value::str(version) } else { Value::unknown(reason) };
         let change = Change::new(Action::Create, "checkout", self.display_path()).field(
             "version",
             Value::Null,
@@ -316,33 +320,37 @@ impl Git<'_> {
             .with("before", before)
             .into());
         }
-        let (moved, url) = self.remote_url_change(host)?;
+        let (url_changed, url) = self.remote_url_change(host)?;
         let names = self.list_remote_refs(host, true)?;
         let (after, is_branch) = self.resolve_version_with_checkout(host, &names)?;
-        let same = before.as_deref() == Some(after.as_str());
-        if same && !modified && !moved {
+        let is_same_commit = before.as_deref() == Some(after.as_str());
+        if is_same_commit && !modified && !url_changed {
             self.verify_signature(host, false)?;
             self.update_submodules(host)?;
             self.write_archive(host, &after, false)?;
             return Ok(self.outcome(before, Some(after)).with("remote_url_changed", false));
         }
         let mut change = Change::new(Action::Update, "checkout", self.display_path());
-        if !same {
+        if !is_same_commit {
             change = change.field("version", before.clone(), after.as_str());
         }
         if modified {
             change = change.field("local changes", true, false);
         }
-        for (what, lost) in
-            self.work_at_risk(host, &names, is_branch, before.as_deref().filter(|_| !same), &after)?
-        {
+        for (what, lost) in self.work_at_risk(
+            host,
+            &names,
+            is_branch,
+            before.as_deref().filter(|_| !is_same_commit),
+            &after,
+        )? {
             change = change.field(what, lost.join("\n"), Value::Null);
         }
-        change = self.add_url_change(change, moved, url.as_deref());
+        change = self.add_url_change(change, url_changed, url.as_deref());
         let mut steps = Vec::new();
-        if moved {
-            let how = if url.is_some() { "set-url" } else { "add" };
-            steps.extend(self.set_remote_commands(how));
+        if url_changed {
+            let remote_subcommand = if url.is_some() { "set-url" } else { "add" };
+            steps.extend(self.set_remote_commands(remote_subcommand));
         }
         steps.extend(self.checkout_commands(&names, is_branch, &after));
         host.apply_with_commands(change, &steps)?;
@@ -350,7 +358,7 @@ impl Git<'_> {
         self.update_submodules(host)?;
         self.write_archive(host, &after, true)?;
         let after = self.checked_out_commit(host, after)?;
-        Ok(self.outcome(before, Some(after)).with("remote_url_changed", moved))
+        Ok(self.outcome(before, Some(after)).with("remote_url_changed", url_changed))
     }
 
     /// Returns whether the checkout's remote URL differs from `repo`, and that URL if one is
@@ -362,19 +370,20 @@ impl Git<'_> {
         Ok((url.as_deref() != Some(self.args.repo.as_str()), url))
     }
 
-    /// Adds the change of the remote URL to `change` if `moved` is true, with credentials redacted.
-    fn add_url_change(&self, change: Change, moved: bool, url: Option<&str>) -> Change {
-        if !moved {
+    /// Adds the change of the remote URL to `change` if `url_changed` is true, with credentials
+    /// redacted.
+    fn add_url_change(&self, change: Change, url_changed: bool, url: Option<&str>) -> Change {
+        if !url_changed {
             return change;
         }
         let before = url.map(without_password);
-        match before.as_deref() == Some(&self.address.url) {
+        match before.as_deref() == Some(&self.repo_url.url) {
             true => change.field(
                 "login",
                 Value::from(url.map(str::to_owned)).into_secret(),
                 Value::str(&self.args.repo).into_secret(),
             ),
-            false => change.field("remote", before, self.address.url.as_str()),
+            false => change.field("remote", before, self.repo_url.url.as_str()),
         }
     }
 
@@ -421,17 +430,18 @@ impl Git<'_> {
         Ok(all.into_iter().filter(|(_, lost)| !lost.is_empty()).collect())
     }
 
-    /// Returns the commands that point the remote at `repo`; `how` is `add` or `set-url`.
+    /// Returns the commands that point the remote at `repo`; `subcommand` is `add` or `set-url`.
     /// Credentials stay off the command line.
-    fn set_remote_commands(&self, how: &str) -> Vec<Command> {
-        let set =
-            |url: &str| self.git_command(true, ["remote", how, self.args.remote.as_str(), url]);
-        if !self.address.has_login() {
-            return vec![set(&self.args.repo)];
+    fn set_remote_commands(&self, subcommand: &str) -> Vec<Command> {
+        let remote_command = |url: &str| {
+            self.git_command(true, ["remote", subcommand, self.args.remote.as_str(), url])
+        };
+        if !self.repo_url.has_login() {
+            return vec![remote_command(&self.args.repo)];
         }
         credentials::write_secret_commands(
             &self.args.repo,
-            set,
+            remote_command,
             self.git_command(true, ["config", "--edit"]),
         )
         .to_vec()
@@ -446,8 +456,11 @@ impl Git<'_> {
     ) -> Vec<Command> {
         let args = self.args;
         let depth = args.depth.map(|depth| format!("--depth={depth}"));
-        let from =
-            if self.address.has_login() { self.address.url.as_str() } else { args.remote.as_str() };
+        let from = if self.repo_url.has_login() {
+            self.repo_url.url.as_str()
+        } else {
+            args.remote.as_str()
+        };
         let mut words = vec!["fetch", "--force"];
         words.extend(depth.as_deref());
         let tracking = format!("+refs/heads/*:refs/remotes/{}/*", args.remote);
@@ -479,13 +492,13 @@ impl Git<'_> {
     /// Returns the commands that sync the submodules' URLs. Relative ones are resolved against the
     /// remote's URL without its credentials.
     fn submodule_sync_commands(&self) -> Vec<Command> {
-        if !self.address.has_login() {
+        if !self.repo_url.has_login() {
             return vec![self.git_command(true, ["submodule", "sync", "--recursive"])];
         }
-        let plain = format!("remote.{}.url={}", self.args.remote, self.address.url);
+        let url_config = format!("remote.{}.url={}", self.args.remote, self.repo_url.url);
         vec![
-            self.git_command(true, ["-c", &plain, "submodule", "sync"]),
-            self.git_command(true, ["-c", &plain, "submodule", "init"]),
+            self.git_command(true, ["-c", &url_config, "submodule", "sync"]),
+            self.git_command(true, ["-c", &url_config, "submodule", "init"]),
             self.git_command(true, ["submodule", "foreach", "git submodule sync --recursive"]),
         ]
     }
@@ -502,9 +515,9 @@ impl Git<'_> {
             return Ok(());
         }
         let status = self.query(host, &["submodule", "status", "--recursive"])?.text();
-        let behind =
+        let needs_update =
             args.track_submodules || status.lines().any(|line| line.starts_with(['-', '+', 'U']));
-        if !behind {
+        if !needs_update {
             return Ok(());
         }
         let mut words = vec!["submodule", "update", "--init", "--recursive"];
@@ -518,10 +531,10 @@ impl Git<'_> {
             .collect();
         if args.track_submodules {
             host.run_unrecorded(&steps)?;
-            let now = self.query(host, &["submodule", "status", "--recursive"])?.text();
-            if now != status {
+            let new_status = self.query(host, &["submodule", "status", "--recursive"])?.text();
+            if new_status != status {
                 let change = Change::new(Action::Update, "submodules", self.display_path())
-                    .field("versions", status, now);
+                    .field("versions", status, new_status);
                 host.apply_with_commands(change, &[])?;
             }
             return Ok(());

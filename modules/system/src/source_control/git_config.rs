@@ -49,7 +49,7 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let scope = args.scope.unwrap_or(Scope::System);
-    for (is, given, needed) in [
+    for (applies, given, needed) in [
         (
             scope == Scope::Local,
             args.repo.is_some(),
@@ -66,7 +66,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "state is present but all of the following are missing: value",
         ),
     ] {
-        if is && !given {
+        if applies && !given {
             return Err(ModuleError::failed(needed));
         }
     }
@@ -92,9 +92,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         argv
     };
-    let command = |more: &[&str]| Command {
+    let command = |extra_args: &[&str]| Command {
         cwd: Some(repo.cloned().unwrap_or_else(|| "/".into())),
-        ..Command::new(base().into_iter().chain(more.iter().map(|w| w.to_string())))
+        ..Command::new(base().into_iter().chain(extra_args.iter().map(|w| w.to_string())))
     };
     let observe = |host: &mut Host| {
         let output = host.query(&command(&["-z", "--get-all", &args.name]))?;
@@ -114,7 +114,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .unwrap_or_else(|| ModuleError::failed("git config failed"))),
         }
     };
-    let place = match scope {
+    let location = match scope {
         Scope::Local => {
             args.repo.as_ref().map_or_else(String::new, |repo| repo.display().to_string())
         }
@@ -123,44 +123,47 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         scope => scope.word().to_string(),
     };
-    let setting =
-        Setting { kind: "git setting", name: &format!("{} of {place}", args.name), field: "value" };
-    let now = host.setting(setting, observe)?;
-    let existing: Vec<Value> = now.as_list().unwrap_or_default().to_vec();
+    let setting = Setting {
+        kind: "git setting",
+        name: &format!("{} of {location}", args.name),
+        field: "value",
+    };
+    let current = host.setting(setting, observe)?;
+    let existing: Vec<Value> = current.as_list().unwrap_or_default().to_vec();
     let value = args.value.clone().unwrap_or_default();
-    let has = existing.contains(&Value::str(&value));
-    let set = |how: &str| match host.secret {
+    let has_value = existing.contains(&Value::str(&value));
+    let set_commands = |flag: &str| match host.secret {
         true => write_secret_commands(
             &value,
-            |value| command(&[how, &args.name, value]),
+            |value| command(&[flag, &args.name, value]),
             command(&["--edit"]),
         )
         .to_vec(),
-        false => vec![command(&[how, &args.name, &value])],
+        false => vec![command(&[flag, &args.name, &value])],
     };
     let (wanted, steps) = match (args.state, args.add_mode) {
         (State::Absent, _) if existing.is_empty() => {
             return Ok(Outcome::new().with("msg", "no setting to unset"));
         }
         (State::Absent, _) => (Value::Null, vec![command(&["--unset-all", &args.name])]),
-        (State::Present, AddMode::Add) if has => return Ok(Outcome::new().with("msg", "")),
-        (State::Present, AddMode::ReplaceAll) if has && existing.len() == 1 => {
+        (State::Present, AddMode::Add) if has_value => return Ok(Outcome::new().with("msg", "")),
+        (State::Present, AddMode::ReplaceAll) if has_value && existing.len() == 1 => {
             return Ok(Outcome::new().with("msg", ""));
         }
         (State::Present, AddMode::Add) => {
-            (Value::list(existing.into_iter().chain([Value::str(&value)])), set("--add"))
+            (Value::list(existing.into_iter().chain([Value::str(&value)])), set_commands("--add"))
         }
         (State::Present, AddMode::ReplaceAll) => {
-            (Value::list([Value::str(&value)]), set("--replace-all"))
+            (Value::list([Value::str(&value)]), set_commands("--replace-all"))
         }
     };
-    let settled = host.converge_setting(setting, &wanted, observe, |_| steps)?;
+    let converged = host.converge_setting(setting, &wanted, observe, |_| steps)?;
     let shown = |values: &Value| match values.as_list().unwrap_or_default() {
         [] => Value::str("\n"),
         [one] => Value::from(format!("{one}\n")),
-        more => Value::list(more.iter().cloned()),
+        items => Value::list(items.iter().cloned()),
     };
-    let diff = Value::map([("before", shown(&settled.before)), ("after", shown(&wanted))]);
+    let diff = Value::map([("before", shown(&converged.before)), ("after", shown(&wanted))]);
     Ok(Outcome::new().with("msg", "setting changed").with("diff", diff))
 }
 

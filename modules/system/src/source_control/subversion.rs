@@ -58,7 +58,7 @@ struct Info {
     revision: String,
     url: String,
     /// The last changed revision, which is the same if the content is the same.
-    last: String,
+    last_changed_revision: String,
 }
 
 impl Info {
@@ -71,7 +71,7 @@ impl Info {
         Some(Info {
             revision: field("Revision")?,
             url: field("URL")?,
-            last: field("Last Changed Rev").unwrap_or_default(),
+            last_changed_revision: field("Last Changed Rev").unwrap_or_default(),
         })
     }
 
@@ -151,8 +151,8 @@ fn export(
 ) -> Result<Outcome, ModuleError> {
     let mut words = vec!["export", "-r", &args.revision];
     words.extend(args.force.then_some("--force"));
-    let place = escape_peg_revision(dest);
-    words.extend([args.repo.as_str(), &place]);
+    let escaped_dest = escape_peg_revision(dest);
+    words.extend([args.repo.as_str(), &escaped_dest]);
     let command = svn(args, words);
     if dest_exists && !args.force {
         return Err(Failure::new(format!("cannot export to {dest}: the folder already exists"))
@@ -176,9 +176,9 @@ fn export(
 /// Updates or switches an existing checkout to the revision. Local changes are reverted with
 /// `force` and are an error without.
 fn update(args: &Args, host: &mut Host, dest: &str, before: &Info) -> Result<Outcome, ModuleError> {
-    let place = escape_peg_revision(dest);
+    let escaped_dest = escape_peg_revision(dest);
     let status = host
-        .query(&svn(args, ["status", "--quiet", "--ignore-externals", &place]))?
+        .query(&svn(args, ["status", "--quiet", "--ignore-externals", &escaped_dest]))?
         .require("cannot inspect the checkout")?;
     let modified = !status.text().trim().is_empty();
     if modified && !args.force {
@@ -188,21 +188,23 @@ fn update(args: &Args, host: &mut Host, dest: &str, before: &Info) -> Result<Out
     }
     let url = if args.switch { args.repo.trim_end_matches('/') } else { before.url.as_str() };
     let after = remote_info(args, host, url)?;
-    let moved = before.url != after.url;
+    let url_changed = before.url != after.url;
     let mut steps = Vec::new();
-    steps.extend(modified.then(|| svn(args, ["revert", "-R", &place])));
+    steps.extend(modified.then(|| svn(args, ["revert", "-R", &escaped_dest])));
     steps.extend(
-        moved.then(|| svn(args, ["switch", "--revision", args.revision.as_str(), url, dest])),
+        url_changed.then(|| svn(args, ["switch", "--revision", args.revision.as_str(), url, dest])),
     );
-    steps.extend((!moved).then(|| svn(args, ["update", "-r", args.revision.as_str(), &place])));
+    steps.extend(
+        (!url_changed).then(|| svn(args, ["update", "-r", args.revision.as_str(), &escaped_dest])),
+    );
     let mut change = Change::new(Action::Update, "checkout", dest);
-    if before.last != after.last {
+    if before.last_changed_revision != after.last_changed_revision {
         change = change.field("revision", before.revision.as_str(), after.revision.as_str());
     }
     if modified {
         change = change.field("local changes", true, false);
     }
-    if moved {
+    if url_changed {
         change = change.field("repository", before.url.as_str(), after.url.as_str());
     }
     match change.fields.is_empty() {

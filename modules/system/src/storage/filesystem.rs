@@ -63,7 +63,7 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
             return Ok(Outcome::new());
         }
         return Err(match host.pending_creator(HostObject::Path(Path::new(&args.dev))) {
-            Some(why) => ModuleError::Unknown(format!("the device {} ({why})", args.dev)),
+            Some(reason) => ModuleError::Unknown(format!("the device {} ({reason})", args.dev)),
             None => Failure::new(format!("Device {} not found.", args.dev)).into(),
         });
     }
@@ -78,8 +78,8 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
         ));
     };
     let kind = if fstype == "lvm" { "LVM2_member" } else { fstype };
-    let now = host.setting(setting, observe)?;
-    if now == Value::str(kind) && !args.force {
+    let current = host.setting(setting, observe)?;
+    if current == Value::str(kind) && !args.force {
         if args.resizefs {
             grow(args, kind, host)?;
         }
@@ -88,15 +88,15 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
         }
         return Ok(Outcome::new());
     }
-    let found = if now == Value::Null { Vec::new() } else { host.signatures(&args.dev)? };
-    if now != Value::Null && !args.force {
+    let found = if current == Value::Null { Vec::new() } else { host.signatures(&args.dev)? };
+    if current != Value::Null && !args.force {
         let message =
-            format!("'{}' is already used as {now}, use force=true to overwrite", args.dev);
+            format!("'{}' is already used as {current}, use force=true to overwrite", args.dev);
         return Err(host.unless_prevented(
             Failure::new(message).hint("its data would be lost; is it the right device?"),
         ));
     }
-    let mut command = mkfs_command(args, kind, now != Value::Null)?;
+    let mut command = mkfs_command(args, kind, current != Value::Null)?;
     if let Some(label) = added.label.as_deref().filter(|_| kind == "gfs2") {
         add_lock_table(&mut command, label);
     }
@@ -113,10 +113,10 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
     let mut steps: Vec<Command> =
         (!found.is_empty()).then(|| wipe_command(&args.dev)).into_iter().collect();
     steps.push(command);
-    if now == Value::str(kind) {
+    if current == Value::str(kind) {
         // `force` recreates the file system even if the type already matches.
         let change = Change::new(Action::Update, setting.kind, setting.name);
-        host.record(change.field(setting.field, now, format!("{kind} (made anew, and empty)")));
+        host.record(change.field(setting.field, current, format!("{kind} (made anew, and empty)")));
         host.run_unrecorded(&steps)?;
         uuid::record_planned_uuid(&args.dev, effective_uuid(args, kind), host);
         return Ok(Outcome::new());
@@ -164,12 +164,12 @@ fn ensure_absent(
     }
     host.require_unused(&args.dev)?;
     let found = host.signatures(&args.dev)?;
-    let (tables, own): (Vec<String>, Vec<String>) =
+    let (tables, filesystems): (Vec<String>, Vec<String>) =
         found.into_iter().partition(|kind| is_table(kind));
-    let act = |_: &Value| {
-        vec![Command::new(["wipefs", "--all", "--types", &own.join(","), "--", &args.dev])]
+    let build_commands = |_: &Value| {
+        vec![Command::new(["wipefs", "--all", "--types", &filesystems.join(","), "--", &args.dev])]
     };
-    host.converge_setting(setting, &Value::Null, observe, act)?;
+    host.converge_setting(setting, &Value::Null, observe, build_commands)?;
     host.plan_signatures(&args.dev, &tables.iter().map(String::as_str).collect::<Vec<_>>());
     Ok(Outcome::new())
 }
@@ -179,8 +179,8 @@ fn ensure_absent(
 /// looks like a partition table and is ignored.
 fn probe_device(device: &str, host: &mut Host) -> Result<Value, ModuleError> {
     let found = host.signatures(device)?;
-    let own: Vec<&String> = found.iter().filter(|kind| !is_table(kind)).collect();
-    Ok(match (own.as_slice(), found.is_empty()) {
+    let filesystems: Vec<&String> = found.iter().filter(|kind| !is_table(kind)).collect();
+    Ok(match (filesystems.as_slice(), found.is_empty()) {
         (_, true) => Value::Null,
         ([one], _) => Value::str(*one),
         _ => Value::from(described(&found)),
@@ -279,8 +279,9 @@ fn grow(args: &Args, kind: &str, host: &mut Host) -> Result<(), ModuleError> {
                 // A remainder of less than one block is unusable.
                 Ok(Value::from(if device - blocks * size < size { device } else { blocks * size }))
             };
-            let act = |_: &Value| vec![Command::new(["resize2fs", &args.dev])];
-            host.converge_setting(setting, &Value::from(device), observe, act).map(|_| ())
+            let build_commands = |_: &Value| vec![Command::new(["resize2fs", &args.dev])];
+            host.converge_setting(setting, &Value::from(device), observe, build_commands)
+                .map(|_| ())
         }
         "LVM2_member" => host
             .execute(&Command::new(["pvresize", &args.dev]).whole())?

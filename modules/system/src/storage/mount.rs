@@ -63,8 +63,8 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let needs = matches!(args.state, State::Mounted | State::Present | State::Ephemeral);
-    if needs && (args.src.is_none() || args.fstype.is_none()) {
+    let needs_source = matches!(args.state, State::Mounted | State::Present | State::Ephemeral);
+    if needs_source && (args.src.is_none() || args.fstype.is_none()) {
         let missing = if args.src.is_none() { "src" } else { "fstype" };
         return Err(Failure::new(format!(
             "`mount` with state {} needs the argument `{missing}`",
@@ -72,7 +72,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ))
         .into());
     }
-    if needs {
+    if needs_source {
         // Stop early if it is unknown whether the mount point exists, so that the task is not
         // partially planned.
         host.files().stat_followed(Path::new(&args.path))?;
@@ -87,15 +87,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         State::Mounted => {
             let before = host.files().read(&fstab)?;
-            let (changed, kept) = host.mounts().converge_fstab(&fstab, &line, true, args.backup)?;
-            backup = kept;
-            if !swap && let Err(why) = host.mounts().mount(&line, Some(&fstab), changed) {
+            let (changed, backup_path) =
+                host.mounts().converge_fstab(&fstab, &line, true, args.backup)?;
+            backup = backup_path;
+            if !swap && let Err(reason) = host.mounts().mount(&line, Some(&fstab), changed) {
                 // Restore fstab: an entry that cannot be mounted would prevent the host from
                 // booting.
                 if changed {
                     host.roll_back_file(&fstab, before.map(Into::into))?;
                 }
-                return Err(why);
+                return Err(reason);
             }
         }
         State::Ephemeral => host.mounts().mount_without_fstab(&line)?,

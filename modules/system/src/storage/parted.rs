@@ -151,9 +151,9 @@ fn ensure_present(
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     // Validate before a new table destroys the existing partitions.
-    for (name, place) in [("part_start", &args.part_start), ("part_end", &args.part_end)] {
-        if !place.trim_start_matches('-').starts_with(|first: char| first.is_ascii_digit()) {
-            return Err(Failure::new(format!("{name}: {place:?} is not a valid disk position"))
+    for (name, position) in [("part_start", &args.part_start), ("part_end", &args.part_end)] {
+        if !position.trim_start_matches('-').starts_with(|first: char| first.is_ascii_digit()) {
+            return Err(Failure::new(format!("{name}: {position:?} is not a valid disk position"))
                 .hint("write it as `10%`, `10GiB` or `-1GiB`")
                 .into());
         }
@@ -164,20 +164,21 @@ fn ensure_present(
     if host.setting(table, observe)? != Value::str(args.label.word()) {
         check_table_replacement(args, host)?;
     }
-    let settled = host.converge_setting(table, &Value::str(args.label.word()), observe, |_| {
-        vec![command(args, &words)]
-    })?;
-    if settled.differed {
+    let converged =
+        host.converge_setting(table, &Value::str(args.label.word()), observe, |_| {
+            vec![command(args, &words)]
+        })?;
+    if converged.differed {
         host.plan_signatures(
             &args.device,
             &[if args.label == Label::Msdos { "dos" } else { args.label.word() }],
         );
         script.push(words.join(" "));
     }
-    let named = matches!(args.label, Label::Gpt | Label::Mac);
+    let supports_names = matches!(args.label, Label::Gpt | Label::Mac);
     let mut words = vec!["mkpart".to_string()];
     words.push(match (&args.name, args.label) {
-        (Some(name), _) if named => quote_name(name),
+        (Some(name), _) if supports_names => quote_name(name),
         _ if matches!(args.label, Label::Sun) => String::new(),
         _ => args.part_type.word().to_string(),
     });
@@ -189,12 +190,12 @@ fn ensure_present(
         number,
         &Value::str("present"),
         &words,
-        settled.differed,
+        converged.differed,
         script,
         host,
     )?;
     let name = format!("{} {number}", args.device);
-    let of = |host: &mut Host| {
+    let read_partition = |host: &mut Host| {
         Ok::<_, ModuleError>(
             Disk::read(&args.device, "B", host)?
                 .partitions
@@ -203,14 +204,14 @@ fn ensure_present(
         )
     };
     // A partition that the plan has yet to create will have the settings that it is created with.
-    let fresh = Cell::new(created);
+    let is_new = Cell::new(created);
     if args.resize && !created {
-        let whole = Disk::read(&args.device, "B", host)?.size as u64;
-        let wanted = position_to_bytes(&args.part_end, args.unit, whole).ok_or_else(|| {
+        let disk_size = Disk::read(&args.device, "B", host)?.size as u64;
+        let wanted = position_to_bytes(&args.part_end, args.unit, disk_size).ok_or_else(|| {
             Failure::new(format!("{:?} is not a valid size to resize to", args.part_end))
         })?;
         let observe = |host: &mut Host| {
-            let end = of(host)?.map_or(0, |part| part.end as u64 + 1);
+            let end = read_partition(host)?.map_or(0, |part| part.end as u64 + 1);
             Ok(Value::from(
                 if end.abs_diff(wanted) <= END_TOLERANCE_BYTES { wanted } else { end } as i64
             ))
@@ -226,10 +227,10 @@ fn ensure_present(
             script.push(words.join(" "));
         }
     }
-    if let Some(wanted) = args.name.as_ref().filter(|_| named) {
-        let observe = |host: &mut Host| match fresh.get() && !host.is_live() {
+    if let Some(wanted) = args.name.as_ref().filter(|_| supports_names) {
+        let observe = |host: &mut Host| match is_new.get() && !host.is_live() {
             true => Ok(Value::str(wanted)),
-            false => Ok(of(host)?.map_or(Value::Null, |part| Value::from(part.name))),
+            false => Ok(read_partition(host)?.map_or(Value::Null, |part| Value::from(part.name))),
         };
         let words = vec!["name".to_string(), number.to_string(), quote_name(wanted)];
         let setting = Setting { kind: "partition", name: &name, field: "name" };
@@ -243,7 +244,7 @@ fn ensure_present(
         }
     }
     if let Some(flags) = &args.flags {
-        set_flags(args, number, flags, fresh, script, host)?;
+        set_flags(args, number, flags, is_new, script, host)?;
     }
     Ok(())
 }
@@ -301,8 +302,8 @@ fn check_table_replacement(args: &Args, host: &mut Host) -> Result<(), ModuleErr
 /// Returns the Linux device path of a partition, or `None` if there is no such device.
 fn partition_device(disk: &str, number: u64, host: &mut Host) -> Option<String> {
     let disk = std::path::absolute(disk).ok()?.display().to_string();
-    let between = if disk.ends_with(|last: char| last.is_ascii_digit()) { "p" } else { "" };
-    let path = format!("{disk}{between}{number}");
+    let separator = if disk.ends_with(|last: char| last.is_ascii_digit()) { "p" } else { "" };
+    let path = format!("{disk}{separator}{number}");
     host.files().stat_followed(Path::new(&path)).ok().flatten().map(|_| path)
 }
 
@@ -310,7 +311,7 @@ fn set_flags(
     args: &Args,
     number: u64,
     flags: &[String],
-    fresh: Cell<bool>,
+    is_new: Cell<bool>,
     script: &mut Vec<String>,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
@@ -322,11 +323,11 @@ fn set_flags(
     wanted.sort();
     wanted.dedup();
     let name = format!("{} {number}", args.device);
-    let kept = wanted.contains(&"lba".to_string());
+    let wants_lba = wanted.contains(&"lba".to_string());
     let observe = |host: &mut Host| {
         // A new partition's initial flags cannot be predicted, so the first observation reports
         // none.
-        if fresh.replace(false) {
+        if is_new.replace(false) {
             return Ok(Value::from(Vec::<String>::new()));
         }
         let part = Disk::read(&args.device, "B", host)?
@@ -335,16 +336,19 @@ fn set_flags(
             .find(|part| part.number == number);
         let mut flags = part.map(|part| part.flags).unwrap_or_default();
         // Ignore `lba` unless requested: it follows from the partition's file system type.
-        flags.retain(|flag| flag != "lba" || kept);
+        flags.retain(|flag| flag != "lba" || wants_lba);
         flags.sort();
         Ok(Value::from(flags))
     };
-    let act = |before: &Value| {
+    let build_commands = |before: &Value| {
         let before: Vec<String> =
             before.as_list().unwrap_or_default().iter().map(Value::to_string).collect();
-        let off = before.iter().filter(|flag| !wanted.contains(flag)).map(|flag| (flag, "off"));
-        let on = wanted.iter().filter(|flag| !before.contains(flag)).map(|flag| (flag, "on"));
-        off.chain(on)
+        let flags_to_clear =
+            before.iter().filter(|flag| !wanted.contains(flag)).map(|flag| (flag, "off"));
+        let flags_to_set =
+            wanted.iter().filter(|flag| !before.contains(flag)).map(|flag| (flag, "on"));
+        flags_to_clear
+            .chain(flags_to_set)
             .map(|(flag, state)| {
                 command(
                     args,
@@ -354,26 +358,29 @@ fn set_flags(
             .collect()
     };
     let setting = Setting { kind: "partition", name: &name, field: "flags" };
-    if host.converge_setting(setting, &Value::from(wanted.clone()), observe, act)?.differed {
+    if host
+        .converge_setting(setting, &Value::from(wanted.clone()), observe, build_commands)?
+        .differed
+    {
         script.push(format!("set {number} {}", wanted.join(",")));
     }
     Ok(())
 }
 
 /// Runs the parted command `words` unless the partition's existence matches `wanted`, and returns
-/// true if it differed. `emptied` is true if the table was just created and has no partitions.
+/// true if it differed. `is_table_new` is true if the table was just created and has no partitions.
 fn converge_partition(
     args: &Args,
     number: u64,
     wanted: &Value,
     words: &[String],
-    emptied: bool,
+    is_table_new: bool,
     script: &mut Vec<String>,
     host: &mut Host,
 ) -> Result<bool, ModuleError> {
-    let emptied = Cell::new(emptied);
+    let is_table_new = Cell::new(is_table_new);
     let observe = |host: &mut Host| {
-        if emptied.replace(false) {
+        if is_table_new.replace(false) {
             return Ok(Value::Null);
         }
         let disk = Disk::read(&args.device, "B", host)?;
@@ -410,13 +417,13 @@ fn command(args: &Args, words: &[String]) -> Command {
 
 /// Converts a position to bytes from the start of the disk. Returns `None` for an unsupported
 /// notation.
-fn position_to_bytes(text: &str, unit: Unit, whole: u64) -> Option<u64> {
+fn position_to_bytes(text: &str, unit: Unit, disk_size: u64) -> Option<u64> {
     let text = text.trim();
     let digits = text.trim_end_matches(|c: char| c.is_ascii_alphabetic() || c == '%');
     let number: f64 = digits.parse().ok()?;
     let factor = match if digits.len() == text.len() { unit.word() } else { &text[digits.len()..] }
     {
-        "%" => whole as f64 / 100.0,
+        "%" => disk_size as f64 / 100.0,
         "s" => 512.0,
         "B" => 1.0,
         "KB" | "kB" => 1e3,
@@ -429,8 +436,12 @@ fn position_to_bytes(text: &str, unit: Unit, whole: u64) -> Option<u64> {
         "TiB" => 1024f64.powi(4),
         _ => return None,
     };
-    let place = number * factor;
-    Some(if number < 0.0 { (whole as f64 + place).max(0.0) } else { place.min(whole as f64) } as u64)
+    let offset = number * factor;
+    Some(if number < 0.0 {
+        (disk_size as f64 + offset).max(0.0)
+    } else {
+        offset.min(disk_size as f64)
+    } as u64)
 }
 
 impl Disk {

@@ -63,9 +63,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             let all = host
                 .query(&Command::new(["zfs", "list", "-H", "-r", "-t", "all", "-o", "name", name]))?
                 .text();
-            let below: Vec<&str> = all.lines().filter(|other| *other != name).collect();
-            if !below.is_empty() {
-                change = change.field("below", below.join("\n"), Value::Null);
+            let descendants: Vec<&str> = all.lines().filter(|other| *other != name).collect();
+            if !descendants.is_empty() {
+                change = change.field("below", descendants.join("\n"), Value::Null);
             }
             host.perform_change(change, Value::Null, |host| {
                 host.run_unrecorded(&[Command::new(["zfs", "destroy", "-r", name])])
@@ -79,7 +79,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .map(|(key, value)| (key.to_string(), format_value(value)))
         .collect();
     let differs = |existing: &Properties, key: &String, value: &String| {
-        existing.get(key).map(|is| normalize_value(is)) != Some(normalize_value(value))
+        existing.get(key).map(|actual| normalize_value(actual)) != Some(normalize_value(value))
     };
     let steps = match &existing {
         None => vec![create_command(args, &wanted)],
@@ -110,16 +110,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     for (key, value) in wanted.iter().filter(|(key, value)| differs(&before, key, value)) {
         change = change.field(key, Value::from(before.get(key).cloned()), value.as_str());
     }
-    let becomes =
+    let properties_after =
         Value::map(before.iter().chain(&wanted).map(|(key, value)| (key, Value::str(value))));
-    host.perform_change(change, becomes, |host| {
+    host.perform_change(change, properties_after, |host| {
         host.run_unrecorded(&steps)?;
-        let now = read_properties(name, host)?.unwrap_or_default();
-        match wanted.iter().find(|(key, value)| differs(&now, key, value)) {
+        let current = read_properties(name, host)?.unwrap_or_default();
+        match wanted.iter().find(|(key, value)| differs(&current, key, value)) {
             None => Ok(()),
             Some((key, value)) => {
-                let is = now.get(key).map_or("nothing", String::as_str);
-                Err(Failure::new(format!("{name} did not converge: its {key} is {is}, not {value}, though zfs did not complain")).into())
+                let actual = current.get(key).map_or("nothing", String::as_str);
+                Err(Failure::new(format!("{name} did not converge: its {key} is {actual}, not {value}, though zfs did not complain")).into())
             }
         }
     })?;
@@ -127,11 +127,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.is_live()
         && is_new
         && shows_files
-        && let Some(place) = mount_point(name, &wanted, host)?
+        && let Some(mount_path) = mount_point(name, &wanted, host)?
     {
         // A clone starts with its snapshot's content.
-        let by = args.origin.as_ref().map(|origin| format!("the snapshot {origin}"));
-        host.replace_directory(Path::new(&place), by.as_deref())?;
+        let replacement = args.origin.as_ref().map(|origin| format!("the snapshot {origin}"));
+        host.replace_directory(Path::new(&mount_path), replacement.as_deref())?;
     }
     Ok(outcome)
 }
@@ -146,13 +146,15 @@ fn mount_point(
     if let Some(given) = wanted.get("mountpoint") {
         return Ok(Some(given.clone()).filter(|given| given.starts_with('/')));
     }
-    let Some((above, own)) = name.rsplit_once('/') else { return Ok(Some(format!("/{name}"))) };
-    let existing = match host.remembered(KIND, above) {
-        Some(_) => None,
-        None => read_properties(above, host)?,
+    let Some((parent, leaf_name)) = name.rsplit_once('/') else {
+        return Ok(Some(format!("/{name}")));
     };
-    let above = mount_point(above, &existing.unwrap_or_default(), host)?;
-    Ok(above.map(|above| format!("{}/{own}", above.trim_end_matches('/'))))
+    let existing = match host.remembered(KIND, parent) {
+        Some(_) => None,
+        None => read_properties(parent, host)?,
+    };
+    let parent = mount_point(parent, &existing.unwrap_or_default(), host)?;
+    Ok(parent.map(|parent| format!("{}/{leaf_name}", parent.trim_end_matches('/'))))
 }
 
 /// Reads all properties of a dataset, with sizes in bytes; `None` if it does not exist.

@@ -69,13 +69,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let wanted = if args.state == State::Present { Value::str("enabled") } else { Value::Null };
     let command =
         Command::new([program].into_iter().chain(args.force.then_some("-f")).chain([name]));
-    let settled = host.converge_setting(
+    let converged = host.converge_setting(
         Setting { kind: "apache module", name, field: "state" },
         &wanted,
         observe,
         |_| vec![command],
     )?;
-    if settled.differed && host.is_live() {
+    if converged.differed && host.is_live() {
         check_config(args, host)?;
     }
     let word = if args.state == State::Present { "enabled" } else { "disabled" };

@@ -105,17 +105,17 @@ fn request(args: &Args, url: &str) -> Request {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let began = Instant::now();
+    let started_at = Instant::now();
     let wanted = Checksum::from_args(args, host)?;
-    let into = is_dest_directory(args, host)?;
-    let existing = if into { None } else { host.files().stat_followed(&args.dest)? };
+    let dest_is_directory = is_dest_directory(args, host)?;
+    let existing = if dest_is_directory { None } else { host.files().stat_followed(&args.dest)? };
     if let Some(dir) = &args.tmp_dest
         && host.files().stat_followed(dir)?.is_none_or(|stat| stat.kind != FileKind::Directory)
     {
         return Err(ModuleError::failed(format!("{} directory does not exist.", dir.display())));
     }
     let outcome = Outcome::new().with("url", without_password(&args.url));
-    let mut asked = request(args, &args.url);
+    let mut http_request = request(args, &args.url);
     if let (Some(stat), false) = (&existing, args.force) {
         match &wanted {
             Some(wanted)
@@ -126,62 +126,66 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                     args,
                     host,
                     outcome.with("msg", "file already exists"),
-                    began,
+                    started_at,
                 );
             }
             // The checksum does not match, so download regardless of the file's age.
             Some(_) => {}
-            None => asked.headers.push(("If-Modified-Since".into(), http_date(stat.times.1))),
+            None => {
+                http_request.headers.push(("If-Modified-Since".into(), http_date(stat.times.1)))
+            }
         }
     }
-    let answer = match host.fetch(&asked) {
+    let response = match host.fetch(&http_request) {
         // If the file does not exist yet, the task will create it whatever the server sends.
         Err(ModuleError::Unknown(_)) if existing.is_none() && !host.is_live() => {
-            return plan_download(args, host, into, outcome);
+            return plan_download(args, host, dest_is_directory, outcome);
         }
-        answer => answer.map_err(|halt| with_url_and_dest(halt, args))?,
+        response => response.map_err(|error| with_url_and_dest(error, args))?,
     };
-    if answer.status == Some(304) {
+    if response.status == Some(304) {
         return keep_existing_file(
             args,
             host,
             outcome.with("msg", "HTTP Error 304: Not Modified").with("status_code", 304),
-            began,
+            started_at,
         );
     }
-    if answer.status.is_some_and(|status| !(200..300).contains(&status)) {
-        return Err(host.defer_failure_in_plan(http_status_error(args, &answer)));
+    if response.status.is_some_and(|status| !(200..300).contains(&status)) {
+        return Err(host.defer_failure_in_plan(http_status_error(args, &response)));
     }
     if let Some(wanted) = &wanted {
-        wanted.require(&answer.body, &args.url).map_err(|failure| host.defer_failure(failure))?;
+        wanted.require(&response.body, &args.url).map_err(|failure| host.defer_failure(failure))?;
     }
-    let dest = if into { args.dest.join(file_name(&answer)) } else { args.dest.clone() };
-    save_download(args, host, answer, dest, outcome, began)
+    let dest =
+        if dest_is_directory { args.dest.join(file_name(&response)) } else { args.dest.clone() };
+    save_download(args, host, response, dest, outcome, started_at)
 }
 
 /// Records that the file will be created, with unknown checksums and size, in a plan that cannot
-/// reach the server yet. `into` is true if `dest` is a directory.
+/// reach the server yet. `dest_is_directory` is true if `dest` is a directory.
 fn plan_download(
     args: &Args,
     host: &mut Host,
-    into: bool,
+    dest_is_directory: bool,
     outcome: Outcome,
 ) -> Result<Outcome, ModuleError> {
     let name = file_name(&Response { url: args.url.clone(), ..Response::default() });
-    let dest = if into { args.dest.join(name) } else { args.dest.clone() };
+    let dest = if dest_is_directory { args.dest.join(name) } else { args.dest.clone() };
     host.plan_unknown_file(
         &dest,
         args.desired(),
         &format!("the answer of {}", without_password(&args.url)),
     )?;
-    let open = ["checksum_src", "md5sum", "size"].map(|name| (name, Value::unknown(name)));
+    let unknown_fields =
+        ["checksum_src", "md5sum", "size"].map(|name| (name, Value::unknown(name)));
     let outcome = outcome.with("dest", dest.display().to_string());
-    Ok(open.into_iter().fold(outcome, |outcome, (name, value)| outcome.with(name, value)))
+    Ok(unknown_fields.into_iter().fold(outcome, |outcome, (name, value)| outcome.with(name, value)))
 }
 
 /// Adds `url`, without its password, and `dest` to a failure's result.
-fn with_url_and_dest(halt: ModuleError, args: &Args) -> ModuleError {
-    match halt {
+fn with_url_and_dest(error: ModuleError, args: &Args) -> ModuleError {
+    match error {
         ModuleError::Failed(failure) => failure
             .with("url", without_password(&args.url))
             .with("dest", args.dest.display().to_string())
@@ -191,15 +195,15 @@ fn with_url_and_dest(halt: ModuleError, args: &Args) -> ModuleError {
 }
 
 /// Returns the failure for a response with an unsuccessful HTTP status.
-fn http_status_error(args: &Args, answer: &Response) -> Failure {
-    let status = answer.status.unwrap_or_default();
+fn http_status_error(args: &Args, response: &Response) -> Failure {
+    let status = response.status.unwrap_or_default();
     Failure::new(format!(
         "Request failed: {} answered {status} {}",
         without_password(&args.url),
-        answer.reason
+        response.reason
     ))
     .with("status_code", i64::from(status))
-    .with("response", format!("HTTP Error {status}: {}", answer.reason))
+    .with("response", format!("HTTP Error {status}: {}", response.reason))
     .with("url", without_password(&args.url))
     .with("dest", args.dest.display().to_string())
 }
@@ -228,12 +232,12 @@ fn keep_existing_file(
     args: &Args,
     host: &mut Host,
     outcome: Outcome,
-    began: Instant,
+    started_at: Instant,
 ) -> Result<Outcome, ModuleError> {
     host.files().converge(&args.dest, &args.desired())?;
     let outcome = outcome
         .with("dest", args.dest.display().to_string())
-        .with("elapsed", began.elapsed().as_secs());
+        .with("elapsed", started_at.elapsed().as_secs());
     host.describe(&args.dest, outcome)
 }
 
@@ -241,10 +245,10 @@ fn keep_existing_file(
 fn save_download(
     args: &Args,
     host: &mut Host,
-    answer: Response,
+    response: Response,
     dest: PathBuf,
     outcome: Outcome,
-    began: Instant,
+    started_at: Instant,
 ) -> Result<Outcome, ModuleError> {
     let before = match host.files().stat_followed(&dest)? {
         Some(_) => host.files().digest(&dest, "sha1")?,
@@ -255,32 +259,34 @@ fn save_download(
             "msg",
             format!(
                 "OK ({} bytes)",
-                answer.header("content-length").unwrap_or_else(|| answer.body.len().to_string())
+                response
+                    .header("content-length")
+                    .unwrap_or_else(|| response.body.len().to_string())
             ),
         )
-        .with("status_code", answer.status.map(i64::from))
+        .with("status_code", response.status.map(i64::from))
         .with("checksum_dest", before.clone())
-        .with("checksum_src", digest::hex("sha1", &answer.body))
-        .with("md5sum", digest::hex("md5", &answer.body))
+        .with("checksum_src", digest::hex("sha1", &response.body))
+        .with("md5sum", digest::hex("md5", &response.body))
         .with("dest", dest.display().to_string())
-        .with("elapsed", began.elapsed().as_secs());
+        .with("elapsed", started_at.elapsed().as_secs());
     // Keep a symlink if its target already has this content; otherwise replace it with the file.
-    let follow = before == digest::hex("sha1", &answer.body);
-    let kept = host.edit(
+    let follow = before == digest::hex("sha1", &response.body);
+    let backup_path = host.edit(
         &dest,
-        Content::of(answer.body),
+        Content::of(response.body),
         Desired { follow, ..args.desired() },
         args.backup,
         None,
     )?;
-    let outcome = host.with_copy(outcome, kept);
+    let outcome = host.with_copy(outcome, backup_path);
     host.describe(&dest, outcome)
 }
 
 /// Returns the file name from the `Content-Disposition` header, or else the last segment of the
 /// URL.
-pub(crate) fn file_name(answer: &Response) -> String {
-    let given = answer.header("content-disposition").and_then(|value| {
+pub(crate) fn file_name(response: &Response) -> String {
+    let given = response.header("content-disposition").and_then(|value| {
         let name = value.split(';').find_map(|part| {
             part.trim().strip_prefix("filename=").map(|n| n.trim_matches('"').to_string())
         })?;
@@ -288,7 +294,7 @@ pub(crate) fn file_name(answer: &Response) -> String {
         name.rsplit('/').next().map(str::to_string).filter(|name| !name.is_empty() && name != "..")
     });
     given.unwrap_or_else(|| {
-        let path = answer.url.split(['?', '#']).next().unwrap_or_default();
+        let path = response.url.split(['?', '#']).next().unwrap_or_default();
         let path = path.split_once("://").map_or(path, |(_, rest)| rest);
         match path.rsplit_once('/') {
             Some((_, name)) if !name.is_empty() && name != ".." => name.to_string(),
@@ -346,11 +352,11 @@ impl Checksum {
         else {
             return Checksum::parse(&args.checksum);
         };
-        let answer = host.fetch(&request(args, list))?;
-        if answer.status.is_some_and(|status| status != 200) {
-            return Err(host.defer_failure(http_status_error(args, &answer)));
+        let response = host.fetch(&request(args, list))?;
+        if response.status.is_some_and(|status| status != 200) {
+            return Err(host.defer_failure(http_status_error(args, &response)));
         }
-        let text = String::from_utf8_lossy(&answer.body).into_owned();
+        let text = String::from_utf8_lossy(&response.body).into_owned();
         let name = file_name(&Response { url: args.url.clone(), ..Response::default() });
         match find_digest(&text, &name) {
             Some(hex) => Checksum::parse(&format!("{algorithm}:{hex}")),
@@ -401,9 +407,10 @@ pub(crate) fn http_date(seconds: f64) -> String {
     const MONTHS: [&str; 12] =
         ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
     let seconds = seconds as i64;
-    let (days, of_day) = (seconds.div_euclid(86_400), seconds.rem_euclid(86_400));
+    let (days, seconds_of_day) = (seconds.div_euclid(86_400), seconds.rem_euclid(86_400));
     let (year, month, day) = civil(days);
-    let (hours, minutes, seconds) = (of_day / 3600, of_day / 60 % 60, of_day % 60);
+    let (hours, minutes, seconds) =
+        (seconds_of_day / 3600, seconds_of_day / 60 % 60, seconds_of_day % 60);
     let (weekday, month) = (DAYS[days.rem_euclid(7) as usize], MONTHS[month as usize - 1]);
     format!("{weekday}, {day:02} {month} {year} {hours:02}:{minutes:02}:{seconds:02} GMT")
 }
@@ -457,7 +464,7 @@ mod tests {
 
     #[test]
     fn names_of_files() {
-        let answer = |url: &str, disposition: Option<&str>| Response {
+        let response = |url: &str, disposition: Option<&str>| Response {
             url: url.into(),
             headers: disposition
                 .map(|d| ("content-disposition".to_string(), d.to_string()))
@@ -465,10 +472,10 @@ mod tests {
                 .collect(),
             ..Response::default()
         };
-        assert_eq!(file_name(&answer("http://h/a/b.tgz?x=1/2", None)), "b.tgz");
-        assert_eq!(file_name(&answer("http://h/", None)), "index.html");
+        assert_eq!(file_name(&response("http://h/a/b.tgz?x=1/2", None)), "b.tgz");
+        assert_eq!(file_name(&response("http://h/", None)), "index.html");
         assert_eq!(
-            file_name(&answer("http://h/x", Some("attachment; filename=\"../../etc/y\""))),
+            file_name(&response("http://h/x", Some("attachment; filename=\"../../etc/y\""))),
             "y"
         );
     }

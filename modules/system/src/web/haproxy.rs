@@ -115,9 +115,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Sends one command line to HAProxy's admin socket and returns the reply.
 fn send_command(args: &Args, line: &str, host: &mut Host) -> Result<String, ModuleError> {
-    host.query_socket(&args.socket, line, TIMEOUT).map_err(|why| {
+    host.query_socket(&args.socket, line, TIMEOUT).map_err(|reason| {
         let failure =
-            Failure::new(format!("HAProxy does not answer on {}: {why}", args.socket.display()));
+            Failure::new(format!("HAProxy does not answer on {}: {reason}", args.socket.display()));
         host.defer_failure(failure.hint(
             "is HAProxy running, and does its configuration have `stats socket … level admin`?",
         ))
@@ -178,17 +178,17 @@ fn converge_server(
         }
         None => None,
     };
-    let turns = server.state() != args.state;
-    let checks = checks_to_toggle(args, name, turns, host)?;
-    let weighs = weight.as_ref().filter(|weight| **weight != server.weight);
-    if !turns && checks.is_empty() && weighs.is_none() {
+    let state_changes = server.state() != args.state;
+    let checks = checks_to_toggle(args, name, state_changes, host)?;
+    let new_weight = weight.as_ref().filter(|weight| **weight != server.weight);
+    if !state_changes && checks.is_empty() && new_weight.is_none() {
         return Ok(None);
     }
     let mut change = Change::new(Action::Update, KIND, name.as_str());
-    if turns {
+    if state_changes {
         change = change.field("state", server.state().word(), args.state.word());
     }
-    for check in checks.iter().filter(|_| !turns) {
+    for check in checks.iter().filter(|_| !state_changes) {
         let word = |on: bool| if on { "enabled" } else { "disabled" };
         change = change.field(
             &format!("{check} checks"),
@@ -196,11 +196,11 @@ fn converge_server(
             word(args.state == State::Enabled),
         );
     }
-    if let Some(weight) = weighs {
+    if let Some(weight) = new_weight {
         change = change.field("weight", server.weight.as_str(), weight.as_str());
     }
     let status = match args.state {
-        _ if !turns => server.status.as_str(),
+        _ if !state_changes => server.status.as_str(),
         State::Enabled => "no check",
         State::Disabled => "MAINT",
         State::Drain => "DRAIN",
@@ -209,21 +209,21 @@ fn converge_server(
         ("status", Value::str(status)),
         ("weight", Value::str(weight.as_ref().unwrap_or(&server.weight))),
     ]);
-    let line = state_commands(args, name, turns, &checks, weighs.map(String::as_str));
+    let line = state_commands(args, name, state_changes, &checks, new_weight.map(String::as_str));
     let mut answer = String::new();
     host.perform_change(change, planned, |host| {
-        if args.drain && args.state == State::Disabled && turns {
+        if args.drain && args.state == State::Disabled && state_changes {
             send_command(args, &format!("set server {name} state drain"), host)?;
             wait(args, name, host, "still has sessions", |server| server.sessions == "0")?;
         }
         answer = send_command(args, &line, host)?.trim().to_string();
-        let settled =
+        let is_in_desired_state =
             |server: &Server| server.state() == args.state && !server.status.starts_with("DOWN");
         if args.wait || args.drain {
-            return wait(args, name, host, "is not in its new state", settled);
+            return wait(args, name, host, "is not in its new state", is_in_desired_state);
         }
-        match selected_servers(args, host)?.iter().find(|now| now.name == *name) {
-            Some(now) if now.state() == args.state => Ok(()),
+        match selected_servers(args, host)?.iter().find(|current| current.name == *name) {
+            Some(current) if current.state() == args.state => Ok(()),
             _ => Err(Failure::new(format!(
                 "{name} did not become {}: HAProxy answers: {answer}",
                 args.state.word()
@@ -235,18 +235,18 @@ fn converge_server(
 }
 
 /// Returns which of the requested checks, `agent` and `health`, must be toggled: all if the
-/// server's state changes (`turns`), otherwise those that disagree with its state. Empty for
-/// `drain`.
+/// server's state changes (`state_changes`), otherwise those that disagree with its state. Empty
+/// for `drain`.
 fn checks_to_toggle(
     args: &Args,
     name: &str,
-    turns: bool,
+    state_changes: bool,
     host: &mut Host,
 ) -> Result<Vec<&'static str>, ModuleError> {
     let mut checks =
         vec![("agent", "srv_agent_state", args.agent), ("health", "srv_check_state", args.health)];
-    checks.retain(|(_, _, asked)| *asked && args.state != State::Drain);
-    if !turns && !checks.is_empty() {
+    checks.retain(|(_, _, is_requested)| *is_requested && args.state != State::Drain);
+    if !state_changes && !checks.is_empty() {
         let table = send_command(args, "show servers state", host)?;
         checks.retain(|(_, column, _)| {
             is_check_enabled(&table, name, column)
@@ -272,37 +272,37 @@ fn is_check_enabled(table: &str, name: &str, column: &str) -> Option<bool> {
     (flags & 2 != 0).then_some(flags & 4 != 0)
 }
 
-/// Builds the `;`-separated socket commands that switch a server's checks, its state if `turns` is
-/// true, and its weight.
+/// Builds the `;`-separated socket commands that switch a server's checks, its state if
+/// `state_changes` is true, and its weight.
 fn state_commands(
     args: &Args,
     name: &str,
-    turns: bool,
+    state_changes: bool,
     checks: &[&str],
     weight: Option<&str>,
 ) -> String {
     let verb = if args.state == State::Enabled { "enable" } else { "disable" };
     let mut words: Vec<String> =
         checks.iter().map(|check| format!("{verb} {check} {name}")).collect();
-    if turns && args.state == State::Drain {
+    if state_changes && args.state == State::Drain {
         words.push(format!("set server {name} state drain"));
-    } else if turns {
+    } else if state_changes {
         words.push(format!("{verb} server {name}"));
-        let ends = args.shutdown_sessions && args.state == State::Disabled && !args.drain;
-        words.extend(ends.then(|| format!("shutdown sessions server {name}")));
+        let ends_sessions = args.shutdown_sessions && args.state == State::Disabled && !args.drain;
+        words.extend(ends_sessions.then(|| format!("shutdown sessions server {name}")));
     }
     words.extend(weight.map(|weight| format!("set weight {name} {weight}")));
     words.join("; ")
 }
 
-/// Polls until `good` holds for the server, for `wait_retries` times `wait_interval`; then fails
-/// with the message `otherwise`.
+/// Polls until `is_ready` holds for the server, for `wait_retries` times `wait_interval`; then
+/// fails with the message `timeout_message`.
 fn wait(
     args: &Args,
     name: &str,
     host: &mut Host,
-    otherwise: &str,
-    good: impl Fn(&Server) -> bool,
+    timeout_message: &str,
+    is_ready: impl Fn(&Server) -> bool,
 ) -> Result<(), ModuleError> {
     let interval = Duration::from_secs(args.wait_interval);
     let retry_policy = Polling {
@@ -311,22 +311,24 @@ fn wait(
         interval,
     };
     let found = host.wait_until(retry_policy, name, |host| {
-        Ok(selected_servers(args, host)?.into_iter().find(|now| now.name == name && good(now)))
+        Ok(selected_servers(args, host)?
+            .into_iter()
+            .find(|current| current.name == name && is_ready(current)))
     })?;
     found.map(drop).ok_or_else(|| {
-        ModuleError::failed(format!("{name} {otherwise} after {} looks", args.wait_retries))
+        ModuleError::failed(format!("{name} {timeout_message} after {} looks", args.wait_retries))
     })
 }
 
 /// Converts a weight given as a percentage into a number, by the initial weight in HAProxy's reply
 /// `known`, such as `5 (initial 10)`. A plain number is returned as it is.
 fn absolute_weight(given: &str, known: &str) -> Result<String, ModuleError> {
-    let Some(share) = given.strip_suffix('%') else { return Ok(given.to_string()) };
+    let Some(percent) = given.strip_suffix('%') else { return Ok(given.to_string()) };
     let initial = known
         .split_once("(initial ")
         .and_then(|(_, rest)| rest.trim().trim_end_matches(')').parse::<u64>().ok());
-    match (share.trim().parse::<u64>(), initial) {
-        (Ok(share), Some(initial)) if share <= 100 => Ok((initial * share / 100).to_string()),
+    match (percent.trim().parse::<u64>(), initial) {
+        (Ok(percent), Some(initial)) if percent <= 100 => Ok((initial * percent / 100).to_string()),
         (Ok(_), None) => Err(ModuleError::failed(format!(
             "HAProxy did not report the server's weight: {}",
             known.trim()

@@ -120,7 +120,7 @@ module_with_added_arguments! {
 }
 
 fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let began = Instant::now();
+    let started_at = Instant::now();
     for (path, skip_if, word) in
         [(&args.creates, true, "exists"), (&args.removes, false, "does not exist")]
     {
@@ -135,12 +135,12 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
             return Ok(outcome);
         }
     }
-    let mut asked = request(args, host)?;
+    let mut http_request = request(args, host)?;
     if let Some(socket) = &added.unix_socket {
-        asked.connections = Some(http::Connections::through_socket(socket.clone()));
-        asked.use_proxy = false;
+        http_request.connections = Some(http::Connections::through_socket(socket.clone()));
+        http_request.use_proxy = false;
     }
-    let answer = match host.fetch(&asked) {
+    let response = match host.fetch(&http_request) {
         Err(ModuleError::Failed(failure)) if args.status_code.contains(&-1) => {
             let outcome = Outcome { returns: failure.returns, ..Outcome::new() };
             return Ok(outcome
@@ -148,16 +148,16 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
                 .with("url", without_password(&args.url))
                 .with("redirected", false));
         }
-        answer => answer.map_err(|halt| connection_failure(halt, args))?,
+        response => response.map_err(|error| connection_failure(error, args))?,
     };
-    let outcome = response_outcome(args, &answer, began);
-    let status = i64::from(answer.status.unwrap_or(200));
+    let outcome = response_outcome(args, &response, started_at);
+    let status = i64::from(response.status.unwrap_or(200));
     if !args.status_code.contains(&status) {
         let wanted: Vec<String> = args.status_code.iter().map(ToString::to_string).collect();
         let message = format!(
             "Status code was {status} and not [{}]: HTTP Error {status}: {}",
             wanted.join(", "),
-            answer.reason
+            response.reason
         );
         return Err(host.defer_failure(
             Failure { returns: outcome.returns, ..Failure::new(message) }.hint(url_hint(args)),
@@ -168,17 +168,17 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
             "msg",
             format!(
                 "OK ({} bytes)",
-                answer.header("content-length").unwrap_or_else(|| "unknown".into())
+                response.header("content-length").unwrap_or_else(|| "unknown".into())
             ),
         ),
         _ => {
-            let body =
-                (!args.return_content).then(|| String::from_utf8_lossy(&answer.body).into_owned());
-            let outcome = outcome.with("msg", format!("HTTP Error {status}: {}", answer.reason));
+            let body = (!args.return_content)
+                .then(|| String::from_utf8_lossy(&response.body).into_owned());
+            let outcome = outcome.with("msg", format!("HTTP Error {status}: {}", response.reason));
             if let Some(body) = body { outcome.with("body", body) } else { outcome }
         }
     };
-    save_to_dest(args, host, answer, outcome)
+    save_to_dest(args, host, response, outcome)
 }
 
 /// Returns a hint with the requested URL, without its password, since the URL may point to a
@@ -189,8 +189,8 @@ fn url_hint(args: &Args) -> String {
 
 /// Rewrites a connection failure as Ansible's "Status code was -1", adding `url` and `redirected`
 /// to its result.
-fn connection_failure(halt: ModuleError, args: &Args) -> ModuleError {
-    match halt {
+fn connection_failure(error: ModuleError, args: &Args) -> ModuleError {
+    match error {
         ModuleError::Failed(mut failure) => {
             let wanted: Vec<String> = args.status_code.iter().map(ToString::to_string).collect();
             failure.message =
@@ -207,7 +207,8 @@ fn connection_failure(halt: ModuleError, args: &Args) -> ModuleError {
 fn request(args: &Args, host: &mut Host) -> Result<Request, ModuleError> {
     let mut headers: Vec<(String, String)> =
         args.headers.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
-    let typed = headers.iter().any(|(name, _)| name.eq_ignore_ascii_case("content-type"));
+    let has_content_type =
+        headers.iter().any(|(name, _)| name.eq_ignore_ascii_case("content-type"));
     let (body, kind) = match (&args.blob, &args.src) {
         (Some(blob), _) => (Some(host.content(blob)?.into_vec()), None),
         (None, Some(path)) => {
@@ -227,7 +228,7 @@ fn request(args: &Args, host: &mut Host) -> Result<Request, ModuleError> {
         }
         _ => None,
     });
-    if let Some(kind) = kind.filter(|_| !typed) {
+    if let Some(kind) = kind.filter(|_| !has_content_type) {
         headers.push(("Content-Type".into(), kind));
     }
     if args.force {
@@ -239,11 +240,11 @@ fn request(args: &Args, host: &mut Host) -> Result<Request, ModuleError> {
         headers.push(("If-Modified-Since".into(), http_date(stat.times.1)));
     }
     let method = args.method.to_uppercase();
-    let asks = matches!(method.as_str(), "GET" | "HEAD");
+    let is_safe_method = matches!(method.as_str(), "GET" | "HEAD");
     let redirects = match args.follow_redirects {
         Follow::None => Redirects::None,
         Follow::Urllib2 => Redirects::Plain,
-        Follow::Safe if !asks => Redirects::None,
+        Follow::Safe if !is_safe_method => Redirects::None,
         _ => Redirects::All,
     };
     Ok(Request {
@@ -308,7 +309,7 @@ fn encode_body(args: &Args, host: &mut Host) -> Result<Body, ModuleError> {
 /// Encodes a dictionary or a list of pairs as `application/x-www-form-urlencoded`; a list value
 /// repeats its name.
 fn encode_urlencoded_form(body: &Value) -> Result<String, ModuleError> {
-    let refused = || {
+    let invalid_form = || {
         let prefix = "failed to parse body as form_urlencoded: too many values to unpack";
         ModuleError::failed(format!("{prefix}; it must be a dictionary, a list of pairs or text"))
     };
@@ -317,13 +318,13 @@ fn encode_urlencoded_form(body: &Value) -> Result<String, ModuleError> {
         Value::Map(map) => pairs.extend(map.iter().map(|(k, v)| (k.to_string(), v.clone()))),
         Value::List(list) => {
             for item in list.iter() {
-                let [name, value] = item.as_list().ok_or_else(refused)? else {
-                    return Err(refused());
+                let [name, value] = item.as_list().ok_or_else(invalid_form)? else {
+                    return Err(invalid_form());
                 };
                 pairs.push((name.to_string(), value.clone()));
             }
         }
-        _ => return Err(refused()),
+        _ => return Err(invalid_form()),
     }
     let flat = pairs.iter().flat_map(|(name, value)| match value.reveal() {
         Value::List(values) => values.iter().map(|v| (name, v.to_string())).collect(),
@@ -353,12 +354,13 @@ fn encode_multipart(body: &Value, host: &mut Host) -> Result<Body, ModuleError> 
         let text = |key: &str| {
             part.get(key).filter(|value| !matches!(value, Value::Null)).map(ToString::to_string)
         };
-        let clean = |text: &str| text.replace(['"', '\r', '\n'], "_");
+        let sanitize = |text: &str| text.replace(['"', '\r', '\n'], "_");
         let mut head = format!(
             "Content-Type: {}\r\n",
-            clean(&text("mime_type").unwrap_or_else(|| "text/plain".to_string()))
+            sanitize(&text("mime_type").unwrap_or_else(|| "text/plain".to_string()))
         );
-        head += &format!("Content-Disposition: form-data; name=\"{}\"", clean(&name.to_string()));
+        head +=
+            &format!("Content-Disposition: form-data; name=\"{}\"", sanitize(&name.to_string()));
         let content = match part.reveal() {
             Value::Str(plain) => byte_text::restored(plain),
             Value::Map(_) => {
@@ -366,7 +368,7 @@ fn encode_multipart(body: &Value, host: &mut Host) -> Result<Body, ModuleError> 
                 if let Some(path) = &path {
                     head += &format!(
                         "; filename=\"{}\"",
-                        clean(path.rsplit('/').next().unwrap_or_default())
+                        sanitize(path.rsplit('/').next().unwrap_or_default())
                     );
                 }
                 match (text("content"), path) {
@@ -413,8 +415,8 @@ fn read_part_file(part: &Value, path: &str, host: &mut Host) -> Result<Vec<u8>, 
 
 /// Encodes a file for a multipart body: Base64, or for `7or8bit` with CR LF line endings. Returns
 /// the `Content-Transfer-Encoding` and the bytes.
-fn encode_part(file: Vec<u8>, how: Option<&str>) -> (&'static str, Vec<u8>) {
-    if how == Some("7or8bit") {
+fn encode_part(file: Vec<u8>, encoding: Option<&str>) -> (&'static str, Vec<u8>) {
+    if encoding == Some("7or8bit") {
         let name = if file.is_ascii() { "7bit" } else { "8bit" };
         let mut lines = Vec::with_capacity(file.len());
         for byte in file {
@@ -430,38 +432,38 @@ fn encode_part(file: Vec<u8>, how: Option<&str>) -> (&'static str, Vec<u8>) {
 
 /// Builds the result that every response gives, successful or not: headers, status, URL, cookies,
 /// parsed `json` and, if asked for, `content`.
-fn response_outcome(args: &Args, answer: &Response, began: Instant) -> Outcome {
+fn response_outcome(args: &Args, response: &Response, started_at: Instant) -> Outcome {
     let mut outcome = Outcome::new();
-    for (name, _) in &answer.headers {
-        let value = answer.header(name).unwrap_or_default();
-        let value = if name == "location" { http::joined(&answer.url, &value) } else { value };
+    for (name, _) in &response.headers {
+        let value = response.header(name).unwrap_or_default();
+        let value = if name == "location" { http::joined(&response.url, &value) } else { value };
         outcome = outcome.with(&name.replace('-', "_"), value);
     }
-    let kind = answer.header("content-type").unwrap_or_default();
+    let kind = response.header("content-type").unwrap_or_default();
     let kind = kind.split(';').next().unwrap_or_default().trim();
     if (kind == "application/json" || kind.ends_with("+json") || kind == "text/json")
-        && let Ok(json) = Value::parse_json(&String::from_utf8_lossy(&answer.body))
+        && let Ok(json) = Value::parse_json(&String::from_utf8_lossy(&response.body))
     {
         outcome = outcome.with("json", json);
     }
     if args.return_content {
-        outcome = outcome.with("content", byte_text::lossless(&answer.body));
+        outcome = outcome.with("content", byte_text::lossless(&response.body));
     }
     let redirected =
-        answer.url.trim_end_matches('/') != without_password(&args.url).trim_end_matches('/');
-    let jar = cookies(answer);
+        response.url.trim_end_matches('/') != without_password(&args.url).trim_end_matches('/');
+    let jar = cookies(response);
     let jar_text: Vec<String> = jar.iter().map(|(name, value)| format!("{name}={value}")).collect();
     outcome
-        .with("status", answer.status.map(i64::from))
-        .with("url", answer.url.as_str())
+        .with("status", response.status.map(i64::from))
+        .with("url", response.url.as_str())
         .with("redirected", redirected)
         .with("cookies", Value::map(jar.into_iter().map(|(name, value)| (name, Value::str(value)))))
         .with("cookies_string", jar_text.join("; "))
-        .with("elapsed", began.elapsed().as_secs())
+        .with("elapsed", started_at.elapsed().as_secs())
 }
 
-fn cookies(answer: &Response) -> Vec<(String, String)> {
-    let set = answer.headers.iter().filter(|(name, _)| name == "set-cookie");
+fn cookies(response: &Response) -> Vec<(String, String)> {
+    let cookie_headers = response.headers.iter().filter(|(name, _)| name == "set-cookie");
     let pair = |value: &str| {
         value
             .split(';')
@@ -469,7 +471,7 @@ fn cookies(answer: &Response) -> Vec<(String, String)> {
             .split_once('=')
             .map(|(n, v)| (n.trim().to_string(), v.trim().to_string()))
     };
-    set.filter_map(|(_, value)| pair(value)).collect()
+    cookie_headers.filter_map(|(_, value)| pair(value)).collect()
 }
 
 /// Saves the response body to `dest` and adds the file's details to the result. Does nothing
@@ -477,15 +479,15 @@ fn cookies(answer: &Response) -> Vec<(String, String)> {
 fn save_to_dest(
     args: &Args,
     host: &mut Host,
-    answer: Response,
+    response: Response,
     outcome: Outcome,
 ) -> Result<Outcome, ModuleError> {
-    let Some(dest) = args.dest.as_ref().filter(|_| answer.status != Some(304)) else {
+    let Some(dest) = args.dest.as_ref().filter(|_| response.status != Some(304)) else {
         return Ok(outcome);
     };
-    let into =
+    let dest_is_directory =
         host.files().stat_followed(dest)?.is_some_and(|stat| stat.kind == FileKind::Directory);
-    let path = if into { dest.join(file_name(&answer)) } else { dest.clone() };
+    let path = if dest_is_directory { dest.join(file_name(&response)) } else { dest.clone() };
     if let Some(dir) = path.parent().filter(|dir| !dir.as_os_str().is_empty())
         && host.files().stat_followed(dir)?.is_none()
     {
@@ -495,8 +497,14 @@ fn save_to_dest(
     }
     // As with `get_url`, a symlink is replaced unless its target has the same content.
     let follow = host.files().stat_followed(&path)?.is_some()
-        && host.files().digest(&path, "sha1")? == digest::hex("sha1", &answer.body);
-    host.edit(&path, Content::of(answer.body), Desired { follow, ..args.desired() }, false, None)?;
+        && host.files().digest(&path, "sha1")? == digest::hex("sha1", &response.body);
+    host.edit(
+        &path,
+        Content::of(response.body),
+        Desired { follow, ..args.desired() },
+        false,
+        None,
+    )?;
     host.describe(&path, outcome.with("path", path.display().to_string()))
 }
 

@@ -48,7 +48,7 @@ pub(in crate::plugins) fn connection(
     options: &Options<'_>,
 ) -> Result<(Chosen, String, Option<String>)> {
     let environment = &options.environment;
-    let conflict = |summary: String, hint: &str| {
+    let conflict_error = |summary: String, hint: &str| {
         Box::new(Diagnostic::input(summary).at(options.file.place()).hint(hint))
     };
     let key_names = ["access_key", "aws_access_key_id", "aws_access_key"];
@@ -64,25 +64,28 @@ pub(in crate::plugins) fn connection(
     let profile = options.text(&["profile", "aws_profile"])?;
     // The file takes precedence over the environment. A key and a profile from the same place may
     // belong to different accounts.
-    let rival_profile = if options.text(&key_names)?.is_some() {
+    let conflicting_profile = if options.text(&key_names)?.is_some() {
         profile.as_deref()
     } else {
         environment
             .first(&["AWS_PROFILE", "AWS_DEFAULT_PROFILE"])
             .filter(|_| key.is_some() && profile.is_none())
     };
-    if let Some(profile) = rival_profile {
+    if let Some(profile) = conflicting_profile {
         let summary = format!("`access_key` and `profile` ({profile}) are mutually exclusive");
-        return Err(conflict(
+        return Err(conflict_error(
             summary,
             "remove one of them; AWS_ACCESS_KEY_ID and AWS_PROFILE also set them",
         ));
     }
     if profile.is_none() && key.is_some() != secret.is_some() {
         let summary = "`access_key` and `secret_key` must be set together".to_owned();
-        return Err(conflict(summary, "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY also set them"));
+        return Err(conflict_error(
+            summary,
+            "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY also set them",
+        ));
     }
-    let chosen = Chosen {
+    let credential_options = Chosen {
         key: key
             .zip(secret)
             .filter(|_| profile.is_none())
@@ -94,25 +97,29 @@ pub(in crate::plugins) fn connection(
     // The first of `regions` is at least in the right partition, such as China or GovCloud.
     let region = options
         .text_or_env(&["region", "aws_region"], &["AWS_REGION", "AWS_DEFAULT_REGION"])?
-        .or_else(|| chain.profiles.get(chain.profile(&chosen), "region").map(str::to_owned))
+        .or_else(|| {
+            chain.profiles.get(chain.profile(&credential_options), "region").map(str::to_owned)
+        })
         .or(options.texts("regions")?.into_iter().next())
         .unwrap_or_else(|| "us-east-1".into());
     let url = options.text_or_env(&["endpoint_url", "aws_endpoint_url"], &["AWS_URL"])?;
-    Ok((chosen, region, url.map(|url| url.trim_end_matches('/').to_owned())))
+    Ok((credential_options, region, url.map(|url| url.trim_end_matches('/').to_owned())))
 }
 
 /// Resolves the credentials. `url` replaces the STS endpoint for assuming the chosen role.
 pub(in crate::plugins) fn credentials(
-    chosen: &Chosen,
+    credential_options: &Chosen,
     region: &str,
     url: Option<&str>,
     options: &Options<'_>,
 ) -> Result<Credentials> {
     let mut environment = options.environment.clone();
-    if let Some(url) = url.filter(|_| chosen.role.is_some()) {
+    if let Some(url) = url.filter(|_| credential_options.role.is_some()) {
         environment.set("AWS_ENDPOINT_URL_STS", url);
     }
-    Chain::new(&environment, region).find(chosen).map_err(|failure| options.service_error(*failure))
+    Chain::new(&environment, region)
+        .find(credential_options)
+        .map_err(|failure| options.service_error(*failure))
 }
 
 /// Returns a client for an AWS service in one region, at `url` or else at its default endpoint.
@@ -120,13 +127,20 @@ pub(in crate::plugins) fn client<'a>(
     service: &'static str,
     region: &str,
     url: Option<&str>,
-    chosen: &Chosen,
+    credential_options: &Chosen,
     credentials: &Credentials,
     options: &'a Options<'_>,
 ) -> Client<'a> {
     let chain = Chain::new(&options.environment, region);
-    let default_endpoint =
-        || endpoint(service, region, chain.profile(chosen), &chain.profiles, &options.environment);
+    let default_endpoint = || {
+        endpoint(
+            service,
+            region,
+            chain.profile(credential_options),
+            &chain.profiles,
+            &options.environment,
+        )
+    };
     let endpoint = url.map_or_else(default_endpoint, |url| url.trim_end_matches('/').to_owned());
     Client {
         service,
@@ -140,47 +154,50 @@ pub(in crate::plugins) fn client<'a>(
 /// Fetches the EC2 instances that pass the include and exclude filters, in the configured regions
 /// or all regions, sorted by ID.
 fn query_service(options: &Options<'_>) -> Result<Value> {
-    let (chosen, first, url) = connection(options)?;
-    let credentials = credentials(&chosen, &first, url.as_deref(), options)?;
-    let client =
-        |region: &str| client("ec2", region, url.as_deref(), &chosen, &credentials, options);
+    let (credential_options, default_region, url) = connection(options)?;
+    let credentials = credentials(&credential_options, &default_region, url.as_deref(), options)?;
+    let client = |region: &str| {
+        client("ec2", region, url.as_deref(), &credential_options, &credentials, options)
+    };
     let mut regions = options.texts("regions")?;
     if regions.is_empty() {
-        regions = regions_of(&client(&first), options)?;
+        regions = regions_of(&client(&default_region), options)?;
     }
     let strict = options.flag("strict_permissions", true)?;
     let (excluded, included) =
         (filters(options, "exclude_filters")?, include_filter_sets(options)?);
     // Query the exclude filters too, because only the service can evaluate a filter.
-    let questions: Vec<(bool, &Vec<Filter>, &String)> = [(false, &excluded), (true, &included)]
+    let requests: Vec<(bool, &Vec<Filter>, &String)> = [(false, &excluded), (true, &included)]
         .into_iter()
-        .flat_map(|(wanted, filters)| filters.iter().map(move |filters| (wanted, filters)))
-        .flat_map(|(wanted, filters)| regions.iter().map(move |region| (wanted, filters, region)))
+        .flat_map(|(is_include, filters)| filters.iter().map(move |filters| (is_include, filters)))
+        .flat_map(|(is_include, filters)| {
+            regions.iter().map(move |region| (is_include, filters, region))
+        })
         .collect();
-    let answers =
-        services::side_by_side(&questions, |(_, filters, region)| {
+    let responses =
+        services::side_by_side(&requests, |(_, filters, region)| {
             match fetch_instances(&client(region), filters) {
                 Err(failure) if !strict && failure.status == Some(403) => {
                     options.warn(format!("a region is skipped: {}", failure.summary));
                     Ok(Vec::new())
                 }
-                answer => answer,
+                response => response,
             }
         })
         .map_err(|failure| options.service_error(*failure))?;
     let id =
         |instance: &Value| instance.get("instance_id").map(ToString::to_string).unwrap_or_default();
-    let of = |kind: bool| {
-        questions
+    let instances_matching = |include: bool| {
+        requests
             .iter()
-            .zip(&answers)
-            .filter(move |((wanted, ..), _)| *wanted == kind)
+            .zip(&responses)
+            .filter(move |((is_include, ..), _)| *is_include == include)
             .flat_map(|(_, found)| found)
     };
-    let without: HashSet<String> = of(false).map(id).collect();
-    let found: BTreeMap<String, &Value> = of(true)
+    let excluded_ids: HashSet<String> = instances_matching(false).map(id).collect();
+    let found: BTreeMap<String, &Value> = instances_matching(true)
         .map(|instance| (id(instance), instance))
-        .filter(|(id, _)| !without.contains(id))
+        .filter(|(id, _)| !excluded_ids.contains(id))
         .collect();
     Ok(Value::list(found.into_values().cloned()))
 }
@@ -190,13 +207,13 @@ pub(in crate::plugins) fn regions_of(
     client: &Client<'_>,
     options: &Options<'_>,
 ) -> Result<Vec<String>> {
-    let answer = client.ask(&Query::new("DescribeRegions", VERSION)).map_err(|failure| {
+    let response = client.ask(&Query::new("DescribeRegions", VERSION)).map_err(|failure| {
         options.service_error(failure.note("with `regions`, the list of regions is not needed"))
     })?;
-    let regions = answer.at(&["regionInfo"]).into_iter().flat_map(|id| answer.children(id));
+    let regions = response.at(&["regionInfo"]).into_iter().flat_map(|id| response.children(id));
     Ok(regions
-        .filter_map(|(_, region)| answer.child(region, "regionName"))
-        .map(|name| answer.content(name))
+        .filter_map(|(_, region)| response.child(region, "regionName"))
+        .map(|name| response.content(name))
         .collect())
 }
 
@@ -206,39 +223,43 @@ fn fetch_instances(client: &Client<'_>, filters: &[Filter]) -> services::Result<
     let mut query = Query::new("DescribeInstances", VERSION);
     for (number, (name, values)) in filters.iter().enumerate() {
         query = query.with(format!("Filter.{}.Name", number + 1), name);
-        for (place, value) in values.iter().enumerate() {
-            query = query.with(format!("Filter.{}.Value.{}", number + 1, place + 1), value);
+        for (value_index, value) in values.iter().enumerate() {
+            query = query.with(format!("Filter.{}.Value.{}", number + 1, value_index + 1), value);
         }
     }
-    let mut found = Vec::new();
-    client.pages(&query, "NextToken", |answer| {
+    let mut instances = Vec::new();
+    client.pages(&query, "NextToken", |response| {
         for (_, reservation) in
-            answer.at(&["reservationSet"]).into_iter().flat_map(|id| answer.children(id))
+            response.at(&["reservationSet"]).into_iter().flat_map(|id| response.children(id))
         {
-            append_reservation_instances(answer, reservation, &mut found);
+            append_reservation_instances(response, reservation, &mut instances);
         }
-        answer.text(&["nextToken"])
+        response.text(&["nextToken"])
     })?;
-    Ok(found)
+    Ok(instances)
 }
 
-/// Appends the instances of one reservation in the XML response to `found`, with the reservation,
-/// owner and requester IDs.
-fn append_reservation_instances(answer: &Answer, reservation: usize, found: &mut Vec<Value>) {
+/// Appends the instances of one reservation in the XML response to `instances`, with the
+/// reservation, owner and requester IDs.
+fn append_reservation_instances(response: &Answer, reservation: usize, instances: &mut Vec<Value>) {
     let text = |name: &str| {
-        answer.child(reservation, name).map_or(Value::str(""), |id| Value::from(answer.content(id)))
+        response
+            .child(reservation, name)
+            .map_or(Value::str(""), |id| Value::from(response.content(id)))
     };
-    let around = [
+    let reservation_fields = [
         ("owner_id", text("ownerId")),
         ("reservation_id", text("reservationId")),
         ("requester_id", text("requesterId")),
     ];
     for (_, id) in
-        answer.child(reservation, "instancesSet").into_iter().flat_map(|id| answer.children(id))
+        response.child(reservation, "instancesSet").into_iter().flat_map(|id| response.children(id))
     {
-        let mut instance = Shape("Instance").read(answer, id);
-        instance.extend(around.iter().map(|(name, value)| (Value::str(name), value.clone())));
-        found.push(Value::from(instance));
+        let mut instance = Shape("Instance").read(response, id);
+        instance.extend(
+            reservation_fields.iter().map(|(name, value)| (Value::str(name), value.clone())),
+        );
+        instances.push(Value::from(instance));
     }
 }
 
@@ -250,15 +271,19 @@ fn filters(options: &Options<'_>, name: &str) -> Result<Vec<Vec<Filter>>> {
 /// Returns the filter sets to query: `filters` and each entry of `include_filters`, or one default
 /// set if neither is given.
 fn include_filter_sets(options: &Options<'_>) -> Result<Vec<Vec<Filter>>> {
-    let mut all = filters(options, "include_filters")?;
-    let own = options.value(&["filters"])?.filter(Value::truthy);
-    if own.is_some() || all.is_empty() {
-        all.insert(
+    let mut sets = filters(options, "include_filters")?;
+    let filters_option = options.value(&["filters"])?.filter(Value::truthy);
+    if filters_option.is_some() || sets.is_empty() {
+        sets.insert(
             0,
-            parse_filter_set(&own.unwrap_or_else(|| Map::default().into()), options, "filters")?,
+            parse_filter_set(
+                &filters_option.unwrap_or_else(|| Map::default().into()),
+                options,
+                "filters",
+            )?,
         );
     }
-    Ok(all)
+    Ok(sets)
 }
 
 /// Converts a dictionary into EC2 filters. Adds a filter that excludes terminated instances, unless
@@ -288,31 +313,32 @@ fn filter_text(value: &Value) -> String {
 }
 
 /// Turns the fetched instances into inventory hosts, named by the option `hostnames`.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
-    let names = options.list("hostnames")?;
-    let all = options.flag("allow_duplicated_hosts", false)?;
+fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
+    let hostname_entries = options.list("hostnames")?;
+    let allow_duplicates = options.flag("allow_duplicated_hosts", false)?;
     let tag_keys = options.flag("use_contrib_script_compatible_ec2_tag_keys", false)?;
-    let (before, after) = (
+    let (prefix, suffix) = (
         options.text(&["hostvars_prefix"])?.unwrap_or_default(),
         options.text(&["hostvars_suffix"])?.unwrap_or_default(),
     );
     let mut found = Vec::new();
-    for instance in answer.as_list().unwrap_or_default() {
-        let mut called = crate::plugins::hostnames::ec2_host_names(instance, &names, options)?;
-        if !all {
-            called.truncate(1);
+    for instance in response.as_list().unwrap_or_default() {
+        let mut host_names =
+            crate::plugins::hostnames::ec2_host_names(instance, &hostname_entries, options)?;
+        if !allow_duplicates {
+            host_names.truncate(1);
         }
-        if !called.is_empty() {
+        if !host_names.is_empty() {
             let vars = variables(instance, tag_keys);
-            let named = |(name, value): (Value, Value)| {
-                (Value::from(format!("{before}{name}{after}")), value)
+            let with_affixes = |(name, value): (Value, Value)| {
+                (Value::from(format!("{prefix}{name}{suffix}")), value)
             };
-            let vars = if before.is_empty() && after.is_empty() {
+            let vars = if prefix.is_empty() && suffix.is_empty() {
                 vars
             } else {
-                vars.into_iter().map(named).collect()
+                vars.into_iter().map(with_affixes).collect()
             };
-            found.push(FoundHost { names: called, vars, ..FoundHost::default() });
+            found.push(FoundHost { names: host_names, vars, ..FoundHost::default() });
         }
     }
     Ok(DiscoveredInventory { hosts: found, ..DiscoveredInventory::default() })
@@ -346,9 +372,9 @@ pub(in crate::plugins) fn tags(instance: &Value) -> Map {
 }
 
 /// Converts the list of key-value tags in the field `list` to a map.
-pub(in crate::plugins) fn tags_in(found: &Value, list: &str) -> Map {
+pub(in crate::plugins) fn tags_in(resource: &Value, list: &str) -> Map {
     let text = |tag: &Value, name: &str| tag.get(name).cloned().unwrap_or(Value::str(""));
-    found
+    resource
         .get(list)
         .and_then(Value::as_list)
         .unwrap_or_default()

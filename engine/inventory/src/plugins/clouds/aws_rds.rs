@@ -32,10 +32,10 @@ const KINDS: [(&str, &str, &str); 2] = [
 /// Fetches the RDS instances, and with `include_clusters` the clusters, in the configured regions
 /// or all regions.
 fn query_service(options: &Options<'_>) -> Result<Value> {
-    let (chosen, region, url) = connection(options)?;
-    let credentials = credentials(&chosen, &region, url.as_deref(), options)?;
+    let (credential_options, region, url) = connection(options)?;
+    let credentials = credentials(&credential_options, &region, url.as_deref(), options)?;
     let client = |service: &'static str, region: &str| {
-        client(service, region, url.as_deref(), &chosen, &credentials, options)
+        client(service, region, url.as_deref(), &credential_options, &credentials, options)
     };
     let mut regions = options.texts("regions")?;
     if regions.is_empty() {
@@ -44,15 +44,15 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
     let kinds = if options.flag("include_clusters", false)? { &KINDS[..] } else { &KINDS[..1] };
     let filters = Value::from(options.dictionary("filters")?);
     let strict = options.flag("strict_permissions", true)?;
-    let mut questions = Vec::new();
+    let mut requests = Vec::new();
     for (action, list, structure) in kinds {
         for region in &regions {
-            questions.push((client("rds", region), *action, *list, *structure));
+            requests.push((client("rds", region), *action, *list, *structure));
         }
     }
     let found =
         services::side_by_side(
-            &questions,
+            &requests,
             |(client, action, list, structure)| match fetch_databases(
                 client, action, list, structure, &filters,
             ) {
@@ -60,7 +60,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
                     options.warn(format!("a region is skipped: {}", failure.summary));
                     Ok(Vec::new())
                 }
-                answer => answer,
+                response => response,
             },
         );
     Ok(Value::list(found.map_err(|failure| options.service_error(*failure))?.into_iter().flatten()))
@@ -77,36 +77,40 @@ fn fetch_databases(
 ) -> services::Result<Vec<Value>> {
     let mut query = Query::new(action, "2014-10-31");
     // Of the instance filters, only `db-cluster-id` applies to clusters.
-    let fits = |name: &str| structure == "DBInstance" || name == "db-cluster-id";
-    let wanted = filters.as_map().into_iter().flatten().filter(|(name, _)| fits(&name.to_string()));
-    for (number, (name, values)) in wanted.enumerate() {
+    let is_applicable = |name: &str| structure == "DBInstance" || name == "db-cluster-id";
+    let applicable =
+        filters.as_map().into_iter().flatten().filter(|(name, _)| is_applicable(&name.to_string()));
+    for (number, (name, values)) in applicable.enumerate() {
         let start = format!("Filters.Filter.{}", number + 1);
         query = query.with(format!("{start}.Name"), name.to_string());
         let values = values.as_list().map_or_else(|| vec![values.clone()], <[Value]>::to_vec);
-        for (place, value) in values.iter().enumerate() {
-            query = query.with(format!("{start}.Values.Value.{}", place + 1), value.to_string());
+        for (value_index, value) in values.iter().enumerate() {
+            query =
+                query.with(format!("{start}.Values.Value.{}", value_index + 1), value.to_string());
         }
     }
     let result = format!("{action}Result");
-    let mut found = Vec::new();
-    client.pages(&query, "Marker", |answer| {
-        for (_, id) in answer.at(&[&result, list]).into_iter().flat_map(|id| answer.children(id)) {
-            found.push(Value::from(Shape(structure).read(answer, id)));
+    let mut databases = Vec::new();
+    client.pages(&query, "Marker", |response| {
+        for (_, id) in
+            response.at(&[&result, list]).into_iter().flat_map(|id| response.children(id))
+        {
+            databases.push(Value::from(Shape(structure).read(response, id)));
         }
-        answer.text(&[&result, "Marker"])
+        response.text(&[&result, "Marker"])
     })?;
-    Ok(found)
+    Ok(databases)
 }
 
 /// Converts the fetched databases that have one of the requested statuses to inventory hosts.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
+fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let statuses = options.texts_or("statuses", &["creating", "available"])?;
-    let (before, after) = (
+    let (prefix, suffix) = (
         options.text(&["hostvars_prefix"])?.unwrap_or_default(),
         options.text(&["hostvars_suffix"])?.unwrap_or_default(),
     );
     let mut found = Vec::new();
-    for database in answer.as_list().unwrap_or_default() {
+    for database in response.as_list().unwrap_or_default() {
         let text = |names: [&str; 2]| {
             names
                 .iter()
@@ -127,17 +131,17 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
             .or_else(|| database.get("availability_zones")?.as_list()?.first());
         let zone = zone.map(ToString::to_string).unwrap_or_default();
         let region: String = zone.chars().take(zone.chars().count().saturating_sub(1)).collect();
-        let more = [
+        let extra_vars = [
             ("rds_tags", Value::from(tags.clone())),
             ("tags", tags.into()),
             ("region", region.into()),
         ];
-        vars.extend(more.map(|(name, value)| (Value::str(name), value)));
+        vars.extend(extra_vars.map(|(name, value)| (Value::str(name), value)));
         // Expressions can use the names both with and without the prefix and suffix.
         let facts = vars.clone();
         let vars: Map = vars
             .into_iter()
-            .map(|(name, value)| (Value::from(format!("{before}{name}{after}")), value))
+            .map(|(name, value)| (Value::from(format!("{prefix}{name}{suffix}")), value))
             .collect();
         found.push(FoundHost {
             names: vec![text(["db_instance_identifier", "db_cluster_identifier"])],

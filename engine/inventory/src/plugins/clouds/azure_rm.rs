@@ -67,22 +67,23 @@ fn fetch_all_pages(api: &Api<'_>, path: &str) -> services::Result<Vec<Json>> {
     api.pages(path, "value", next)
 }
 
-/// Fetches each resource in `wanted` that is missing from `known`, at its ID followed by `end`, and
-/// adds it to `known`. A 403 or 404 is stored as null; a 403 also causes a warning.
+/// Fetches each resource in `resource_ids` that is missing from `resources`, at its ID followed by
+/// `path_suffix`, and adds it to `resources`. A 403 or 404 is stored as null; a 403 also causes a
+/// warning.
 fn fetch_missing(
     api: &Api<'_>,
-    wanted: &[String],
-    end: &str,
+    resource_ids: &[String],
+    path_suffix: &str,
     version: &str,
-    known: &mut ResourcesById,
+    resources: &mut ResourcesById,
     options: &Options<'_>,
 ) -> services::Result<()> {
-    let missing: Vec<&String> = wanted
+    let missing: Vec<&String> = resource_ids
         .iter()
-        .filter(|id| !id.is_empty() && !known.contains_key(&id.to_lowercase()))
+        .filter(|id| !id.is_empty() && !resources.contains_key(&id.to_lowercase()))
         .collect();
-    let found =
-        services::side_by_side(&missing, |id| match api.get(&format!("{id}{end}?{version}")) {
+    let fetched = services::side_by_side(&missing, |id| {
+        match api.get(&format!("{id}{path_suffix}?{version}")) {
             // The resource was just deleted.
             Err(failure) if failure.status == Some(404) => Ok(Json::Null),
             Err(failure) if failure.status == Some(403) => {
@@ -90,16 +91,17 @@ fn fetch_missing(
                     .warn(format!("a machine's state or address is unknown: {}", failure.summary));
                 Ok(Json::Null)
             }
-            answer => answer,
-        })?;
-    known.extend(missing.iter().map(|id| id.to_lowercase()).zip(found));
+            response => response,
+        }
+    })?;
+    resources.extend(missing.iter().map(|id| id.to_lowercase()).zip(fetched));
     Ok(())
 }
 
 /// Returns the strings at the JSON pointer `way` in each item of the array at the pointer `list`,
 /// such as the IDs in a machine's `/properties/networkProfile/networkInterfaces`.
-fn ids(of: &Json, list: &str, field_path: &str) -> Vec<String> {
-    let items = of.pointer(list).and_then(Json::as_array).into_iter().flatten();
+fn ids(resource: &Json, list: &str, field_path: &str) -> Vec<String> {
+    let items = resource.pointer(list).and_then(Json::as_array).into_iter().flatten();
     items.filter_map(|item| item.pointer(field_path)?.as_str()).map(str::to_owned).collect()
 }
 
@@ -109,44 +111,45 @@ const IP_CONFIGURATIONS_POINTER: &str = "/properties/ipConfigurations";
 /// Fetches the virtual machines of the configured resource groups and scale sets.
 fn query_service(options: &Options<'_>) -> Result<Value> {
     // Unlike other environment variables, those that start with `ANSIBLE_AZURE_` override the file.
-    let overridden = |variable: &str| options.environment.get(variable).map(str::to_owned);
+    let env_override = |variable: &str| options.environment.get(variable).map(str::to_owned);
     let resource_groups = |name: &str, variable: &str, default: &[&str]| -> Result<Vec<String>> {
-        match overridden(variable) {
+        match env_override(variable) {
             Some(names) => Ok(names.split(',').map(|name| name.trim().to_owned()).collect()),
             None => options.texts_or(name, default),
         }
     };
     options.choice("cert_validation_mode", &["validate", "ignore"])?;
-    let mut chosen = Chosen {
-        source: overridden("ANSIBLE_AZURE_AUTH_SOURCE").or(options.text(&["auth_source"])?),
+    let mut credential_options = Chosen {
+        source: env_override("ANSIBLE_AZURE_AUTH_SOURCE").or(options.text(&["auth_source"])?),
         profile: options.text(&["profile"])?,
         ..Chosen::default()
     };
     for (name, _) in FIELDS {
-        chosen.fields.extend(options.text(&[name])?.map(|value| (name, value)));
+        credential_options.fields.extend(options.text(&[name])?.map(|value| (name, value)));
     }
     let groups =
         resource_groups("include_vm_resource_groups", "ANSIBLE_AZURE_VM_RESOURCE_GROUPS", &["*"])?;
-    let sets =
+    let scale_set_groups =
         resource_groups("include_vmss_resource_groups", "ANSIBLE_AZURE_VMSS_RESOURCE_GROUPS", &[])?;
-    let found = fetch_machines(&chosen, &groups, &sets, options);
+    let found = fetch_machines(&credential_options, &groups, &scale_set_groups, options);
     found
         .map(|found| Value::list(found.iter().map(Value::from_json)))
         .map_err(|failure| options.service_error(*failure))
 }
 
 /// Fetches the virtual machines in the resource groups `groups` and those of the scale sets in the
-/// resource groups `sets`, each with its state, network interfaces and public addresses.
+/// resource groups `scale_set_groups`, each with its state, network interfaces and public
+/// addresses.
 fn fetch_machines(
-    chosen: &Chosen,
+    credential_options: &Chosen,
     groups: &[String],
-    sets: &[String],
+    scale_set_groups: &[String],
     options: &Options<'_>,
 ) -> services::Result<Vec<Json>> {
-    let account = Account::find(chosen, &options.environment)?;
+    let account = Account::find(credential_options, &options.environment)?;
     let api = account.manager()?;
     let root = format!("/subscriptions/{}", account.subscription(&api)?);
-    let places = |groups: &[String]| -> Vec<String> {
+    let scope_paths = |groups: &[String]| -> Vec<String> {
         match groups.iter().any(|name| name == "*") {
             true => vec![root.clone()],
             false => groups
@@ -155,54 +158,59 @@ fn fetch_machines(
                 .collect(),
         }
     };
-    let listed = |groups: &[String], kind: &str, version: &str| -> services::Result<Vec<Json>> {
-        let places = places(groups);
-        let lists = services::side_by_side(&places, |place| {
-            match fetch_all_pages(&api, &format!("{place}/providers/{kind}?{version}")) {
-                Err(failure) if places.len() > 1 && matches!(failure.status, Some(403 | 404)) => {
-                    options.warn(format!("a resource group is skipped: {}", failure.summary));
-                    Ok(Vec::new())
+    let list_resources =
+        |groups: &[String], kind: &str, version: &str| -> services::Result<Vec<Json>> {
+            let scope_paths = scope_paths(groups);
+            let lists = services::side_by_side(&scope_paths, |scope_path| {
+                match fetch_all_pages(&api, &format!("{scope_path}/providers/{kind}?{version}")) {
+                    Err(failure)
+                        if scope_paths.len() > 1 && matches!(failure.status, Some(403 | 404)) =>
+                    {
+                        options.warn(format!("a resource group is skipped: {}", failure.summary));
+                        Ok(Vec::new())
+                    }
+                    list => list,
                 }
-                list => list,
-            }
-        })?;
-        Ok(lists.into_iter().flatten().collect())
-    };
-    let mut machines = listed(groups, "Microsoft.Compute/virtualMachines", COMPUTE)?;
-    let table = |items: Vec<Json>| -> ResourcesById {
+            })?;
+            Ok(lists.into_iter().flatten().collect())
+        };
+    let mut machines = list_resources(groups, "Microsoft.Compute/virtualMachines", COMPUTE)?;
+    let index_by_id = |items: Vec<Json>| -> ResourcesById {
         items.into_iter().map(|item| (lowercase_id(&item), item)).collect()
     };
     let (mut states, mut nics, mut addresses) =
         (ResourcesById::new(), ResourcesById::new(), ResourcesById::new());
     if groups.iter().any(|name| name == "*") && machines.len() > 1 {
         // Three list requests replace three requests per machine.
-        let running = fetch_all_pages(
+        let statuses = fetch_all_pages(
             &api,
             &format!(
                 "{root}/providers/Microsoft.Compute/virtualMachines?{COMPUTE}&statusOnly=true"
             ),
         )?;
-        states = running
+        states = statuses
             .iter()
-            .filter_map(|one| {
-                Some((lowercase_id(one), one.pointer("/properties/instanceView")?.clone()))
+            .filter_map(|status| {
+                Some((lowercase_id(status), status.pointer("/properties/instanceView")?.clone()))
             })
             .collect();
         // An account that may not list these can still be allowed to read some of them.
-        let if_allowed = |kind: &str| match listed(groups, kind, NETWORK) {
+        let list_if_allowed = |kind: &str| match list_resources(groups, kind, NETWORK) {
             Err(failure) if failure.status == Some(403) => Ok(Vec::new()),
             list => list,
         };
-        nics = table(if_allowed("Microsoft.Network/networkInterfaces")?);
-        addresses = table(if_allowed("Microsoft.Network/publicIPAddresses")?);
+        nics = index_by_id(list_if_allowed("Microsoft.Network/networkInterfaces")?);
+        addresses = index_by_id(list_if_allowed("Microsoft.Network/publicIPAddresses")?);
     }
-    for set in listed(sets, "Microsoft.Compute/virtualMachineScaleSets", COMPUTE)? {
+    for set in
+        list_resources(scale_set_groups, "Microsoft.Compute/virtualMachineScaleSets", COMPUTE)?
+    {
         let id = set.get("id").and_then(Json::as_str).unwrap_or_default().to_owned();
         // Machines in flexible scale sets are already in the standalone list.
         if set.pointer("/properties/orchestrationMode").and_then(Json::as_str) == Some("Flexible") {
             continue;
         }
-        nics.extend(table(fetch_all_pages(
+        nics.extend(index_by_id(fetch_all_pages(
             &api,
             &format!("{id}/networkInterfaces?{SCALE_SET_NETWORK_VERSION}"),
         )?));
@@ -218,30 +226,30 @@ fn fetch_machines(
             machines.push(machine);
         }
     }
-    let own: Vec<String> =
+    let machine_resources: Vec<String> =
         machines.iter().filter_map(|machine| machine["id"].as_str()).map(str::to_owned).collect();
-    fetch_missing(&api, &own, "/instanceView", COMPUTE, &mut states, options)?;
-    let wanted: Vec<String> =
+    fetch_missing(&api, &machine_resources, "/instanceView", COMPUTE, &mut states, options)?;
+    let referenced_ids: Vec<String> =
         machines.iter().flat_map(|machine| ids(machine, INTERFACES_POINTER, "/id")).collect();
-    fetch_missing(&api, &wanted, "", NETWORK, &mut nics, options)?;
-    let wanted: Vec<String> = nics
+    fetch_missing(&api, &referenced_ids, "", NETWORK, &mut nics, options)?;
+    let referenced_ids: Vec<String> = nics
         .values()
         .flat_map(|nic| ids(nic, IP_CONFIGURATIONS_POINTER, "/properties/publicIPAddress/id"))
         .collect();
-    fetch_missing(&api, &wanted, "", NETWORK, &mut addresses, options)?;
+    fetch_missing(&api, &referenced_ids, "", NETWORK, &mut addresses, options)?;
     for machine in &mut machines {
-        let of = |ids: Vec<String>, known: &ResourcesById| -> Vec<Json> {
+        let look_up = |ids: Vec<String>, resources: &ResourcesById| -> Vec<Json> {
             ids.iter()
-                .filter_map(|id| known.get(&id.to_lowercase()))
+                .filter_map(|id| resources.get(&id.to_lowercase()))
                 .filter(|it| !it.is_null())
                 .cloned()
                 .collect()
         };
-        let own = of(ids(machine, INTERFACES_POINTER, "/id"), &nics);
-        let outside: Vec<Json> = own
+        let machine_resources = look_up(ids(machine, INTERFACES_POINTER, "/id"), &nics);
+        let public_addresses: Vec<Json> = machine_resources
             .iter()
             .flat_map(|nic| {
-                of(
+                look_up(
                     ids(nic, IP_CONFIGURATIONS_POINTER, "/properties/publicIPAddress/id"),
                     &addresses,
                 )
@@ -249,7 +257,7 @@ fn fetch_machines(
             .collect();
         let state = states.get(&lowercase_id(machine)).cloned().unwrap_or_default();
         (machine["state"], machine["cards"], machine["addresses"]) =
-            (state, own.into(), outside.into());
+            (state, machine_resources.into(), public_addresses.into());
     }
     Ok(machines)
 }
@@ -272,9 +280,11 @@ fn variables(machine: &Value, name: &str) -> Map {
     };
     let mut nics = list("cards");
     // Put the primary interface first, because its address is used to connect.
-    let is_primary = |of: &Value| at(of, "properties.primary").is_some_and(|flag| flag.truthy());
-    let id_at =
-        |of: &Value, field_path: &str| at(of, field_path).map(|id| id.to_string().to_lowercase());
+    let is_primary =
+        |resource: &Value| at(resource, "properties.primary").is_some_and(|flag| flag.truthy());
+    let id_at = |resource: &Value, field_path: &str| {
+        at(resource, field_path).map(|id| id.to_string().to_lowercase())
+    };
     let primary = list("properties.networkProfile.networkInterfaces")
         .into_iter()
         .find(is_primary)
@@ -283,7 +293,7 @@ fn variables(machine: &Value, name: &str) -> Map {
     let from_nics =
         |field_path: &str| Value::list(nics.iter().filter_map(|nic| at(nic, field_path)));
     let last = |id: &Value| Value::str(id.to_string().rsplit('/').next().unwrap_or_default());
-    let parts: Vec<Value> = nics
+    let ip_configurations: Vec<Value> = nics
         .iter()
         .filter_map(|nic| at(nic, "properties.ipConfigurations"))
         .filter_map(|all| all.as_list().map(<[Value]>::to_vec))
@@ -292,20 +302,22 @@ fn variables(machine: &Value, name: &str) -> Map {
             configurations
         })
         .collect();
-    let of_parts = |field_path: &str| -> Vec<Value> {
-        parts.iter().filter_map(|part| at(part, field_path)).collect()
+    let from_ip_configurations = |field_path: &str| -> Vec<Value> {
+        ip_configurations.iter().filter_map(|part| at(part, field_path)).collect()
     };
     let mut addresses = list("addresses");
     addresses.sort_by_key(|address| {
-        parts
+        ip_configurations
             .iter()
             .position(|part| id_at(part, "properties.publicIPAddress.id") == id_at(address, "id"))
     });
-    let outside = |field_path: &str| -> Vec<Value> {
-        addresses.iter().filter_map(|one| at(one, field_path)).collect()
+    let from_public_addresses = |field_path: &str| -> Vec<Value> {
+        addresses.iter().filter_map(|public_address| at(public_address, field_path)).collect()
     };
-    let (public, private) =
-        (outside("properties.ipAddress"), of_parts("properties.privateIPAddress"));
+    let (public, private) = (
+        from_public_addresses("properties.ipAddress"),
+        from_ip_configurations("properties.privateIPAddress"),
+    );
     let status = |kind: &str| {
         let codes = list("state.statuses")
             .into_iter()
@@ -316,21 +328,26 @@ fn variables(machine: &Value, name: &str) -> Map {
             })
             .next()
     };
-    let picked = |field_path: &str, names: &[(&str, &str)]| {
-        at(machine, field_path).map(|of| {
-            Value::map(names.iter().map(|(name, own)| (*name, at(&of, own).unwrap_or_default())))
-        })
-    };
+    let pick_fields =
+        |field_path: &str, names: &[(&str, &str)]| {
+            at(machine, field_path).map(|resource| {
+                Value::map(names.iter().map(|(name, source_path)| {
+                    (*name, at(&resource, source_path).unwrap_or_default())
+                }))
+            })
+        };
     let system = text("properties.storageProfile.osDisk.osType")
         .unwrap_or_else(|| "unknown".into())
         .to_lowercase();
-    let disk =
-        picked("properties.storageProfile.osDisk", &[("name", "name"), ("id", "managedDisk.id")])
-            .map(|disk| {
-                let mut disk = disk.as_map().cloned().unwrap_or_default();
-                disk.insert(Value::str("operating_system_type"), Value::str(&system));
-                disk.into()
-            });
+    let disk = pick_fields(
+        "properties.storageProfile.osDisk",
+        &[("name", "name"), ("id", "managedDisk.id")],
+    )
+    .map(|disk| {
+        let mut disk = disk.as_map().cloned().unwrap_or_default();
+        disk.insert(Value::str("operating_system_type"), Value::str(&system));
+        disk.into()
+    });
     let data = list("properties.storageProfile.dataDisks");
     let data = data.iter().map(|disk| {
         Value::map(
@@ -338,14 +355,15 @@ fn variables(machine: &Value, name: &str) -> Map {
                 .map(|(name, field_path)| (name, at(disk, field_path).unwrap_or_default())),
         )
     });
-    let public_addresses = addresses.iter().map(|one| {
+    let public_addresses = addresses.iter().map(|public_address| {
         Value::map(
-            [("id", "id"), ("name", "name"), ("ipv4_address", "properties.ipAddress")]
-                .map(|(name, field_path)| (name, at(one, field_path).unwrap_or_default())),
+            [("id", "id"), ("name", "name"), ("ipv4_address", "properties.ipAddress")].map(
+                |(name, field_path)| (name, at(public_address, field_path).unwrap_or_default()),
+            ),
         )
     });
     let group = text("id").unwrap_or_default().split('/').nth(4).unwrap_or_default().to_owned();
-    let guards = from_nics("properties.networkSecurityGroup.id");
+    let security_group_ids = from_nics("properties.networkSecurityGroup.id");
     let ids = from_nics("id");
     let image_fields: &[(&str, &str)] =
         match text("properties.storageProfile.imageReference.publisher") {
@@ -373,7 +391,8 @@ fn variables(machine: &Value, name: &str) -> Map {
         ("id", at(machine, "id").unwrap_or_default()),
         (
             "image",
-            picked("properties.storageProfile.imageReference", image_fields).unwrap_or_else(empty),
+            pick_fields("properties.storageProfile.imageReference", image_fields)
+                .unwrap_or_else(empty),
         ),
         (
             "license_type",
@@ -395,14 +414,17 @@ fn variables(machine: &Value, name: &str) -> Map {
             text("properties.provisioningState")
                 .map_or(Value::Null, |state| state.to_lowercase().into()),
         ),
-        ("public_dns_hostnames", Value::list(outside("properties.dnsSettings.fqdn"))),
+        ("public_dns_hostnames", Value::list(from_public_addresses("properties.dnsSettings.fqdn"))),
         ("public_ip_address", Value::list(public_addresses)),
         ("public_ipv4_address", Value::list(public)),
         ("resource_group", group.to_lowercase().into()),
         ("resource_type", at(machine, "type").unwrap_or_default()),
-        ("security_group", Value::list(guards.as_list().unwrap_or_default().iter().map(last))),
-        ("security_group_id", guards),
-        ("subnet", Value::list(of_parts("properties.subnet"))),
+        (
+            "security_group",
+            Value::list(security_group_ids.as_list().unwrap_or_default().iter().map(last)),
+        ),
+        ("security_group_id", security_group_ids),
+        ("subnet", Value::list(from_ip_configurations("properties.subnet"))),
         ("tags", at(machine, "tags").unwrap_or_else(empty)),
         (
             "virtual_machine_size",
@@ -441,22 +463,22 @@ impl Expressions<'_> {
         if self.strict { result } else { Ok(result.unwrap_or_default()) }
     }
 
-    /// Evaluates an expression with the variables `known`. An error yields `None`, except in strict
+    /// Evaluates an expression with the variables `facts`. An error yields `None`, except in strict
     /// mode.
-    fn value(&self, expression: &Node, known: &Map) -> Result<Option<Value>> {
-        let scope: Arc<dyn Scope> = Arc::new(FixedScope(Arc::new(known.clone())));
+    fn value(&self, expression: &Node, facts: &Map) -> Result<Option<Value>> {
+        let scope: Arc<dyn Scope> = Arc::new(FixedScope(Arc::new(facts.clone())));
         self.default_on_template_error(
             self.options.evaluate_expression(expression, &scope).map(Some),
         )
     }
 
     /// Returns whether any condition in a list option holds, or `None` if the option is not set.
-    fn any(&self, name: &str, known: &Map) -> Result<Option<bool>> {
+    fn any(&self, name: &str, facts: &Map) -> Result<Option<bool>> {
         if self.options.node(name).is_none() {
             return Ok(None);
         }
         for condition in self.options.conditions(name) {
-            if self.default_on_template_error(self.options.condition_holds(condition, known))? {
+            if self.default_on_template_error(self.options.condition_holds(condition, facts))? {
                 return Ok(Some(true));
             }
         }
@@ -465,13 +487,13 @@ impl Expressions<'_> {
 
     /// Returns a machine's host name: the first truthy expression in `hostnames`, or else the
     /// default `default`.
-    fn name(&self, default: &str, known: &Map) -> Result<String> {
+    fn name(&self, default: &str, facts: &Map) -> Result<String> {
         for expression in self.options.conditions("hostnames") {
             if expression.as_str() == Some("default") {
                 return Ok(default.to_owned());
             }
             // If an entry fails or is falsy, try the next one.
-            let scope: Arc<dyn Scope> = Arc::new(FixedScope(Arc::new(known.clone())));
+            let scope: Arc<dyn Scope> = Arc::new(FixedScope(Arc::new(facts.clone())));
             if let Ok(name) = self.options.evaluate_expression(expression, &scope)
                 && name.truthy()
             {
@@ -484,19 +506,22 @@ impl Expressions<'_> {
 
 /// Turns the fetched machines that pass the host filters into inventory hosts, with
 /// `hostvar_expressions` and `conditional_groups` applied.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
-    let dashes = options.flag("use_contrib_script_compatible_sanitization", false)?;
+fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
+    let allow_dashes = options.flag("use_contrib_script_compatible_sanitization", false)?;
     let plain = options.flag("plain_host_names", false)?;
     let expressions =
         Expressions { options, strict: options.flag("fail_on_template_errors", true)? };
     let mut found = Vec::new();
-    for machine in answer.as_list().unwrap_or_default() {
+    for machine in response.as_list().unwrap_or_default() {
         let default = default_host_name(machine, plain);
         let mut vars = variables(machine, &default);
-        let is = |name: &str, wanted: &str| vars.get(name).and_then(Value::as_str) == Some(wanted);
-        let ready = || is("powerstate", "running") && is("provisioning_state", "succeeded");
-        let out = expressions.any("default_host_filters", &vars)?.unwrap_or_else(|| !ready());
-        if out
+        let var_equals =
+            |name: &str, expected: &str| vars.get(name).and_then(Value::as_str) == Some(expected);
+        let is_ready =
+            || var_equals("powerstate", "running") && var_equals("provisioning_state", "succeeded");
+        let is_excluded =
+            expressions.any("default_host_filters", &vars)?.unwrap_or_else(|| !is_ready());
+        if is_excluded
             || expressions.any("exclude_host_filters", &vars)? == Some(true)
             || expressions.any("include_host_filters", &vars)? == Some(false)
         {
@@ -510,7 +535,7 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
         let mut groups = Vec::new();
         for (group, condition) in options.entries("conditional_groups")? {
             if expressions.default_on_template_error(options.condition_holds(condition, &vars))? {
-                groups.push(sanitize_group_name(&group.raw().to_string(), dashes));
+                groups.push(sanitize_group_name(&group.raw().to_string(), allow_dashes));
             }
         }
         found.push(FoundHost { names: vec![name], vars, groups, ..FoundHost::default() });

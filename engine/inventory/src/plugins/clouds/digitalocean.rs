@@ -44,10 +44,10 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
 }
 
 /// Turns the fetched droplets that pass `filters` into inventory hosts.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
+fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let prefix = options.text_or("var_prefix", "do_")?;
     let mut found = Vec::new();
-    for droplet in answer.as_list().unwrap_or_default() {
+    for droplet in response.as_list().unwrap_or_default() {
         let vars = options.attributes(
             droplet,
             &["id", "name", "networks", "region", "size_slug"],

@@ -45,15 +45,15 @@ fn read_credentials(options: &Options<'_>) -> Result<Chosen> {
     let scopes = match options.texts("scopes")? {
         scopes if !scopes.is_empty() => scopes,
         _ => {
-            let given = options
+            let configured = options
                 .environment
                 .get("GCP_SCOPES")
                 .unwrap_or("https://www.googleapis.com/auth/compute");
-            given.split(',').map(str::to_owned).collect()
+            configured.split(',').map(str::to_owned).collect()
         }
     };
     let contents = options.value(&["service_account_contents"])?.map(|value| value.revealed());
-    let chosen = Chosen {
+    let credential_options = Chosen {
         kind: options.text_or_env(&["auth_kind"], &["GCP_AUTH_KIND"])?,
         file: options.text_or_env(
             &["service_account_file"],
@@ -69,41 +69,43 @@ fn read_credentials(options: &Options<'_>) -> Result<Chosen> {
         scopes,
     };
     for (name, value, kind) in [
-        ("service_account_file", &chosen.file, "serviceaccount"),
-        ("service_account_contents", &chosen.contents, "serviceaccount"),
-        ("service_account_email", &chosen.email, "machineaccount"),
-        ("access_token", &chosen.token, "accesstoken"),
+        ("service_account_file", &credential_options.file, "serviceaccount"),
+        ("service_account_contents", &credential_options.contents, "serviceaccount"),
+        ("service_account_email", &credential_options.email, "machineaccount"),
+        ("access_token", &credential_options.token, "accesstoken"),
     ] {
-        if value.is_some() && chosen.kind.as_deref() != Some(kind) {
+        if value.is_some() && credential_options.kind.as_deref() != Some(kind) {
             let failure = Failure::new(format!("`{name}` requires `auth_kind: {kind}`"));
             return Err(options.service_error(failure.hint(
                 "change `auth_kind`, or unset the option and its GCP_… environment variable",
             )));
         }
     }
-    Ok(chosen)
+    Ok(credential_options)
 }
 
 /// Fetches the instances of each configured project and folder, and their disks with
 /// `retrieve_image_info`.
 fn query_service(options: &Options<'_>) -> Result<Value> {
-    let chosen = read_credentials(options)?;
-    let failed = |failure: Box<Failure>| options.service_error(*failure);
+    let credential_options = read_credentials(options)?;
+    let to_diagnostic = |failure: Box<Failure>| options.service_error(*failure);
     let api = google::api(
         "Google Compute Engine",
         "compute",
         "https://compute.googleapis.com/compute/v1",
-        &chosen,
+        &credential_options,
         &options.environment,
     );
-    let api = api.map_err(failed)?;
+    let api = api.map_err(to_diagnostic)?;
     let mut projects: IndexSet<String> = options.texts("projects")?.into_iter().collect();
-    projects
-        .extend(projects_in_folders(options.texts("folders")?, &chosen, options).map_err(failed)?);
+    projects.extend(
+        projects_in_folders(options.texts("folders")?, &credential_options, options)
+            .map_err(to_diagnostic)?,
+    );
     let projects: Vec<String> = projects.into_iter().collect();
-    let grouped =
+    let parenthesize =
         |filter: String| if filter.starts_with('(') { filter } else { format!("({filter})") };
-    let filters: Vec<String> = options.texts("filters")?.into_iter().map(grouped).collect();
+    let filters: Vec<String> = options.texts("filters")?.into_iter().map(parenthesize).collect();
     let query = if filters.is_empty() {
         String::new()
     } else {
@@ -111,14 +113,14 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
     };
     let wants_images = options.flag("retrieve_image_info", false)?;
     let found = services::side_by_side(&projects, |project| {
-        let all = |kind: &str, query: &str| {
+        let list_all = |kind: &str, query: &str| {
             aggregated_list(
                 &api,
                 &format!("/projects/{}/aggregated/{kind}{query}", encoded(project)),
                 kind,
             )
         };
-        let instances = match all("instances", &query) {
+        let instances = match list_all("instances", &query) {
             Err(failure)
                 if failure
                     .code
@@ -133,7 +135,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
             }
             instances => instances?,
         };
-        let disks = if wants_images { all("disks", "")? } else { Vec::new() };
+        let disks = if wants_images { list_all("disks", "")? } else { Vec::new() };
         let list = |items: Vec<Json>| Value::from_json(&Json::Array(items));
         Ok(Value::map([
             ("project", Value::str(project)),
@@ -141,29 +143,29 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
             ("disks", list(disks)),
         ]))
     });
-    Ok(Value::list(found.map_err(failed)?))
+    Ok(Value::list(found.map_err(to_diagnostic)?))
 }
 
 /// Fetches the IDs of the active projects in these Google Cloud folders and all folders below them.
 fn projects_in_folders(
     mut folders: Vec<String>,
-    chosen: &Chosen,
+    credential_options: &Chosen,
     options: &Options<'_>,
 ) -> services::Result<Vec<String>> {
     if folders.is_empty() {
         return Ok(Vec::new());
     }
     // The compute scope does not allow listing projects.
-    let chosen = Chosen {
+    let credential_options = Chosen {
         scopes: vec!["https://www.googleapis.com/auth/cloud-platform.read-only".into()],
-        ..chosen.clone()
+        ..credential_options.clone()
     };
     let default_url = "https://cloudresourcemanager.googleapis.com/v3";
     let api = google::api(
         "Google's resource manager",
         "cloudresourcemanager",
         default_url,
-        &chosen,
+        &credential_options,
         &options.environment,
     )?;
     let children = |folder: &str, kind: &str, field: &str| -> services::Result<Vec<String>> {
@@ -185,9 +187,9 @@ fn projects_in_folders(
             Ok((children(folder, "projects", "projectId")?, children(folder, "folders", "name")?))
         })?;
         folders.clear();
-        for (own, below) in level {
-            projects.extend(own);
-            folders.extend(below);
+        for (folder_projects, subfolders) in level {
+            projects.extend(folder_projects);
+            folders.extend(subfolders);
         }
     }
     Ok(projects)
@@ -197,7 +199,7 @@ fn projects_in_folders(
 fn aggregated_list(api: &Api<'_>, path: &str, kind: &str) -> services::Result<Vec<Json>> {
     let mut found = Vec::new();
     api.walk(path, |mut page| {
-        let after = next_page_path(path, &page);
+        let next_path = next_page_path(path, &page);
         // An empty zone has a warning instead of a list.
         for (_, zone) in page.get_mut("items").and_then(Json::as_object_mut).into_iter().flatten() {
             found.extend(
@@ -207,7 +209,7 @@ fn aggregated_list(api: &Api<'_>, path: &str, kind: &str) -> services::Result<Ve
                     .unwrap_or_default(),
             );
         }
-        Ok(after)
+        Ok(next_path)
     })?;
     Ok(found)
 }
@@ -229,7 +231,7 @@ fn last_path_segment(url: &Value) -> String {
 
 /// Turns the fetched instances in the configured `zones` into inventory hosts, named by
 /// `hostnames`.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
+fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let zones = options.texts("zones")?;
     let mut names = options.texts("hostnames")?;
     if names.is_empty() {
@@ -248,10 +250,10 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
         options.text(&["name_suffix"])?.unwrap_or_default(),
     );
     let mut found = Vec::new();
-    for part in answer.as_list().unwrap_or_default() {
-        let list = |name: &str| part.get(name).and_then(Value::as_list).unwrap_or_default();
+    for project_data in response.as_list().unwrap_or_default() {
+        let list = |name: &str| project_data.get(name).and_then(Value::as_list).unwrap_or_default();
         for instance in list("instances") {
-            let facts = facts(instance, part.get("project"), list("disks"));
+            let facts = facts(instance, project_data.get("project"), list("disks"));
             if !zones.is_empty()
                 && !facts.get("zone").is_some_and(|zone| zones.contains(&zone.to_string()))
             {

@@ -30,12 +30,12 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
         .text_or_env(&["api_endpoint"], &["HCLOUD_ENDPOINT"])?
         .unwrap_or_else(|| "https://api.hetzner.cloud/v1".into());
     let api = Api::new("Hetzner Cloud", root, &options.environment).with_bearer_token(&token);
-    let all = |kind: &str, query: &str| {
+    let list_all = |kind: &str, query: &str| {
         let page = |number: u64| format!("/{kind}?{query}page={number}&per_page=50");
-        let next = |answer: &Json| {
-            answer.pointer("/meta/pagination/next_page").and_then(Json::as_u64).map(page)
+        let next_page = |response: &Json| {
+            response.pointer("/meta/pagination/next_page").and_then(Json::as_u64).map(page)
         };
-        api.pages(&page(1), kind, next).map_err(|failure| options.service_error(*failure))
+        api.pages(&page(1), kind, next_page).map_err(|failure| options.service_error(*failure))
     };
     let mut query = String::new();
     if let Some(labels) = options.text(&["label_selector"])? {
@@ -44,20 +44,21 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
     for status in options.texts("status")? {
         query += &format!("status={}&", services::encoded(&status));
     }
-    let servers = all("servers", &query)?;
+    let servers = list_all("servers", &query)?;
     // Servers refer to their networks only by ID.
     let is_connected = |server: &Json| {
         server["private_net"].as_array().is_some_and(|networks| !networks.is_empty())
     };
-    let networks = if servers.iter().any(is_connected) { all("networks", "")? } else { Vec::new() };
+    let networks =
+        if servers.iter().any(is_connected) { list_all("networks", "")? } else { Vec::new() };
     let list = |items: Vec<Json>| Value::from_json(&Json::Array(items));
     Ok(Value::map([("servers", list(servers)), ("networks", list(networks))]))
 }
 
 /// Turns the fetched servers that pass the filter options into inventory hosts.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
-    let list = |name: &str| answer.get(name).and_then(Value::as_list).unwrap_or_default();
-    let wanted: [(Vec<String>, &[&str]); 4] = [
+fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
+    let list = |name: &str| response.get(name).and_then(Value::as_list).unwrap_or_default();
+    let filters: [(Vec<String>, &[&str]); 4] = [
         (options.texts("locations")?, &["location.name", "datacenter.location.name"]),
         (options.texts("types")?, &["server_type.name"]),
         // The option takes OS flavours, such as `debian`.
@@ -68,8 +69,8 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
         field_paths.iter().find_map(|field_path| at(server, field_path))
     };
     let network = options.text(&["network"])?;
-    let is_network = |known: &&Value| {
-        ["id", "name"].iter().any(|key| known.get(key).map(ToString::to_string) == network)
+    let is_network = |candidate: &&Value| {
+        ["id", "name"].iter().any(|key| candidate.get(key).map(ToString::to_string) == network)
     };
     let network = match network.is_some() {
         true => Some(
@@ -86,24 +87,25 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
         options.warn("no server is attached to the Hetzner Cloud network in `network`".to_owned());
     }
     let group = options.text(&["group"])?.unwrap_or_else(|| "hcloud".into());
-    let (before, after) =
+    let (prefix, suffix) =
         (options.text_or("hostvars_prefix", "hcloud_")?, options.text_or("hostvars_suffix", "")?);
     let address = options.text(&["connect_with"])?.unwrap_or_else(|| "public_ipv4".into());
     let mut found = Vec::new();
     for server in list("servers") {
-        let fits = |(names, field_paths): &(Vec<String>, &[&str])| {
+        let matches_filter = |(names, field_paths): &(Vec<String>, &[&str])| {
             names.is_empty()
                 || first(server, field_paths).is_some_and(|it| names.contains(&it.to_string()))
         };
-        let own = server.get("private_net").and_then(Value::as_list).unwrap_or_default();
-        let inside = network
-            .as_ref()
-            .map(|network| own.iter().find(|one| one.get("network") == Some(network)));
-        if !wanted.iter().all(fits) || inside == Some(None) {
+        let attachments = server.get("private_net").and_then(Value::as_list).unwrap_or_default();
+        let selected_attachment = network.as_ref().map(|network| {
+            attachments.iter().find(|attachment| attachment.get("network") == Some(network))
+        });
+        if !filters.iter().all(matches_filter) || selected_attachment == Some(None) {
             continue;
         }
-        let private = inside.flatten().and_then(|one| one.get("ip")).cloned();
-        let vars = variables(server, own, list("networks"), private);
+        let private_ip =
+            selected_attachment.flatten().and_then(|attachment| attachment.get("ip")).cloned();
+        let vars = variables(server, attachments, list("networks"), private_ip);
         let get = |name: &str| vars.get(name).cloned();
         let address = match address.as_str() {
             "public_ipv4" => get("ipv4"),
@@ -121,7 +123,7 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
         };
         let mut vars: Map = vars
             .into_iter()
-            .map(|(name, value)| (Value::from(format!("{before}{name}{after}")), value))
+            .map(|(name, value)| (Value::from(format!("{prefix}{name}{suffix}")), value))
             .collect();
         let name = match options.file.get("hostname") {
             Some(template) if template.as_str().is_some_and(|text| !text.is_empty()) => {
@@ -142,14 +144,19 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     Ok(DiscoveredInventory { hosts: found, ..DiscoveredInventory::default() })
 }
 
-/// Returns a server's host variables, without prefix and suffix. `own` lists its private network
-/// attachments, and `private` is its address in the selected network.
-fn variables(server: &Value, own: &[Value], networks: &[Value], private: Option<Value>) -> Map {
-    let six = at(server, "public_net.ipv6.ip").map(|ip| ip.to_string());
-    let (network, mask) = six.as_deref().and_then(|text| text.split_once('/')).unzip();
+/// Returns a server's host variables, without prefix and suffix. `attachments` lists its private
+/// network attachments, and `private_ip` is its address in the selected network.
+fn variables(
+    server: &Value,
+    attachments: &[Value],
+    networks: &[Value],
+    private_ip: Option<Value>,
+) -> Map {
+    let ipv6 = at(server, "public_net.ipv6.ip").map(|ip| ip.to_string());
+    let (network, mask) = ipv6.as_deref().and_then(|text| text.split_once('/')).unzip();
     let location = at(server, "location.name").or_else(|| at(server, "datacenter.location.name"));
-    let connected = own.iter().map(|one| {
-        let id = one.get("network").cloned().unwrap_or_default();
+    let private_networks = attachments.iter().map(|attachment| {
+        let id = attachment.get("network").cloned().unwrap_or_default();
         let name = networks
             .iter()
             .find(|network| network.get("id") == Some(&id))
@@ -158,7 +165,7 @@ fn variables(server: &Value, own: &[Value], networks: &[Value], private: Option<
         Value::map([
             ("id", id),
             ("name", name.unwrap_or_default()),
-            ("ip", one.get("ip").cloned().unwrap_or_default()),
+            ("ip", attachment.get("ip").cloned().unwrap_or_default()),
         ])
     });
     let all = [
@@ -173,8 +180,8 @@ fn variables(server: &Value, own: &[Value], networks: &[Value], private: Option<
         ("ipv6", network.map(|network| Value::from(format!("{network}1")))),
         ("ipv6_network", network.map(Value::str)),
         ("ipv6_network_mask", mask.map(Value::str)),
-        ("private_ipv4", private),
-        ("private_networks", Some(Value::list(connected))),
+        ("private_ipv4", private_ip),
+        ("private_networks", Some(Value::list(private_networks))),
         ("location", location),
         ("datacenter", Some(at(server, "datacenter.name").unwrap_or_default())),
         ("image_id", at(server, "image.id")),

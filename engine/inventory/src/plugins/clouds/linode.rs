@@ -35,20 +35,20 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
     );
     let api = Api::new("Linode", format!("{scheme}://{host}/{version}"), &options.environment)
         .with_bearer_token(&token);
-    let all = |path: &str| {
+    let list_all = |path: &str| {
         let next = |page: &Json| {
-            let (at, last) = (page.get("page")?.as_u64()?, page.get("pages")?.as_u64()?);
-            (at < last).then(|| format!("{path}?page_size=500&page={}", at + 1))
+            let (current, last) = (page.get("page")?.as_u64()?, page.get("pages")?.as_u64()?);
+            (current < last).then(|| format!("{path}?page_size=500&page={}", current + 1))
         };
         api.pages(&format!("{path}?page_size=500"), "data", next)
     };
-    let failed = |failure: Box<Failure>| options.service_error(*failure);
-    let mut instances = all("/linode/instances").map_err(failed)?;
+    let to_diagnostic = |failure: Box<Failure>| options.service_error(*failure);
+    let mut instances = list_all("/linode/instances").map_err(to_diagnostic)?;
     if options.choice("ip_style", &["plain", "api"])? == "api" {
-        let address_details = services::side_by_side(&instances, |one| {
-            api.get(&format!("/linode/instances/{}/ips", one["id"]))
+        let address_details = services::side_by_side(&instances, |linode| {
+            api.get(&format!("/linode/instances/{}/ips", linode["id"]))
         })
-        .map_err(failed)?;
+        .map_err(to_diagnostic)?;
         for (instance, addresses) in instances.iter_mut().zip(address_details) {
             instance["addresses"] = addresses;
         }
@@ -57,24 +57,25 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
 }
 
 /// Turns the fetched instances that match `regions`, `types` and `tags` into inventory hosts.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
+fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let (regions, types, tags) =
         (options.texts("regions")?, options.texts("types")?, options.texts("tags")?);
     let mut found = Vec::new();
-    for instance in answer.as_list().unwrap_or_default() {
+    for instance in response.as_list().unwrap_or_default() {
         let text = |name: &str| instance.get(name).map(ToString::to_string).unwrap_or_default();
-        let own: Vec<String> = instance
+        let instance_tags: Vec<String> = instance
             .get("tags")
             .and_then(Value::as_list)
             .unwrap_or_default()
             .iter()
             .map(ToString::to_string)
             .collect();
-        let fits =
-            |wanted: &[String], is: &str| wanted.is_empty() || wanted.iter().any(|one| one == is);
-        if !fits(&regions, &text("region"))
-            || !fits(&types, &text("type"))
-            || !tags.is_empty() && !tags.iter().any(|tag| own.contains(tag))
+        let is_allowed = |allowed: &[String], actual: &str| {
+            allowed.is_empty() || allowed.iter().any(|candidate| candidate == actual)
+        };
+        if !is_allowed(&regions, &text("region"))
+            || !is_allowed(&types, &text("type"))
+            || !tags.is_empty() && !tags.iter().any(|tag| instance_tags.contains(tag))
         {
             continue;
         }
@@ -92,12 +93,12 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
 /// `ip_style: api`.
 fn address_details(addresses: &Value) -> Map {
     let part = |field_path: &str| at(addresses, field_path);
-    let four = ["public", "private", "shared", "reserved"]
+    let ipv4 = ["public", "private", "shared", "reserved"]
         .iter()
         .filter_map(|kind| part(&format!("ipv4.{kind}")));
-    let four: Vec<Value> =
-        four.filter_map(|list| list.as_list().map(<[Value]>::to_vec)).flatten().collect();
-    let mut vars = Map::from_iter([(Value::str("ipv4"), Value::list(four))]);
+    let ipv4: Vec<Value> =
+        ipv4.filter_map(|list| list.as_list().map(<[Value]>::to_vec)).flatten().collect();
+    let mut vars = Map::from_iter([(Value::str("ipv4"), Value::list(ipv4))]);
     for (name, field_path) in [
         ("ipv6", "ipv6.slaac"),
         ("ipv6_link_local", "ipv6.link_local"),

@@ -84,13 +84,14 @@ fn api_parameter(filter: &str) -> Option<&'static str> {
         .map(|(_, parameter)| parameter)
 }
 
-/// Returns true if a value equals `wanted`. A dictionary only needs to contain the wanted entries.
-fn contains(value: &Value, wanted: &Value) -> bool {
-    match wanted.as_map() {
-        Some(entries) => entries.iter().all(|(name, wanted)| {
-            value.get(&name.to_string()).is_some_and(|value| contains(value, wanted))
+/// Returns true if a value equals `expected`. A dictionary only needs to contain the wanted
+/// entries.
+fn contains(value: &Value, expected: &Value) -> bool {
+    match expected.as_map() {
+        Some(entries) => entries.iter().all(|(name, expected)| {
+            value.get(&name.to_string()).is_some_and(|value| contains(value, expected))
         }),
-        None => value == wanted,
+        None => value == expected,
     }
 }
 
@@ -120,7 +121,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
         }
     }
     let path = format!("/servers/detail?{}", query.trim_start_matches('&'));
-    let expands = options.flag("expand_hostvars", false)?;
+    let expand_hostvars = options.flag("expand_hostvars", false)?;
     let strict = options.flag("fail_on_errors", false)?;
     let found = services::side_by_side(&regions, |region| {
         match fetch_region(
@@ -128,7 +129,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
             &region.settings,
             region.name.as_deref(),
             &path,
-            expands,
+            expand_hostvars,
             options,
         ) {
             Err(failure) if !strict && regions.len() > 1 => {
@@ -150,8 +151,8 @@ fn microversion(nova: &Api<'_>) -> services::Result<Option<(u32, u32)>> {
     let root = nova.root.trim_end_matches('/');
     let root = root
         .rsplit_once('/')
-        .map(|(above, _)| above)
-        .filter(|above| is_version(above))
+        .map(|(parent, _)| parent)
+        .filter(|parent| is_version(parent))
         .unwrap_or(root);
     let api = Api {
         root: root.to_owned(),
@@ -168,14 +169,14 @@ fn microversion(nova: &Api<'_>) -> services::Result<Option<(u32, u32)>> {
     Ok(version.map(|version| version.min(MAX_MICROVERSION)))
 }
 
-/// Logs in to one region of a cloud and fetches its servers from `path` and, with `expands`, its
-/// volumes.
+/// Logs in to one region of a cloud and fetches its servers from `path` and, with
+/// `expand_hostvars`, its volumes.
 fn fetch_region(
     name: &str,
     cloud: &Json,
     region: Option<&str>,
     path: &str,
-    expands: bool,
+    expand_hostvars: bool,
     options: &Options<'_>,
 ) -> services::Result<Value> {
     let session = Session::open(name, cloud, region, &options.environment)?;
@@ -195,7 +196,7 @@ fn fetch_region(
     };
     let servers = nova.pages(path, "servers", |page| next("servers_links", page))?;
     let mut volumes = Vec::new();
-    if expands
+    if expand_hostvars
         && let Ok(cinder) = session.service(
             "OpenStack's block storage",
             &["block-storage", "volumev3", "block-store", "volume"],
@@ -216,15 +217,20 @@ fn fetch_region(
 }
 
 /// Builds a server's `openstack` variable.
-fn openstack_variable(server: &Value, cloud: &Value, expands: bool) -> Map {
-    let mut known = pick_fields(server, SERVER);
+fn openstack_variable(server: &Value, cloud: &Value, expand_hostvars: bool) -> Map {
+    let mut server_vars = pick_fields(server, SERVER);
     let text = |name: &str| cloud.get(name).cloned().unwrap_or_default();
-    let mut add = |name: &str, value: Value| known.insert(Value::str(name), value);
+    let mut add = |name: &str, value: Value| server_vars.insert(Value::str(name), value);
     if let Some(flavor) = server.get("flavor") {
-        let old = flavor.get("original_name").is_none();
+        let lacks_original_name = flavor.get("original_name").is_none();
         let mut parts = pick_fields(flavor, FLAVOR);
         parts.insert(Value::str("is_public"), true.into());
-        parts.extend(flavor.get("id").filter(|_| old).map(|id| (Value::str("id"), id.clone())));
+        parts.extend(
+            flavor
+                .get("id")
+                .filter(|_| lacks_original_name)
+                .map(|id| (Value::str("id"), id.clone())),
+        );
         add("flavor", parts.into());
     }
     add(
@@ -238,7 +244,7 @@ fn openstack_variable(server: &Value, cloud: &Value, expands: bool) -> Map {
         .get("os-extended-volumes:volumes_attached")
         .and_then(Value::as_list)
         .unwrap_or_default();
-    let attached = Value::list(attached.iter().map(|one| pick_fields(one, ATTACHED).into()));
+    let attached = Value::list(attached.iter().map(|entry| pick_fields(entry, ATTACHED).into()));
     let id = server.get("id").cloned().unwrap_or_default();
     let volumes =
         cloud.get("volumes").and_then(Value::as_list).unwrap_or_default().iter().filter(|volume| {
@@ -247,27 +253,31 @@ fn openstack_variable(server: &Value, cloud: &Value, expands: bool) -> Map {
                 .and_then(Value::as_list)
                 .into_iter()
                 .flatten()
-                .any(|one| one.get("server_id") == Some(&id))
+                .any(|entry| entry.get("server_id") == Some(&id))
         });
-    let volume = |one: &Value| {
-        let mut parts = pick_fields(one, VOLUME);
+    let volume = |entry: &Value| {
+        let mut parts = pick_fields(entry, VOLUME);
         parts.insert(
             Value::str("is_bootable"),
-            one.get("bootable")
+            entry
+                .get("bootable")
                 .is_some_and(|flag| flag.to_string().eq_ignore_ascii_case("true"))
                 .into(),
         );
         Value::from(parts)
     };
-    add("volumes", if expands { Value::list(volumes.map(volume)) } else { attached.clone() });
+    add(
+        "volumes",
+        if expand_hostvars { Value::list(volumes.map(volume)) } else { attached.clone() },
+    );
     add("attached_volumes", attached);
     add("cloud", Value::map([("name", text("cloud")), ("region", text("region"))]));
-    known
+    server_vars
 }
 
 /// Returns a server's floating IP address, or else its fixed one. `private` excludes
-/// floating addresses, and `only_four` excludes IPv6.
-fn address(server: &Value, private: bool, only_four: bool) -> Option<Value> {
+/// floating addresses, and `only_ipv4` excludes IPv6.
+fn address(server: &Value, private: bool, only_ipv4: bool) -> Option<Value> {
     let all = server
         .get("addresses")
         .and_then(Value::as_map)
@@ -276,26 +286,26 @@ fn address(server: &Value, private: bool, only_four: bool) -> Option<Value> {
         .filter_map(|(_, list)| list.as_list())
         .flatten();
     let usable: Vec<&Value> = all
-        .filter(|one| !only_four || one.get("version").and_then(Value::as_int) == Some(4))
+        .filter(|entry| !only_ipv4 || entry.get("version").and_then(Value::as_int) == Some(4))
         .collect();
-    let of = |kind: &str| {
+    let find_by_type = |kind: &str| {
         usable
             .iter()
-            .find(|one| one.get("OS-EXT-IPS:type").is_some_and(|it| it.as_str() == Some(kind)))
+            .find(|entry| entry.get("OS-EXT-IPS:type").is_some_and(|it| it.as_str() == Some(kind)))
     };
-    let found = of("floating").filter(|_| !private).or_else(|| of("fixed"));
+    let found = find_by_type("floating").filter(|_| !private).or_else(|| find_by_type("fixed"));
     // Some clouds do not report the type.
     found
-        .or_else(|| usable.iter().find(|one| one.get("OS-EXT-IPS:type").is_none()))
-        .and_then(|one| one.get("addr"))
+        .or_else(|| usable.iter().find(|entry| entry.get("OS-EXT-IPS:type").is_none()))
+        .and_then(|entry| entry.get("addr"))
         .cloned()
 }
 
 /// Returns a server's legacy groups: by cloud, region, zone, metadata, ID, flavour and image.
-fn groups(known: &Map) -> Vec<String> {
-    let known = Value::from(known.clone());
+fn groups(server_vars: &Map) -> Vec<String> {
+    let server_vars = Value::from(server_vars.clone());
     let text = |field_path: &str| {
-        at(&known, field_path).map(|value| value.to_string()).filter(|text| !text.is_empty())
+        at(&server_vars, field_path).map(|value| value.to_string()).filter(|text| !text.is_empty())
     };
     let (cloud, region, zone) =
         (text("cloud.name").unwrap_or_default(), text("cloud.region"), text("availability_zone"));
@@ -309,7 +319,7 @@ fn groups(known: &Map) -> Vec<String> {
             .map(|name| name.trim().to_owned())
             .filter(|name| !name.is_empty()),
     );
-    for (name, value) in known.get("metadata").and_then(Value::as_map).into_iter().flatten() {
+    for (name, value) in server_vars.get("metadata").and_then(Value::as_map).into_iter().flatten() {
         all.push(format!("meta-{name}_{value}"));
     }
     all.push(format!("instance-{}", text("id").unwrap_or_default()));
@@ -328,12 +338,13 @@ fn groups(known: &Map) -> Vec<String> {
 
 /// Turns the fetched servers into inventory hosts. A host is named by its UUID if that is
 /// configured or its name is not unique.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
-    let (private, only_four) = (options.flag("private", false)?, options.flag("only_ipv4", false)?);
-    let (use_names, all) = (options.flag("use_names", false)?, options.flag("show_all", false)?);
-    let (legacy, expands) =
+fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
+    let (private, only_ipv4) = (options.flag("private", false)?, options.flag("only_ipv4", false)?);
+    let (use_names, show_all) =
+        (options.flag("use_names", false)?, options.flag("show_all", false)?);
+    let (legacy, expand_hostvars) =
         (options.flag("legacy_groups", true)?, options.flag("expand_hostvars", false)?);
-    let by_number = match options.text(&["inventory_hostname"])?.as_deref() {
+    let use_uuid = match options.text(&["inventory_hostname"])?.as_deref() {
         None | Some("name") => false,
         Some("uuid") => true,
         Some(other) => {
@@ -345,15 +356,15 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
         }
     };
     let rules = Rules { strict_compose: true, ..Rules::default() };
-    let mut findings = DiscoveredInventory { rules, ..DiscoveredInventory::default() };
+    let mut discovered = DiscoveredInventory { rules, ..DiscoveredInventory::default() };
     let mut filters = options.dictionary("server_filters")?;
     filters.retain(|name, _| api_parameter(&name.to_string()).is_none());
     let filters = Value::from(filters);
     let mut servers = Vec::new();
-    for cloud in answer.as_list().unwrap_or_default() {
+    for cloud in response.as_list().unwrap_or_default() {
         for server in cloud.get("servers").and_then(Value::as_list).unwrap_or_default() {
             if contains(&Value::from(pick_fields(server, SERVER)), &filters) {
-                servers.push((cloud, server, address(server, private, only_four)));
+                servers.push((cloud, server, address(server, private, only_ipv4)));
             }
         }
     }
@@ -361,27 +372,30 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let mut count: HashMap<String, usize> = HashMap::new();
     servers.iter().for_each(|(_, server, _)| *count.entry(name(server)).or_default() += 1);
     for (cloud, server, address) in servers {
-        if !all && !server.get("addresses").is_some_and(Value::truthy) {
+        if !show_all && !server.get("addresses").is_some_and(Value::truthy) {
             continue;
         }
-        let known = openstack_variable(server, cloud, expands);
-        let own = name(server);
+        let server_vars = openstack_variable(server, cloud, expand_hostvars);
+        let server_name = name(server);
         let id = server.get("id").map(ToString::to_string).unwrap_or_default();
-        let address = if use_names { Some(Value::str(&own)) } else { address };
+        let address = if use_names { Some(Value::str(&server_name)) } else { address };
         let mut vars: Map = ["ansible_host", "ansible_ssh_host"]
             .into_iter()
             .filter_map(|name| Some((Value::str(name), address.clone()?)))
             .collect();
-        let groups = if legacy { groups(&known) } else { Vec::new() };
-        vars.insert(Value::str("openstack"), known.into());
-        let called =
-            if by_number || count.get(&own).is_some_and(|count| *count > 1) { id } else { own };
-        findings.hosts.push(FoundHost {
-            names: vec![called],
+        let groups = if legacy { groups(&server_vars) } else { Vec::new() };
+        vars.insert(Value::str("openstack"), server_vars.into());
+        let host_name = if use_uuid || count.get(&server_name).is_some_and(|count| *count > 1) {
+            id
+        } else {
+            server_name
+        };
+        discovered.hosts.push(FoundHost {
+            names: vec![host_name],
             vars,
             groups,
             ..FoundHost::default()
         });
     }
-    Ok(findings)
+    Ok(discovered)
 }

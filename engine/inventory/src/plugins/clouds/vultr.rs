@@ -32,8 +32,8 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
         .text_or_env(&["api_endpoint"], &["VULTR_API_ENDPOINT"])?
         .unwrap_or_else(|| "https://api.vultr.com/v2".into());
     let number = |name: &str, variable: &str, default: u64| {
-        let given = options.environment.get(variable).and_then(|text| text.parse().ok());
-        options.number(name, given.unwrap_or(default))
+        let env_value = options.environment.get(variable).and_then(|text| text.parse().ok());
+        options.number(name, env_value.unwrap_or(default))
     };
     let api = Api {
         validate_certs: options.flag("validate_certs", true)?,
@@ -67,10 +67,10 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
 }
 
 /// Turns the fetched instances that pass `filters` into inventory hosts.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
+fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let prefix = options.text_or("variable_prefix", "vultr_")?;
     let mut found = Vec::new();
-    for instance in answer.as_list().unwrap_or_default() {
+    for instance in response.as_list().unwrap_or_default() {
         let vars = options.attributes(instance, &ATTRIBUTES, &prefix)?;
         if options.all_conditions_hold("filters", &vars)? {
             found.push(FoundHost {

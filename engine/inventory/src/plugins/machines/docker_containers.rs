@@ -121,58 +121,58 @@ impl Connection {
 /// data.
 fn query_service(options: &Options<'_>) -> Result<Value> {
     let engine = Connection::new(options)?.engine(options);
-    let question = |path: &str| {
+    let fetch = |path: &str| {
         let response = controller_module_host().docker_get(&engine, path);
         response.map(|json| json.map(|json| Value::from_json(&json))).map_err(|error| {
             Box::new(match error {
                 ModuleError::Failed(failure) => {
-                    let reported = Failure::new(failure.message.clone());
+                    let api_failure = Failure::new(failure.message.clone());
                     if engine.address.starts_with("unix:") {
-                        reported.hint(
+                        api_failure.hint(
                             "check that it is running and that this user can access its socket",
                         )
                     } else {
-                        reported
+                        api_failure
                     }
                 }
-                ModuleError::Unknown(what) => Failure::new(what),
+                ModuleError::Unknown(reason) => Failure::new(reason),
             })
         })
     };
-    let all = question("/containers/json?all=1")
+    let listing = fetch("/containers/json?all=1")
         .map_err(|failure| options.service_error(*failure))?
         .unwrap_or_default();
-    let ids: Vec<String> = all
+    let ids: Vec<String> = listing
         .as_list()
         .unwrap_or_default()
         .iter()
-        .filter_map(|one| one.get("Id"))
+        .filter_map(|container| container.get("Id"))
         .map(ToString::to_string)
         .collect();
     // Skip containers that were removed after they were listed.
-    let found = services::side_by_side(&ids, |id| question(&format!("/containers/{id}/json")));
+    let found = services::side_by_side(&ids, |id| fetch(&format!("/containers/{id}/json")));
     Ok(Value::list(found.map_err(|failure| options.service_error(*failure))?.into_iter().flatten()))
 }
 
 /// Turns the inspected containers that pass `filters` into inventory hosts.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
+fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let connection = Connection::new(options)?;
     let verbose = options.flag("verbose_output", false)?;
     let legacy = options.flag("add_legacy_groups", false)?;
     let mut found = Vec::new();
-    for container in answer.as_list().unwrap_or_default() {
+    for container in response.as_list().unwrap_or_default() {
         let text = |name: &str| container.get(name).map(ToString::to_string).unwrap_or_default();
         let (id, full_name) = (text("Id"), text("Name"));
         let name = full_name.trim_start_matches('/').to_owned();
-        let short: String = id.chars().take(13).collect();
+        let short_id: String = id.chars().take(13).collect();
         let mut vars = Map::from_iter([
             (Value::str("docker_name"), Value::str(&name)),
-            (Value::str("docker_short_id"), Value::str(&short)),
+            (Value::str("docker_short_id"), Value::str(&short_id)),
         ]);
         let mut groups = Vec::new();
         let config = container.get("Config");
         let label = |name: &str| config?.get("Labels")?.get(name).map(ToString::to_string);
-        let running = container
+        let is_running = container
             .get("State")
             .and_then(|state| state.get("Running"))
             .is_some_and(Value::truthy);
@@ -181,19 +181,19 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
                 .and_then(|config| config.get("Image"))
                 .map(ToString::to_string)
                 .unwrap_or_default();
-            let state = if running { "running" } else { "stopped" };
+            let state = if is_running { "running" } else { "stopped" };
             groups.extend([
                 id,
                 name.clone(),
-                short,
+                short_id,
                 format!("image_{image}"),
                 connection.address.clone(),
                 state.into(),
             ]);
         }
         // For example, `HostConfig` becomes `docker_hostconfig`.
-        let about = container.as_map().into_iter().flatten();
-        let mut facts: Map = about
+        let attributes = container.as_map().into_iter().flatten();
+        let mut facts: Map = attributes
             .map(|(key, value)| {
                 (Value::from(format!("docker_{}", key.to_string().to_lowercase())), value.clone())
             })
@@ -213,13 +213,13 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
         }
         let names = [("inventory_hostname", Value::str(&name))]
             .map(|(key, value)| (Value::str(key), value));
-        let known: Map = vars
+        let filter_vars: Map = vars
             .iter()
             .chain(&facts)
             .map(|(key, value)| (key.clone(), value.clone()))
             .chain(names)
             .collect();
-        if is_wanted(&known, options)? {
+        if is_wanted(&filter_vars, options)? {
             found.push(FoundHost { names: vec![name], vars, facts, groups });
         }
     }
@@ -234,14 +234,14 @@ fn connection_variables(
     options: &Options<'_>,
 ) -> Result<Map> {
     let kind = options.text(&["connection_type"])?.unwrap_or_else(|| "docker-api".into());
-    let by = |plugin: &str| {
+    let plugin_vars = |plugin: &str| {
         [("ansible_host", Value::str(name)), ("ansible_connection", Value::str(plugin))]
             .map(|(key, value)| (Value::str(key), value))
     };
     match kind.as_str() {
-        "docker-cli" => Ok(Map::from_iter(by("community.docker.docker"))),
+        "docker-cli" => Ok(Map::from_iter(plugin_vars("community.docker.docker"))),
         "docker-api" => {
-            let mut vars = Map::from_iter(by("community.docker.docker_api"));
+            let mut vars = Map::from_iter(plugin_vars("community.docker.docker_api"));
             if options.flag("configure_docker_daemon", true)? {
                 vars.extend(connection.variables());
             }
@@ -250,11 +250,12 @@ fn connection_variables(
         "ssh" => {
             let port = options.text(&["private_ssh_port"])?.unwrap_or_else(|| "22".into());
             let ports = container.get("NetworkSettings").and_then(|settings| settings.get("Ports"));
-            let open = ports
+            let port_binding = ports
                 .and_then(|ports| ports.get(&format!("{port}/tcp")))
                 .and_then(Value::as_list)
                 .and_then(<[Value]>::first);
-            let part = |key: &str| open.and_then(|open| open.get(key)).cloned();
+            let part =
+                |key: &str| port_binding.and_then(|port_binding| port_binding.get(key)).cloned();
             let address = match part("HostIp") {
                 Some(address) if address.as_str() == Some("0.0.0.0") => Value::from(
                     options.text(&["default_ip"])?.unwrap_or_else(|| "127.0.0.1".into()),
@@ -277,17 +278,17 @@ fn connection_variables(
 
 /// Returns true if the first matching entry of `filters` includes the container, or if no entry
 /// matches.
-fn is_wanted(known: &Map, options: &Options<'_>) -> Result<bool> {
+fn is_wanted(filter_vars: &Map, options: &Options<'_>) -> Result<bool> {
     for filter in options.items("filters")? {
         if filter.get("include").is_some() == filter.get("exclude").is_some() {
             let expected = "needs either `include` or `exclude` in each entry";
             return Err(options.invalid_option_error("filters", expected, &filter.raw()));
         }
-        for (name, wanted) in [("include", true), ("exclude", false)] {
+        for (name, is_include) in [("include", true), ("exclude", false)] {
             if let Some(condition) = filter.get(name)
-                && options.condition_holds(condition, known)?
+                && options.condition_holds(condition, filter_vars)?
             {
-                return Ok(wanted);
+                return Ok(is_include);
             }
         }
     }

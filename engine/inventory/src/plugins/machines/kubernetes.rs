@@ -46,7 +46,7 @@ fn fetch_objects(
     let found =
         (module.converge)(&args, &mut controller_module_host()).map_err(|error| match error {
             ModuleError::Failed(failure) => Failure::new(failure.message.clone()),
-            ModuleError::Unknown(what) => Failure::new(what),
+            ModuleError::Unknown(reason) => Failure::new(reason),
         })?;
     Ok(found.returns.get("resources").and_then(Value::as_list).unwrap_or_default().to_vec())
 }
@@ -58,9 +58,9 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
         all => all,
     };
     let mut clusters = Vec::new();
-    for given in &connections {
-        let Some(parts) = given.as_map() else {
-            return Err(options.invalid_option_error("connections", "lists dictionaries", given));
+    for entry in &connections {
+        let Some(parts) = entry.as_map() else {
+            return Err(options.invalid_option_error("connections", "lists dictionaries", entry));
         };
         // `k8s_info` takes the other options under the same names, and rejects unknown ones.
         let connection: Map = parts
@@ -68,32 +68,33 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
             .filter(|(name, _)| !matches!(name.as_str(), Some("name" | "namespaces")))
             .map(|(name, value)| (name.clone(), value.clone()))
             .collect();
-        let failed = |failure: Box<Failure>| options.service_error(*failure);
-        let named: Vec<String> = match parts.get("namespaces").filter(|names| names.truthy()) {
-            None => Vec::new(),
-            Some(Value::List(names)) => names.iter().map(ToString::to_string).collect(),
-            Some(other) => {
-                return Err(options.invalid_option_error(
-                    "connections",
-                    "needs a list in `namespaces`",
-                    other,
-                ));
-            }
-        };
-        let namespaces = match named.is_empty() {
+        let to_diagnostic = |failure: Box<Failure>| options.service_error(*failure);
+        let configured_namespaces: Vec<String> =
+            match parts.get("namespaces").filter(|names| names.truthy()) {
+                None => Vec::new(),
+                Some(Value::List(names)) => names.iter().map(ToString::to_string).collect(),
+                Some(other) => {
+                    return Err(options.invalid_option_error(
+                        "connections",
+                        "needs a list in `namespaces`",
+                        other,
+                    ));
+                }
+            };
+        let namespaces = match configured_namespaces.is_empty() {
             true => fetch_objects(&connection, "Namespace", None)
-                .map_err(failed)?
+                .map_err(to_diagnostic)?
                 .iter()
-                .filter_map(|one| at(one, "metadata.name"))
+                .filter_map(|object| at(object, "metadata.name"))
                 .map(|name| name.to_string())
                 .collect(),
-            false => named,
+            false => configured_namespaces,
         };
-        let questions: Vec<(&String, &str)> = namespaces
+        let requests: Vec<(&String, &str)> = namespaces
             .iter()
             .flat_map(|name| ["Pod", "Service"].map(|kind| (name, kind)))
             .collect();
-        let found = services::side_by_side(&questions, |(name, kind)| {
+        let found = services::side_by_side(&requests, |(name, kind)| {
             Ok(Value::map([
                 ("namespace", Value::str(name)),
                 ("kind", Value::str(kind)),
@@ -116,7 +117,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
             parts.get("name").filter(|name| name.truthy()).map_or(default, ToString::to_string);
         clusters.push(Value::map([
             ("name", Value::from(name)),
-            ("found", Value::list(found.map_err(failed)?)),
+            ("found", Value::list(found.map_err(to_diagnostic)?)),
         ]));
     }
     Ok(Value::list(clusters))
@@ -124,24 +125,24 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
 
 /// Turns each container of a pod and each service into an inventory host, grouped by cluster,
 /// namespace and label.
-fn hosts(answer: &Value, _: &Options<'_>) -> Result<DiscoveredInventory> {
-    let mut findings = DiscoveredInventory::default();
-    let text = |of: &Value, field_path: &str| {
-        at(of, field_path).map(|value| value.to_string()).unwrap_or_default()
+fn hosts(response: &Value, _: &Options<'_>) -> Result<DiscoveredInventory> {
+    let mut discovered = DiscoveredInventory::default();
+    let text = |object: &Value, field_path: &str| {
+        at(object, field_path).map(|value| value.to_string()).unwrap_or_default()
     };
     let mut group = |name: String, children: Vec<String>| {
-        findings.groups.push(FoundGroup { name, children, vars: Map::default() })
+        discovered.groups.push(FoundGroup { name, children, vars: Map::default() })
     };
-    for cluster in answer.as_list().unwrap_or_default() {
-        for part in cluster.get("found").and_then(Value::as_list).unwrap_or_default() {
-            let namespace = format!("namespace_{}", text(part, "namespace"));
-            let kind = if text(part, "kind") == "Pod" { "pods" } else { "services" };
-            let own = format!("{namespace}_{kind}");
+    for cluster in response.as_list().unwrap_or_default() {
+        for listing in cluster.get("found").and_then(Value::as_list).unwrap_or_default() {
+            let namespace = format!("namespace_{}", text(listing, "namespace"));
+            let kind = if text(listing, "kind") == "Pod" { "pods" } else { "services" };
+            let kind_group = format!("{namespace}_{kind}");
             group(text(cluster, "name"), vec![namespace.clone()]);
-            group(namespace, vec![own.clone()]);
-            for item in part.get("items").and_then(Value::as_list).unwrap_or_default() {
+            group(namespace, vec![kind_group.clone()]);
+            for item in listing.get("items").and_then(Value::as_list).unwrap_or_default() {
                 let labels = at(item, "metadata.labels").unwrap_or_default();
-                let mut groups = vec![own.clone()];
+                let mut groups = vec![kind_group.clone()];
                 groups.extend(
                     labels
                         .as_map()
@@ -150,7 +151,7 @@ fn hosts(answer: &Value, _: &Options<'_>) -> Result<DiscoveredInventory> {
                         .map(|(name, value)| format!("label_{name}_{value}")),
                 );
                 if kind == "services" {
-                    findings.hosts.push(FoundHost {
+                    discovered.hosts.push(FoundHost {
                         names: vec![text(item, "metadata.name")],
                         vars: service_variables(item),
                         groups,
@@ -165,7 +166,7 @@ fn hosts(answer: &Value, _: &Options<'_>) -> Result<DiscoveredInventory> {
                 {
                     let name =
                         format!("{}_{}", text(item, "metadata.name"), text(container, "name"));
-                    findings.hosts.push(FoundHost {
+                    discovered.hosts.push(FoundHost {
                         names: vec![name],
                         vars: container_variables(item, container),
                         groups: groups.clone(),
@@ -175,19 +176,19 @@ fn hosts(answer: &Value, _: &Options<'_>) -> Result<DiscoveredInventory> {
             }
         }
     }
-    Ok(findings)
+    Ok(discovered)
 }
 
-/// Builds variables from pairs of a name and a dotted path into `of`. A missing value is null, or
-/// an empty dictionary for labels and annotations.
-fn pick_fields(of: &Value, field_paths: &[(&str, &str)]) -> Map {
+/// Builds variables from pairs of a name and a dotted path into `object`. A missing value is null,
+/// or an empty dictionary for labels and annotations.
+fn pick_fields(object: &Value, field_paths: &[(&str, &str)]) -> Map {
     let value = |field_path: &str| {
         let default = if field_path.ends_with("labels") || field_path.ends_with("annotations") {
             Value::from(Map::default())
         } else {
             Value::Null
         };
-        at(of, field_path).unwrap_or(default)
+        at(object, field_path).unwrap_or(default)
     };
     field_paths.iter().map(|(name, field_path)| (Value::str(name), value(field_path))).collect()
 }
@@ -243,27 +244,29 @@ fn container_variables(pod: &Value, container: &Value) -> Map {
             ("ansible_kubectl_namespace", "metadata.namespace"),
         ],
     );
-    let of_container = [
+    let container_fields = [
         ("container_name", "name"),
         ("container_image", "image"),
         ("container_ready", "ready"),
         ("ansible_kubectl_container", "name"),
     ];
-    vars.extend(pick_fields(container, &of_container));
+    vars.extend(pick_fields(container, &container_fields));
     let state =
         ["running", "terminated", "waiting"].iter().zip(["Running", "Terminated", "Waiting"]);
     let state = state
         .filter(|(name, _)| at(container, &format!("state.{name}")).is_some())
-        .map(|(_, shown)| shown)
+        .map(|(_, label)| label)
         .next();
-    let more = [
+    let extra_vars = [
         ("object_type", Some("pod")),
         ("container_state", state),
         ("ansible_connection", Some("kubernetes.core.kubectl")),
         ("ansible_remote_tmp", Some("/tmp/")),
     ];
     vars.extend(
-        more.into_iter().filter_map(|(name, value)| Some((Value::str(name), Value::str(value?)))),
+        extra_vars
+            .into_iter()
+            .filter_map(|(name, value)| Some((Value::str(name), Value::str(value?)))),
     );
     vars
 }

@@ -45,37 +45,43 @@ fn uri(options: &Options<'_>) -> Result<String> {
 /// text.
 fn query_service(options: &Options<'_>) -> Result<Value> {
     let uri = uri(options)?;
-    let said = |words: &[&str]| -> services::Result<String> {
-        let failed = |why: String| {
+    let virsh = |virsh_args: &[&str]| -> services::Result<String> {
+        let virsh_error = |why: String| {
             Box::new(
-                Failure::new(format!("libvirt at {uri} does not answer `{}`", words.join(" ")))
-                    .note(why),
+                Failure::new(format!(
+                    "libvirt at {uri} does not answer `{}`",
+                    virsh_args.join(" ")
+                ))
+                .note(why),
             )
         };
-        let output =
-            Command::new("virsh").args(["-q", "-c", &uri]).args(words).env("LC_ALL", "C").output();
+        let output = Command::new("virsh")
+            .args(["-q", "-c", &uri])
+            .args(virsh_args)
+            .env("LC_ALL", "C")
+            .output();
         let output = output.map_err(|e| {
             Box::new(
-                failed(e.to_string())
+                virsh_error(e.to_string())
                     .hint("install the package `libvirt-clients` or `libvirt-client`"),
             )
         })?;
         match output.status.success() {
             true => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
-            false => Err(failed(String::from_utf8_lossy(&output.stderr).trim().to_owned())),
+            false => Err(virsh_error(String::from_utf8_lossy(&output.stderr).trim().to_owned())),
         }
     };
     let ids =
-        said(&["list", "--all", "--uuid"]).map_err(|failure| options.service_error(*failure))?;
+        virsh(&["list", "--all", "--uuid"]).map_err(|failure| options.service_error(*failure))?;
     let ids: Vec<&str> = ids.lines().map(str::trim).filter(|id| !id.is_empty()).collect();
     let found = services::side_by_side(&ids, |id| {
-        let (info, xml) = (said(&["dominfo", id])?, said(&["dumpxml", id])?);
+        let (info, xml) = (virsh(&["dominfo", id])?, virsh(&["dumpxml", id])?);
         // A stopped domain has no addresses, and not every domain type provides guest info.
         let (interfaces, system) = (
-            said(&["domifaddr", "--full", "--source", "agent", id])
-                .or_else(|_| said(&["domifaddr", "--full", id]))
+            virsh(&["domifaddr", "--full", "--source", "agent", id])
+                .or_else(|_| virsh(&["domifaddr", "--full", id]))
                 .unwrap_or_default(),
-            said(&["guestinfo", id]).unwrap_or_default(),
+            virsh(&["guestinfo", id]).unwrap_or_default(),
         );
         let parts = [
             ("id", (*id).to_owned()),
@@ -90,40 +96,42 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
 }
 
 /// Turns the domains whose host name matches `filter` into inventory hosts, named by name or UUID.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
-    let by_number = match options.text(&["inventory_hostname"])?.as_deref() {
+fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
+    let use_uuid = match options.text(&["inventory_hostname"])?.as_deref() {
         None | Some("name") => false,
         Some("uuid") => true,
-        Some(other) => {
+        Some(alternate_id) => {
             return Err(options.invalid_option_error(
                 "inventory_hostname",
                 "is `name` or `uuid`",
-                &Value::str(other),
+                &Value::str(alternate_id),
             ));
         }
     };
     let filter = options.text(&["filter"])?.unwrap_or_default();
-    let wanted = Pattern::new(&filter, Flags::default()).map_err(|_| {
+    let name_filter = Pattern::new(&filter, Flags::default()).map_err(|_| {
         options.invalid_option_error("filter", "must be a regular expression", &Value::str(&filter))
     })?;
     let uri = uri(options)?;
-    let grouped = options.flag("alternate_id_groups", true)?;
-    let machines = answer.as_list().unwrap_or_default();
-    let text = |of: &Value, name: &str| of.get(name).map(ToString::to_string).unwrap_or_default();
+    let alternate_id_groups = options.flag("alternate_id_groups", true)?;
+    let machines = response.as_list().unwrap_or_default();
+    let text =
+        |object: &Value, name: &str| object.get(name).map(ToString::to_string).unwrap_or_default();
     let name = |machine: &Value| field(&text(machine, "info"), "Name").unwrap_or_default();
     let mut count: HashMap<String, usize> = HashMap::new();
     machines.iter().for_each(|machine| *count.entry(name(machine)).or_default() += 1);
     let mut found = Vec::new();
     for machine in machines {
-        let (own, id) = (name(machine), text(machine, "id"));
-        let is_number = by_number || count.get(&own).is_some_and(|count| *count > 1);
-        let (called, other) = if is_number { (id, own) } else { (own, id) };
-        if wanted.found(&called) {
-            let groups = if grouped { vec![other] } else { Vec::new() };
+        let (domain_name, id) = (name(machine), text(machine, "id"));
+        let is_named_by_uuid = use_uuid || count.get(&domain_name).is_some_and(|count| *count > 1);
+        let (host_name, alternate_id) =
+            if is_named_by_uuid { (id, domain_name) } else { (domain_name, id) };
+        if name_filter.found(&host_name) {
+            let groups = if alternate_id_groups { vec![alternate_id] } else { Vec::new() };
             let mut vars = variables(machine);
             // The original also selects a libvirt connection. `engine` has none, and uses SSH.
             vars.insert(Value::str("ansible_libvirt_uri"), Value::str(&uri));
-            found.push(FoundHost { names: vec![called], vars, groups, ..FoundHost::default() });
+            found.push(FoundHost { names: vec![host_name], vars, groups, ..FoundHost::default() });
         }
     }
     Ok(DiscoveredInventory { hosts: found, ..DiscoveredInventory::default() })
@@ -150,13 +158,13 @@ fn variables(machine: &Value) -> Map {
             .map_or(Value::Null, Value::Int)
     };
     let state = field(&info, "State").unwrap_or_default();
-    let place = STATES.iter().position(|(said, _)| *said == state).unwrap_or_default();
+    let state_number = STATES.iter().position(|(label, _)| *label == state).unwrap_or_default();
     // The value looks like `12.3s`.
     let time =
         field(&info, "CPU time").and_then(|time| time.trim_end_matches('s').parse::<f64>().ok());
     let info = Value::map([
-        ("state", Value::str(STATES[place].1)),
-        ("state_number", Value::from(place)),
+        ("state", Value::str(STATES[state_number].1)),
+        ("state_number", Value::from(state_number)),
         ("maxMem_kb", number("Max memory")),
         ("memory_kb", number("Used memory")),
         ("nrVirtCpu", number("CPU(s)")),
@@ -185,21 +193,20 @@ fn addresses(lines: &str) -> Value {
         indexmap::IndexMap::new();
     for line in lines.lines() {
         let words: Vec<&str> = line.split_whitespace().collect();
-        let [interface, hardware, kind, address] = words[..] else { continue };
+        let [interface, mac, kind, address] = words[..] else { continue };
         let Some((address, prefix)) = address.split_once('/') else { continue };
-        let known = interfaces
-            .entry(interface.to_owned())
-            .or_insert_with(|| (hardware.to_owned(), Vec::new()));
+        let entry =
+            interfaces.entry(interface.to_owned()).or_insert_with(|| (mac.to_owned(), Vec::new()));
         let prefix = prefix.parse::<i64>().map_or(Value::Null, Value::Int);
         let kind = Value::Int(i64::from(kind == "ipv6"));
-        known.1.push(Value::map([
+        entry.1.push(Value::map([
             ("addr", Value::str(address)),
             ("prefix", prefix),
             ("type", kind),
         ]));
     }
-    let interface = |(name, (hardware, addresses)): (String, (String, Vec<Value>))| {
-        (name, Value::map([("hwaddr", Value::from(hardware)), ("addrs", Value::list(addresses))]))
+    let interface = |(name, (mac, addresses)): (String, (String, Vec<Value>))| {
+        (name, Value::map([("hwaddr", Value::from(mac)), ("addrs", Value::list(addresses))]))
     };
     Value::map(interfaces.into_iter().map(interface))
 }

@@ -50,19 +50,19 @@ fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
     }
     let password = options.required_text("Proxmox", &["password"], &["PROXMOX_PASSWORD"])?;
     let form = format!("username={}&password={}", encoded(&user), encoded(&password));
-    let answer =
+    let response =
         api.ask("POST", "/access/ticket", Some(("application/x-www-form-urlencoded", form)));
-    let answer =
-        answer.and_then(|answer| services::json(&answer)).map_err(|failure| {
-            match failure.status {
-                Some(401) => options.service_error(
-                    Failure::new(format!("Proxmox rejected the login of `{user}`"))
-                        .hint("check `user`, with its realm, and `password`"),
-                ),
-                _ => options.service_error(*failure),
-            }
+    let response =
+        response.and_then(|response| services::json(&response)).map_err(|failure| match failure
+            .status
+        {
+            Some(401) => options.service_error(
+                Failure::new(format!("Proxmox rejected the login of `{user}`"))
+                    .hint("check `user`, with its realm, and `password`"),
+            ),
+            _ => options.service_error(*failure),
         })?;
-    let ticket = answer.pointer("/data/ticket").and_then(Json::as_str).unwrap_or_default();
+    let ticket = response.pointer("/data/ticket").and_then(Json::as_str).unwrap_or_default();
     api.headers.push(("Cookie".into(), format!("PVEAuthCookie={ticket}")));
     Ok(api)
 }
@@ -77,12 +77,13 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
     }
     let api = api(options)?;
     let get = |path: &str| {
-        api.get(path).map(|answer| answer.get("data").map(Value::from_json).unwrap_or_default())
+        api.get(path).map(|response| response.get("data").map(Value::from_json).unwrap_or_default())
     };
-    let failed = |failure: Box<Failure>| options.service_error(*failure);
-    let text = |of: &Value, name: &str| of.get(name).map(ToString::to_string).unwrap_or_default();
+    let to_diagnostic = |failure: Box<Failure>| options.service_error(*failure);
+    let text =
+        |object: &Value, name: &str| object.get(name).map(ToString::to_string).unwrap_or_default();
     let items = |list: &Value| list.as_list().unwrap_or_default().to_vec();
-    let nodes = items(&get("/nodes").map_err(failed)?);
+    let nodes = items(&get("/nodes").map_err(to_diagnostic)?);
     let online: Vec<String> = nodes
         .iter()
         .filter(|node| text(node, "status") == "online")
@@ -93,14 +94,14 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
     let networks = services::side_by_side(if wants_addresses { &online } else { &[] }, |node| {
         get(&format!("/nodes/{node}/network"))
     });
-    let networks = online.iter().map(String::as_str).zip(networks.map_err(failed)?);
-    let lists: Vec<(&String, &str)> =
+    let networks = online.iter().map(String::as_str).zip(networks.map_err(to_diagnostic)?);
+    let requests: Vec<(&String, &str)> =
         online.iter().flat_map(|node| KINDS.map(|kind| (node, kind))).collect();
-    let listed =
-        services::side_by_side(&lists, |(node, kind)| get(&format!("/nodes/{node}/{kind}")))
-            .map_err(failed)?;
+    let guest_lists =
+        services::side_by_side(&requests, |(node, kind)| get(&format!("/nodes/{node}/{kind}")))
+            .map_err(to_diagnostic)?;
     let mut guests = Vec::new();
-    for ((node, kind), list) in lists.iter().zip(&listed) {
+    for ((node, kind), list) in requests.iter().zip(&guest_lists) {
         for guest in items(list) {
             guests.push(Value::map([
                 ("node", Value::str(node)),
@@ -109,21 +110,21 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
             ]));
         }
     }
-    let first = options.flag("want_facts", false)?;
-    if first || options.flag("want_post_filter_facts", false)? {
-        if !first {
-            let mut wanted = Vec::new();
+    let want_facts = options.flag("want_facts", false)?;
+    if want_facts || options.flag("want_post_filter_facts", false)? {
+        if !want_facts {
+            let mut selected = Vec::new();
             for guest in guests {
                 if options.no_condition_is_false("filters", &facts(&guest, options)?)? {
-                    wanted.push(guest);
+                    selected.push(guest);
                 }
             }
-            guests = wanted;
+            guests = selected;
         }
         guests = services::side_by_side(&guests, |guest| Ok(with_facts(guest, &get, options)))
-            .map_err(failed)?;
+            .map_err(to_diagnostic)?;
     }
-    let pools = items(&get("/pools").map_err(failed)?);
+    let pools = items(&get("/pools").map_err(to_diagnostic)?);
     let pools = services::side_by_side(&pools, |pool| {
         let id = text(pool, "poolid");
         let members = get(&format!("/pools/{}", encoded(&id)))?;
@@ -136,7 +137,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
         ("nodes", Value::list(nodes)),
         ("networks", Value::map(networks)),
         ("guests", Value::list(guests)),
-        ("pools", Value::list(pools.map_err(failed)?)),
+        ("pools", Value::list(pools.map_err(to_diagnostic)?)),
     ]))
 }
 
@@ -147,29 +148,34 @@ fn with_facts(
     get: &dyn Fn(&str) -> services::Result<Value>,
     options: &Options<'_>,
 ) -> Value {
-    let mut known = guest.as_map().cloned().unwrap_or_default();
-    let word =
+    let mut details = guest.as_map().cloned().unwrap_or_default();
+    let field_text =
         |field_path: &str| at(guest, field_path).map(|value| value.to_string()).unwrap_or_default();
-    let root = format!("/nodes/{}/{}/{}", word("node"), word("kind"), word("guest.vmid"));
+    let root = format!(
+        "/nodes/{}/{}/{}",
+        field_text("node"),
+        field_text("kind"),
+        field_text("guest.vmid")
+    );
     let mut add = |name: &'static str, path: &str| {
         let response = get(&format!("{root}/{path}")).unwrap_or_else(|failure| {
             // Many guests have no agent, and older releases cannot list a container's interfaces.
             if !path.ends_with("interfaces") {
                 options.warn(format!(
                     "the facts of `{}` are incomplete: {}",
-                    word("guest.name"),
+                    field_text("guest.name"),
                     failure.summary
                 ));
             }
             Value::Null
         });
-        known.insert(Value::str(name), response.clone());
+        details.insert(Value::str(name), response.clone());
         response
     };
     let config = add("config", "config");
     add("snapshots", "snapshot");
-    let is_running = word("guest.status") == "running";
-    if word("kind") == "lxc" {
+    let is_running = field_text("guest.status") == "running";
+    if field_text("kind") == "lxc" {
         if is_running {
             add("interfaces", "interfaces");
         }
@@ -180,7 +186,7 @@ fn with_facts(
             add("agent", "agent/network-get-interfaces");
         }
     }
-    known.into()
+    details.into()
 }
 
 /// Parses a configuration value such as `virtio=BC:24…,bridge=vmbr0` into a dictionary. A disk's
@@ -243,14 +249,14 @@ fn facts(guest: &Value, options: &Options<'_>) -> Result<Map> {
     add("qmpstatus", at(guest, "current.qmpstatus"));
     add("lxc_interfaces", list("interfaces").map(Value::list));
     let snapshot =
-        |one: &Value| one.get("name").filter(|name| name.as_str() != Some("current")).cloned();
+        |entry: &Value| entry.get("name").filter(|name| name.as_str() != Some("current")).cloned();
     add("snapshots", list("snapshots").map(|all| Value::list(all.iter().filter_map(snapshot))));
-    let address = |one: &Value| {
-        Some(Value::from(format!("{}/{}", one.get("ip-address")?, one.get("prefix")?)))
+    let address = |entry: &Value| {
+        Some(Value::from(format!("{}/{}", entry.get("ip-address")?, entry.get("prefix")?)))
     };
-    let interface = |one: &Value| {
-        let addresses = one.get("ip-addresses").and_then(Value::as_list).unwrap_or_default();
-        let part = |name: &str| one.get(name).cloned().unwrap_or_default();
+    let interface = |entry: &Value| {
+        let addresses = entry.get("ip-addresses").and_then(Value::as_list).unwrap_or_default();
+        let part = |name: &str| entry.get(name).cloned().unwrap_or_default();
         let addresses = Value::list(addresses.iter().filter_map(address));
         Value::map([
             ("name", part("name")),
@@ -279,32 +285,37 @@ fn prefixed_name(prefix: &str, name: &str) -> String {
 }
 
 /// Turns the fetched nodes and guests into inventory hosts, grouped by kind, node, status and pool.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
-    let list = |name: &str| answer.get(name).and_then(Value::as_list).unwrap_or_default();
+fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
+    let list = |name: &str| response.get(name).and_then(Value::as_list).unwrap_or_default();
     let prefix = options.text_or("group_prefix", "proxmox_")?;
-    let named = |name: &str| prefixed_name(&prefix, name);
-    let text = |of: &Value, field_path: &str| {
-        at(of, field_path).map(|value| value.to_string()).unwrap_or_default()
+    let group_name = |name: &str| prefixed_name(&prefix, name);
+    let text = |object: &Value, field_path: &str| {
+        at(object, field_path).map(|value| value.to_string()).unwrap_or_default()
     };
-    let has_more =
+    let extended_statuses =
         options.flag("want_facts", false)? && options.flag("qemu_extended_statuses", false)?;
     let is_filtered =
         !options.flag("want_facts", false)? && options.flag("want_post_filter_facts", false)?;
     let mut groups: Vec<String> =
-        ["all_lxc", "all_qemu", "all_running", "all_stopped", "all_templates"].map(&named).to_vec();
+        ["all_lxc", "all_qemu", "all_running", "all_stopped", "all_templates"]
+            .map(&group_name)
+            .to_vec();
     groups.extend(
-        ["all_prelaunch", "all_paused"].iter().filter(|_| has_more).map(|name| named(name)),
+        ["all_prelaunch", "all_paused"]
+            .iter()
+            .filter(|_| extended_statuses)
+            .map(|name| group_name(name)),
     );
     let mut found: Vec<FoundHost> = Vec::new();
     let mut rules = Rules::default();
-    let excluded = options.flag("exclude_nodes", false)?;
+    let exclude_nodes = options.flag("exclude_nodes", false)?;
     for node in list("nodes") {
         let name = text(node, "node");
         if text(node, "status") == "online" {
-            groups.extend(KINDS.map(|kind| named(&format!("{name}_{kind}"))));
+            groups.extend(KINDS.map(|kind| group_name(&format!("{name}_{kind}"))));
         }
-        if !excluded {
-            let interfaces = answer
+        if !exclude_nodes {
+            let interfaces = response
                 .get("networks")
                 .and_then(|all| all.get(&name))
                 .and_then(Value::as_list)
@@ -328,7 +339,7 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
             found.push(FoundHost {
                 names: vec![name],
                 vars,
-                groups: vec![named("nodes")],
+                groups: vec![group_name("nodes")],
                 ..FoundHost::default()
             });
         }
@@ -340,7 +351,9 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
         }
         let kind = text(guest, "kind");
         let status = match text(guest, "current.qmpstatus") {
-            status if has_more && matches!(status.as_str(), "prelaunch" | "paused") => status,
+            status if extended_statuses && matches!(status.as_str(), "prelaunch" | "paused") => {
+                status
+            }
             _ => text(guest, "guest.status"),
         };
         let all = match is_template(guest) {
@@ -351,13 +364,13 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
                 format!("all_{status}"),
             ],
         };
-        let mut groups: Vec<String> = all.iter().map(|name| named(name)).collect();
+        let mut groups: Vec<String> = all.iter().map(|name| group_name(name)).collect();
         for pool in list("pools") {
             let members = pool.get("members").and_then(Value::as_list).unwrap_or_default();
-            if members.iter().any(|one| {
-                one.get("vmid").is_some() && text(one, "vmid") == text(guest, "guest.vmid")
+            if members.iter().any(|member| {
+                member.get("vmid").is_some() && text(member, "vmid") == text(guest, "guest.vmid")
             }) {
-                groups.push(named(&format!("pool_{}", text(pool, "name"))));
+                groups.push(group_name(&format!("pool_{}", text(pool, "name"))));
             }
         }
         found.push(FoundHost {
@@ -367,7 +380,9 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
             ..FoundHost::default()
         });
     }
-    groups.extend(list("pools").iter().map(|pool| named(&format!("pool_{}", text(pool, "name")))));
+    groups.extend(
+        list("pools").iter().map(|pool| group_name(&format!("pool_{}", text(pool, "name")))),
+    );
     let groups = groups
         .into_iter()
         .map(|name| FoundGroup { name, children: Vec::new(), vars: Map::default() })

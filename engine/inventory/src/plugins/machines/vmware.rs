@@ -47,7 +47,7 @@ pub(in crate::plugins) const HOSTS: Plugin = Plugin {
 };
 
 /// The older plugin for virtual machines, which uses different option names.
-pub(in crate::plugins) const EARLIER: Plugin = Plugin {
+pub(in crate::plugins) const LEGACY: Plugin = Plugin {
     name: "community.vmware.vmware_vm_inventory",
     former_names: &[],
     file_suffixes: &["vmware", "vmware_vm_inventory"],
@@ -60,8 +60,8 @@ pub(in crate::plugins) const EARLIER: Plugin = Plugin {
     ],
     selectors: Selectors::variables(&["VMWARE_"]),
     group: None,
-    query_service: |options| query_service(options, &PluginProfile::EARLIER),
-    hosts: |answer, options| hosts(answer, options, &PluginProfile::EARLIER),
+    query_service: |options| query_service(options, &PluginProfile::LEGACY),
+    hosts: |answer, options| hosts(answer, options, &PluginProfile::LEGACY),
 };
 
 /// The object type and defaults of one of the plugins.
@@ -70,12 +70,12 @@ struct PluginProfile {
     /// The default properties to fetch.
     defaults: &'static [&'static str],
     /// Properties that are always fetched.
-    always: &'static [&'static str],
+    required_properties: &'static [&'static str],
     /// The default host name expressions.
     names: &'static [&'static str],
     /// The properties whose values become groups by default.
     groups: &'static [&'static str],
-    is_earlier: bool,
+    is_legacy: bool,
 }
 
 const DEFAULT_VM_PROPERTIES: [&str; 16] = [
@@ -104,26 +104,35 @@ impl PluginProfile {
     const MACHINES: PluginProfile = PluginProfile {
         kind: "VirtualMachine",
         defaults: &DEFAULT_VM_PROPERTIES,
-        always: &["name", "summary.runtime.powerState", "config.guestId", "guest.ipAddress"],
+        required_properties: &[
+            "name",
+            "summary.runtime.powerState",
+            "config.guestId",
+            "guest.ipAddress",
+        ],
         names: &["name"],
         groups: &["config.guestId", "summary.runtime.powerState"],
-        is_earlier: false,
+        is_legacy: false,
     };
     const HOSTS: PluginProfile = PluginProfile {
         kind: "HostSystem",
         defaults: &["customValue"],
-        always: &["name", "summary.runtime.powerState", "summary.runtime.connectionState"],
+        required_properties: &[
+            "name",
+            "summary.runtime.powerState",
+            "summary.runtime.connectionState",
+        ],
         names: &["name"],
         groups: &["summary.runtime.powerState"],
-        is_earlier: false,
+        is_legacy: false,
     };
-    const EARLIER: PluginProfile = PluginProfile {
+    const LEGACY: PluginProfile = PluginProfile {
         kind: "VirtualMachine",
         defaults: &DEFAULT_VM_PROPERTIES,
-        always: &["runtime.connectionState"],
+        required_properties: &["runtime.connectionState"],
         names: &["config.name ~ '_' ~ config.uuid"],
         groups: &["config.guestId", "summary.runtime.powerState"],
-        is_earlier: true,
+        is_legacy: true,
     };
 
     fn is_host(&self) -> bool {
@@ -136,7 +145,7 @@ impl PluginProfile {
         if paths.iter().any(|path| path == "all") {
             return Ok(Vec::new());
         }
-        for path in self.always {
+        for path in self.required_properties {
             paths.push((*path).to_owned());
         }
         if self.is_host() {
@@ -147,9 +156,10 @@ impl PluginProfile {
         }
         // vSphere rejects overlapping paths, so drop those that are inside another.
         let all: HashSet<String> = paths.iter().cloned().collect();
-        let is_part = |path: &str| path.match_indices('.').any(|(at, _)| all.contains(&path[..at]));
+        let is_nested =
+            |path: &str| path.match_indices('.').any(|(index, _)| all.contains(&path[..index]));
         let mut seen = HashSet::new();
-        Ok(paths.into_iter().filter(|path| !is_part(path) && seen.insert(path.clone())).collect())
+        Ok(paths.into_iter().filter(|path| !is_nested(path) && seen.insert(path.clone())).collect())
     }
 }
 
@@ -159,32 +169,33 @@ const RUNTIME_HOST_PROPERTY: &str = "summary.runtime.host";
 const CUSTOM_ATTRIBUTES_PROPERTY: &str = "customValue";
 
 /// Inserts a value at a dotted path, creating nested dictionaries on the way.
-fn insert_at_path(into: &mut Map, path: &str, value: Value) {
+fn insert_at_path(map: &mut Map, path: &str, value: Value) {
     match path.split_once('.') {
-        None => drop(into.insert(Value::str(path), value)),
+        None => drop(map.insert(Value::str(path), value)),
         Some((first, rest)) => {
-            let mut inner = into.get(first).and_then(Value::as_map).cloned().unwrap_or_default();
+            let mut inner = map.get(first).and_then(Value::as_map).cloned().unwrap_or_default();
             insert_at_path(&mut inner, rest, value);
-            into.insert(Value::str(first), inner.into());
+            map.insert(Value::str(first), inner.into());
         }
     }
 }
 
 /// Converts a name to snake case: `numCPU` becomes `num_cpu`.
 fn to_snake_case(name: &str) -> String {
-    let letters: Vec<char> = name.chars().collect();
+    let chars: Vec<char> = name.chars().collect();
     let mut out = String::new();
-    for (at, letter) in letters.iter().enumerate() {
-        let before = at.checked_sub(1).and_then(|before| letters.get(before));
-        let is_word = letters.get(at + 1).is_some_and(char::is_ascii_lowercase);
-        let follows =
-            before.is_some_and(|before| before.is_ascii_lowercase() || before.is_ascii_digit());
-        if letter.is_ascii_uppercase()
-            && (follows || is_word && before.is_some_and(|before| *before != '_'))
+    for (index, c) in chars.iter().enumerate() {
+        let previous = index.checked_sub(1).and_then(|previous| chars.get(previous));
+        let starts_word = chars.get(index + 1).is_some_and(char::is_ascii_lowercase);
+        let follows_lowercase = previous
+            .is_some_and(|previous| previous.is_ascii_lowercase() || previous.is_ascii_digit());
+        if c.is_ascii_uppercase()
+            && (follows_lowercase
+                || starts_word && previous.is_some_and(|previous| *previous != '_'))
         {
             out.push('_');
         }
-        out.extend(letter.to_lowercase());
+        out.extend(c.to_lowercase());
     }
     out
 }
@@ -202,27 +213,29 @@ fn keys_to_snake_case(value: &Value) -> Value {
     }
 }
 
-/// Flattens nested dictionaries into `into`, with keys that start with `before` and are joined by
-/// `between`.
-fn flatten_into(of: &Map, before: &str, between: &str, into: &mut Map) {
-    for (name, value) in of {
-        let name = format!("{before}{name}");
+/// Flattens nested dictionaries into `output`, with keys that start with `prefix` and are joined by
+/// `separator`.
+fn flatten_into(source: &Map, prefix: &str, separator: &str, output: &mut Map) {
+    for (name, value) in source {
+        let name = format!("{prefix}{name}");
         match value {
-            Value::Map(inner) => flatten_into(inner, &format!("{name}{between}"), between, into),
-            value => drop(into.insert(Value::from(name), value.clone())),
+            Value::Map(inner) => {
+                flatten_into(inner, &format!("{name}{separator}"), separator, output)
+            }
+            value => drop(output.insert(Value::from(name), value.clone())),
         }
     }
 }
 
 /// Returns an object's properties as nested dictionaries, as expressions and playbooks see them.
-fn facts(of: &Value, wanted: &PluginProfile) -> Map {
+fn facts(object: &Value, profile: &PluginProfile) -> Map {
     let mut facts = Map::default();
-    let properties = of.get("properties").and_then(Value::as_map).cloned().unwrap_or_default();
+    let properties = object.get("properties").and_then(Value::as_map).cloned().unwrap_or_default();
     for (path, value) in &properties {
         let path = path.to_string();
         let value = match value {
             // The older plugin puts custom attributes at the top level.
-            Value::Map(pairs) if path == CUSTOM_ATTRIBUTES_PROPERTY && wanted.is_earlier => {
+            Value::Map(pairs) if path == CUSTOM_ATTRIBUTES_PROPERTY && profile.is_legacy => {
                 facts.extend(pairs.iter().map(|(name, value)| (name.clone(), value.clone())));
                 continue;
             }
@@ -245,7 +258,7 @@ fn facts(of: &Value, wanted: &PluginProfile) -> Map {
         insert_at_path(&mut facts, &path, value);
     }
     let interfaces =
-        at(&Value::from(facts.clone()), NET_CONFIG_PROPERTY).filter(|_| wanted.is_host());
+        at(&Value::from(facts.clone()), NET_CONFIG_PROPERTY).filter(|_| profile.is_host());
     facts.extend(
         interfaces.map(|interfaces| (Value::str("management_ip"), management_address(&interfaces))),
     );
@@ -257,33 +270,35 @@ fn management_address(interfaces: &Value) -> Value {
     let interfaces = interfaces.as_list().unwrap_or_default();
     let management = interfaces
         .iter()
-        .find(|one| one.get("nicType").and_then(Value::as_str) == Some("management"));
-    let chosen = management.and_then(|one| one.get("selectedVnic")?.as_list()?.first().cloned());
-    let all = management.and_then(|one| one.get("candidateVnic")?.as_list()).unwrap_or_default();
-    let interface = all.iter().find(|one| one.get("key").cloned() == chosen);
+        .find(|entry| entry.get("nicType").and_then(Value::as_str) == Some("management"));
+    let selected_vnic =
+        management.and_then(|entry| entry.get("selectedVnic")?.as_list()?.first().cloned());
+    let candidates =
+        management.and_then(|entry| entry.get("candidateVnic")?.as_list()).unwrap_or_default();
+    let interface = candidates.iter().find(|entry| entry.get("key").cloned() == selected_vnic);
     interface
         .and_then(|interface| at(interface, "spec.ip.ipAddress"))
         .unwrap_or_else(|| Value::str(""))
 }
 
 /// Returns the tag variables in the format of the selected plugin.
-fn tags(of: &Value, wanted: &PluginProfile) -> Vec<(&'static str, Value)> {
-    let Some(tags) = of.get("tags").and_then(Value::as_list) else { return Vec::new() };
-    let part = |tag: &Value, at: usize| {
-        tag.as_list().and_then(|parts| parts.get(at)).cloned().unwrap_or_default()
+fn tags(object: &Value, profile: &PluginProfile) -> Vec<(&'static str, Value)> {
+    let Some(tags) = object.get("tags").and_then(Value::as_list) else { return Vec::new() };
+    let part = |tag: &Value, index: usize| {
+        tag.as_list().and_then(|parts| parts.get(index)).cloned().unwrap_or_default()
     };
     let mut categories: indexmap::IndexMap<String, Vec<Value>> = indexmap::IndexMap::new();
     for tag in tags {
-        let named = if wanted.is_earlier {
+        let tag_value = if profile.is_legacy {
             part(tag, 1)
         } else {
             Value::map([(part(tag, 0).to_string(), part(tag, 1))])
         };
-        categories.entry(part(tag, 2).to_string()).or_default().push(named);
+        categories.entry(part(tag, 2).to_string()).or_default().push(tag_value);
     }
     let categories =
         Value::map(categories.into_iter().map(|(name, tags)| (name, Value::list(tags))));
-    match wanted.is_earlier {
+    match profile.is_legacy {
         true => vec![
             ("tags", Value::list(tags.iter().map(|tag| part(tag, 1)))),
             ("categories", Value::list(tags.iter().map(|tag| part(tag, 2)))),
@@ -302,8 +317,8 @@ fn tags(of: &Value, wanted: &PluginProfile) -> Vec<(&'static str, Value)> {
 }
 
 /// Returns a host's variables, flattened and renamed according to the options.
-fn variables(facts: &Map, options: &Options<'_>, wanted: &PluginProfile) -> Result<Map> {
-    let (nested, sanitized) = match wanted.is_earlier {
+fn variables(facts: &Map, options: &Options<'_>, profile: &PluginProfile) -> Result<Map> {
+    let (nested, sanitized) = match profile.is_legacy {
         true => (
             options.flag("with_nested_properties", true)?,
             options.flag("with_sanitized_property_name", false)?,
@@ -319,7 +334,7 @@ fn variables(facts: &Map, options: &Options<'_>, wanted: &PluginProfile) -> Resu
     };
     let mut variables = if nested { facts.clone() } else { Map::default() };
     // The older plugin provides both the nested and the flattened form.
-    let is_flattened = if wanted.is_earlier {
+    let is_flattened = if profile.is_legacy {
         options.flag("enable_backward_compatibility", true)?
     } else {
         !nested
@@ -328,11 +343,11 @@ fn variables(facts: &Map, options: &Options<'_>, wanted: &PluginProfile) -> Resu
         flatten_into(
             &facts,
             "",
-            if wanted.is_earlier && sanitized { "_" } else { "." },
+            if profile.is_legacy && sanitized { "_" } else { "." },
             &mut variables,
         );
     }
-    if !wanted.is_earlier && options.flag("rename_reserved_variables", false)? {
+    if !profile.is_legacy && options.flag("rename_reserved_variables", false)? {
         for name in ["name", "tags"] {
             if let Some(value) = variables.shift_remove(name) {
                 variables.insert(Value::from(format!("vmware_inventory_{name}")), value);
@@ -344,10 +359,14 @@ fn variables(facts: &Map, options: &Options<'_>, wanted: &PluginProfile) -> Resu
 
 /// Returns an object's host name: the first truthy expression in `hostnames`. If there is none,
 /// returns the last evaluation error or else `None`.
-fn host_name(facts: &Map, options: &Options<'_>, wanted: &PluginProfile) -> Result<Option<String>> {
-    let own = options.conditions("hostnames");
-    let defaults: Vec<Node> = match own {
-        [] => wanted
+fn host_name(
+    facts: &Map,
+    options: &Options<'_>,
+    profile: &PluginProfile,
+) -> Result<Option<String>> {
+    let configured = options.conditions("hostnames");
+    let defaults: Vec<Node> = match configured {
+        [] => profile
             .names
             .iter()
             .map(|name| {
@@ -358,49 +377,52 @@ fn host_name(facts: &Map, options: &Options<'_>, wanted: &PluginProfile) -> Resu
     };
     let scope: std::sync::Arc<dyn language::template::Scope> =
         std::sync::Arc::new(crate::options::FixedScope(std::sync::Arc::new(facts.clone())));
-    let mut last = None;
-    for expression in own.iter().chain(&defaults) {
+    let mut last_error = None;
+    for expression in configured.iter().chain(&defaults) {
         match options.evaluate_expression(expression, &scope) {
             Ok(value) if value.truthy() => return Ok(Some(value.to_string())),
             Ok(_) => {}
-            Err(error) => last = Some(error),
+            Err(error) => last_error = Some(error),
         }
     }
-    last.map_or(Ok(None), Err)
+    last_error.map_or(Ok(None), Err)
 }
 
 /// Turns the fetched vSphere objects that pass the filters into inventory hosts and groups. If
 /// several objects have the same name, only the first becomes a host.
 fn hosts(
-    answer: &Value,
+    response: &Value,
     options: &Options<'_>,
-    wanted: &PluginProfile,
+    profile: &PluginProfile,
 ) -> Result<DiscoveredInventory> {
     // Expressions use the properties' original names, even if the variables are renamed.
     let rules = Rules { data_hides_variables: true, ..Rules::default() };
-    let mut findings = DiscoveredInventory { rules, ..DiscoveredInventory::default() };
+    let mut discovered = DiscoveredInventory { rules, ..DiscoveredInventory::default() };
     let (strict, mut names) = (options.flag("strict", false)?, HashSet::new());
-    let is_grouped = options.node("keyed_groups").is_some();
-    let by_paths = !wanted.is_earlier && options.flag("group_by_paths", false)?;
+    let has_keyed_groups = options.node("keyed_groups").is_some();
+    let by_paths = !profile.is_legacy && options.flag("group_by_paths", false)?;
     let prefix = options
         .text(&["group_by_paths_prefix"])?
         .map(|prefix| format!("{prefix}_"))
         .unwrap_or_default();
     let mut children: indexmap::IndexMap<String, Vec<String>> = indexmap::IndexMap::new();
-    for one in answer.as_list().unwrap_or_default() {
-        let mut facts = facts(one, wanted);
-        facts.extend(tags(one, wanted).into_iter().map(|(name, value)| (Value::str(name), value)));
+    for object in response.as_list().unwrap_or_default() {
+        let mut facts = facts(object, profile);
+        facts.extend(
+            tags(object, profile).into_iter().map(|(name, value)| (Value::str(name), value)),
+        );
         for name in ["moid", "path", "cluster", "esxi_host"] {
             facts.extend(
-                one.get(name)
-                    .filter(|_| !wanted.is_earlier)
+                object
+                    .get(name)
+                    .filter(|_| !profile.is_legacy)
                     .map(|value| (Value::str(name), value.clone())),
             );
         }
-        if is_disconnected(&facts, wanted) || is_excluded(&facts, options, wanted)? {
+        if is_disconnected(&facts, profile) || is_excluded(&facts, options, profile)? {
             continue;
         }
-        let Some(name) = host_name(&facts, options, wanted)? else { continue };
+        let Some(name) = host_name(&facts, options, profile)? else { continue };
         if !names.insert(name.clone()) {
             let error = Diagnostic::input(format!(
                 "several vSphere objects are called `{name}`: only the first one is a host"
@@ -411,15 +433,15 @@ fn hosts(
             if strict {
                 return Err(Box::new(error));
             }
-            findings.warnings.push(error);
+            discovered.warnings.push(error);
             continue;
         }
         let fact = |path: &str| {
             path.split('.').try_fold(Value::from(facts.clone()), |at, name| at.get(name).cloned())
         };
-        let mut groups: Vec<String> = match is_grouped {
+        let mut groups: Vec<String> = match has_keyed_groups {
             true => Vec::new(),
-            false => wanted
+            false => profile
                 .groups
                 .iter()
                 .filter_map(|path| fact(path))
@@ -429,39 +451,40 @@ fn hosts(
         };
         if by_paths {
             let path = fact("path").map(|path| path.to_string()).unwrap_or_default();
-            let steps: Vec<&str> = path.split('/').filter(|step| !step.is_empty()).collect();
-            let all: Vec<String> = (1..=steps.len())
+            let segments: Vec<&str> =
+                path.split('/').filter(|segment| !segment.is_empty()).collect();
+            let path_groups: Vec<String> = (1..=segments.len())
                 .map(|count| {
-                    sanitize_group_name(&format!("{prefix}{}", steps[..count].join("_")), false)
+                    sanitize_group_name(&format!("{prefix}{}", segments[..count].join("_")), false)
                 })
                 .collect();
-            for pair in all.windows(2) {
-                let below = children.entry(pair[0].clone()).or_default();
-                if !below.contains(&pair[1]) {
-                    below.push(pair[1].clone());
+            for pair in path_groups.windows(2) {
+                let child_groups = children.entry(pair[0].clone()).or_default();
+                if !child_groups.contains(&pair[1]) {
+                    child_groups.push(pair[1].clone());
                 }
             }
-            groups.extend(all.last().cloned());
+            groups.extend(path_groups.last().cloned());
         }
-        let mut vars = variables(&facts, options, wanted)?;
-        if !wanted.is_earlier && options.flag("set_ansible_host", true)? {
-            let address = fact(if wanted.is_host() { "management_ip" } else { "guest.ipAddress" });
+        let mut vars = variables(&facts, options, profile)?;
+        if !profile.is_legacy && options.flag("set_ansible_host", true)? {
+            let address = fact(if profile.is_host() { "management_ip" } else { "guest.ipAddress" });
             vars.insert(Value::str("ansible_host"), address.unwrap_or_else(|| Value::str("")));
         }
-        findings.hosts.push(FoundHost { names: vec![name], vars, facts, groups });
+        discovered.hosts.push(FoundHost { names: vec![name], vars, facts, groups });
     }
-    findings.groups = children
+    discovered.groups = children
         .into_iter()
         .map(|(name, children)| FoundGroup { name, children, vars: Map::default() })
         .collect();
-    Ok(findings)
+    Ok(discovered)
 }
 
 /// Returns true for an object that the plugin skips because vCenter cannot reach it.
-fn is_disconnected(facts: &Map, wanted: &PluginProfile) -> bool {
-    let (field_path, states): (&str, &[&str]) = if wanted.is_host() {
+fn is_disconnected(facts: &Map, profile: &PluginProfile) -> bool {
+    let (field_path, states): (&str, &[&str]) = if profile.is_host() {
         ("summary.runtime.connectionState", &["disconnected", "notResponding"])
-    } else if wanted.is_earlier {
+    } else if profile.is_legacy {
         ("runtime.connectionState", &["disconnected", "inaccessible", "orphaned"])
     } else {
         return false;
@@ -472,8 +495,8 @@ fn is_disconnected(facts: &Map, wanted: &PluginProfile) -> bool {
 
 /// Returns true if the file's filters exclude a host. In the older plugin, filters select the hosts
 /// to keep instead.
-fn is_excluded(facts: &Map, options: &Options<'_>, wanted: &PluginProfile) -> Result<bool> {
-    if wanted.is_earlier {
+fn is_excluded(facts: &Map, options: &Options<'_>, profile: &PluginProfile) -> Result<bool> {
+    if profile.is_legacy {
         return Ok(!options.no_condition_is_false("filters", facts)?);
     }
     for condition in

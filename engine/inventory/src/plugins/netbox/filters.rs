@@ -20,9 +20,9 @@ type Filter = (String, String);
 /// `query_filters` but no filter applies to that list.
 pub(super) fn machine_paths(api: &Api<'_>, options: &Options<'_>) -> Result<Vec<Option<String>>> {
     let shared = filters(options, "query_filters")?;
-    let own =
+    let list_filters =
         LISTS.iter().map(|(.., option)| filters(options, option)).collect::<Result<Vec<_>>>()?;
-    let has_filters = !shared.is_empty() || own.iter().any(|filters| !filters.is_empty());
+    let has_filters = !shared.is_empty() || list_filters.iter().any(|filters| !filters.is_empty());
     let schema = if has_filters {
         fetch_schema(api).map_err(|failure| options.service_error(*failure))?
     } else {
@@ -42,13 +42,15 @@ pub(super) fn machine_paths(api: &Api<'_>, options: &Options<'_>) -> Result<Vec<
         return Err(unknown_error("query_filters", name));
     }
     let mut paths = Vec::new();
-    for ((path, title, option), own) in LISTS.into_iter().zip(&own) {
-        if let Some((name, _)) = own.iter().find(|(name, _)| !has_filter(&schema, path, name)) {
+    for ((path, title, option), list_filters) in LISTS.into_iter().zip(&list_filters) {
+        if let Some((name, _)) =
+            list_filters.iter().find(|(name, _)| !has_filter(&schema, path, name))
+        {
             return Err(unknown_error(option, name));
         }
         let (mut applied, dropped): (Vec<&Filter>, Vec<&Filter>) =
             shared.iter().partition(|(name, _)| has_filter(&schema, path, name));
-        applied.extend(own);
+        applied.extend(list_filters);
         if applied.is_empty() && !shared.is_empty() {
             paths.push(None);
             continue;

@@ -9,7 +9,7 @@ use protocol::value::{Map, Value};
 
 /// The grouping options.
 pub(super) struct Grouping {
-    by: Vec<String>,
+    group_by: Vec<String>,
     raw: bool,
 }
 
@@ -24,16 +24,17 @@ const LOCATION_KINDS: [&[&str]; 4] =
 
 impl Grouping {
     pub(super) fn new(options: &Options<'_>) -> Result<Grouping> {
-        let mut by = options.texts("group_by")?;
-        if by.iter().any(|name| name == "utc_offset") {
+        let mut group_by = options.texts("group_by")?;
+        if group_by.iter().any(|name| name == "utc_offset") {
             return Err(options.invalid_option_error(
                 "group_by",
                 "does not support time zone offsets; `time_zone` groups by their names",
                 &Value::str("utc_offset"),
             ));
         }
-        if let Some(name) =
-            by.iter().find(|name| !GROUPINGS.split_whitespace().any(|known| known == name.as_str()))
+        if let Some(name) = group_by
+            .iter()
+            .find(|name| !GROUPINGS.split_whitespace().any(|grouping| grouping == name.as_str()))
         {
             return Err(options.invalid_option_error(
                 "group_by",
@@ -42,28 +43,28 @@ impl Grouping {
             ));
         }
         // Regions contain sites, and sites contain locations, so both need the groups of sites.
-        let has = |names: &[&str]| by.iter().any(|name| names.contains(&name.as_str()));
+        let has = |names: &[&str]| group_by.iter().any(|name| names.contains(&name.as_str()));
         if has(&["region", "location"]) && !has(LOCATION_KINDS[2]) {
-            by.push(if options.flag("plurals", true)? { "sites" } else { "site" }.to_owned());
+            group_by.push(if options.flag("plurals", true)? { "sites" } else { "site" }.to_owned());
         }
-        Ok(Grouping { by, raw: options.flag("group_names_raw", false)? })
+        Ok(Grouping { group_by, raw: options.flag("group_names_raw", false)? })
     }
 
     /// Returns the group name `kind_value`, or the value alone with `group_names_raw`.
-    fn named(&self, kind: &str, value: &str) -> String {
+    fn format_group_name(&self, kind: &str, value: &str) -> String {
         if self.raw { value.to_owned() } else { format!("{kind}_{value}") }
     }
 
     /// Returns the first entry of `group_by` that is one of these spellings of a kind of place,
     /// such as `sites` and `site`.
-    fn place(&self, names: &[&str]) -> Option<&str> {
-        self.by.iter().map(String::as_str).find(|name| names.contains(name))
+    fn configured_grouping(&self, names: &[&str]) -> Option<&str> {
+        self.group_by.iter().map(String::as_str).find(|name| names.contains(name))
     }
 
     /// Returns the nested groups for the regions, site groups, sites and locations that `group_by`
     /// selects.
-    pub(super) fn location_groups(&self, answer: &Value) -> Vec<FoundGroup> {
-        let list = |name: &str| answer.get(name).and_then(Value::as_list).unwrap_or_default();
+    pub(super) fn location_groups(&self, response: &Value) -> Vec<FoundGroup> {
+        let list = |name: &str| response.get(name).and_then(Value::as_list).unwrap_or_default();
         let mut groups: Vec<FoundGroup> = Vec::new();
         let mut add = |name: String, child: Option<String>| match groups
             .iter_mut()
@@ -76,40 +77,45 @@ impl Grouping {
                 vars: Map::default(),
             }),
         };
-        let slug_of = |all: &str, id: Option<String>| {
-            list(all)
+        let slug_of = |list_name: &str, id: Option<String>| {
+            list(list_name)
                 .iter()
-                .find(|one| id.is_some() && text(one, "id") == id)
-                .and_then(|one| text(one, "slug"))
+                .find(|entry| id.is_some() && text(entry, "id") == id)
+                .and_then(|entry| text(entry, "slug"))
         };
-        for (kind, all) in [
-            (self.place(LOCATION_KINDS[0]), "regions"),
-            (self.place(LOCATION_KINDS[1]), "site_groups"),
-            (self.place(LOCATION_KINDS[3]), "locations"),
+        for (kind, list_name) in [
+            (self.configured_grouping(LOCATION_KINDS[0]), "regions"),
+            (self.configured_grouping(LOCATION_KINDS[1]), "site_groups"),
+            (self.configured_grouping(LOCATION_KINDS[3]), "locations"),
         ] {
             let Some(kind) = kind else { continue };
-            for one in list(all) {
-                let own = self.named(kind, &text(one, "slug").unwrap_or_default());
-                add(own.clone(), None);
-                if let Some(parent) = slug_of(all, text(one, "parent.id")) {
-                    add(self.named(kind, &parent), Some(own));
-                } else if let (Some(site), "locations") = (self.place(LOCATION_KINDS[2]), all)
-                    && let Some(slug) = slug_of("sites", text(one, "site.id"))
+            for entry in list(list_name) {
+                let group_name =
+                    self.format_group_name(kind, &text(entry, "slug").unwrap_or_default());
+                add(group_name.clone(), None);
+                if let Some(parent) = slug_of(list_name, text(entry, "parent.id")) {
+                    add(self.format_group_name(kind, &parent), Some(group_name));
+                } else if let (Some(site), "locations") =
+                    (self.configured_grouping(LOCATION_KINDS[2]), list_name)
+                    && let Some(slug) = slug_of("sites", text(entry, "site.id"))
                 {
-                    add(self.named(site, &slug), Some(own));
+                    add(self.format_group_name(site, &slug), Some(group_name));
                 }
             }
         }
-        if let Some(site) = self.place(LOCATION_KINDS[2]) {
-            for one in list("sites") {
-                let own = self.named(site, &text(one, "slug").unwrap_or_default());
-                add(own.clone(), None);
-                for (kind, all, field_path) in [
-                    (self.place(LOCATION_KINDS[0]), "regions", "region.id"),
-                    (self.place(LOCATION_KINDS[1]), "site_groups", "group.id"),
+        if let Some(site) = self.configured_grouping(LOCATION_KINDS[2]) {
+            for entry in list("sites") {
+                let group_name =
+                    self.format_group_name(site, &text(entry, "slug").unwrap_or_default());
+                add(group_name.clone(), None);
+                for (kind, list_name, field_path) in [
+                    (self.configured_grouping(LOCATION_KINDS[0]), "regions", "region.id"),
+                    (self.configured_grouping(LOCATION_KINDS[1]), "site_groups", "group.id"),
                 ] {
-                    if let (Some(kind), Some(slug)) = (kind, slug_of(all, text(one, field_path))) {
-                        add(self.named(kind, &slug), Some(own.clone()));
+                    if let (Some(kind), Some(slug)) =
+                        (kind, slug_of(list_name, text(entry, field_path)))
+                    {
+                        add(self.format_group_name(kind, &slug), Some(group_name.clone()));
                     }
                 }
             }
@@ -118,48 +124,54 @@ impl Grouping {
     }
 
     /// Returns a machine's groups, based on its variables.
-    pub(super) fn of(&self, machine: &Value, known: &Map) -> Vec<String> {
+    pub(super) fn of(&self, machine: &Value, host_vars: &Map) -> Vec<String> {
         let mut groups = Vec::new();
-        let site = texts(known, &["sites", "site"]);
-        let location = texts(known, &["locations"]).into_iter().next();
-        for by in &self.by {
-            let found = match by.as_str() {
+        let site = texts(host_vars, &["sites", "site"]);
+        let location = texts(host_vars, &["locations"]).into_iter().next();
+        for group_by in &self.group_by {
+            let values = match group_by.as_str() {
                 "location" => location.clone().into_iter().collect(),
                 // The machine is already a member through the group of a nested place.
                 "sites" | "site"
-                    if location.is_some() && self.place(LOCATION_KINDS[3]).is_some() =>
+                    if location.is_some()
+                        && self.configured_grouping(LOCATION_KINDS[3]).is_some() =>
                 {
                     Vec::new()
                 }
                 "sites" | "site" => site.clone(),
                 "region" | "site_group"
-                    if self.place(LOCATION_KINDS[2]).is_some() && !site.is_empty() =>
+                    if self.configured_grouping(LOCATION_KINDS[2]).is_some()
+                        && !site.is_empty() =>
                 {
                     Vec::new()
                 }
-                "region" => texts(known, &["regions"]).into_iter().take(1).collect(),
-                "site_group" => texts(known, &["site_groups"]).into_iter().take(1).collect(),
+                "region" => texts(host_vars, &["regions"]).into_iter().take(1).collect(),
+                "site_group" => texts(host_vars, &["site_groups"]).into_iter().take(1).collect(),
                 "is_virtual" => {
-                    let is_virtual = known.get("is_virtual").is_some_and(Value::truthy);
+                    let is_virtual = host_vars.get("is_virtual").is_some_and(Value::truthy);
                     groups.extend(Some("is_virtual".to_owned()).filter(|_| is_virtual));
                     continue;
                 }
                 "services" => {
-                    let all = known.get("services").and_then(Value::as_list).unwrap_or_default();
+                    let all =
+                        host_vars.get("services").and_then(Value::as_list).unwrap_or_default();
                     groups.extend(
                         all.iter()
-                            .filter_map(|one| text(one, "name"))
-                            .map(|name| self.named("service", &name)),
+                            .filter_map(|service| text(service, "name"))
+                            .map(|name| self.format_group_name("service", &name)),
                     );
                     continue;
                 }
                 "status" => text(machine, "status.value").into_iter().collect(),
-                "tags" | "tag" => texts(known, &["tags"]),
-                "role" | "device_roles" => texts(known, &["device_roles", "role"]),
-                name => texts(known, &[name, &format!("{name}s"), name.trim_end_matches('s')]),
+                "tags" | "tag" => texts(host_vars, &["tags"]),
+                "role" | "device_roles" => texts(host_vars, &["device_roles", "role"]),
+                name => texts(host_vars, &[name, &format!("{name}s"), name.trim_end_matches('s')]),
             };
             groups.extend(
-                found.iter().filter(|value| !value.is_empty()).map(|value| self.named(by, value)),
+                values
+                    .iter()
+                    .filter(|value| !value.is_empty())
+                    .map(|value| self.format_group_name(group_by, value)),
             );
         }
         groups

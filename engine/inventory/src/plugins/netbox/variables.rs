@@ -9,20 +9,20 @@ use protocol::value::{Map, Value};
 
 /// Builds host variables from the options and the fetched related objects.
 pub(super) struct VariableBuilder<'a> {
-    answer: &'a Value,
+    response: &'a Value,
     /// If true, most values are one-item lists with plural names.
     plurals: bool,
     site_data: bool,
     flat_fields: bool,
     flat_context: bool,
     flat_local: bool,
-    by_name: bool,
-    outside: bool,
+    use_dns_name: bool,
+    use_oob_ip: bool,
     /// For each rule: the pattern anchored at the start, which selects names, the pattern itself, and
     /// the replacement.
-    renamed: Vec<(Pattern, Pattern, String)>,
+    rename_rules: Vec<(Pattern, Pattern, String)>,
     /// The `group_by` option. Some variables are only set if they are used for grouping.
-    by: Vec<String>,
+    group_by: Vec<String>,
 }
 
 /// Variables by plural name, singular name and the path to their value.
@@ -35,25 +35,25 @@ const SLUGS: [(&str, &str, &str); 6] = [
     ("racks", "rack", "rack.name"),
 ];
 
-/// Returns the slugs of the object in `all` with the ID `first` and of all its ancestors, innermost
-/// first.
-pub(super) fn chain(all: &[Value], first: Option<String>) -> Vec<String> {
-    let mut found = Vec::new();
-    let mut at = first;
-    while let Some(one) =
-        at.and_then(|id| all.iter().find(|one| text(one, "id").as_deref() == Some(&id)))
+/// Returns the slugs of the object in `entries` with the ID `first` and of all its ancestors,
+/// innermost first.
+pub(super) fn chain(entries: &[Value], first: Option<String>) -> Vec<String> {
+    let mut slugs = Vec::new();
+    let mut current_id = first;
+    while let Some(entry) = current_id
+        .and_then(|id| entries.iter().find(|entry| text(entry, "id").as_deref() == Some(&id)))
     {
         // Stop at a repeated slug, in case of a cycle.
-        let Some(slug) = text(one, "slug").filter(|slug| !found.contains(slug)) else { break };
-        found.push(slug);
-        at = text(one, "parent.id");
+        let Some(slug) = text(entry, "slug").filter(|slug| !slugs.contains(slug)) else { break };
+        slugs.push(slug);
+        current_id = text(entry, "parent.id");
     }
-    found
+    slugs
 }
 
 impl<'a> VariableBuilder<'a> {
-    pub(super) fn new(answer: &'a Value, options: &Options<'_>) -> Result<VariableBuilder<'a>> {
-        let mut renamed = Vec::new();
+    pub(super) fn new(response: &'a Value, options: &Options<'_>) -> Result<VariableBuilder<'a>> {
+        let mut rename_rules = Vec::new();
         for entry in options.list("rename_variables")? {
             let part = |name: &str| entry.get(name).map(ToString::to_string).unwrap_or_default();
             let source = part("pattern");
@@ -67,26 +67,26 @@ impl<'a> VariableBuilder<'a> {
                     &entry,
                 )
             })?;
-            renamed.push((at_start, pattern, part("repl")));
+            rename_rules.push((at_start, pattern, part("repl")));
         }
         Ok(VariableBuilder {
-            answer,
+            response,
             plurals: options.flag("plurals", true)?,
             site_data: options.flag("site_data", false)? || options.flag("prefixes", false)?,
             flat_fields: options.flag("flatten_custom_fields", false)?,
             flat_context: options.flag("flatten_config_context", false)?,
             flat_local: options.flag("flatten_local_context_data", false)?,
-            by_name: options.flag("ansible_host_dns_name", false)?,
-            outside: options.flag("oob_ip_as_primary_ip", false)?,
-            renamed,
-            by: options.texts("group_by")?,
+            use_dns_name: options.flag("ansible_host_dns_name", false)?,
+            use_oob_ip: options.flag("oob_ip_as_primary_ip", false)?,
+            rename_rules,
+            group_by: options.texts("group_by")?,
         })
     }
 
     /// Returns the fetched objects of one kind, such as `racks`, or `None` if they were not
     /// fetched.
     fn list(&self, name: &str) -> Option<&'a [Value]> {
-        self.answer.get(name).and_then(Value::as_list)
+        self.response.get(name).and_then(Value::as_list)
     }
 
     /// Wraps a value in a one-item list if the `plurals` option is on.
@@ -96,61 +96,71 @@ impl<'a> VariableBuilder<'a> {
 
     /// Returns all variables of a machine, under the names that Ansible's plugin uses.
     pub(super) fn of(&self, machine: &Value, is_virtual: bool) -> Result<Map> {
-        let mut known = Map::default();
+        let mut host_vars = Map::default();
         let mut add = |name: &str, value: Value| {
-            known.insert(Value::str(name), value);
+            host_vars.insert(Value::str(name), value);
         };
-        let copied = |name: &str| at(machine, name);
+        let field = |name: &str| at(machine, name);
         add("is_virtual", is_virtual.into());
         for name in ["status", "serial", "asset_tag", "vcpus", "memory", "disk"] {
-            if let Some(value) = copied(name) {
+            if let Some(value) = field(name) {
                 add(name, value);
             }
         }
-        if let Some(device) = copied("device") {
+        if let Some(device) = field("device") {
             add("cluster_device", device);
         }
-        for (many, alone, field_path) in SLUGS {
+        for (plural, singular, field_path) in SLUGS {
             // Before NetBox 3.6, the field was called `device_role`.
-            let older = || text(machine, "device_role.slug").filter(|_| alone == "role");
+            let legacy_role = || text(machine, "device_role.slug").filter(|_| singular == "role");
             if let Some(value) = text(machine, field_path)
-                .or_else(older)
-                .filter(|_| alone != "rack" || self.list("racks").is_some())
+                .or_else(legacy_role)
+                .filter(|_| singular != "rack" || self.list("racks").is_some())
             {
-                add(if self.plurals { many } else { alone }, self.wrap_if_plural(value.into()));
+                add(
+                    if self.plurals { plural } else { singular },
+                    self.wrap_if_plural(value.into()),
+                );
             }
         }
         let tags = machine.get("tags").and_then(Value::as_list).unwrap_or_default();
         add("tags", Value::list(tags.iter().filter_map(|tag| tag.get("slug").cloned())));
         self.add_location_variables(machine, &mut add);
         let id = text(machine, "id").unwrap_or_default();
-        let owner = |one: &Value| {
+        let belongs_to_machine = |entry: &Value| {
             let (kind, field_path) = if is_virtual {
                 ("virtualization.virtualmachine", "virtual_machine.id")
             } else {
                 ("dcim.device", "device.id")
             };
-            text(one, field_path).as_deref() == Some(&id)
-                || text(one, "parent_object_type").as_deref() == Some(kind)
-                    && text(one, "parent_object_id").as_deref() == Some(&id)
+            text(entry, field_path).as_deref() == Some(&id)
+                || text(entry, "parent_object_type").as_deref() == Some(kind)
+                    && text(entry, "parent_object_id").as_deref() == Some(&id)
         };
         if let Some(services) = self.list("services") {
-            add("services", Value::list(services.iter().filter(|one| owner(one)).cloned()));
+            add(
+                "services",
+                Value::list(services.iter().filter(|entry| belongs_to_machine(entry)).cloned()),
+            );
         }
         if let Some(network_interfaces) =
             self.list(if is_virtual { "virtual_interfaces" } else { "interfaces" })
         {
             add(
                 "interfaces",
-                Value::list(network_interfaces.iter().filter(|one| owner(one)).map(
-                    |network_interface| self.network_interface(network_interface, is_virtual),
-                )),
+                Value::list(
+                    network_interfaces.iter().filter(|entry| belongs_to_machine(entry)).map(
+                        |network_interface| self.network_interface(network_interface, is_virtual),
+                    ),
+                ),
             );
         }
         if let Some(disks) = self.list("virtual_disks") {
             add(
                 "virtual_disks",
-                Value::list(disks.iter().filter(|one| is_virtual && owner(one)).cloned()),
+                Value::list(
+                    disks.iter().filter(|entry| is_virtual && belongs_to_machine(entry)).cloned(),
+                ),
             );
         }
         self.addresses(machine, &mut add);
@@ -178,7 +188,7 @@ impl<'a> VariableBuilder<'a> {
                 Some(context) => add(name, self.wrap_if_plural(context.clone())),
             }
         }
-        Ok(known)
+        Ok(host_vars)
     }
 
     /// Passes the variables for a machine's site, regions, site groups, locations, rack role and
@@ -186,17 +196,17 @@ impl<'a> VariableBuilder<'a> {
     fn add_location_variables(&self, machine: &Value, add: &mut dyn FnMut(&str, Value)) {
         let texts = |all: Vec<String>| Value::list(all.into_iter().map(Value::from));
         let find = |name: &str, id: Option<String>| {
-            self.list(name)?.iter().find(|one| id.is_some() && text(one, "id") == id)
+            self.list(name)?.iter().find(|entry| id.is_some() && text(entry, "id") == id)
         };
         if let Some(site) = find("sites", text(machine, "site.id")) {
-            let shown = match self.site_data {
+            let site_value = match self.site_data {
                 true => {
                     let mut parts = site.as_map().cloned().unwrap_or_default();
                     if let Some(prefixes) = self.list("prefixes") {
-                        let here = |one: &&Value| {
-                            text(one, "site.id").or_else(|| {
-                                text(one, "scope_id").filter(|_| {
-                                    text(one, "scope_type").as_deref() == Some("dcim.site")
+                        let is_at_site = |entry: &&Value| {
+                            text(entry, "site.id").or_else(|| {
+                                text(entry, "scope_id").filter(|_| {
+                                    text(entry, "scope_type").as_deref() == Some("dcim.site")
                                 })
                             }) == text(site, "id")
                         };
@@ -205,8 +215,8 @@ impl<'a> VariableBuilder<'a> {
                             Value::list(
                                 prefixes
                                     .iter()
-                                    .filter(here)
-                                    .map(|one| without_keys(one, &["site"])),
+                                    .filter(is_at_site)
+                                    .map(|entry| without_keys(entry, &["site"])),
                             ),
                         );
                     }
@@ -214,7 +224,7 @@ impl<'a> VariableBuilder<'a> {
                 }
                 false => site.get("slug").cloned().unwrap_or_default(),
             };
-            add(if self.plurals { "sites" } else { "site" }, self.wrap_if_plural(shown));
+            add(if self.plurals { "sites" } else { "site" }, self.wrap_if_plural(site_value));
             add(
                 "regions",
                 texts(chain(self.list("regions").unwrap_or_default(), text(site, "region.id"))),
@@ -224,8 +234,8 @@ impl<'a> VariableBuilder<'a> {
                 texts(chain(self.list("site_groups").unwrap_or_default(), text(site, "group.id"))),
             );
             for name in ["facility", "time_zone"] {
-                if let Some(value) =
-                    text(site, name).filter(|_| self.by.iter().any(|by| by == name))
+                if let Some(value) = text(site, name)
+                    .filter(|_| self.group_by.iter().any(|group_by| group_by == name))
                 {
                     add(name, value.replace('/', "_").into());
                 }
@@ -261,14 +271,17 @@ impl<'a> VariableBuilder<'a> {
     /// Returns a network interface with its IP addresses added.
     fn network_interface(&self, network_interface: &Value, is_virtual: bool) -> Value {
         let kind = if is_virtual { "virtualization.vminterface" } else { "dcim.interface" };
-        let own = |one: &&Value| {
-            text(one, "assigned_object_type").as_deref() == Some(kind)
-                && text(one, "assigned_object_id") == text(network_interface, "id")
+        let is_assigned = |address: &&Value| {
+            text(address, "assigned_object_type").as_deref() == Some(kind)
+                && text(address, "assigned_object_id") == text(network_interface, "id")
         };
-        let addresses = self.list("addresses").unwrap_or_default().iter().filter(own);
+        let addresses = self.list("addresses").unwrap_or_default().iter().filter(is_assigned);
         let mut parts = network_interface.as_map().cloned().unwrap_or_default();
-        let addresses = addresses.map(|one| {
-            without_keys(one, &["assigned_object_id", "assigned_object_type", "assigned_object"])
+        let addresses = addresses.map(|address| {
+            without_keys(
+                address,
+                &["assigned_object_id", "assigned_object_type", "assigned_object"],
+            )
         });
         parts.insert(Value::str("ip_addresses"), Value::list(addresses));
         parts.into()
@@ -277,42 +290,46 @@ impl<'a> VariableBuilder<'a> {
     /// Passes a machine's primary and out-of-band IP addresses, its DNS name and `ansible_host` to
     /// `add`.
     fn addresses(&self, machine: &Value, add: &mut dyn FnMut(&str, Value)) {
-        let bare = |name: &str| {
+        let without_prefix_length = |name: &str| {
             text(machine, &format!("{name}.address"))
                 .map(|address| address.split('/').next().unwrap_or_default().to_owned())
         };
         for name in ["primary_ip4", "primary_ip6", "oob_ip"] {
-            if let Some(address) = bare(name) {
+            if let Some(address) = without_prefix_length(name) {
                 add(name, address.into());
             }
         }
-        let main = text(machine, "primary_ip.id");
-        let known = self
+        let primary_id = text(machine, "primary_ip.id");
+        let primary_address = self
             .list("addresses")
             .unwrap_or_default()
             .iter()
-            .find(|one| main.is_some() && text(one, "id") == main);
-        let name = known.and_then(|one| text(one, "dns_name"));
+            .find(|entry| primary_id.is_some() && text(entry, "id") == primary_id);
+        let name = primary_address.and_then(|entry| text(entry, "dns_name"));
         if let Some(name) = &name {
             add("dns_name", Value::str(name));
         }
-        let outside = if self.outside { bare("oob_ip") } else { None };
-        if let Some(address) =
-            outside.or(name.filter(|_| self.by_name)).or_else(|| bare("primary_ip"))
+        let oob_address = if self.use_oob_ip { without_prefix_length("oob_ip") } else { None };
+        if let Some(address) = oob_address
+            .or(name.filter(|_| self.use_dns_name))
+            .or_else(|| without_prefix_length("primary_ip"))
         {
             add("ansible_host", address.into());
         }
     }
 
     /// Renames the variables by the patterns of `rename_variables`.
-    pub(super) fn rename_variables(&self, known: Map) -> Result<Map> {
+    pub(super) fn rename_variables(&self, host_vars: Map) -> Result<Map> {
         let name = |name: &str| {
-            let changed = |(at_start, pattern, new): &(Pattern, Pattern, String)| {
+            let apply_rule = |(at_start, pattern, new): &(Pattern, Pattern, String)| {
                 pattern.replace_all(name, new).ok().filter(|_| at_start.found(name))
             };
-            self.renamed.iter().find_map(changed).map_or_else(|| name.to_owned(), |(name, _)| name)
+            self.rename_rules
+                .iter()
+                .find_map(apply_rule)
+                .map_or_else(|| name.to_owned(), |(name, _)| name)
         };
-        Ok(known
+        Ok(host_vars
             .into_iter()
             .map(|(key, value)| (Value::from(name(&key.to_string())), value))
             .collect())
@@ -320,8 +337,8 @@ impl<'a> VariableBuilder<'a> {
 }
 
 /// Returns a dictionary without these keys.
-fn without_keys(of: &Value, names: &[&str]) -> Value {
-    let parts = of
+fn without_keys(object: &Value, names: &[&str]) -> Value {
+    let parts = object
         .as_map()
         .into_iter()
         .flatten()
@@ -331,8 +348,11 @@ fn without_keys(of: &Value, names: &[&str]) -> Value {
 
 /// Returns the items of the first of these variables that exists, as strings, whether or not
 /// `plurals` made it a list. An object is represented by its slug.
-pub(super) fn texts(known: &Map, names: &[&str]) -> Vec<String> {
-    let Some(value) = names.iter().find_map(|name| known.get(*name)) else { return Vec::new() };
-    let one = |value: &Value| at(value, "slug").unwrap_or_else(|| value.clone()).to_string();
-    value.as_list().map_or_else(|| vec![one(value)], |all| all.iter().map(one).collect())
+pub(super) fn texts(host_vars: &Map, names: &[&str]) -> Vec<String> {
+    let Some(value) = names.iter().find_map(|name| host_vars.get(*name)) else { return Vec::new() };
+    let slug_or_text =
+        |value: &Value| at(value, "slug").unwrap_or_else(|| value.clone()).to_string();
+    value
+        .as_list()
+        .map_or_else(|| vec![slug_or_text(value)], |all| all.iter().map(slug_or_text).collect())
 }

@@ -170,11 +170,12 @@ fn replace(this: &Temporal, clock: DateTime, call: &Call) -> Result<Temporal, Er
             "replace() got an unexpected keyword argument '{name}'"
         )));
     }
-    let position = |name: &str| names.iter().position(|own| *own == name).unwrap_or(usize::MAX);
+    let position =
+        |name: &str| names.iter().position(|field_name| *field_name == name).unwrap_or(usize::MAX);
     let field = |name: &str, current: i64| {
-        call.int(position(name), name).map(|given| given.unwrap_or(current))
+        call.int(position(name), name).map(|supplied| supplied.unwrap_or(current))
     };
-    let small = |name: &str, current: i8| {
+    let field_i8 = |name: &str, current: i8| {
         i8::try_from(field(name, current.into())?).map_err(|_| out_of_range_error())
     };
     let year = i16::try_from(field("year", clock.year().into())?)
@@ -185,11 +186,11 @@ fn replace(this: &Temporal, clock: DateTime, call: &Call) -> Result<Temporal, Er
         .saturating_mul(1000)
         .try_into()
         .map_err(|_| out_of_range_error())?;
-    let (month, day) = (small("month", clock.month())?, small("day", clock.day())?);
+    let (month, day) = (field_i8("month", clock.month())?, field_i8("day", clock.day())?);
     let (hour, minute, second) = (
-        small("hour", clock.hour())?,
-        small("minute", clock.minute())?,
-        small("second", clock.second())?,
+        field_i8("hour", clock.hour())?,
+        field_i8("minute", clock.minute())?,
+        field_i8("second", clock.second())?,
     );
     let replaced = DateTime::new(year, month, day, hour, minute, second, nanos)
         .map_err(|e| template_error(e.to_string()))?;
@@ -227,7 +228,7 @@ impl Object for NamedTuple {
 
     fn get_value(self: &Arc<Self>, key: &JinjaValue) -> Option<JinjaValue> {
         let field = match key.as_str() {
-            Some(name) => self.0.iter().find(|(own, _)| *own == name),
+            Some(name) => self.0.iter().find(|(field_name, _)| *field_name == name),
             None => self.0.get(key.as_usize()?),
         };
         field.map(|(_, number)| JinjaValue::from(*number))

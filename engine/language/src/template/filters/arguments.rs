@@ -112,19 +112,20 @@ pub(crate) fn reject_unknown_keywords(filter: &str, call: &Call) -> Result<(), E
     if call.named.is_empty() {
         return Ok(());
     }
-    let Some((_, known)) = KEYWORD_ARGUMENTS.iter().find(|(name, _)| *name == filter) else {
+    let Some((_, supported)) = KEYWORD_ARGUMENTS.iter().find(|(name, _)| *name == filter) else {
         return Ok(());
     };
-    let Some((wrong, _)) = call.named.iter().find(|(name, _)| !known.contains(&name.as_str()))
+    let Some((unknown, _)) =
+        call.named.iter().find(|(name, _)| !supported.contains(&name.as_str()))
     else {
         return Ok(());
     };
-    let has = if known.is_empty() {
+    let valid_hint = if supported.is_empty() {
         "takes no keyword arguments".to_owned()
     } else {
-        format!("has {}", known.join(", "))
+        format!("has {}", supported.join(", "))
     };
     Err(template_error(format!(
-        "{filter}() got an unexpected keyword argument '{wrong}': it {has}"
+        "{filter}() got an unexpected keyword argument '{unknown}': it {valid_hint}"
     )))
 }

@@ -24,23 +24,26 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
 /// arguments set those lengths in days, and default to 30 and 365.
 fn unit_millis(unit: &str, call: &Call) -> Result<Option<f64>, Error> {
     const DAY: f64 = 86_400_000.0;
-    let given = |name: &str, other: f64| {
+    let days_option = |name: &str, default: f64| {
         Ok::<_, Error>(
-            call.data(usize::MAX, name)?.as_ref().and_then(call_arguments::float).unwrap_or(other),
+            call.data(usize::MAX, name)?
+                .as_ref()
+                .and_then(call_arguments::float)
+                .unwrap_or(default),
         )
     };
-    let long = unit.len() > 1;
-    let plural =
-        unit.strip_suffix('s').filter(|u| long && !u.is_empty() && *u != "m").unwrap_or(unit);
-    Ok(Some(match plural {
+    let is_long = unit.len() > 1;
+    let singular =
+        unit.strip_suffix('s').filter(|u| is_long && !u.is_empty() && *u != "m").unwrap_or(unit);
+    Ok(Some(match singular {
         "ms" | "msec" | "msecond" | "millisecond" => 1.0,
         "s" | "sec" | "second" => 1000.0,
         "m" | "min" | "minute" => 60_000.0,
         "h" | "hour" => 3_600_000.0,
         "d" | "day" => DAY,
         "w" | "week" => 7.0 * DAY,
-        "mo" | "month" => given("month", 30.0)? * DAY,
-        "y" | "year" => given("year", 365.0)? * DAY,
+        "mo" | "month" => days_option("month", 30.0)? * DAY,
+        "y" | "year" => days_option("year", 365.0)? * DAY,
         _ => return Ok(None),
     }))
 }
@@ -50,7 +53,7 @@ fn convert_duration(value: &Value, call: &Call, unit: &str) -> Result<Value, Err
     let unknown = |unit: &str| {
         template_error(format!("`{unit}` is not a unit of time (ms, s, m, h, d, w, mo, y)"))
     };
-    let into = unit_millis(&unit.to_lowercase(), call)?.ok_or_else(|| unknown(unit))?;
+    let target_millis = unit_millis(&unit.to_lowercase(), call)?.ok_or_else(|| unknown(unit))?;
     let text = value.to_string();
     let mut total = 0.0;
     let mut words: Vec<String> = Vec::new();
@@ -61,12 +64,12 @@ fn convert_duration(value: &Value, call: &Call, unit: &str) -> Result<Value, Err
         }
     }
     for word in &words {
-        let cut = word.find(|c: char| c.is_alphabetic()).unwrap_or(word.len());
-        let wrong = || template_error(format!("cannot read `{word}` as a duration"));
-        let amount: f64 = word[..cut].parse().map_err(|_| wrong())?;
-        let name = if cut == word.len() { unit } else { &word[cut..] };
+        let unit_start = word.find(|c: char| c.is_alphabetic()).unwrap_or(word.len());
+        let parse_error = || template_error(format!("cannot read `{word}` as a duration"));
+        let amount: f64 = word[..unit_start].parse().map_err(|_| parse_error())?;
+        let name = if unit_start == word.len() { unit } else { &word[unit_start..] };
         total += amount * unit_millis(&name.to_lowercase(), call)?.ok_or_else(|| unknown(name))?;
     }
-    let digits = 1e12;
-    Ok(Value::Float((total / into * digits).round() / digits))
+    let rounding_scale = 1e12;
+    Ok(Value::Float((total / target_millis * rounding_scale).round() / rounding_scale))
 }

@@ -84,11 +84,11 @@ fn require_address(value: &Value) -> Result<Address, Error> {
 /// that do not match. `v6` restricts the input to IPv6 (true) or IPv4 (false).
 fn query_addresses(value: &Value, call: &Call, v6: Option<bool>) -> Result<Value, Error> {
     if let Some(items) = value.as_list() {
-        let answers = items
+        let results = items
             .iter()
             .map(|item| query_addresses(item, call, v6))
             .collect::<Result<Vec<_>, _>>()?;
-        return Ok(Value::list(answers.into_iter().filter(Value::truthy)));
+        return Ok(Value::list(results.into_iter().filter(Value::truthy)));
     }
     let address = match v6 {
         _ if !value.truthy() => None,
@@ -168,35 +168,37 @@ fn ipsubnet(value: &Value, call: &Call) -> Result<Value, Error> {
         }
         let prefix = i64::from(prefix)
             + index.map_or(0, |i| if i < 0 { i64::from(a.prefix - prefix) + i } else { i });
-        let wider = u32::try_from(prefix).ok().filter(|p| *p < a.prefix);
-        return Ok(wider
+        let supernet = u32::try_from(prefix).ok().filter(|p| *p < a.prefix);
+        return Ok(supernet
             .map_or(Value::Bool(false), |prefix| Value::from(Address { prefix, ..a }.subnet())));
     }
     let count = 1u128.checked_shl(prefix - a.prefix).unwrap_or(u128::MAX);
     let Some(index) = index else { return Ok(Value::from(count.to_string())) };
-    let at = if index < 0 {
+    let subnet_index = if index < 0 {
         count.checked_sub(index.unsigned_abs().into())
     } else {
         u128::try_from(index).ok()
     };
-    let Some(at) = at.filter(|at| *at < count) else { return Ok(Value::Bool(false)) };
-    let first = a.first() + at.checked_shl(a.bits() - prefix).unwrap_or(0);
+    let Some(subnet_index) = subnet_index.filter(|subnet_index| *subnet_index < count) else {
+        return Ok(Value::Bool(false));
+    };
+    let first = a.first() + subnet_index.checked_shl(a.bits() - prefix).unwrap_or(0);
     Ok(Value::from(Address { value: first, prefix, ..a }.subnet()))
 }
 
 /// Merges networks into the shortest equivalent list. With `span`, returns the single network that
 /// contains them all.
 fn cidr_merge(value: &Value, call: &Call) -> Result<Value, Error> {
-    let mut all = value
+    let mut networks = value
         .as_list()
         .unwrap_or_default()
         .iter()
         .map(require_address)
         .collect::<Result<Vec<_>, _>>()?;
-    all.sort_by_key(|a| (a.is_v6, a.first(), a.prefix));
+    networks.sort_by_key(|a| (a.is_v6, a.first(), a.prefix));
     match call.text(0, "action")?.as_deref() {
         None | Some("merge") => {}
-        Some("span") => return spanning_network(&all).map(Value::from),
+        Some("span") => return spanning_network(&networks).map(Value::from),
         Some(other) => {
             return Err(template_error(format!(
                 "the cidr_merge action must be `merge` or `span`, not `{other}`"
@@ -204,20 +206,23 @@ fn cidr_merge(value: &Value, call: &Call) -> Result<Value, Error> {
         }
     }
     let mut merged: Vec<Address> = Vec::new();
-    for next in all {
+    for next in networks {
         if merged.last().is_some_and(|last| last.contains_network(&next)) {
             continue;
         }
         merged.push(Address { value: next.first(), is_bare: false, ..next });
         while let [.., left, right] = merged.as_slice() {
-            let wider = Address { prefix: left.prefix.saturating_sub(1), ..*left };
-            let halves =
+            let supernet = Address { prefix: left.prefix.saturating_sub(1), ..*left };
+            let are_siblings =
                 left.prefix == right.prefix && left.prefix > 0 && left.first() != right.first();
-            if !(halves && wider.first() == left.first() && wider.contains_network(right)) {
+            if !(are_siblings
+                && supernet.first() == left.first()
+                && supernet.contains_network(right))
+            {
                 break;
             }
             merged.truncate(merged.len() - 2);
-            merged.push(wider);
+            merged.push(supernet);
         }
     }
     Ok(Value::list(merged.iter().map(|a| Value::from(a.subnet()))))
@@ -228,11 +233,11 @@ fn spanning_network(sorted: &[Address]) -> Result<String, Error> {
     let (Some(first), Some(last)) = (sorted.first(), sorted.iter().max_by_key(|a| a.last())) else {
         return Err(template_error("cidr_merge needs networks to span"));
     };
-    let holding = (0..=first.prefix)
+    let spanning = (0..=first.prefix)
         .rev()
         .map(|prefix| Address { prefix, ..*first })
-        .find(|wider| wider.contains_network(last));
-    holding
+        .find(|supernet| supernet.contains_network(last));
+    spanning
         .map(|a| a.subnet())
         .ok_or_else(|| template_error("cidr_merge cannot span IPv4 and IPv6 at once"))
 }

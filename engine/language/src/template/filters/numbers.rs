@@ -103,8 +103,8 @@ fn to_int(value: &Value, call: &Call) -> Result<Value, Error> {
 }
 
 fn to_float(value: &Value, call: &Call) -> Result<Value, Error> {
-    let other = call.data(0, "default")?.unwrap_or(Value::Float(0.0));
-    Ok(float(value).map_or(other, Value::Float))
+    let default = call.data(0, "default")?.unwrap_or(Value::Float(0.0));
+    Ok(float(value).map_or(default, Value::Float))
 }
 
 fn to_bool(value: &Value, _: &Call) -> Result<Value, Error> {
@@ -194,10 +194,10 @@ fn round_to_power_of_ten(whole: &BigInt, digits: u32) -> BigInt {
         return BigInt::ZERO;
     }
     let unit = BigInt::from(10).pow(digits);
-    let (down, rest) = whole.div_mod_floor(&unit);
-    let twice = rest * 2;
-    let up = twice > unit || (twice == unit && down.is_odd());
-    (down + u8::from(up)) * unit
+    let (quotient, rest) = whole.div_mod_floor(&unit);
+    let double_remainder = rest * 2;
+    let rounds_up = double_remainder > unit || (double_remainder == unit && quotient.is_odd());
+    (quotient + u8::from(rounds_up)) * unit
 }
 
 /// Rounds the exact decimal value, ties to even, as Python's `round()`.
@@ -209,7 +209,7 @@ fn sum(_: &Value, call: &Call) -> Result<Value, Error> {
     let path = call.arg(0, "attribute").filter(|path| !path.is_none());
     let mut total = call.data(1, "start")?.unwrap_or(Value::Int(0));
     // Python compensates for the rounding errors of adding floats (Neumaier's algorithm).
-    let mut lost = 0.0;
+    let mut compensation = 0.0;
     if call.value.is_none() {
         return Err(template_error("'NoneType' object is not iterable"));
     }
@@ -223,14 +223,16 @@ fn sum(_: &Value, call: &Call) -> Result<Value, Error> {
             (Value::List(a), Value::List(b)) => Value::list(a.iter().chain(b.iter()).cloned()),
             (Value::Float(a), Value::Float(b)) => {
                 let (larger, smaller) = if a.abs() >= b.abs() { (a, b) } else { (b, a) };
-                lost += (larger - (a + b)) + smaller;
+                compensation += (larger - (a + b)) + smaller;
                 Value::Float(a + b)
             }
             (a, b) => Value::Float(require_number(a)? + require_number(b)?),
         };
     }
     Ok(match total {
-        Value::Float(total) if lost != 0.0 && lost.is_finite() => Value::Float(total + lost),
+        Value::Float(total) if compensation != 0.0 && compensation.is_finite() => {
+            Value::Float(total + compensation)
+        }
         total => total,
     })
 }
@@ -239,17 +241,17 @@ const UNITS: [&str; 9] = ["", "K", "M", "G", "T", "P", "E", "Z", "Y"];
 
 fn human_readable(value: &Value, call: &Call) -> Result<Value, Error> {
     let bits = call.flag(0, "isbits")?;
-    let wanted = call.text(1, "unit")?.map(|u| u.to_uppercase());
+    let requested_unit = call.text(1, "unit")?.map(|u| u.to_uppercase());
     let size = float(value)
         .ok_or_else(|| template_error(format!("human_readable() failed on bad input: {value}")))?;
     let base = if bits { "b" } else { "B" };
     for (i, unit) in UNITS.iter().enumerate().rev() {
         let limit = 1024f64.powi(i as i32);
-        let fits = match &wanted {
+        let is_match = match &requested_unit {
             Some(w) => w.trim_end_matches('B') == *unit,
             None => size >= limit || i == 0,
         };
-        if fits {
+        if is_match {
             let name = match i {
                 0 if bits => "bits".to_owned(),
                 0 => "Bytes".to_owned(),
@@ -261,16 +263,16 @@ fn human_readable(value: &Value, call: &Call) -> Result<Value, Error> {
             )));
         }
     }
-    Err(template_error(format!("{} is not a unit of size", wanted.unwrap_or_default())))
+    Err(template_error(format!("{} is not a unit of size", requested_unit.unwrap_or_default())))
 }
 
 fn human_to_bytes(value: &Value, call: &Call) -> Result<Value, Error> {
     let text = value.to_string();
     let text = text.trim();
-    let cut = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
+    let unit_start = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
     let size: f64 =
-        text[..cut].parse().map_err(|_| template_error(format!("{text} is not a size")))?;
-    let unit = match text[cut..].trim() {
+        text[..unit_start].parse().map_err(|_| template_error(format!("{text} is not a size")))?;
+    let unit = match text[unit_start..].trim() {
         "" => call.text(0, "default_unit")?.unwrap_or_default(),
         unit => unit.to_owned(),
     };

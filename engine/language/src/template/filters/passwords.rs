@@ -103,15 +103,17 @@ pub(crate) fn hash_password(
             salt.len()
         )));
     }
-    let within = |range: std::ops::RangeInclusive<u32>, default: u32| match rounds {
+    let checked_rounds = |range: std::ops::RangeInclusive<u32>, default: u32| match rounds {
         None => Ok(default),
-        Some(given) => u32::try_from(given).ok().filter(|r| range.contains(r)).ok_or_else(|| {
-            template_error(format!(
-                "Could not hash the secret: the rounds must be {} to {}, not {given}",
-                range.start(),
-                range.end()
-            ))
-        }),
+        Some(requested) => {
+            u32::try_from(requested).ok().filter(|r| range.contains(r)).ok_or_else(|| {
+                template_error(format!(
+                    "Could not hash the secret: the rounds must be {} to {}, not {requested}",
+                    range.start(),
+                    range.end()
+                ))
+            })
+        }
     };
     Ok(match scheme {
         Scheme::Md5 => crypt::md5(password, salt),
@@ -120,16 +122,18 @@ pub(crate) fn hash_password(
             "5",
             password,
             salt,
-            within(1000..=999_999_999, 535_000)?,
+            checked_rounds(1000..=999_999_999, 535_000)?,
         ),
         Scheme::Sha512 => crypt::sha(
             &ring::digest::SHA512,
             "6",
             password,
             salt,
-            within(1000..=999_999_999, 656_000)?,
+            checked_rounds(1000..=999_999_999, 656_000)?,
         ),
-        Scheme::Bcrypt => bcrypt(password, salt, within(4..=31, 12)?, ident.unwrap_or("2b"))?,
+        Scheme::Bcrypt => {
+            bcrypt(password, salt, checked_rounds(4..=31, 12)?, ident.unwrap_or("2b"))?
+        }
     })
 }
 

@@ -22,13 +22,15 @@ pub(crate) fn register_globals(environment: &mut Environment<'static>) {
     environment.add_function("range", range);
     environment.add_function("dict", |args: Rest<ValueOrKwargs>| -> Result<JinjaValue, Error> {
         let call = Call::function(args)?;
-        let mut all = call.positions.first().map(pairs).transpose()?.unwrap_or_default();
-        all.extend(call.named.into_iter().map(|(k, v)| (JinjaValue::from(k), v)));
-        Ok(dict(all))
+        let mut entries = call.positions.first().map(pairs).transpose()?.unwrap_or_default();
+        entries.extend(call.named.into_iter().map(|(k, v)| (JinjaValue::from(k), v)));
+        Ok(dict(entries))
     });
     environment.add_function("cycler", |items: Rest<JinjaValue>| match items.is_empty() {
         true => Err(template_error("cycler() needs items")),
-        false => Ok(JinjaValue::from_object(Cycler { items: items.0, at: AtomicUsize::new(0) })),
+        false => {
+            Ok(JinjaValue::from_object(Cycler { items: items.0, position: AtomicUsize::new(0) }))
+        }
     });
     environment.add_function("joiner", |separator: Option<String>| {
         JinjaValue::from_object(Joiner {
@@ -40,10 +42,10 @@ pub(crate) fn register_globals(environment: &mut Environment<'static>) {
     environment.add_function("undef", |args: Rest<ValueOrKwargs>| -> Result<JinjaValue, Error> {
         let call = Call::function(args)?;
         let hint = call.text(0, "hint")?;
-        let words = hint.unwrap_or_else(|| "Mandatory variable has not been overridden".into());
+        let message = hint.unwrap_or_else(|| "Mandatory variable has not been overridden".into());
         errors::record_missing_variable(
             "undef",
-            Some(crate::diagnostic::Diagnostic::new(crate::diagnostic::Kind::Undefined, words)),
+            Some(crate::diagnostic::Diagnostic::new(crate::diagnostic::Kind::Undefined, message)),
         );
         Ok(JinjaValue::UNDEFINED)
     });
@@ -69,15 +71,15 @@ fn range(args: Rest<i64>) -> Result<JinjaValue, Error> {
         }
     };
     let mut items = Vec::new();
-    let mut at = start;
-    while (step > 0 && at < stop) || (step < 0 && at > stop) {
+    let mut position = start;
+    while (step > 0 && position < stop) || (step < 0 && position > stop) {
         if items.len() as i64 >= MAX_RANGE_ITEMS {
             return Err(template_error(format!(
                 "range() can produce at most {MAX_RANGE_ITEMS} numbers"
             )));
         }
-        items.push(JinjaValue::from(at));
-        at = at.saturating_add(step);
+        items.push(JinjaValue::from(position));
+        position = position.saturating_add(step);
     }
     Ok(list(items))
 }
@@ -86,7 +88,7 @@ fn range(args: Rest<i64>) -> Result<JinjaValue, Error> {
 #[derive(Debug)]
 struct Cycler {
     items: Vec<JinjaValue>,
-    at: AtomicUsize,
+    position: AtomicUsize,
 }
 
 impl Object for Cycler {
@@ -96,7 +98,7 @@ impl Object for Cycler {
     fn get_value(self: &Arc<Self>, key: &JinjaValue) -> Option<JinjaValue> {
         match key.as_str()? {
             "current" => {
-                self.items.get(self.at.load(Ordering::Relaxed) % self.items.len()).cloned()
+                self.items.get(self.position.load(Ordering::Relaxed) % self.items.len()).cloned()
             }
             _ => None,
         }
@@ -108,11 +110,11 @@ impl Object for Cycler {
         _: &[JinjaValue],
     ) -> Result<JinjaValue, Error> {
         match method {
-            "next" => {
-                Ok(self.items[self.at.fetch_add(1, Ordering::Relaxed) % self.items.len()].clone())
-            }
+            "next" => Ok(self.items
+                [self.position.fetch_add(1, Ordering::Relaxed) % self.items.len()]
+            .clone()),
             "reset" => {
-                self.at.store(0, Ordering::Relaxed);
+                self.position.store(0, Ordering::Relaxed);
                 Ok(JinjaValue::from(()))
             }
             _ => Err(Error::from(ErrorKind::UnknownMethod)),

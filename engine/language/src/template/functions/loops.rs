@@ -46,17 +46,17 @@ pub(crate) fn iterable(value: JinjaValue) -> Result<JinjaValue, Error> {
 /// The `loop` variable of a loop whose condition is evaluated item by item. See
 /// `syntax/rewrite/loops.rs` for how a template uses it.
 #[derive(Debug)]
-struct FilteredLoop(Mutex<Progress>);
+struct FilteredLoop(Mutex<LoopState>);
 
 #[derive(Debug, Default)]
-struct Progress {
+struct LoopState {
     source: JinjaValue,
     /// How many items of `source` the condition has seen.
     tested: usize,
     /// A macro that takes an item and calls `accept` if the condition holds.
     condition: JinjaValue,
     /// Accepted items that the body has not seen.
-    ahead: VecDeque<JinjaValue>,
+    pending: VecDeque<JinjaValue>,
     previous: JinjaValue,
     current: JinjaValue,
     /// The value of `loop.index`.
@@ -74,19 +74,21 @@ pub(crate) fn filtered(source: JinjaValue) -> Result<JinjaValue, Error> {
     } else {
         list(sequences::items(&source)?)
     };
-    Ok(JinjaValue::from_object(FilteredLoop(Mutex::new(Progress {
+    Ok(JinjaValue::from_object(FilteredLoop(Mutex::new(LoopState {
         source,
-        ..Progress::default()
+        ..LoopState::default()
     }))))
 }
 
 impl FilteredLoop {
-    /// Tests items until `wanted` of them are accepted or none is left.
-    fn look_ahead(&self, state: &mut State<'_, '_>, wanted: usize) -> Result<(), Error> {
+    /// Tests items until `count` of them are accepted or none is left.
+    fn look_ahead(&self, state: &mut State<'_, '_>, count: usize) -> Result<(), Error> {
         loop {
             let mut progress = locks::lock(&self.0);
-            let source =
-                progress.source.downcast_object::<List>().filter(|_| progress.ahead.len() < wanted);
+            let source = progress
+                .source
+                .downcast_object::<List>()
+                .filter(|_| progress.pending.len() < count);
             let Some(item) = source.and_then(|list| list.item_or_undefined(progress.tested)) else {
                 return Ok(());
             };
@@ -127,11 +129,11 @@ impl Object for FilteredLoop {
         let index0 = progress.index.saturating_sub(1);
         Ok(match method {
             "accept" => {
-                progress.ahead.push_back(first_argument());
+                progress.pending.push_back(first_argument());
                 JinjaValue::from(())
             }
             "advance" => {
-                let Some(next) = progress.ahead.pop_front() else {
+                let Some(next) = progress.pending.pop_front() else {
                     return Ok(JinjaValue::from(false));
                 };
                 progress.previous = std::mem::replace(&mut progress.current, next);
@@ -142,12 +144,12 @@ impl Object for FilteredLoop {
             "index" => JinjaValue::from(progress.index),
             "index0" => JinjaValue::from(index0),
             "first" => JinjaValue::from(index0 == 0),
-            "last" => JinjaValue::from(progress.ahead.is_empty()),
-            "length" => JinjaValue::from(progress.index + progress.ahead.len()),
-            "revindex" => JinjaValue::from(progress.ahead.len() + 1),
-            "revindex0" => JinjaValue::from(progress.ahead.len()),
+            "last" => JinjaValue::from(progress.pending.is_empty()),
+            "length" => JinjaValue::from(progress.index + progress.pending.len()),
+            "revindex" => JinjaValue::from(progress.pending.len() + 1),
+            "revindex0" => JinjaValue::from(progress.pending.len()),
             "previtem" => progress.previous.clone(),
-            "nextitem" => progress.ahead.front().cloned().unwrap_or_default(),
+            "nextitem" => progress.pending.front().cloned().unwrap_or_default(),
             "depth" => JinjaValue::from(1),
             "depth0" => JinjaValue::from(0),
             "cycle" => args[index0

@@ -19,7 +19,7 @@ use std::cmp::Ordering;
 
 /// Two operands as numbers.
 enum Numbers {
-    Whole(BigInt, BigInt),
+    Int(BigInt, BigInt),
     Float(f64, f64),
 }
 
@@ -35,7 +35,7 @@ fn numeric_operands(left: &JinjaValue, right: &JinjaValue) -> Result<Option<Numb
         return Ok(None);
     }
     Ok(Some(match (integers::from_jinja(left), integers::from_jinja(right)) {
-        (Some(x), Some(y)) => Numbers::Whole(x, y),
+        (Some(x), Some(y)) => Numbers::Int(x, y),
         _ => Numbers::Float(float_of(left)?, float_of(right)?),
     }))
 }
@@ -78,7 +78,7 @@ fn concatenate_lists(left: &JinjaValue, right: &JinjaValue) -> Result<JinjaValue
 /// Implements `+` for numbers, strings, lists, tuples, datetimes and timedeltas.
 pub(crate) fn add(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
     match numeric_operands(&left, &right)? {
-        Some(Numbers::Whole(x, y)) => return integers::to_jinja(x + y),
+        Some(Numbers::Int(x, y)) => return integers::to_jinja(x + y),
         Some(Numbers::Float(x, y)) => return Ok(JinjaValue::from(x + y)),
         None => {}
     }
@@ -117,7 +117,7 @@ pub(crate) fn subtract(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue
         return result;
     }
     match numeric_operands(&left, &right)? {
-        Some(Numbers::Whole(x, y)) => integers::to_jinja(x - y),
+        Some(Numbers::Int(x, y)) => integers::to_jinja(x - y),
         Some(Numbers::Float(x, y)) => Ok(JinjaValue::from(x - y)),
         None => {
             check_operands(&left, &right)?;
@@ -132,7 +132,7 @@ pub(crate) fn multiply(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue
         return result;
     }
     match numeric_operands(&left, &right)? {
-        Some(Numbers::Whole(x, y)) => return integers::to_jinja(x * y),
+        Some(Numbers::Int(x, y)) => return integers::to_jinja(x * y),
         Some(Numbers::Float(x, y)) => return Ok(JinjaValue::from(x * y)),
         None => {}
     }
@@ -167,12 +167,12 @@ pub(crate) fn multiply(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue
         return limits::checked_repeat(text, times).map(JinjaValue::from);
     }
     limits::check_item_count(sequence.len().unwrap_or(0).saturating_mul(times))?;
-    let once = items(sequence)?;
-    let all = once.iter().cloned().cycle().take(once.len() * times);
+    let elements = items(sequence)?;
+    let repeated = elements.iter().cloned().cycle().take(elements.len() * times);
     Ok(if sequence.is_tuple() {
-        JinjaValue::from(Tuple::from(all.collect::<Vec<_>>()))
+        JinjaValue::from(Tuple::from(repeated.collect::<Vec<_>>()))
     } else {
-        list(all)
+        list(repeated)
     })
 }
 
@@ -182,8 +182,8 @@ pub(crate) fn divide(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, 
         return result;
     }
     match numeric_operands(&left, &right)? {
-        Some(Numbers::Whole(_, y)) if y.is_zero() => Err(template_error("division by zero")),
-        Some(Numbers::Whole(x, y)) => integers::quotient(&x, &y).map(JinjaValue::from),
+        Some(Numbers::Int(_, y)) if y.is_zero() => Err(template_error("division by zero")),
+        Some(Numbers::Int(x, y)) => integers::quotient(&x, &y).map(JinjaValue::from),
         Some(Numbers::Float(_, 0.0)) => Err(template_error("float division by zero")),
         Some(Numbers::Float(x, y)) => Ok(JinjaValue::from(x / y)),
         None => {
@@ -212,10 +212,10 @@ pub(crate) fn divide_floored(left: JinjaValue, right: JinjaValue) -> Result<Jinj
         return result;
     }
     match numeric_operands(&left, &right)? {
-        Some(Numbers::Whole(_, y)) if y.is_zero() => {
+        Some(Numbers::Int(_, y)) if y.is_zero() => {
             Err(template_error("integer division or modulo by zero"))
         }
-        Some(Numbers::Whole(x, y)) => integers::to_jinja(x.div_floor(&y)),
+        Some(Numbers::Int(x, y)) => integers::to_jinja(x.div_floor(&y)),
         Some(Numbers::Float(_, 0.0)) => Err(template_error("float floor division by zero")),
         Some(Numbers::Float(x, y)) => Ok(JinjaValue::from(float_div_mod(x, y).0)),
         None => {
@@ -228,22 +228,22 @@ pub(crate) fn divide_floored(left: JinjaValue, right: JinjaValue) -> Result<Jinj
 /// Implements `**`.
 pub(crate) fn power(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
     match numeric_operands(&left, &right)? {
-        Some(Numbers::Whole(x, y)) if x.bits() <= 1 && y.is_positive() => {
+        Some(Numbers::Int(x, y)) if x.bits() <= 1 && y.is_positive() => {
             integers::to_jinja(if y.is_odd() { x } else { x.abs() })
         }
-        Some(Numbers::Whole(x, y)) if !y.is_negative() => {
+        Some(Numbers::Int(x, y)) if !y.is_negative() => {
             // The size is checked first, because computing an oversized result may take all memory.
-            let fits = |exponent: &u32| {
+            let is_within_limit = |exponent: &u32| {
                 x.bits().saturating_sub(1) * u64::from(*exponent) <= integers::MAX_BITS
             };
             integers::to_jinja(
-                x.pow(y.to_u32().filter(fits).ok_or_else(integers::too_large_error)?),
+                x.pow(y.to_u32().filter(is_within_limit).ok_or_else(integers::too_large_error)?),
             )
         }
-        Some(Numbers::Whole(x, _)) if x.is_zero() => {
+        Some(Numbers::Int(x, _)) if x.is_zero() => {
             Err(template_error("0.0 cannot be raised to a negative power"))
         }
-        Some(Numbers::Whole(x, y)) => {
+        Some(Numbers::Int(x, y)) => {
             Ok(JinjaValue::from(integers::to_float(&x)?.powf(integers::to_float(&y)?)))
         }
         Some(Numbers::Float(x, y)) => match x.powf(y) {
@@ -274,8 +274,8 @@ pub(crate) fn modulo(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, 
         return percent_format(pattern, &args).map(JinjaValue::from);
     }
     match numeric_operands(&left, &right)? {
-        Some(Numbers::Whole(_, y)) if y.is_zero() => Err(template_error("integer modulo by zero")),
-        Some(Numbers::Whole(x, y)) => integers::to_jinja(x.mod_floor(&y)),
+        Some(Numbers::Int(_, y)) if y.is_zero() => Err(template_error("integer modulo by zero")),
+        Some(Numbers::Int(x, y)) => integers::to_jinja(x.mod_floor(&y)),
         Some(Numbers::Float(_, 0.0)) => Err(template_error("float modulo")),
         Some(Numbers::Float(x, y)) => Ok(JinjaValue::from(float_div_mod(x, y).1)),
         None => {
@@ -309,7 +309,7 @@ pub(crate) fn compare_in_chain(
     operator: &str,
     right: JinjaValue,
 ) -> Result<bool, Error> {
-    let holds = match operator {
+    let is_true = match operator {
         "==" => comparison::equal(&left, &right)?,
         "!=" => !comparison::equal(&left, &right)?,
         _ => comparison::order(&left, &right)?.is_some_and(|order| {
@@ -321,7 +321,7 @@ pub(crate) fn compare_in_chain(
         }),
     };
     PREVIOUS_OPERAND.set(right);
-    Ok(holds)
+    Ok(is_true)
 }
 
 pub(crate) fn previous_operand() -> JinjaValue {

@@ -69,17 +69,17 @@ fn default_setting(name: &str) -> Option<Value> {
 
 /// Returns a setting's environment variable, and its section and key in `ansible.cfg`.
 fn location(name: &str) -> (String, &'static str, String) {
-    let short = match name {
+    let short_name = match name {
         "COLLECTIONS_PATHS" => "COLLECTIONS_PATH",
         "DEFAULT_HOST_LIST" => "INVENTORY",
         "DEFAULT_MANAGED_STR" => "ANSIBLE_MANAGED",
         _ => name.trim_start_matches("DEFAULT_").trim_start_matches("ANSIBLE_"),
     };
-    let (variable, key) = (format!("ANSIBLE_{short}"), short.to_lowercase());
-    match short {
+    let (variable, key) = (format!("ANSIBLE_{short_name}"), short_name.to_lowercase());
+    match short_name {
         "DIFF_ALWAYS" => (variable, "diff", "always".to_owned()),
         "INJECT_FACTS_AS_VARS" => ("ANSIBLE_INJECT_FACT_VARS".to_owned(), "defaults", key),
-        _ if short.starts_with("BECOME") => (variable, "privilege_escalation", key),
+        _ if short_name.starts_with("BECOME") => (variable, "privilege_escalation", key),
         _ => (variable, "defaults", key),
     }
 }
@@ -113,8 +113,8 @@ fn value_and_origin(name: &str) -> Option<(Value, String)> {
     let default = default_setting(name)?;
     let (variable, section, key) = location(name);
     if let Some(text) = Origin::Env(&variable).configured() {
-        let here = std::env::current_dir().unwrap_or_default();
-        let path = |text: &str| here.join(configuration::expand_path(text));
+        let current_dir = std::env::current_dir().unwrap_or_default();
+        let path = |text: &str| current_dir.join(configuration::expand_path(text));
         return Some((parse_setting(name, &default, text, path), format!("env: {variable}")));
     }
     Some(match Origin::Ini(section, &key).configured().zip(configuration::file_path()) {
@@ -129,10 +129,10 @@ fn value_and_origin(name: &str) -> Option<(Value, String)> {
 /// Implements the `config` lookup: returns Ansible settings from the environment, `ansible.cfg` or
 /// their defaults.
 fn config(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let missing = request.text("on_missing")?.unwrap_or_else(|| "error".into());
-    if !matches!(missing.as_str(), "error" | "skip" | "warn") {
+    let on_missing = request.text("on_missing")?.unwrap_or_else(|| "error".into());
+    if !matches!(on_missing.as_str(), "error" | "skip" | "warn") {
         return Err(template_error(format!(
-            "Invalid value '{missing}' for config 'on_missing' for 'config' lookup plugin."
+            "Invalid value '{on_missing}' for config 'on_missing' for 'config' lookup plugin."
         )));
     }
     if request.option("plugin_type")?.is_some() != request.option("plugin_name")?.is_some() {
@@ -154,7 +154,7 @@ fn config(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let shows_origin = request.flag("show_origin", false)?;
     let mut out = Vec::new();
     for name in request.texts() {
-        match (value_and_origin(&name), missing.as_str()) {
+        match (value_and_origin(&name), on_missing.as_str()) {
             (Some((value, origin)), _) if shows_origin => {
                 out.push(Value::list([value, origin.into()]))
             }

@@ -60,7 +60,7 @@ fn found_path(found: Found) -> Result<Option<PathBuf>, Error> {
     match found {
         Found::There(path) => Ok(Some(path)),
         Found::Missing => Ok(None),
-        Found::Open(why) => Err(taint::unknown(&why)),
+        Found::Open(reason) => Err(taint::unknown(&reason)),
     }
 }
 
@@ -89,15 +89,15 @@ pub(crate) fn read_bytes(
     if let Some(identity) = request.frame.engine().vault().undecryptable(&path, &bytes) {
         return Err(taint::unknown(&identity.label()));
     }
-    let plain =
+    let decrypted =
         request.frame.engine().vault().content(&path, &bytes).map_err(|d| from_diagnostic(*d))?;
     let planned_secret = matches!(planned::content(&path), Ok(Some((_, true))));
-    if let Some(secret) = plain.as_deref().or(planned_secret.then_some(bytes.as_slice())) {
+    if let Some(secret) = decrypted.as_deref().or(planned_secret.then_some(bytes.as_slice())) {
         let text = Value::str(byte_text::lossless(secret));
         request.frame.engine().vault().remember(text.to_string().into());
         taint::record_secret(&lazy_value::LazyValue::Data(text));
     }
-    Ok((path, plain.map_or(bytes, |plain| plain.to_vec())))
+    Ok((path, decrypted.map_or(bytes, |decrypted| decrypted.to_vec())))
 }
 
 fn not_found_error(request: &Request<'_>, name: &str, kind: &str) -> Error {
@@ -117,11 +117,11 @@ fn not_found_error(request: &Request<'_>, name: &str, kind: &str) -> Error {
 }
 
 fn file(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let (left, right) = (request.flag("lstrip", false)?, request.flag("rstrip", true)?);
+    let (strip_left, strip_right) = (request.flag("lstrip", false)?, request.flag("rstrip", true)?);
     let read = |name: String| {
         let (_, text) = read_text(request, &name, "files")?;
-        let text = if left { text.trim_start() } else { &text };
-        Ok(Value::str(if right { text.trim_end() } else { text }))
+        let text = if strip_left { text.trim_start() } else { &text };
+        Ok(Value::str(if strip_right { text.trim_end() } else { text }))
     };
     request.texts().map(read).collect()
 }
@@ -132,7 +132,7 @@ fn unvault(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 }
 
 fn template(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let own: indexmap::IndexMap<String, Value> = match request.option("template_vars")? {
+    let template_vars: indexmap::IndexMap<String, Value> = match request.option("template_vars")? {
         Some(Value::Map(m)) => m.iter().map(|(k, v)| (k.to_string(), v.clone())).collect(),
         _ => indexmap::IndexMap::new(),
     };
@@ -140,7 +140,7 @@ fn template(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     for name in request.texts() {
         let (path, text) = read_text(request, &name, "templates")?;
         let mut names = template_variables(request, &name, &path);
-        names.extend(own.clone());
+        names.extend(template_vars.clone());
         let frame = request.frame.with(names);
         let mut syntax = Syntax::default();
         for option in [
@@ -190,12 +190,12 @@ fn template_variables(
 
 /// Returns the files that match a pattern once the planned changes are made.
 fn planned_glob(pattern: &Path) -> Result<Vec<PathBuf>, Error> {
-    let whole = std::path::absolute(pattern).unwrap_or_else(|_| pattern.to_owned());
-    let matcher = glob_to_regex(&whole.to_string_lossy());
-    let fits = |path: &str| {
+    let absolute_pattern = std::path::absolute(pattern).unwrap_or_else(|_| pattern.to_owned());
+    let matcher = glob_to_regex(&absolute_pattern.to_string_lossy());
+    let is_match = |path: &str| {
         matcher.as_ref().is_some_and(|matcher| matcher.is_match(path).unwrap_or(false))
     };
-    planned::matching(pattern, glob(pattern), &fits).map_err(|why| taint::unknown(&why))
+    planned::matching(pattern, glob(pattern), &is_match).map_err(|reason| taint::unknown(&reason))
 }
 
 fn fileglob(request: &Request<'_>) -> Result<Vec<Value>, Error> {
@@ -231,7 +231,7 @@ fn filetree(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     for name in request.texts() {
         let root = candidate_paths(request, &name, "files")
             .iter()
-            .map(|place| planned::at(place, false))
+            .map(|candidate| planned::at(candidate, false))
             .find(|found| *found != Found::Missing);
         if let Some(root) = found_path(root.unwrap_or(Found::Missing))? {
             walk_filetree(&root, &root, &is_excluded, &mut out)?;
@@ -252,15 +252,15 @@ fn walk_filetree(
     out: &mut Vec<Value>,
 ) -> Result<(), Error> {
     use std::os::unix::fs::MetadataExt;
-    let wrong =
+    let read_error =
         |e: std::io::Error| template_error(format!("cannot read {}: {e}", folder.display()));
     let mut entries: Vec<PathBuf> =
-        std::fs::read_dir(folder).map_err(wrong)?.flatten().map(|e| e.path()).collect();
+        std::fs::read_dir(folder).map_err(read_error)?.flatten().map(|e| e.path()).collect();
     entries.retain(|path| !is_excluded(&path.file_name().unwrap_or_default().to_string_lossy()));
     entries.sort();
     for path in entries {
-        let status = path.symlink_metadata().map_err(wrong)?;
-        let state = match status.file_type() {
+        let metadata = path.symlink_metadata().map_err(read_error)?;
+        let state = match metadata.file_type() {
             t if t.is_dir() => "directory",
             t if t.is_symlink() => "link",
             _ => "file",
@@ -273,17 +273,17 @@ fn walk_filetree(
             (
                 "src",
                 match state {
-                    "link" => {
-                        Value::from(std::fs::read_link(&path).map_err(wrong)?.display().to_string())
-                    }
+                    "link" => Value::from(
+                        std::fs::read_link(&path).map_err(read_error)?.display().to_string(),
+                    ),
                     _ => Value::from(path.display().to_string()),
                 },
             ),
-            ("mode", Value::from(format!("0{:o}", status.mode() & 0o7777))),
-            ("size", Value::from(status.size())),
-            ("uid", Value::from(status.uid())),
-            ("gid", Value::from(status.gid())),
-            ("mtime", Value::Int(status.mtime())),
+            ("mode", Value::from(format!("0{:o}", metadata.mode() & 0o7777))),
+            ("size", Value::from(metadata.size())),
+            ("uid", Value::from(metadata.uid())),
+            ("gid", Value::from(metadata.gid())),
+            ("mtime", Value::Int(metadata.mtime())),
         ]));
         if state == "directory" {
             walk_filetree(root, &path, is_excluded, out)?;
@@ -292,14 +292,14 @@ fn walk_filetree(
     Ok(())
 }
 
-/// Splits an option (a string or a list of strings) into names at the separators in `between`.
-fn split_names(value: Option<&Value>, between: &[char]) -> Vec<String> {
+/// Splits an option (a string or a list of strings) into names at the separators in `separators`.
+fn split_names(value: Option<&Value>, separators: &[char]) -> Vec<String> {
     match value {
         None | Some(Value::Null) => Vec::new(),
-        Some(Value::List(l)) => l.iter().flat_map(|v| split_names(Some(v), between)).collect(),
+        Some(Value::List(l)) => l.iter().flat_map(|v| split_names(Some(v), separators)).collect(),
         Some(v) => v
             .to_string()
-            .split(between)
+            .split(separators)
             .map(|s| s.trim().to_owned())
             .filter(|s| !s.is_empty())
             .collect(),
@@ -308,23 +308,26 @@ fn split_names(value: Option<&Value>, between: &[char]) -> Vec<String> {
 
 fn first_found(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let mut skip = request.flag("skip", false)?;
-    let mut wanted: Vec<PathBuf> = Vec::new();
-    let mut add = |files: Vec<String>, paths: Vec<String>| match paths.is_empty() {
-        true => wanted.extend(files.into_iter().map(PathBuf::from)),
-        false => wanted
+    let mut candidates: Vec<PathBuf> = Vec::new();
+    let mut add_candidates = |files: Vec<String>, paths: Vec<String>| match paths.is_empty() {
+        true => candidates.extend(files.into_iter().map(PathBuf::from)),
+        false => candidates
             .extend(paths.iter().flat_map(|p| files.iter().map(move |f| Path::new(p).join(f)))),
     };
     let files = |files: Option<&Value>| split_names(files, &[',', ';']);
     let folders = |folders: Option<&Value>| split_names(folders, &[',', ':', ';']);
-    add(files(request.option("files")?.as_ref()), folders(request.option("paths")?.as_ref()));
-    let mut flat = Vec::new();
+    add_candidates(
+        files(request.option("files")?.as_ref()),
+        folders(request.option("paths")?.as_ref()),
+    );
+    let mut flat_terms = Vec::new();
     for term in &request.terms {
         match term {
-            Value::List(l) => flat.extend(l.iter().cloned()),
-            other => flat.push(other.clone()),
+            Value::List(l) => flat_terms.extend(l.iter().cloned()),
+            other => flat_terms.push(other.clone()),
         }
     }
-    for term in &flat {
+    for term in &flat_terms {
         match term.as_map() {
             None if !matches!(term, Value::Str(_)) => {
                 let kind = term.python_type();
@@ -334,19 +337,19 @@ fn first_found(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             }
             Some(map) => {
                 skip |= map.get("skip").is_some_and(Value::truthy);
-                add(files(map.get("files")), folders(map.get("paths")));
+                add_candidates(files(map.get("files")), folders(map.get("paths")));
             }
-            None => add(vec![term.to_string()], Vec::new()),
+            None => add_candidates(vec![term.to_string()], Vec::new()),
         }
     }
     let mut missing = Vec::new();
-    for path in &wanted {
-        for place in candidate_paths(request, &path.display().to_string(), request.folder) {
+    for path in &candidates {
+        for candidate in candidate_paths(request, &path.display().to_string(), request.folder) {
             // A candidate that a task might create, but that no task mentions, does not stop the
             // search.
-            match found_path(planned::at(&place, false))? {
+            match found_path(planned::at(&candidate, false))? {
                 Some(found) => return Ok(vec![absolute(&found)]),
-                None => missing.push(place),
+                None => missing.push(candidate),
             }
         }
     }
@@ -356,7 +359,7 @@ fn first_found(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     match skip {
         true => Ok(Vec::new()),
         false => {
-            let list: Vec<String> = wanted.iter().map(|p| p.display().to_string()).collect();
+            let list: Vec<String> = candidates.iter().map(|p| p.display().to_string()).collect();
             Err(from_diagnostic(
                 crate::diagnostic::Diagnostic::new(
                     crate::diagnostic::Kind::Template,

@@ -130,13 +130,13 @@ fn nested(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 
 /// Returns a copy of an item with the value at `path` removed.
 fn remove_path(item: &Value, path: &[Value]) -> Value {
-    let (Some(map), Some((key, deeper))) = (item.as_map(), path.split_first()) else {
+    let (Some(map), Some((key, rest))) = (item.as_map(), path.split_first()) else {
         return item.clone();
     };
-    let mut left = map.clone();
-    match left.get(key).filter(|_| !deeper.is_empty()).map(|inner| remove_path(inner, deeper)) {
-        Some(inner) => drop(left.insert(key.clone(), inner)),
-        None => drop(left.shift_remove(key)),
+    let mut remaining = map.clone();
+    match remaining.get(key).filter(|_| !rest.is_empty()).map(|inner| remove_path(inner, rest)) {
+        Some(inner) => drop(remaining.insert(key.clone(), inner)),
+        None => drop(remaining.shift_remove(key)),
     }
-    left.into()
+    remaining.into()
 }

@@ -49,12 +49,12 @@ impl PasswordFile {
 /// Handles a term such as `path length=20 chars=ascii_letters,digits encrypt=sha512_crypt seed=x`.
 /// Returns the password stored in the file, generating it if there is none.
 fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
-    let cut = OPTIONS.iter().filter_map(|o| term.find(&format!(" {o}="))).min();
-    let (path, options) = term.split_at(cut.unwrap_or(term.len()));
+    let options_start = OPTIONS.iter().filter_map(|o| term.find(&format!(" {o}="))).min();
+    let (path, options) = term.split_at(options_start.unwrap_or(term.len()));
     let option = |name: &str| -> Result<Option<Value>, Error> {
-        let given =
+        let supplied =
             options.split_whitespace().find_map(|o| o.strip_prefix(name)?.strip_prefix('='));
-        given.map_or_else(|| request.option(name), |g| Ok(Some(Value::str(g))))
+        supplied.map_or_else(|| request.option(name), |g| Ok(Some(Value::str(g))))
     };
     let length = option("length")?.and_then(|l| l.to_string().parse().ok()).unwrap_or(20);
     let chars = expand_alphabet(option("chars")?.as_ref());
@@ -69,60 +69,61 @@ fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
         true => PathBuf::from(path),
         false => playbook_dir(request).join(path),
     };
-    let is_kept = path != Path::new("/dev/null");
+    let is_persistent = path != Path::new("/dev/null");
     let _guard = GENERATION_LOCK.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Found::Open(why) = planned::at(&path, true) {
-        return Err(taint::unknown(&why));
+    if let Found::Open(reason) = planned::at(&path, true) {
+        return Err(taint::unknown(&reason));
     }
     let text = match planned::content(&path) {
-        _ if !is_kept => None,
+        _ if !is_persistent => None,
         Ok(Some((text, _))) => String::from_utf8(text).ok(),
         Ok(None) => std::fs::read_to_string(&path).ok(),
         Err(_) => None,
     };
-    let before = text.as_deref().map(PasswordFile::parse);
-    let is_complete = before.as_ref().is_some_and(|k| scheme.is_none() || k.salt.is_some());
+    let existing = text.as_deref().map(PasswordFile::parse);
+    let is_complete = existing.as_ref().is_some_and(|k| scheme.is_none() || k.salt.is_some());
     let is_plan = || {
         request.frame.is_prediction()
             || request.frame.lookup("ansible_check_mode").is_some_and(|v| v.is_true())
     };
-    if is_kept && !is_complete && is_plan() {
+    if is_persistent && !is_complete && is_plan() {
         planned::mark_content_unknown(&path, "the lookup `password`");
         return Err(taint::unknown(&format!("the password in {}", path.display())));
     }
-    let mut kept = match before {
-        Some(kept) => kept,
+    let mut record = match existing {
+        Some(record) => record,
         None => PasswordFile {
             password: generate_password(&chars, length, seed.as_ref())?,
             ..PasswordFile::default()
         },
     };
-    if let (Some(stored), Some(wanted)) = (&kept.ident, &ident)
-        && stored != wanted
+    if let (Some(stored), Some(requested)) = (&record.ident, &ident)
+        && stored != requested
     {
         return Err(template_error(format!(
-            "the option `ident` is {wanted}, but the password file has {stored}"
+            "the option `ident` is {requested}, but the password file has {stored}"
         )));
     }
-    if let Some(scheme) = scheme.filter(|_| kept.salt.is_none()) {
-        kept.salt = Some(scheme.salt()?);
-        kept.ident = ident.clone().or_else(|| (scheme == Scheme::Bcrypt).then(|| "2b".to_owned()));
+    if let Some(scheme) = scheme.filter(|_| record.salt.is_none()) {
+        record.salt = Some(scheme.salt()?);
+        record.ident =
+            ident.clone().or_else(|| (scheme == Scheme::Bcrypt).then(|| "2b".to_owned()));
     }
-    if is_kept && !is_complete {
-        write_password_file(&path, &kept)
+    if is_persistent && !is_complete {
+        write_password_file(&path, &record)
             .map_err(|e| template_error(format!("cannot write {}: {e}", path.display())))?;
     }
-    request.frame.engine().vault().remember(kept.password.as_str().into());
+    request.frame.engine().vault().remember(record.password.as_str().into());
     match scheme {
         Some(scheme) => hash_password(
             scheme,
-            &kept.password,
-            kept.salt.as_deref().unwrap_or_default(),
+            &record.password,
+            record.salt.as_deref().unwrap_or_default(),
             None,
-            kept.ident.as_deref().or(ident.as_deref()),
+            record.ident.as_deref().or(ident.as_deref()),
         )
         .map(Value::from),
-        None => Ok(Value::from(kept.password)),
+        None => Ok(Value::from(record.password)),
     }
 }
 
@@ -133,12 +134,12 @@ fn playbook_dir(request: &Request<'_>) -> PathBuf {
 }
 
 /// Writes a password file atomically, creating its parent directories with mode 0700.
-fn write_password_file(path: &Path, kept: &PasswordFile) -> std::io::Result<()> {
+fn write_password_file(path: &Path, record: &PasswordFile) -> std::io::Result<()> {
     let folder = path.parent().unwrap_or(Path::new("/"));
     std::os::unix::fs::DirBuilderExt::mode(std::fs::DirBuilder::new().recursive(true), 0o700)
         .create(folder)?;
     let mut file = tempfile::Builder::new().prefix(".password").tempfile_in(folder)?;
-    file.write_all(kept.line().as_bytes())?;
+    file.write_all(record.line().as_bytes())?;
     file.as_file().sync_all()?;
     file.persist(path)?;
     Ok(())
@@ -146,8 +147,8 @@ fn write_password_file(path: &Path, kept: &PasswordFile) -> std::io::Result<()> 
 
 /// Expands the `chars` option (a list or comma-separated string) to characters. Set names such as
 /// `digits` expand to their members; anything else is literal.
-fn expand_alphabet(given: Option<&Value>) -> Vec<char> {
-    let names: Vec<String> = match given {
+fn expand_alphabet(supplied: Option<&Value>) -> Vec<char> {
+    let names: Vec<String> = match supplied {
         None | Some(Value::Null) => {
             ["ascii_letters", "digits", ".,:-_"].map(str::to_owned).to_vec()
         }

@@ -52,8 +52,8 @@ static RESPONSE_CACHE: LazyLock<Mutex<HashMap<String, CacheSlot>>> = LazyLock::n
 type CacheSlot = Arc<Mutex<Option<CachedResponse>>>;
 
 struct CachedResponse {
-    answer: Answer,
-    since: Instant,
+    response: StoreResponse,
+    fetched_at: Instant,
     time_to_live: Option<Duration>,
 }
 
@@ -61,59 +61,63 @@ impl CachedResponse {
     /// Returns true if the cached response is valid for a request made at `requested_at`. A value is valid
     /// until its lease expires, and a failure only for requests that were already waiting.
     fn is_valid_at(&self, requested_at: Instant) -> bool {
-        match &self.answer {
-            Ok(_) => {
-                self.time_to_live.is_none_or(|time_to_live| self.since.elapsed() < time_to_live)
-            }
+        match &self.response {
+            Ok(_) => self
+                .time_to_live
+                .is_none_or(|time_to_live| self.fetched_at.elapsed() < time_to_live),
             // Callers that were waiting would get the same error. Later callers retry, because the
             // problem may have been fixed.
-            Err(_) => requested_at < self.since,
+            Err(_) => requested_at < self.fetched_at,
         }
     }
 }
 
 /// The service's response or error.
-type Answer = Result<Value, Failure>;
+type StoreResponse = Result<Value, Failure>;
 
-/// Returns the cached response for the key `question`. On a miss, calls `ask` while other callers
-/// wait. The response is cached for the run, or for the lease that `ask` returns. The inner error
-/// is the service's.
+/// Returns the cached response for the key `cache_key`. On a miss, calls `fetch` while other
+/// callers wait. The response is cached for the run, or for the lease that `fetch` returns. The
+/// inner error is the service's.
 ///
 /// # Errors
 /// An earlier task, which may create the secret, has not finished.
 fn cached_response(
     request: &Request<'_>,
-    question: &str,
-    ask: impl FnOnce() -> services::Result<(Value, Option<Duration>)>,
-) -> Result<Answer, Error> {
+    cache_key: &str,
+    fetch: impl FnOnce() -> services::Result<(Value, Option<Duration>)>,
+) -> Result<StoreResponse, Error> {
     let requested_at = Instant::now();
     let slot = RESPONSE_CACHE
         .lock()
         .unwrap_or_else(PoisonError::into_inner)
-        .entry(question.to_owned())
+        .entry(cache_key.to_owned())
         .or_default()
         .clone();
-    let mut known = slot.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some(known) = known.as_ref().filter(|known| known.is_valid_at(requested_at)) {
-        return Ok(track_secret(&known.answer));
+    let mut cached = slot.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(cached) = cached.as_ref().filter(|cached| cached.is_valid_at(requested_at)) {
+        return Ok(track_secret(&cached.response));
     }
     frame::require_task_started(Some(request.frame))?;
-    let (answer, time_to_live) = match ask() {
-        Ok((answer, time_to_live)) => (Ok(answer), time_to_live),
+    let (response, time_to_live) = match fetch() {
+        Ok((response, time_to_live)) => (Ok(response), time_to_live),
         Err(failure) => (Err(*failure), None),
     };
-    let answer = track_secret(&answer);
-    *known = Some(CachedResponse { answer: answer.clone(), since: Instant::now(), time_to_live });
-    Ok(answer)
+    let response = track_secret(&response);
+    *cached = Some(CachedResponse {
+        response: response.clone(),
+        fetched_at: Instant::now(),
+        time_to_live,
+    });
+    Ok(response)
 }
 
 /// Marks the current render as secret, so that messages do not quote it, and returns a copy of the
 /// response.
-fn track_secret(answer: &Answer) -> Answer {
-    if let Ok(value) = answer {
+fn track_secret(response: &StoreResponse) -> StoreResponse {
+    if let Ok(value) = response {
         taint::record_secret(&LazyValue::Data(value.clone()));
     }
-    answer.clone()
+    response.clone()
 }
 
 /// Converts a secret store's failure to a template error; `ansible_message` is Ansible's wording of it, if
@@ -127,7 +131,7 @@ fn store_error(failure: Failure, ansible_message: Option<String>) -> Error {
     )
 }
 
-/// Delegates to the Python lookup `name` of an installed collection, for a feature (`what`) that
+/// Delegates to the Python lookup `name` of an installed collection, for a feature (`feature`) that
 /// the built-in lookup lacks. The result is secret.
 ///
 /// # Errors
@@ -135,11 +139,11 @@ fn store_error(failure: Failure, ansible_message: Option<String>) -> Error {
 fn delegate_to_collection(
     request: &Request<'_>,
     name: &str,
-    what: &str,
+    feature: &str,
 ) -> Result<Vec<Value>, Error> {
     let plugin = plugins::installed_lookup(name)?.ok_or_else(|| {
         let failure =
-            Failure::new(format!("{what} is not supported by the built-in lookup `{name}`"));
+            Failure::new(format!("{feature} is not supported by the built-in lookup `{name}`"));
         store_error(failure.hint("to use it, install ansible-core and the collection"), None)
     })?;
     frame::require_task_started(Some(request.frame))?;

@@ -23,16 +23,17 @@ struct Sequence {
 fn sequence(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let mut out = Vec::new();
     let names = ["start", "end", "count", "stride", "format"];
-    let mut given = Vec::new();
+    let mut keyword_options = Vec::new();
     for name in names {
-        given.extend(request.text(name)?.map(|value| (name, value)));
+        keyword_options.extend(request.text(name)?.map(|value| (name, value)));
     }
-    let alone = request.terms.is_empty() && !given.is_empty();
-    let terms: Vec<String> = if alone { vec![String::new()] } else { request.texts().collect() };
+    let has_only_options = request.terms.is_empty() && !keyword_options.is_empty();
+    let terms: Vec<String> =
+        if has_only_options { vec![String::new()] } else { request.texts().collect() };
     for term in terms {
         let mut sequence =
             Sequence { start: 1, end: None, count: None, stride: 1, format: "%d".into() };
-        for (name, value) in &given {
+        for (name, value) in &keyword_options {
             sequence.set(name, value)?;
         }
         let term = term.trim();
@@ -50,7 +51,7 @@ fn sequence(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 }
                 options.iter().try_for_each(|(name, value)| sequence.set(name, value))?;
             }
-            false => sequence.shorthand(term)?,
+            false => sequence.parse_shorthand(term)?,
         }
         sequence.write(&mut out)?;
     }
@@ -79,7 +80,7 @@ fn integer_option(name: &str, text: &str) -> Result<i64, Error> {
 
 impl Sequence {
     /// Parses `[start-]end[/stride][:format]`.
-    fn shorthand(&mut self, term: &str) -> Result<(), Error> {
+    fn parse_shorthand(&mut self, term: &str) -> Result<(), Error> {
         let (numbers, format) = term.split_once(':').map_or((term, None), |(n, f)| (n, Some(f)));
         let (range, stride) =
             numbers.split_once('/').map_or((numbers, None), |(r, s)| (r, Some(s)));
@@ -137,13 +138,13 @@ impl Sequence {
         if (end - self.start) / self.stride > MAX_SEQUENCE_LENGTH {
             return Err(template_error("the sequence exceeds the limit of one million numbers"));
         }
-        let mut at = self.start;
-        while (self.stride > 0 && at <= end) || (self.stride < 0 && at >= end) {
+        let mut current = self.start;
+        while (self.stride > 0 && current <= end) || (self.stride < 0 && current >= end) {
             out.push(Value::from(printf::percent_format(
                 &self.format,
-                &[minijinja::Value::from(at)],
+                &[minijinja::Value::from(current)],
             )?));
-            at += self.stride;
+            current += self.stride;
         }
         Ok(())
     }

@@ -15,14 +15,14 @@ use std::path::PathBuf;
 /// The options of one lookup call.
 pub(super) struct Settings<'a> {
     pub(super) request: &'a Request<'a>,
-    pub(super) around: Environment,
+    pub(super) environment: Environment,
     /// Options given inline in the term: `secret/hello token=…`.
     pub(super) term: HashMap<String, String>,
 }
 
 impl<'a> Settings<'a> {
     pub(super) fn new(request: &'a Request<'a>) -> Settings<'a> {
-        Settings { request, around: Environment::of_process(), term: HashMap::new() }
+        Settings { request, environment: Environment::of_process(), term: HashMap::new() }
     }
 
     /// Warns about arguments that are not among the `known` options. Ansible ignores them, but a
@@ -44,11 +44,11 @@ impl<'a> Settings<'a> {
     /// Returns the value from the first origin that is set. As in Ansible, null is unset, but an
     /// empty string is a value and overrides the origins after it.
     pub(super) fn value(&self, origins: &[Origin<'_>]) -> Result<Option<Value>, Error> {
-        let in_term = origins.iter().find_map(|origin| match origin {
+        let inline_value = origins.iter().find_map(|origin| match origin {
             Origin::Argument(name) => self.term.get(*name),
             _ => None,
         });
-        if let Some(text) = in_term {
+        if let Some(text) = inline_value {
             return Ok(Some(Value::str(text)));
         }
         for origin in origins {
@@ -98,7 +98,7 @@ impl<'a> Settings<'a> {
     pub(super) fn typed<T: FromValue>(&self, origins: &[Origin<'_>]) -> Result<Option<T>, Error> {
         let convert = |value: Value| {
             T::from_value(&value).map_err(|problem| {
-                template_error(format!("the option `{}` {problem}", name_of(origins)))
+                template_error(format!("the option `{}` {problem}", option_name(origins)))
             })
         };
         self.non_empty(origins)?.map(convert).transpose()
@@ -115,21 +115,22 @@ impl<'a> Settings<'a> {
         origins: &[Origin<'_>],
         choices: &[&'static str],
     ) -> Result<&'static str, Error> {
-        let given = self.text(origins)?;
-        let is_chosen = |choice: &&str| given.as_deref().is_none_or(|given| given == *choice);
+        let supplied = self.text(origins)?;
+        let is_chosen =
+            |choice: &&str| supplied.as_deref().is_none_or(|supplied| supplied == *choice);
         choices.iter().copied().find(is_chosen).ok_or_else(|| {
             template_error(format!(
                 "the option `{}` must be one of {}, not {}",
-                name_of(origins),
+                option_name(origins),
                 choices.join(", "),
-                given.as_deref().unwrap_or_default()
+                supplied.as_deref().unwrap_or_default()
             ))
         })
     }
 }
 
 /// Returns an option's name for messages.
-fn name_of<'a>(origins: &[Origin<'a>]) -> &'a str {
+fn option_name<'a>(origins: &[Origin<'a>]) -> &'a str {
     let name = origins.iter().find_map(|origin| match origin {
         Origin::Argument(name) => Some(*name),
         _ => None,

@@ -43,7 +43,7 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
 ];
 
 fn vars(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let find = |term: &Value| {
+    let resolve_term = |term: &Value| {
         let Some(name) = term.as_str() else {
             return Err(template_error(format!(
                 "Variable name must be 'str' not '{}'",
@@ -70,16 +70,16 @@ fn vars(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             (None, None) => {
                 let error = Diagnostic::new(Kind::Undefined, format!("`{name}` is undefined"));
                 let names = request.frame.names();
-                let known = names.iter().map(String::as_str).filter(|n| *n != name);
+                let candidates = names.iter().map(String::as_str).filter(|n| *n != name);
                 Err(from_diagnostic(
                     error
                         .with_ansible_message(format!("No variable named '{name}' was found."))
-                        .nearest(name, known),
+                        .nearest(name, candidates),
                 ))
             }
         }
     };
-    request.terms.iter().map(find).collect()
+    request.terms.iter().map(resolve_term).collect()
 }
 
 fn varnames(request: &Request<'_>) -> Result<Vec<Value>, Error> {
@@ -93,13 +93,13 @@ fn varnames(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 term.python_type()
             )));
         };
-        let unusable = |e: Error| {
+        let pattern_error = |e: Error| {
             template_error(format!(
                 "Unable to use \"{term}\" as a search parameter: {}",
                 e.detail().unwrap_or_default()
             ))
         };
-        let pattern = patterns::compile_pattern(term, false, false).map_err(unusable)?;
+        let pattern = patterns::compile_pattern(term, false, false).map_err(pattern_error)?;
         out.extend(names.iter().filter(|n| pattern.is_match(n).unwrap_or(false)).map(Value::str));
     }
     Ok(out)
@@ -115,9 +115,9 @@ fn run_shell_command(request: &Request<'_>, command: &str) -> Result<String, Err
     // change is needed.
     let folder = request.frame.search_path("files").pop().filter(|f| f.is_dir());
     if request.frame.is_prediction() {
-        let base = folder.clone().unwrap_or_default();
+        let base_dir = folder.clone().unwrap_or_default();
         if let Some(word) =
-            words(command).find(|word| *word != "/" && planned::is_affected(&base.join(word)))
+            words(command).find(|word| *word != "/" && planned::is_affected(&base_dir.join(word)))
         {
             return Err(taint::unknown(&format!("{word}, which an earlier task changes")));
         }
@@ -153,15 +153,15 @@ read -r _ || end "$0""#;
 /// program exits first, however it exits.
 fn run_with_watchdog(command: &mut Command, name: &str) -> std::io::Result<Output> {
     let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
-    let mut guard = Command::new("/bin/sh");
-    guard.args(["-c", WATCHDOG_SCRIPT, &child.id().to_string()]).process_group(0);
-    let mut guard =
-        guard.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
+    let mut watchdog = Command::new("/bin/sh");
+    watchdog.args(["-c", WATCHDOG_SCRIPT, &child.id().to_string()]).process_group(0);
+    let mut watchdog =
+        watchdog.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
     let output = crate::files::output::finished(child, name);
-    if let Some(mut input) = guard.stdin.take() {
+    if let Some(mut input) = watchdog.stdin.take() {
         input.write_all(b"done\n")?;
     }
-    guard.wait()?;
+    watchdog.wait()?;
     output
 }
 
@@ -169,12 +169,15 @@ fn run_with_watchdog(command: &mut Command, name: &str) -> std::io::Result<Outpu
 /// `groups` variable.
 fn inventory_hostnames(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let groups = request.frame.lookup("groups").map(|g| data(&g)).transpose()?.unwrap_or_default();
-    let all: Vec<Value> = groups.get("all").and_then(Value::as_list).unwrap_or_default().to_vec();
+    let all_hosts: Vec<Value> =
+        groups.get("all").and_then(Value::as_list).unwrap_or_default().to_vec();
     let members = |name: &str| -> Vec<Value> {
         match groups.get(name).and_then(Value::as_list) {
             Some(members) => members.to_vec(),
-            None if name.contains(['*', '?', '[']) => hosts_matching_glob(name, &groups, &all),
-            None => all.iter().filter(|h| h.as_str() == Some(name)).cloned().collect(),
+            None if name.contains(['*', '?', '[']) => {
+                hosts_matching_glob(name, &groups, &all_hosts)
+            }
+            None => all_hosts.iter().filter(|h| h.as_str() == Some(name)).cloned().collect(),
         }
     };
     let mut out: Vec<Value> = Vec::new();
@@ -183,26 +186,26 @@ fn inventory_hostnames(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         .flat_map(|t| t.split([':', ',']).map(|p| p.trim().to_owned()).collect::<Vec<_>>())
     {
         if let Some(name) = term.strip_prefix('!') {
-            let without = members(name);
-            out.retain(|h| !without.contains(h));
+            let excluded = members(name);
+            out.retain(|h| !excluded.contains(h));
         } else if let Some(name) = term.strip_prefix('&') {
-            let only = members(name);
-            out.retain(|h| only.contains(h));
+            let required = members(name);
+            out.retain(|h| required.contains(h));
         } else {
-            let more: Vec<Value> =
+            let added: Vec<Value> =
                 members(&term).into_iter().filter(|h| !out.contains(h)).collect();
-            out.extend(more);
+            out.extend(added);
         }
     }
     Ok(out)
 }
 
 /// Returns the hosts whose name or group matches a glob pattern.
-fn hosts_matching_glob(pattern: &str, groups: &Value, all: &[Value]) -> Vec<Value> {
+fn hosts_matching_glob(pattern: &str, groups: &Value, all_hosts: &[Value]) -> Vec<Value> {
     let Some(regex) = patterns::glob_to_regex(pattern) else { return Vec::new() };
-    let fits = |name: &Value| regex.is_match(&name.to_string()).unwrap_or(false);
-    let of_groups = groups.as_map().into_iter().flatten().filter(|(name, _)| fits(name));
+    let is_match = |name: &Value| regex.is_match(&name.to_string()).unwrap_or(false);
+    let matching_groups = groups.as_map().into_iter().flatten().filter(|(name, _)| is_match(name));
     let members: Vec<Value> =
-        of_groups.flat_map(|(_, m)| m.as_list().unwrap_or_default().to_vec()).collect();
-    all.iter().filter(|h| fits(h) || members.contains(h)).cloned().collect()
+        matching_groups.flat_map(|(_, m)| m.as_list().unwrap_or_default().to_vec()).collect();
+    all_hosts.iter().filter(|h| is_match(h) || members.contains(h)).cloned().collect()
 }

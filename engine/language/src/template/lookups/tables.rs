@@ -46,32 +46,33 @@ impl Ini {
     /// Parses INI or properties text, and returns the entries of the requested section and those of
     /// `DEFAULT`.
     fn entries(&self, text: &str) -> Result<(Entries, Entries), Error> {
-        let (mut own, mut defaults, mut found) = (Entries::new(), Entries::new(), self.properties);
+        let (mut section_entries, mut defaults, mut has_section) =
+            (Entries::new(), Entries::new(), self.properties);
         let mut section = if self.properties { self.section.clone() } else { String::new() };
         for line in host::formats::ini::lines(text) {
-            let bare = line.text;
+            let trimmed = line.text;
             if let Some(name) = line.section().filter(|_| !self.properties) {
                 section = name.to_owned();
-                found |= section == self.section;
+                has_section |= section == self.section;
                 continue;
             }
             let target = match section.as_str() {
                 "DEFAULT" => &mut defaults,
-                name if name == self.section => &mut own,
+                name if name == self.section => &mut section_entries,
                 _ => continue,
             };
             if line.is_indented
                 && let Some((_, Some(last))) = target.last_mut()
             {
-                *last = format!("{last}\n{bare}");
+                *last = format!("{last}\n{trimmed}");
                 continue;
             }
             let (key, value) = match line.entry(&['=', ':'], &[]) {
                 Some((key, value)) => (self.key(key), Some(value.to_owned())),
-                None if self.allow_no_value || self.properties => (self.key(bare), None),
+                None if self.allow_no_value || self.properties => (self.key(trimmed), None),
                 None => {
                     return Err(template_error(format!(
-                        "Source contains parsing errors: {} has a line without a value: {bare}",
+                        "Source contains parsing errors: {} has a line without a value: {trimmed}",
                         self.file
                     )));
                 }
@@ -84,8 +85,8 @@ impl Ini {
             }
             target.push((key, value));
         }
-        match found {
-            true => Ok((own, defaults)),
+        match has_section {
+            true => Ok((section_entries, defaults)),
             false => Err(template_error(format!("No section: '{}'", self.section))),
         }
     }
@@ -137,11 +138,12 @@ fn ini(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 "No key to look up was provided as first term within string inline options: {term}"
             )));
         }
-        let text = |name: &str, other: &str| {
-            Ok::<_, Error>(inline.text(request, name)?.unwrap_or_else(|| other.to_owned()))
+        let text = |name: &str, default: &str| {
+            Ok::<_, Error>(inline.text(request, name)?.unwrap_or_else(|| default.to_owned()))
         };
-        let flag =
-            |name: &str, other: bool| Ok::<_, Error>(inline.flag(request, name)?.unwrap_or(other));
+        let flag = |name: &str, default: bool| {
+            Ok::<_, Error>(inline.flag(request, name)?.unwrap_or(default))
+        };
         let ini = Ini {
             file: text("file", "ansible.ini")?,
             section: text("section", "global")?,
@@ -150,28 +152,28 @@ fn ini(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             allow_no_value: flag("allow_no_value", false)? || flag("allow_none", false)?,
             interpolation: flag("interpolation", true)?,
         };
-        let (_, read) = read_bytes(request, &ini.file, "files")?;
-        let read = decode_bytes(&read, &text("encoding", "utf-8")?)?;
-        let (own, defaults) = ini.entries(&read)?;
-        let all: Entries = own
+        let (_, content) = read_bytes(request, &ini.file, "files")?;
+        let content = decode_bytes(&content, &text("encoding", "utf-8")?)?;
+        let (section_entries, defaults) = ini.entries(&content)?;
+        let merged: Entries = section_entries
             .iter()
-            .chain(defaults.iter().filter(|(k, _)| !own.iter().any(|(o, _)| o == k)))
+            .chain(defaults.iter().filter(|(k, _)| !section_entries.iter().any(|(o, _)| o == k)))
             .cloned()
             .collect();
         if flag("re", false)? {
             let pattern = patterns::compile_pattern(&inline.key, !ini.case_sensitive, false)?;
-            for (_, value) in all.iter().filter(|(k, _)| pattern.is_match(k).unwrap_or(false)) {
+            for (_, value) in merged.iter().filter(|(k, _)| pattern.is_match(k).unwrap_or(false)) {
                 out.push(Value::from(ini.interpolate(
                     value.as_deref().unwrap_or_default(),
-                    &all,
+                    &merged,
                     0,
                 )?));
             }
             continue;
         }
         let key = ini.key(&inline.key);
-        match all.iter().find(|(k, _)| *k == key) {
-            Some((_, Some(value))) => out.push(Value::from(ini.interpolate(value, &all, 0)?)),
+        match merged.iter().find(|(k, _)| *k == key) {
+            Some((_, Some(value))) => out.push(Value::from(ini.interpolate(value, &merged, 0)?)),
             Some((_, None)) => {}
             None => out.push(Value::from(text("default", "")?)),
         }
@@ -183,7 +185,7 @@ fn ini(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 /// escaped quote (RFC 4180).
 fn parse_csv(text: &str, delimiter: char, quote: char) -> Vec<Vec<String>> {
     let (mut rows, mut row, mut field) = (Vec::new(), Vec::new(), String::new());
-    let (mut quoted, mut fresh) = (false, true);
+    let (mut quoted, mut at_field_start) = (false, true);
     let mut chars = text.chars().peekable();
     while let Some(c) = chars.next() {
         match c {
@@ -191,20 +193,20 @@ fn parse_csv(text: &str, delimiter: char, quote: char) -> Vec<Vec<String>> {
                 true => field.extend(chars.next()),
                 false => quoted = false,
             },
-            c if c == quote && fresh => (quoted, fresh) = (true, false),
+            c if c == quote && at_field_start => (quoted, at_field_start) = (true, false),
             c if !quoted && c == delimiter => {
                 row.push(std::mem::take(&mut field));
-                fresh = true;
+                at_field_start = true;
             }
             '\r' | '\n' if !quoted => {
                 row.push(std::mem::take(&mut field));
                 rows.push(std::mem::take(&mut row));
-                fresh = true;
+                at_field_start = true;
                 chars.next_if(|n| c == '\r' && *n == '\n');
             }
             c => {
                 field.push(c);
-                fresh = false;
+                at_field_start = false;
             }
         }
     }
@@ -219,33 +221,33 @@ const CSV_OPTIONS: [&str; 7] =
     ["file", "delimiter", "encoding", "col", "keycol", "default", "quotechar"];
 
 fn csvfile(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let missing = || template_error("Search key is required but was not found");
+    let missing_key_error = || template_error("Search key is required but was not found");
     if request.terms.is_empty() {
-        return Err(missing());
+        return Err(missing_key_error());
     }
     let mut out = Vec::new();
     for term in request.texts() {
         let inline = InlineTerm::parse(&term, &CSV_OPTIONS)?;
         if inline.key.is_empty() {
-            return Err(missing());
+            return Err(missing_key_error());
         }
-        let column = |name: &str, other: usize| match inline.text(request, name)? {
-            None => Ok(other),
+        let column = |name: &str, default: usize| match inline.text(request, name)? {
+            None => Ok(default),
             Some(text) => text.trim().parse().map_err(|_| {
                 template_error(format!(
                     "Option '{name}' has an invalid value: '{text}' is not an integer"
                 ))
             }),
         };
-        let (wanted, key) = (column("col", 1)?, column("keycol", 0)?);
-        let single = |name: &str, other: char| {
+        let (value_column, key) = (column("col", 1)?, column("keycol", 0)?);
+        let char_option = |name: &str, default: char| {
             Ok::<_, Error>(match inline.text(request, name)?.as_deref() {
                 Some("TAB" | "t" | "\\t") => '\t',
-                Some(given) => given.chars().next().unwrap_or(other),
-                None => other,
+                Some(given) => given.chars().next().unwrap_or(default),
+                None => default,
             })
         };
-        let (delimiter, quote) = (single("delimiter", '\t')?, single("quotechar", '"')?);
+        let (delimiter, quote) = (char_option("delimiter", '\t')?, char_option("quotechar", '"')?);
         let (_, bytes) = read_bytes(
             request,
             &inline.text(request, "file")?.unwrap_or_else(|| "ansible.csv".into()),
@@ -258,11 +260,13 @@ fn csvfile(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         let row = parse_csv(&text, delimiter, quote)
             .into_iter()
             .find(|row| row.get(key).is_some_and(|k| *k == inline.key));
-        match row.and_then(|mut row| (wanted < row.len()).then(|| row.swap_remove(wanted))) {
+        match row
+            .and_then(|mut row| (value_column < row.len()).then(|| row.swap_remove(value_column)))
+        {
             Some(field) => out.push(Value::from(field)),
             None => match (inline.text(request, "default")?, request.option("default")?) {
-                (_, Some(Value::List(many))) => out.extend(many.iter().cloned()),
-                (Some(other), _) => out.push(Value::from(other)),
+                (_, Some(Value::List(items))) => out.extend(items.iter().cloned()),
+                (Some(default), _) => out.push(Value::from(default)),
                 (None, _) => {}
             },
         }

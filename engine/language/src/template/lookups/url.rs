@@ -57,12 +57,12 @@ fn url(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             return Err(template_error(format!("the option `{name}` is not supported")));
         }
     }
-    let whole = !settings.flag("split_lines", true)?;
+    let keeps_whole_body = !settings.flag("split_lines", true)?;
     let mut out = Vec::new();
-    for address in request.texts() {
-        let body = fetch(&settings, &address)?;
+    for target_url in request.texts() {
+        let body = fetch(&settings, &target_url)?;
         let text = byte_text::lossless(&body);
-        match whole {
+        match keeps_whole_body {
             true => out.push(Value::str(&text)),
             false => out.extend(text.lines().map(Value::str)),
         }
@@ -72,12 +72,15 @@ fn url(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 
 /// Fetches a URL, including `file://`, with the lookup's options and returns the body. Fails on an
 /// HTTP status of 300 or above.
-fn fetch(settings: &Settings<'_>, address: &str) -> Result<Vec<u8>, Error> {
-    let failed = |why: String| {
-        template_error(format!("Failed lookup url for {}: {why}", http::without_password(address)))
+fn fetch(settings: &Settings<'_>, target_url: &str) -> Result<Vec<u8>, Error> {
+    let lookup_error = |reason: String| {
+        template_error(format!(
+            "Failed lookup url for {}: {reason}",
+            http::without_password(target_url)
+        ))
     };
-    if let Some(path) = address.strip_prefix("file://") {
-        return std::fs::read(path).map_err(|e| failed(format!("<urlopen error {e}>")));
+    if let Some(path) = target_url.strip_prefix("file://") {
+        return std::fs::read(path).map_err(|e| lookup_error(format!("<urlopen error {e}>")));
     }
     let seconds = settings.typed::<f64>(TIMEOUT)?.filter(|seconds| *seconds > 0.0).unwrap_or(10.0);
     let mut headers = settings
@@ -107,20 +110,20 @@ fn fetch(settings: &Settings<'_>, address: &str) -> Result<Vec<u8>, Error> {
         ca_path: settings.path(CA_PATH)?,
         use_netrc: settings.typed(USE_NETRC)?.unwrap_or(true),
         agent: settings.text(AGENT)?.unwrap_or_else(|| "ansible-httpget".into()),
-        ..http::Request::get(address)
+        ..http::Request::get(target_url)
     };
-    let answer = http::ask(&http_request).map_err(|error| match error {
-        http::HttpError::Request(why) => failed(format!("<urlopen error {why}>")),
-        broken @ http::HttpError::Broken { .. } => failed(broken.to_string()),
+    let response = http::ask(&http_request).map_err(|error| match error {
+        http::HttpError::Request(reason) => lookup_error(format!("<urlopen error {reason}>")),
+        transfer_error @ http::HttpError::Broken { .. } => lookup_error(transfer_error.to_string()),
     })?;
-    match answer.status {
+    match response.status {
         Some(status) if status >= 300 => {
-            let address = http::without_password(address);
+            let target_url = http::without_password(target_url);
             Err(template_error(format!(
-                "Received HTTP error for {address}: HTTP Error {status}: {}",
-                answer.reason
+                "Received HTTP error for {target_url}: HTTP Error {status}: {}",
+                response.reason
             )))
         }
-        _ => Ok(answer.body.into_vec()),
+        _ => Ok(response.body.into_vec()),
     }
 }

@@ -62,11 +62,11 @@ pub(crate) fn expression_to_template(text: &str) -> Option<String> {
     if text.contains("{%") {
         return Some(text.to_owned());
     }
-    if rewrite::is_lone(text.trim()) {
+    if rewrite::is_single_nested_expression(text.trim()) {
         return Some(text.trim().to_owned());
     }
-    let bare = if is_template(text) { inline_templates(text) } else { text.to_owned() };
-    (!bare.trim().is_empty()).then(|| format!("{{{{ {} }}}}", bare.trim_end()))
+    let expression = if is_template(text) { inline_templates(text) } else { text.to_owned() };
+    (!expression.trim().is_empty()).then(|| format!("{{{{ {} }}}}", expression.trim_end()))
 }
 
 /// Evaluates a string condition. If parts are unknown until apply, the known parts may still
@@ -87,13 +87,13 @@ fn evaluate_string(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condit
     })
     .map_err(|e| Box::new(as_condition_error(*e)))?;
     let value = Template::new(&template, node.place()).identify(value, frame);
-    if let Some(what) = value.first_unknown() {
+    if let Some(label) = value.first_unknown() {
         let truth = lone(&template).and_then(|inner| {
             partial_condition::evaluate_three_valued(inner, &mut |part| {
                 evaluate_part(part, node, frame)
             })
         });
-        return Ok(truth.map_or_else(|| Condition::Unknown(what.to_owned()), from_bool));
+        return Ok(truth.map_or_else(|| Condition::Unknown(label.to_owned()), from_bool));
     }
     match value.reveal() {
         Value::Bool(b) => Ok(from_bool(*b)),
@@ -131,8 +131,8 @@ fn evaluate_blocks(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condit
     let value = compute_as_data(node.place(), frame, || evaluate(text, node.place(), frame))
         .map_err(|e| Box::new(as_condition_error(*e)))?;
     let value = Template::new(text, node.place()).identify(value, frame);
-    if let Some(what) = value.first_unknown() {
-        return Ok(Condition::Unknown(what.to_owned()));
+    if let Some(label) = value.first_unknown() {
+        return Ok(Condition::Unknown(label.to_owned()));
     }
     match value.reveal().to_string().trim() {
         "True" => Ok(Condition::True),
@@ -174,21 +174,21 @@ fn untrusted_error(text: &str, node: &Node) -> Diagnostic {
 /// Rewords a template error as Ansible does for a condition that cannot be evaluated.
 fn as_condition_error(error: Diagnostic) -> Diagnostic {
     if let Some(rest) = error.ansible_message().strip_prefix("Syntax error in template: ") {
-        let words = format!(
+        let ansible_message = format!(
             "Syntax error in expression: {}",
             rest.replace("end of print statement", "end of template")
         );
-        return error.with_ansible_message(words);
+        return error.with_ansible_message(ansible_message);
     }
     if let Some(rest) = error.ansible_message().strip_prefix("Error rendering template: ") {
-        let words = format!("Error rendering expression: {rest}");
-        return error.with_ansible_message(words);
+        let ansible_message = format!("Error rendering expression: {rest}");
+        return error.with_ansible_message(ansible_message);
     }
     // A plugin's error needs no prefix.
-    let is_of_plugin = ["The lookup plugin", "The filter plugin", "The test plugin"]
+    let is_plugin_error = ["The lookup plugin", "The filter plugin", "The test plugin"]
         .iter()
         .any(|start| error.ansible_message().starts_with(start));
-    if is_of_plugin {
+    if is_plugin_error {
         error
     } else {
         error.with_ansible_context("Error while evaluating conditional")
@@ -199,15 +199,15 @@ fn as_condition_error(error: Diagnostic) -> Diagnostic {
 fn not_boolean_error(value: &Value) -> Diagnostic {
     let kind = value.type_name();
     let truth = if value.truthy() { "True" } else { "False" };
-    let python = value.python_type();
-    let words = format!(
-        "Conditional result ({truth}) was derived from value of type '{python}'. Conditionals must have a boolean result."
+    let python_type = value.python_type();
+    let ansible_message = format!(
+        "Conditional result ({truth}) was derived from value of type '{python_type}'. Conditionals must have a boolean result."
     );
     let error = Diagnostic::new(
         Kind::Template,
         format!("a condition must be true or false, this one is of type {kind}"),
     )
-    .with_ansible_message(words);
+    .with_ansible_message(ansible_message);
     match value {
         Value::Str(_) => error.hint("add `| bool` to convert the string to a boolean"),
         Value::List(_) | Value::Map(_) => {
@@ -228,17 +228,18 @@ fn inline_templates(text: &str) -> String {
         fancy_regex::Regex::new(r#"(?s)'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|\{\{(.*?)\}\}"#).ok()
     });
     let Some(part) = PART.as_ref() else { return text.to_owned() };
-    let replaced = |found: &fancy_regex::Captures<'_, str>| match (found.get(1), found.get(0)) {
+    let rewrite_match = |found: &fancy_regex::Captures<'_, str>| match (found.get(1), found.get(0))
+    {
         (Some(inner), _) => format!("({})", inner.as_str().trim_matches('-').trim()),
         (None, whole) => literal_to_concatenation(whole.map_or("", |m| m.as_str())),
     };
-    part.replace_all(text, replaced).into_owned()
+    part.replace_all(text, rewrite_match).into_owned()
 }
 
 /// Rewrites a quoted string literal that contains templates as a `~` concatenation. One that is a
 /// single template becomes its expression, which keeps the value's type.
-fn literal_to_concatenation(constant: &str) -> String {
-    let (quote, mut rest) = (&constant[..1], &constant[1..constant.len() - 1]);
+fn literal_to_concatenation(literal: &str) -> String {
+    let (quote, mut rest) = (&literal[..1], &literal[1..literal.len() - 1]);
     let mut parts = Vec::new();
     while let Some((before, after)) = rest.split_once("{{")
         && let Some((inner, after)) = after.split_once("}}")
@@ -251,7 +252,7 @@ fn literal_to_concatenation(constant: &str) -> String {
         rest = after;
     }
     if parts.is_empty() {
-        return constant.to_owned();
+        return literal.to_owned();
     }
     if !rest.is_empty() {
         parts.push(format!("{quote}{rest}{quote}"));

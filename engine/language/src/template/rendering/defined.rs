@@ -14,7 +14,7 @@ thread_local! {
 /// Begins an `is defined` test. Until it ends, unknown values are returned as [`UnknownValue`].
 /// Always returns true, as a dummy value for the template.
 pub(crate) fn begin_defined_test() -> bool {
-    SAVED_TAINTS.with_borrow_mut(|begun| begun.push(taint::current()));
+    SAVED_TAINTS.with_borrow_mut(|stack| stack.push(taint::current()));
     taint::enter_defined_test();
     true
 }
@@ -35,6 +35,6 @@ pub(crate) fn end_defined_test(_: bool, value: JinjaValue) -> JinjaValue {
 pub(super) fn without_unfinished_tests<T>(render: impl FnOnce() -> T) -> T {
     let depth = SAVED_TAINTS.with_borrow(Vec::len);
     let result = render();
-    SAVED_TAINTS.with_borrow_mut(|begun| begun.truncate(depth));
+    SAVED_TAINTS.with_borrow_mut(|stack| stack.truncate(depth));
     result
 }

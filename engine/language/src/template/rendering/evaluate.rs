@@ -22,7 +22,7 @@ use std::sync::Arc;
 pub(crate) fn render_nested(text: &str) -> std::result::Result<JinjaValue, Error> {
     let Some(frame) = Frame::running() else { return Ok(JinjaValue::from(text)) };
     evaluate(text, &Place::nowhere("an argument of a lookup"), &frame)
-        .map_err(|problem| from_diagnostic(*problem))
+        .map_err(|diagnostic| from_diagnostic(*diagnostic))
 }
 
 /// Renders the string at `place`. A lone expression returns its value; anything else returns a
@@ -49,20 +49,20 @@ pub(crate) fn evaluate_expression(
     evaluate_with(&Syntax::default(), text, place, None, frame)
 }
 
-/// Renders text with a custom syntax. For a file, `file` is the number of lines that precede the
-/// text.
+/// Renders text with a custom syntax. For a file, `line_offset` is the number of lines that precede
+/// the text.
 pub(crate) fn evaluate_with(
     syntax: &Syntax,
     text: &str,
     place: &Place,
-    file: Option<usize>,
+    line_offset: Option<usize>,
     frame: &Arc<Frame>,
 ) -> Result<JinjaValue> {
     let value = render_by_name(
         syntax,
         &template_name::for_text(strip_trailing_newline(text)),
         place,
-        file,
+        line_offset,
         frame,
     )?;
     Ok(restore_trailing_newlines(value, text, &syntax.newline))
@@ -93,12 +93,12 @@ pub(super) fn restore_trailing_newlines(
 }
 
 /// Renders a template by its encoded `template_name`, and converts a failure to a diagnostic at
-/// `place`. For a file, `file` is how many lines precede the text.
+/// `place`. For a file, `line_offset` is how many lines precede the text.
 pub(super) fn render_by_name(
     syntax: &Syntax,
     name: &str,
     place: &Place,
-    file: Option<usize>,
+    line_offset: Option<usize>,
     frame: &Arc<Frame>,
 ) -> Result<JinjaValue> {
     let names = JinjaValue::from_object(Names(frame.clone()));
@@ -107,13 +107,13 @@ pub(super) fn render_by_name(
             defined::without_unfinished_tests(|| frame.engine().render(syntax, name, names))
         })
     };
-    let folder = file.and_then(|_| place.source.path().parent());
+    let folder = line_offset.and_then(|_| place.source.path().parent());
     let result =
         files::with_template_dir(folder, || memory::with_place(place, || frame.run(render)));
     result.map_err(|e| match taint::is_unknown() {
         // Whatever the error was, report only that the value is unknown until apply.
         true => Box::new(Diagnostic::new(Kind::Unknown, "known only after apply")),
-        false => Box::new(diagnose(&e, place, file, frame)),
+        false => Box::new(diagnose(&e, place, line_offset, frame)),
     })
 }
 

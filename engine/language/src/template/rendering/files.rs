@@ -44,12 +44,12 @@ pub(crate) fn find(name: &str, parent: &str, syntax: &Syntax) -> Option<(PathBuf
         return None;
     }
     // Ansible searches beside the task's own template, however deep the include is nested.
-    let beside_outermost = TEMPLATE_DIRS.with_borrow(|folders| folders.last().cloned());
-    let beside_parent =
+    let outermost_dir = TEMPLATE_DIRS.with_borrow(|folders| folders.last().cloned());
+    let parent_dir =
         template_name::file_of(parent).and_then(|(path, _)| path.parent().map(Path::to_owned));
     let frame = Frame::running();
     let folders = frame.as_ref().map(|f| f.search_path("templates")).unwrap_or_default();
-    folders.into_iter().chain(beside_outermost).chain(beside_parent).find_map(|folder| {
+    folders.into_iter().chain(outermost_dir).chain(parent_dir).find_map(|folder| {
         let path = folder.join(name);
         let mut source = Source::read(&path).ok()?;
         if let Some(frame) = &frame {

@@ -6,13 +6,14 @@ use super::files::split_header;
 use crate::source::Place;
 use crate::template::syntax::delimiters::Syntax;
 use crate::template::syntax::rewrite::{
-    BEGIN_GAPS, ENCLOSED, END_GAPS, FORGET, HAS_GAPS, KEEP_GAPS, LAST_KNOWN, OPEN, UNKNOWN,
+    ABORT_PARTIAL_RENDER, BEGIN_GAPS, CHECK_GAPS, END_ASSIGNMENT, END_CONDITION, END_GAPS,
+    END_MACRO_DEFINITION, LAST_KNOWN, UNKNOWN,
 };
 use crate::template::syntax::{is_template, template_name};
 use crate::template::values::convert::output_text;
 use crate::template::values::errors::template_error;
 use crate::template::values::frame::Frame;
-use crate::template::values::taint::{self, Taint, Touched};
+use crate::template::values::taint::{self, Taint, TaintKind};
 use crate::template::values::undefined::Gap;
 use crate::vault::REDACTED;
 use crate::yaml::Node;
@@ -33,13 +34,13 @@ thread_local! {
 pub(crate) fn register_functions(environment: &mut Environment<'static>) {
     environment.add_function(BEGIN_GAPS, begin_expression);
     environment.add_function(END_GAPS, end_output);
-    environment.add_function(KEEP_GAPS, end_assignment);
-    environment.add_function(HAS_GAPS, check_placeholders);
-    environment.add_function(ENCLOSED, end_macro_definition);
-    environment.add_function(OPEN, end_condition);
+    environment.add_function(END_ASSIGNMENT, end_assignment);
+    environment.add_function(CHECK_GAPS, check_placeholders);
+    environment.add_function(END_MACRO_DEFINITION, end_macro_definition);
+    environment.add_function(END_CONDITION, end_condition);
     environment.add_function(LAST_KNOWN, || LAST_KNOWN_VALUE.replace(JinjaValue::UNDEFINED));
     environment.add_global(UNKNOWN, JinjaValue::from_object(Gap { secret: false }));
-    environment.add_function(FORGET, || -> Result<bool, Error> {
+    environment.add_function(ABORT_PARTIAL_RENDER, || -> Result<bool, Error> {
         Err(template_error("code that depends on an unknown value modifies a list or exits a loop"))
     });
 }
@@ -48,14 +49,14 @@ pub(crate) fn register_functions(environment: &mut Environment<'static>) {
 /// instead of stopping the template. Always returns true.
 fn begin_expression() -> bool {
     let before = (taint::begin(), taint::allow_gaps(true));
-    OPEN_EXPRESSIONS.with_borrow_mut(|begun| begun.push(before));
+    OPEN_EXPRESSIONS.with_borrow_mut(|stack| stack.push(before));
     true
 }
 
 /// Ends the innermost tracked expression and returns what it depended on.
-fn end_tracking() -> Touched {
-    let (before, within) = OPEN_EXPRESSIONS.with_borrow_mut(Vec::pop).unwrap_or_default();
-    taint::allow_gaps(within);
+fn end_tracking() -> TaintKind {
+    let (before, allowed_gaps) = OPEN_EXPRESSIONS.with_borrow_mut(Vec::pop).unwrap_or_default();
+    taint::allow_gaps(allowed_gaps);
     taint::take_since(before)
 }
 
@@ -63,12 +64,12 @@ fn end_tracking() -> Touched {
 /// unknown value, or `REDACTED` if on a secret.
 fn end_output(_: bool, value: JinjaValue) -> JinjaValue {
     match end_tracking() {
-        Touched::Nothing => value,
+        TaintKind::Clean => value,
         // A string that already contains placeholders is printed as is. Anything else derived from
         // one becomes a placeholder.
-        Touched::Part if has_placeholders(&value) => value,
-        Touched::Part | Touched::Unknown => JinjaValue::from(GAP),
-        Touched::Secret => JinjaValue::from(REDACTED),
+        TaintKind::PartialString if has_placeholders(&value) => value,
+        TaintKind::PartialString | TaintKind::Unknown => JinjaValue::from(GAP),
+        TaintKind::Secret => JinjaValue::from(REDACTED),
     }
 }
 
@@ -76,17 +77,19 @@ fn end_output(_: bool, value: JinjaValue) -> JinjaValue {
 /// unknown value or a secret.
 fn end_assignment(_: bool, value: JinjaValue) -> JinjaValue {
     match end_tracking() {
-        Touched::Nothing => value,
-        Touched::Part if has_placeholders(&value) => value,
-        touched => JinjaValue::from_object(Gap { secret: matches!(touched, Touched::Secret) }),
+        TaintKind::Clean => value,
+        TaintKind::PartialString if has_placeholders(&value) => value,
+        dependency => {
+            JinjaValue::from_object(Gap { secret: matches!(dependency, TaintKind::Secret) })
+        }
     }
 }
 
 /// Ends a macro definition, discarding the unknown values that it captured, because they are
 /// tracked when the macro uses them. Always returns true.
 fn end_macro_definition() -> bool {
-    let (before, within) = OPEN_EXPRESSIONS.with_borrow_mut(Vec::pop).unwrap_or_default();
-    taint::allow_gaps(within);
+    let (before, allowed_gaps) = OPEN_EXPRESSIONS.with_borrow_mut(Vec::pop).unwrap_or_default();
+    taint::allow_gaps(allowed_gaps);
     taint::forget_unknown_since(before);
     true
 }
@@ -106,9 +109,9 @@ fn check_placeholders(value: JinjaValue) -> JinjaValue {
 /// Ends an `if` condition or a loop's iterable. Returns true if it depends on an unknown value or a
 /// secret; otherwise stores the value for `LAST_KNOWN`.
 fn end_condition(_: bool, value: JinjaValue) -> bool {
-    let is_open = !matches!(end_tracking(), Touched::Nothing);
-    LAST_KNOWN_VALUE.set(if is_open { JinjaValue::UNDEFINED } else { value });
-    is_open
+    let is_unknown_or_secret = !matches!(end_tracking(), TaintKind::Clean);
+    LAST_KNOWN_VALUE.set(if is_unknown_or_secret { JinjaValue::UNDEFINED } else { value });
+    is_unknown_or_secret
 }
 
 /// Returns true for a string that contains the placeholder `GAP` or `REDACTED`.
@@ -120,7 +123,7 @@ fn has_placeholders(value: &JinjaValue) -> bool {
 fn without_unfinished_expressions<T>(render: impl FnOnce() -> T) -> T {
     let depth = OPEN_EXPRESSIONS.with_borrow(Vec::len);
     let result = render();
-    OPEN_EXPRESSIONS.with_borrow_mut(|begun| begun.truncate(depth));
+    OPEN_EXPRESSIONS.with_borrow_mut(|stack| stack.truncate(depth));
     taint::allow_gaps(false);
     result
 }
@@ -167,12 +170,12 @@ fn render_with_gaps(
     name: &str,
     body: &str,
     place: &Place,
-    file: Option<usize>,
+    line_offset: Option<usize>,
     frame: &Arc<Frame>,
 ) -> Option<String> {
     let name = template_name::with_gaps(name);
     let (result, used) = taint::run_isolated(|| {
-        without_unfinished_expressions(|| render_by_name(syntax, &name, place, file, frame))
+        without_unfinished_expressions(|| render_by_name(syntax, &name, place, line_offset, frame))
     });
     if used.secret || !used.unknown.is_empty() {
         return None;

@@ -2,46 +2,46 @@
 //! `unknown or true` is true.
 
 /// Evaluates a condition with `and`, `or` and `not` using three-valued logic; `None` if its known
-/// parts do not determine the result. `answer` evaluates one part, returning `None` if it is
+/// parts do not determine the result. `evaluate` evaluates one part, returning `None` if it is
 /// unknown.
 pub(crate) fn evaluate_three_valued(
     condition: &str,
-    answer: &mut dyn FnMut(&str) -> Option<bool>,
+    evaluate: &mut dyn FnMut(&str) -> Option<bool>,
 ) -> Option<bool> {
     let words = top_level_words(condition);
     // `a if b else c` has lower precedence than all three.
     if words.iter().any(|(_, word)| matches!(*word, "if" | "else")) {
         return None;
     }
-    for (operator, decisive) in [("or", true), ("and", false)] {
+    for (operator, short_circuit_value) in [("or", true), ("and", false)] {
         let operator_offsets: Vec<usize> =
-            words.iter().filter(|(_, word)| *word == operator).map(|(at, _)| *at).collect();
+            words.iter().filter(|(_, word)| *word == operator).map(|(offset, _)| *offset).collect();
         if operator_offsets.is_empty() {
             continue;
         }
         let starts =
-            std::iter::once(0).chain(operator_offsets.iter().map(|at| at + operator.len()));
+            std::iter::once(0).chain(operator_offsets.iter().map(|offset| offset + operator.len()));
         let ends = operator_offsets.iter().copied().chain([condition.len()]);
-        let answers: Vec<Option<bool>> = starts
+        let operands: Vec<Option<bool>> = starts
             .zip(ends)
-            .map(|(from, to)| evaluate_part(&condition[from..to], answer))
+            .map(|(from, to)| evaluate_part(&condition[from..to], evaluate))
             .collect();
-        return match answers.contains(&Some(decisive)) {
-            true => Some(decisive),
-            false => answers.iter().all(Option::is_some).then_some(!decisive),
+        return match operands.contains(&Some(short_circuit_value)) {
+            true => Some(short_circuit_value),
+            false => operands.iter().all(Option::is_some).then_some(!short_circuit_value),
         };
     }
     let inner = strip_parentheses(condition);
     match inner.strip_prefix("not").filter(|rest| rest.starts_with([' ', '('])) {
-        Some(rest) => evaluate_part(rest, answer).map(|holds| !holds),
-        None if inner.len() < condition.trim().len() => evaluate_part(inner, answer),
+        Some(rest) => evaluate_part(rest, evaluate).map(|is_true| !is_true),
+        None if inner.len() < condition.trim().len() => evaluate_part(inner, evaluate),
         None => None,
     }
 }
 
-/// Evaluates a part with `answer`. If the result is unknown, splits the part further with `truth`.
-fn evaluate_part(text: &str, answer: &mut dyn FnMut(&str) -> Option<bool>) -> Option<bool> {
-    answer(text.trim()).or_else(|| evaluate_three_valued(text, answer))
+/// Evaluates a part with `evaluate`. If the result is unknown, splits the part further.
+fn evaluate_part(text: &str, evaluate: &mut dyn FnMut(&str) -> Option<bool>) -> Option<bool> {
+    evaluate(text.trim()).or_else(|| evaluate_three_valued(text, evaluate))
 }
 
 /// Strips parentheses that enclose the whole string.
@@ -61,12 +61,12 @@ fn strip_parentheses(text: &str) -> &str {
 /// Returns the words outside quotes and brackets, with their offsets.
 fn top_level_words(text: &str) -> Vec<(usize, &str)> {
     let (mut words, mut depth, mut start) = (Vec::new(), 0_i64, None);
-    for (at, c) in outside_quotes(text).chain([(text.len(), ' ')]) {
+    for (offset, c) in outside_quotes(text).chain([(text.len(), ' ')]) {
         let is_letter = c.is_alphanumeric() || matches!(c, '_' | '.');
         match (is_letter && depth == 0, start) {
-            (true, None) => start = Some(at),
+            (true, None) => start = Some(offset),
             (false, Some(from)) => {
-                words.push((from, &text[from..at]));
+                words.push((from, &text[from..offset]));
                 start = None;
             }
             _ => {}
@@ -80,7 +80,7 @@ fn top_level_words(text: &str) -> Vec<(usize, &str)> {
 fn outside_quotes(text: &str) -> impl Iterator<Item = (usize, char)> {
     let (mut quote, mut escaped) = (None, false);
     text.char_indices().filter(move |(_, c)| {
-        let within = quote.is_some();
+        let in_quotes = quote.is_some();
         match quote {
             Some(_) if escaped => escaped = false,
             Some(_) if *c == '\\' => escaped = true,
@@ -88,7 +88,7 @@ fn outside_quotes(text: &str) -> impl Iterator<Item = (usize, char)> {
             None if matches!(c, '\'' | '"') => quote = Some(*c),
             _ => {}
         }
-        !within
+        !in_quotes
     })
 }
 
@@ -98,7 +98,7 @@ mod tests {
 
     #[test]
     fn known_parts_decide() {
-        let answer = |part: &str| match part {
+        let evaluate = |part: &str| match part {
             "yes" | "x == 'a or b'" => Some(true),
             "no" => Some(false),
             _ => None,
@@ -120,7 +120,7 @@ mod tests {
             ("later", None),
         ] {
             assert_eq!(
-                evaluate_three_valued(condition, &mut |part| answer(part)),
+                evaluate_three_valued(condition, &mut |part| evaluate(part)),
                 expected,
                 "{condition}"
             );

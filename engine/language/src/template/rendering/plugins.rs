@@ -34,13 +34,13 @@ pub(crate) fn native_names(kind: Kind) -> &'static [&'static str] {
 /// # Errors
 /// The name's redirects are broken, or a file that may define the plugin cannot be loaded.
 pub(crate) fn find(kind: Kind, name: &str, native: &[&str]) -> Result<Option<Plugin>, Error> {
-    let name =
-        &*follow_redirects(kind, name, native).map_err(|problem| from_diagnostic(*problem))?;
+    let name = &*follow_redirects(kind, name, native)
+        .map_err(|diagnostic| from_diagnostic(*diagnostic))?;
     let is_native = registered_name(kind, name, native).is_some();
-    if is_native && is_of_native_collection(name) {
+    if is_native && is_in_native_collection(name) {
         return Ok(None);
     }
-    find_python_plugin(kind, name, is_native).map_err(|problem| from_diagnostic(*problem))
+    find_python_plugin(kind, name, is_native).map_err(|diagnostic| from_diagnostic(*diagnostic))
 }
 
 /// Finds a Python plugin by its name or, if it moved from Ansible into a collection, by its name in
@@ -58,7 +58,7 @@ pub(crate) fn find_python_plugin(
         return Ok(found);
     }
     match plugin_names::moved_name(kind.word(), name) {
-        Some(moved) => plugins::find(kind, &moved, false),
+        Some(moved_name) => plugins::find(kind, &moved_name, false),
         None => Ok(None),
     }
 }
@@ -69,13 +69,15 @@ fn registered_name<'n>(kind: Kind, name: &'n str, native: &[&str]) -> Option<&'n
     if native.contains(&name) {
         return Some(name);
     }
-    let (collection, short) = name.rsplit_once('.').filter(|(_, short)| native.contains(short))?;
+    let (collection, short_name) =
+        name.rsplit_once('.').filter(|(_, short_name)| native.contains(short_name))?;
     // A mix-up such as `community.general.ipaddr` is tolerated unless that plugin exists.
-    let is_mix_up = || {
+    let has_wrong_collection = || {
         plugin_names::is_partly_built_in(collection)
             && matches!(plugins::find(kind, name, false), Ok(None))
     };
-    (plugin_names::is_built_in(kind.word(), collection, short) || is_mix_up()).then_some(short)
+    (plugin_names::is_built_in(kind.word(), collection, short_name) || has_wrong_collection())
+        .then_some(short_name)
 }
 
 /// Returns the entry of `native` that a name refers to after redirects, even if a user's plugin
@@ -94,10 +96,10 @@ pub(crate) fn builtin_name<'n>(kind: Kind, name: &'n str, native: &[&str]) -> Op
 /// # Errors
 /// A file that may define the lookup cannot be loaded.
 pub(crate) fn installed_lookup(name: &str) -> Result<Option<Plugin>, Error> {
-    plugins::find(Kind::Lookup, name, false).map_err(|problem| from_diagnostic(*problem))
+    plugins::find(Kind::Lookup, name, false).map_err(|diagnostic| from_diagnostic(*diagnostic))
 }
 
-fn is_of_native_collection(name: &str) -> bool {
+fn is_in_native_collection(name: &str) -> bool {
     let collection = name.split('.').next().unwrap_or_default();
     name.split('.').count() > 2
         && NATIVE_COLLECTIONS.contains(&collection)
@@ -114,17 +116,17 @@ pub(crate) fn follow_redirects<'n>(
     native: &[&str],
 ) -> crate::diagnostic::Result<Cow<'n, str>> {
     if name.split('.').count() < 3
-        || is_of_native_collection(name) && registered_name(kind, name, native).is_some()
+        || is_in_native_collection(name) && registered_name(kind, name, native).is_some()
     {
         return Ok(name.into());
     }
-    let near: Vec<PathBuf> =
+    let search_from: Vec<PathBuf> =
         plugins::bases().into_iter().map(|base| base.join("site.yml")).collect();
-    match redirects::follow(&[kind.word()], name, &near) {
+    match redirects::follow(&[kind.word()], name, &search_from) {
         Ok(route) => Ok(route.name.into()),
-        Err(why) => Err(Box::new(Diagnostic::new(
+        Err(reason) => Err(Box::new(Diagnostic::new(
             ErrorKind::Template,
-            format!("the {} {why}", kind.word()),
+            format!("the {} {reason}", kind.word()),
         ))),
     }
 }
@@ -137,16 +139,16 @@ fn current_name<'n>(kind: Kind, name: &'n str, native: &[&str]) -> Cow<'n, str> 
 
 /// Returns true if a filter or test is dispatched through [`call`], because it is not built in or a
 /// user's plugin overrides it.
-pub(crate) fn is_of_user(kind: Kind, name: &str, native: &[&str]) -> bool {
+pub(crate) fn is_user_plugin(kind: Kind, name: &str, native: &[&str]) -> bool {
     builtin_name(kind, name, native).is_none() || !matches!(find(kind, name, native), Ok(None))
 }
 
 /// Calls a user's filter or test.
 pub(crate) fn call(kind: Kind, name: &str, call: &Call) -> Result<JinjaValue, Error> {
     let current = follow_redirects(kind, name, native_names(kind))
-        .map_err(|problem| from_diagnostic(*problem))?;
-    let Some(plugin) =
-        find_python_plugin(kind, &current, false).map_err(|problem| from_diagnostic(*problem))?
+        .map_err(|diagnostic| from_diagnostic(*diagnostic))?;
+    let Some(plugin) = find_python_plugin(kind, &current, false)
+        .map_err(|diagnostic| from_diagnostic(*diagnostic))?
     else {
         let unknown = if kind == Kind::Filter {
             JinjaErrorKind::UnknownFilter
@@ -182,7 +184,7 @@ pub(crate) fn run(
     if crate::confinement::is_active() {
         return Err(taint::unknown(&format!("the {} `{name}`", plugin.kind.word())));
     }
-    let named = call
+    let kwargs = call
         .named
         .iter()
         .map(|(name, value)| Ok((name.clone(), argument(value)?)))
@@ -190,25 +192,26 @@ pub(crate) fn run(
     taint::require_known(&format!("the {} `{name}`", plugin.kind.word()))?;
     let frame = Frame::running();
     frame::require_task_started(frame.as_deref())?;
-    let mut answers = |question| match &frame {
-        Some(frame) => handle_plugin_request(question, frame).map_err(|e| {
+    let mut handler = |request| match &frame {
+        Some(frame) => handle_plugin_request(request, frame).map_err(|e| {
             diagnose(&e, &Place::nowhere("a plugin"), None, frame).ansible_message().to_owned()
         }),
         None => Ok(None),
     };
-    let done = plugin.call(args, &named, &mut answers);
+    let result = plugin.call(args, &kwargs, &mut handler);
     // If the plugin requested an unknown value, its result is unknown, whatever it returned.
     taint::require_known(&format!("the {} `{name}`", plugin.kind.word()))?;
-    done.map_err(|problem| plugin_error(plugin.kind.word(), name, from_diagnostic(*problem)))
+    result
+        .map_err(|diagnostic| plugin_error(plugin.kind.word(), name, from_diagnostic(*diagnostic)))
 }
 
 /// Handles a running plugin's request for a variable, names, search directories, a filter or test
 /// call, or rendering. Returns `None` if the variable does not exist.
 pub(crate) fn handle_plugin_request(
-    question: Question,
+    request: Question,
     frame: &Arc<Frame>,
 ) -> Result<Option<Value>, Error> {
-    match question {
+    match request {
         Question::Variable(path) => {
             variable_at(&path, frame)?.map(|found| argument(&found)).transpose()
         }
@@ -224,16 +227,16 @@ pub(crate) fn handle_plugin_request(
             None => Ok(None),
         },
         Question::Folders(kind) => {
-            let here = std::env::current_dir().unwrap_or_default();
+            let current_dir = std::env::current_dir().unwrap_or_default();
             Ok(Some(Value::list(
                 frame
                     .search_path(&kind)
                     .iter()
-                    .map(|folder| Value::str(here.join(folder).to_string_lossy())),
+                    .map(|folder| Value::str(current_dir.join(folder).to_string_lossy())),
             )))
         }
-        Question::Call(kind, name, args, named) => {
-            call_through_template(kind, &name, args, named, frame).map(Some)
+        Question::Call(kind, name, args, kwargs) => {
+            call_through_template(kind, &name, args, kwargs, frame).map(Some)
         }
         Question::Render(text, names, options) => {
             let (place, frame) =
@@ -242,10 +245,10 @@ pub(crate) fn handle_plugin_request(
                 options.iter().map(|(name, value)| (name.as_str(), value.to_string())).collect();
             let rendered = match options.as_slice() {
                 [] => evaluate::evaluate(&text, &place, &frame)
-                    .map_err(|problem| from_diagnostic(*problem))
+                    .map_err(|diagnostic| from_diagnostic(*diagnostic))
                     .and_then(|v| argument(&v)),
                 options => files::render_file(&text, options, &place, &frame)
-                    .map_err(|problem| from_diagnostic(*problem)),
+                    .map_err(|diagnostic| from_diagnostic(*diagnostic)),
             };
             rendered.map(Some)
         }
@@ -261,9 +264,9 @@ fn variable_at(path: &[Value], frame: &Arc<Frame>) -> Result<Option<JinjaValue>,
     let Some((first, rest)) = path.split_first() else { return Ok(None) };
     let mut found = frame.lookup(&first.to_string());
     for name in rest {
-        let Some(around) = found else { return Ok(None) };
+        let Some(parent) = found else { return Ok(None) };
         found =
-            Some(around.get_item(&to_jinja(name.clone()))?).filter(|inner| !inner.is_undefined());
+            Some(parent.get_item(&to_jinja(name.clone()))?).filter(|inner| !inner.is_undefined());
     }
     Ok(found)
 }
@@ -273,24 +276,24 @@ fn call_through_template(
     kind: Kind,
     name: &str,
     args: Vec<Value>,
-    named: Vec<(String, Value)>,
+    kwargs: Vec<(String, Value)>,
     frame: &Arc<Frame>,
 ) -> Result<Value, Error> {
     let is_name = |text: &str| text.chars().all(|c| c.is_alphanumeric() || matches!(c, '_' | '.'));
-    if !is_name(name) || !named.iter().all(|(name, _)| is_name(name)) {
+    if !is_name(name) || !kwargs.iter().all(|(name, _)| is_name(name)) {
         return Err(template_error(format!("`{name}` is not a valid name for a {}", kind.word())));
     }
-    let by_position = (1..args.len()).map(|i| format!("_arg{i}"));
-    let by_name = named.iter().map(|(name, _)| format!("{name}=_arg_{name}"));
-    let words = by_position.chain(by_name).collect::<Vec<_>>().join(", ");
+    let positional = (1..args.len()).map(|i| format!("_arg{i}"));
+    let keyword = kwargs.iter().map(|(name, _)| format!("{name}=_arg_{name}"));
+    let argument_list = positional.chain(keyword).collect::<Vec<_>>().join(", ");
     let operator = if kind == Kind::Filter { "|" } else { "is" };
-    let text = format!("{{{{ _arg0 {operator} {name}({words}) }}}}");
+    let text = format!("{{{{ _arg0 {operator} {name}({argument_list}) }}}}");
     let values = args.into_iter().enumerate().map(|(i, value)| (format!("_arg{i}"), value));
     let names: IndexMap<String, Value> = values
-        .chain(named.into_iter().map(|(name, value)| (format!("_arg_{name}"), value)))
+        .chain(kwargs.into_iter().map(|(name, value)| (format!("_arg_{name}"), value)))
         .collect();
     let place = Place::nowhere("a plugin's call");
     evaluate::evaluate(&text, &place, &frame.with(names))
-        .map_err(|problem| from_diagnostic(*problem))
+        .map_err(|diagnostic| from_diagnostic(*diagnostic))
         .and_then(|value| argument(&value))
 }

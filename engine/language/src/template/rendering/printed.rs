@@ -20,8 +20,8 @@ impl PrintedValues {
     /// Returns the value of the output: `None` if nothing was printed, the value if only one was,
     /// and otherwise the text.
     fn into_value(self, output: JinjaValue) -> JinjaValue {
-        let is_all = output.as_str().is_some_and(|text| text.len() == self.last_bytes);
-        if self.count <= 1 && is_all {
+        let is_whole_output = output.as_str().is_some_and(|text| text.len() == self.last_bytes);
+        if self.count <= 1 && is_whole_output {
             self.last.unwrap_or_else(|| JinjaValue::from(()))
         } else {
             output
@@ -33,10 +33,10 @@ impl PrintedValues {
 #[derive(Default)]
 struct OutputState {
     /// The value of a template that is one expression.
-    alone: Option<JinjaValue>,
+    single_expression: Option<JinjaValue>,
     current: PrintedValues,
     /// The outer outputs suspended by running macros and blocks, innermost last.
-    interrupted: Vec<PrintedValues>,
+    suspended: Vec<PrintedValues>,
     total_bytes: usize,
 }
 
@@ -52,19 +52,21 @@ pub(super) fn render_to_value(
     let output = render();
     let printed = PRINTED.replace(outer);
     let output = output?;
-    Ok(printed.alone.unwrap_or_else(|| printed.current.into_value(JinjaValue::from(output))))
+    Ok(printed
+        .single_expression
+        .unwrap_or_else(|| printed.current.into_value(JinjaValue::from(output))))
 }
 
 /// Starts the output of a macro or block.
 pub(crate) fn begin_capture() {
-    PRINTED.with_borrow_mut(|p| p.interrupted.push(std::mem::take(&mut p.current)));
+    PRINTED.with_borrow_mut(|p| p.suspended.push(std::mem::take(&mut p.current)));
 }
 
 /// Ends the output of a macro or block, and returns its value.
 pub(crate) fn end_capture(output: JinjaValue) -> JinjaValue {
     PRINTED
         .with_borrow_mut(|p| {
-            std::mem::replace(&mut p.current, p.interrupted.pop().unwrap_or_default())
+            std::mem::replace(&mut p.current, p.suspended.pop().unwrap_or_default())
         })
         .into_value(output)
 }
@@ -75,7 +77,7 @@ pub(crate) fn record_single_expression(value: JinjaValue) -> JinjaValue {
     if is_undefined(&value) {
         return value;
     }
-    PRINTED.with_borrow_mut(|p| p.alone = Some(value));
+    PRINTED.with_borrow_mut(|p| p.single_expression = Some(value));
     JinjaValue::from("")
 }
 

@@ -94,9 +94,9 @@ struct Results<T> {
 #[derive(Default)]
 struct Dependencies {
     /// Variables in the render's own scope, and their bindings.
-    own: IndexMap<String, Option<Binding>>,
+    variables: IndexMap<String, Option<Binding>>,
     /// Variables read through `hostvars`, and their version counters.
-    others: HashMap<String, u64>,
+    hostvars_versions: HashMap<String, u64>,
 }
 
 /// A render in progress.
@@ -128,42 +128,48 @@ pub(crate) fn mark_uncacheable() {
     });
 }
 
-/// Looks up a name, and records its binding as a dependency of the render being cached. `host` is
-/// true if the scope comes from `hostvars`.
-pub(crate) fn lookup(scope: &Arc<dyn Scope>, host: bool, name: &str) -> Option<Binding> {
-    let reads = RECORDING.with_borrow(|recording| {
+/// Looks up a name, and records its binding as a dependency of the render being cached.
+/// `is_hostvars` is true if the scope comes from `hostvars`.
+pub(crate) fn lookup(scope: &Arc<dyn Scope>, is_hostvars: bool, name: &str) -> Option<Binding> {
+    let is_recording = RECORDING.with_borrow(|recording| {
         recording.as_ref().is_some_and(|recording| !recording.is_uncacheable)
     });
     // Read the version before the value, so that a concurrent change invalidates the entry.
-    let age = if reads { scope.age(name) } else { None };
-    let found = scope.lookup(name);
-    if !reads {
-        return found;
+    let version = if is_recording { scope.age(name) } else { None };
+    let binding = scope.lookup(name);
+    if !is_recording {
+        return binding;
     }
     // For `hostvars` itself, the version counter also covers the set of hosts.
-    let shared = host || matches!(found, Some(Binding::Scopes(_)));
+    let is_cross_host = is_hostvars || matches!(binding, Some(Binding::Scopes(_)));
     RECORDING.with_borrow_mut(|recording| {
         let Some(recording) = recording else { return };
-        if shared {
-            match age {
-                Some(age) => _ = recording.reads.others.entry(name.to_owned()).or_insert(age),
+        if is_cross_host {
+            match version {
+                Some(version) => {
+                    _ = recording.reads.hostvars_versions.entry(name.to_owned()).or_insert(version)
+                }
                 None => recording.is_uncacheable = true,
             }
         }
-        if !host {
+        if !is_hostvars {
             match is_same_scope(&recording.scope, scope) {
                 true => {
-                    _ = recording.reads.own.entry(name.to_owned()).or_insert_with(|| found.clone())
+                    _ = recording
+                        .reads
+                        .variables
+                        .entry(name.to_owned())
+                        .or_insert_with(|| binding.clone())
                 }
                 false => recording.is_uncacheable = true,
             }
         }
     });
-    found
+    binding
 }
 
-fn is_same_scope(one: &Arc<dyn Scope>, other: &Arc<dyn Scope>) -> bool {
-    std::ptr::addr_eq(Arc::as_ptr(one), Arc::as_ptr(other))
+fn is_same_scope(left: &Arc<dyn Scope>, right: &Arc<dyn Scope>) -> bool {
+    std::ptr::addr_eq(Arc::as_ptr(left), Arc::as_ptr(right))
 }
 
 impl<S: Hash + Eq, T: RenderResult> RenderCache<S, T> {
@@ -181,10 +187,10 @@ impl<S: Hash + Eq, T: RenderResult> RenderCache<S, T> {
         }
         // Never render while holding the lock: rendering can be slow and can re-enter this
         // function.
-        let known = read(&self.0)
+        let cached = read(&self.0)
             .get(&template)
-            .map(|known| known.of(scope).ok_or_else(|| known.is_bypassed()));
-        match known {
+            .map(|cached| cached.of(scope).ok_or_else(|| cached.is_bypassed()));
+        match cached {
             Some(Ok(result)) => return Ok(result),
             Some(Err(true)) => return render(),
             Some(Err(false)) | None => {}
@@ -211,20 +217,20 @@ impl<S: Hash + Eq, T: RenderResult> RenderCache<S, T> {
     /// Adds a result to a template's cache entry, evicting old results. `result` is `None` if it is
     /// not cacheable. After `MAX_CONSECUTIVE_MISSES` consecutive misses, the entry is emptied.
     fn store_result(&self, template: S, result: Option<(Dependencies, T)>) {
-        let mut all = write(&self.0);
-        if all.len() >= MAX_TEMPLATES {
-            all.clear();
+        let mut cache = write(&self.0);
+        if cache.len() >= MAX_TEMPLATES {
+            cache.clear();
         }
-        let known = all
+        let cached = cache
             .entry(template)
             .or_insert_with(|| Results { results: VecDeque::new(), misses: AtomicUsize::new(0) });
-        match known.misses.load(Ordering::Relaxed) < MAX_CONSECUTIVE_MISSES {
-            true => known.results.extend(result),
+        match cached.misses.load(Ordering::Relaxed) < MAX_CONSECUTIVE_MISSES {
+            true => cached.results.extend(result),
             // Caching is now disabled for this template, so release the hosts' values.
-            false => known.results = VecDeque::new(),
+            false => cached.results = VecDeque::new(),
         }
-        if known.results.len() > MAX_RESULTS_PER_TEMPLATE {
-            known.results.pop_front();
+        if cached.results.len() > MAX_RESULTS_PER_TEMPLATE {
+            cached.results.pop_front();
         }
     }
 }
@@ -257,28 +263,32 @@ impl Dependencies {
         scope: &Arc<dyn Scope>,
         seen: &mut Vec<(&'a str, Option<Binding>)>,
     ) -> bool {
-        let same = |(name, meant): (&'a String, &Option<Binding>)| {
-            let at = seen.iter().position(|(known, _)| known == name).unwrap_or_else(|| {
-                seen.push((name, scope.lookup(name)));
-                seen.len() - 1
-            });
-            match (meant, &seen[at].1) {
+        let is_unchanged = |(name, recorded): (&'a String, &Option<Binding>)| {
+            let index =
+                seen.iter().position(|(seen_name, _)| seen_name == name).unwrap_or_else(|| {
+                    seen.push((name, scope.lookup(name)));
+                    seen.len() - 1
+                });
+            match (recorded, &seen[index].1) {
                 // A variable that is undefined now might be defined during apply.
                 (None, None) => scope.open(name).is_none(),
-                (Some(meant), Some(means)) => is_same(meant, means),
+                (Some(recorded), Some(current)) => is_same_binding(recorded, current),
                 _ => false,
             }
         };
-        self.own.iter().all(same)
-            && self.others.iter().all(|(name, age)| scope.age(name) == Some(*age))
+        self.variables.iter().all(is_unchanged)
+            && self
+                .hostvars_versions
+                .iter()
+                .all(|(name, version)| scope.age(name) == Some(*version))
     }
 }
 
-fn is_same(one: &Binding, other: &Binding) -> bool {
-    match (one, other) {
-        (Binding::Value(one), Binding::Value(other)) => one.is_identical(other),
+fn is_same_binding(left: &Binding, right: &Binding) -> bool {
+    match (left, right) {
+        (Binding::Value(left), Binding::Value(right)) => left.is_identical(right),
         // The variables that the source reads are recorded separately.
-        (Binding::Source(one), Binding::Source(other)) => one.is(other),
+        (Binding::Source(left), Binding::Source(right)) => left.is(right),
         // `hostvars` is the same for all hosts, and its version is checked separately.
         (Binding::Scopes(_), Binding::Scopes(_)) => true,
         _ => false,

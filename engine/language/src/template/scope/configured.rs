@@ -33,21 +33,21 @@ pub(crate) fn allows_broken_conditions() -> bool {
 pub fn managed(name: &str, path: &Path) -> String {
     let Some(text) = read(&CONFIGURED).managed.clone() else { return "Ansible managed".to_owned() };
     use std::os::unix::fs::MetadataExt;
-    let about = path.metadata().ok();
-    let owner = about.as_ref().map(MetadataExt::uid).unwrap_or_default();
+    let metadata = path.metadata().ok();
+    let owner = metadata.as_ref().map(MetadataExt::uid).unwrap_or_default();
     let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
     let text =
         text.replace("{file}", name).replace("{host}", &host).replace("{uid}", &user_name(owner));
     if !text.contains('%') {
         return text;
     }
-    let changed = about.map(|about| about.mtime()).unwrap_or_default();
-    strftime::format_local_time(i128::from(changed) * MICROS_PER_SECOND, &text)
+    let mtime = metadata.map(|metadata| metadata.mtime()).unwrap_or_default();
+    strftime::format_local_time(i128::from(mtime) * MICROS_PER_SECOND, &text)
 }
 
 /// Returns the name of a local user, or the numeric uid if there is no such user.
 fn user_name(uid: u32) -> String {
     let accounts = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
-    let named = accounts.lines().find(|line| line.split(':').nth(2) == Some(&uid.to_string()));
-    named.and_then(|line| line.split(':').next()).map_or_else(|| uid.to_string(), str::to_owned)
+    let entry = accounts.lines().find(|line| line.split(':').nth(2) == Some(&uid.to_string()));
+    entry.and_then(|line| line.split(':').next()).map_or_else(|| uid.to_string(), str::to_owned)
 }

@@ -11,19 +11,22 @@ const BUILTIN_NAMES: [&str; 9] =
 
 /// Returns the source ranges where a template reads variables that it does not set itself.
 pub(super) fn foreign_names(template: &Stmt<'_>) -> BTreeSet<(usize, usize)> {
-    let mut own = OwnNames::default();
-    walk_stmt(&mut own, template);
-    let mut walk =
-        ForeignNameFinder { scopes: vec![BTreeSet::new()], own: own.0, foreign: BTreeSet::new() };
-    walk_stmt(&mut walk, template);
-    walk.foreign
+    let mut top_level = TopLevelNames::default();
+    walk_stmt(&mut top_level, template);
+    let mut finder = ForeignNameFinder {
+        scopes: vec![BTreeSet::new()],
+        top_level: top_level.0,
+        foreign: BTreeSet::new(),
+    };
+    walk_stmt(&mut finder, template);
+    finder.foreign
 }
 
 /// The names that a template sets outside of loops, blocks and macros.
 #[derive(Default)]
-struct OwnNames(BTreeSet<String>);
+struct TopLevelNames(BTreeSet<String>);
 
-impl Visit for OwnNames {
+impl Visit for TopLevelNames {
     fn stmt(&mut self, stmt: &Stmt<'_>) {
         match stmt {
             Stmt::Macro(m) => _ = self.0.insert(m.name.to_owned()),
@@ -52,7 +55,7 @@ struct ForeignNameFinder {
     scopes: Vec<BTreeSet<String>>,
     /// All names that the template sets. A macro can also access those that are set after its
     /// definition.
-    own: BTreeSet<String>,
+    top_level: BTreeSet<String>,
     /// Kept as a set, because the iterable of a loop is visited twice.
     foreign: BTreeSet<(usize, usize)>,
 }
@@ -83,17 +86,21 @@ impl Visit for ForeignNameFinder {
             }
             Stmt::ForLoop(f) => {
                 self.expr(&f.iter);
-                self.with_scope(bound_names(&f.target).into_iter().collect(), |walk| {
-                    walk_stmt(walk, stmt)
+                self.with_scope(bound_names(&f.target).into_iter().collect(), |finder| {
+                    walk_stmt(finder, stmt)
                 });
             }
             Stmt::WithBlock(_) | Stmt::Block(_) | Stmt::SetBlock(_) => {
-                self.with_scope(BTreeSet::new(), |walk| walk_stmt(walk, stmt))
+                self.with_scope(BTreeSet::new(), |finder| walk_stmt(finder, stmt))
             }
             Stmt::Macro(m) => {
-                let seen =
-                    self.own.iter().cloned().chain(m.args.iter().flat_map(bound_names)).collect();
-                self.with_scope(seen, |walk| walk_stmt(walk, stmt));
+                let visible_names = self
+                    .top_level
+                    .iter()
+                    .cloned()
+                    .chain(m.args.iter().flat_map(bound_names))
+                    .collect();
+                self.with_scope(visible_names, |finder| walk_stmt(finder, stmt));
                 self.scopes
                     .iter_mut()
                     .rev()
@@ -101,8 +108,8 @@ impl Visit for ForeignNameFinder {
                     .for_each(|names| _ = names.insert(m.name.to_owned()));
             }
             Stmt::CallBlock(c) => self
-                .with_scope(c.macro_decl.args.iter().flat_map(bound_names).collect(), |walk| {
-                    walk_stmt(walk, stmt)
+                .with_scope(c.macro_decl.args.iter().flat_map(bound_names).collect(), |finder| {
+                    walk_stmt(finder, stmt)
                 }),
             other => walk_stmt(self, other),
         }

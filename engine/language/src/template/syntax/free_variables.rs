@@ -29,7 +29,7 @@ struct VariableCollector {
     names: Names,
     bound: BTreeSet<String>,
     /// The number of enclosing conditionals.
-    conditions: usize,
+    branch_depth: usize,
     /// Variables that are read unconditionally.
     always_used: BTreeSet<String>,
 }
@@ -37,9 +37,9 @@ struct VariableCollector {
 impl VariableCollector {
     /// Runs `walk` one condition deeper, so that the variables it reads count as conditional.
     fn in_branch(&mut self, walk: impl FnOnce(&mut VariableCollector)) {
-        self.conditions += 1;
+        self.branch_depth += 1;
         walk(self);
-        self.conditions -= 1;
+        self.branch_depth -= 1;
     }
 }
 
@@ -50,9 +50,9 @@ impl VariableCollector {
 pub(crate) fn names(source: &str, syntax: &SyntaxConfig) -> Result<Names, Error> {
     let source = rewrite::parsable(source, syntax)?;
     let template = parse(&source, "template", syntax.clone())?;
-    let mut walk = VariableCollector::default();
-    walk.stmt(&template);
-    let VariableCollector { mut names, bound, always_used, .. } = walk;
+    let mut collector = VariableCollector::default();
+    collector.stmt(&template);
+    let VariableCollector { mut names, bound, always_used, .. } = collector;
     names.read.retain(|(name, ..)| !bound.contains(name));
     names.conditional = names
         .read
@@ -105,15 +105,15 @@ impl Visit for VariableCollector {
     }
 
     fn expr(&mut self, e: &Expr<'_>) {
-        let called = match e {
+        let plugin_call = match e {
             Expr::Filter(f) => Some((Kind::Filter, f.name, f.span())),
             Expr::Test(t) => Some((Kind::Test, t.name, t.span())),
             _ => None,
         };
-        self.names.called.extend(called.map(|(kind, name, span)| {
+        self.names.called.extend(plugin_call.map(|(kind, name, span)| {
             (kind, name.to_owned(), u32::from(span.start_line), u32::from(span.start_col) + 1)
         }));
-        let tested = match e {
+        let optional_operand = match e {
             Expr::Var(v) => {
                 let span = v.span();
                 self.names.read.push((
@@ -121,7 +121,7 @@ impl Visit for VariableCollector {
                     u32::from(span.start_line),
                     u32::from(span.start_col) + 1,
                 ));
-                if self.conditions == 0 {
+                if self.branch_depth == 0 {
                     self.always_used.insert(v.id.to_owned());
                 }
                 None
@@ -136,12 +136,12 @@ impl Visit for VariableCollector {
             }
             _ => None,
         };
-        self.names.optional.extend(tested.and_then(root_variable).map(str::to_owned));
-        if let Expr::IfExpr(choice) = e {
-            self.expr(&choice.test_expr);
+        self.names.optional.extend(optional_operand.and_then(root_variable).map(str::to_owned));
+        if let Expr::IfExpr(if_expr) = e {
+            self.expr(&if_expr.test_expr);
             return self.in_branch(|walk| {
-                std::iter::once(&choice.true_expr)
-                    .chain(&choice.false_expr)
+                std::iter::once(&if_expr.true_expr)
+                    .chain(&if_expr.false_expr)
                     .for_each(|inner| walk.expr(inner))
             });
         }

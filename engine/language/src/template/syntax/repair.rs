@@ -126,19 +126,19 @@ pub(crate) fn is_too_deep(source: &str, syntax: &SyntaxConfig) -> bool {
         return false;
     }
     // The depth at each open bracket, and the current depth.
-    let (mut around, mut depth, mut branches) = (Vec::new(), 0, 0);
+    let (mut bracket_depths, mut depth, mut branches) = (Vec::new(), 0, 0);
     for (token, _) in tokenize(source, false, syntax.clone()).map_while(Result::ok) {
         match token {
-            Token::VariableStart | Token::BlockStart => (around, depth) = (Vec::new(), 0),
+            Token::VariableStart | Token::BlockStart => (bracket_depths, depth) = (Vec::new(), 0),
             Token::Ident("elif") => branches += 1,
             Token::ParenOpen | Token::BracketOpen | Token::BraceOpen => {
                 depth += 1;
-                around.push(depth);
+                bracket_depths.push(depth);
             }
             Token::ParenClose | Token::BracketClose | Token::BraceClose => {
-                depth = around.pop().unwrap_or_default()
+                depth = bracket_depths.pop().unwrap_or_default()
             }
-            Token::Comma => depth = around.last().copied().unwrap_or_default(),
+            Token::Comma => depth = bracket_depths.last().copied().unwrap_or_default(),
             Token::Ident("and" | "or" | "not" | "in" | "is" | "if" | "else") => depth += 1,
             Token::Ident(_)
             | Token::Colon

@@ -25,7 +25,7 @@ use std::ops::Range;
 /// Resolves filter and test names.
 pub(crate) trait PluginResolver {
     /// Returns true if this name refers to a user's plugin.
-    fn is_of_user(&self, kind: Kind, name: &str) -> bool;
+    fn is_user_plugin(&self, kind: Kind, name: &str) -> bool;
     /// Returns the name under which the built-in that this name refers to is registered.
     fn builtin_name<'n>(&self, kind: Kind, name: &'n str) -> Option<Cow<'n, str>>;
 }
@@ -153,9 +153,10 @@ pub(crate) fn parsable<'s>(source: &'s str, syntax: &SyntaxConfig) -> Result<Cow
 
 /// Returns true if the text is a single `{{ … }}` whose nested templates are all inside string
 /// literals.
-pub(crate) fn is_lone(text: &str) -> bool {
-    let framed = text.starts_with("{{") && text.ends_with("}}") && text.matches("{{").count() > 1;
-    framed
+pub(crate) fn is_single_nested_expression(text: &str) -> bool {
+    let has_nested_delimiters =
+        text.starts_with("{{") && text.ends_with("}}") && text.matches("{{").count() > 1;
+    has_nested_delimiters
         && parse(text, "template", SyntaxConfig::default())
             .is_ok_and(|parsed| is_single_expression(&parsed))
 }
@@ -171,22 +172,22 @@ fn is_single_expression(template: &Stmt<'_>) -> bool {
 /// Returns the start offset of an expression. The parser starts the span of every postfix operator
 /// but the first at the operator's own token.
 pub(super) fn start(e: &Expr<'_>) -> usize {
-    let own = e.span().start_offset as usize;
+    let span_start = e.span().start_offset as usize;
     match e {
-        Expr::GetAttr(g) => own.min(start(&g.expr)),
-        Expr::GetItem(g) => own.min(start(&g.expr)),
-        Expr::Slice(g) => own.min(start(&g.expr)),
-        Expr::Call(c) => own.min(start(&c.expr)),
-        Expr::Filter(f) => f.expr.as_ref().map_or(own, |x| own.min(start(x))),
-        Expr::Test(t) => own.min(start(&t.expr)),
+        Expr::GetAttr(g) => span_start.min(start(&g.expr)),
+        Expr::GetItem(g) => span_start.min(start(&g.expr)),
+        Expr::Slice(g) => span_start.min(start(&g.expr)),
+        Expr::Call(c) => span_start.min(start(&c.expr)),
+        Expr::Filter(f) => f.expr.as_ref().map_or(span_start, |x| span_start.min(start(x))),
+        Expr::Test(t) => span_start.min(start(&t.expr)),
         // The parser starts comparisons and conditional expressions at the token before them.
         Expr::BinOp(b) if is_comparison(b) => start(&b.left),
         Expr::Compare(c) => start(&c.expr),
         Expr::IfExpr(i) => start(&i.true_expr),
-        Expr::BinOp(b) => own.min(start(&b.left)),
+        Expr::BinOp(b) => span_start.min(start(&b.left)),
         // `not in` has the span of its comparison, and `is not` that of its test.
-        Expr::UnaryOp(u) if u.expr.span().start_offset as usize == own => start(&u.expr),
-        _ => own,
+        Expr::UnaryOp(u) if u.expr.span().start_offset as usize == span_start => start(&u.expr),
+        _ => span_start,
     }
 }
 
@@ -243,14 +244,14 @@ impl Rewriter<'_> {
 
     /// Wraps the source range in a call of `function`.
     fn wrap(&mut self, function: &str, start: usize, end: usize) {
-        self.wrap_after(&format!("{function}("), start, end);
+        self.wrap_with_prefix(&format!("{function}("), start, end);
     }
 
     /// Moves `start` back to include the opening parentheses of those that close within
     /// `start..end`, and returns it.
     fn balanced_start(&self, start: usize, end: usize) -> usize {
         let mut depth = 0i32;
-        let mut missing = 0i32;
+        let mut unmatched = 0i32;
         let first = self.tokens.partition_point(|(_, s, _)| *s < start);
         for (token, ..) in self.tokens[first..].iter().take_while(|(_, _, e)| *e <= end) {
             match token {
@@ -258,25 +259,25 @@ impl Rewriter<'_> {
                 Token::ParenClose => depth -= 1,
                 _ => {}
             }
-            missing = missing.max(-depth);
+            unmatched = unmatched.max(-depth);
         }
-        let opened = self.tokens[..first]
+        let open_parens = self.tokens[..first]
             .iter()
             .rev()
-            .take(usize::try_from(missing).unwrap_or(0))
+            .take(usize::try_from(unmatched).unwrap_or(0))
             .filter(|(t, ..)| matches!(t, Token::ParenOpen));
-        opened.map(|(_, s, _)| *s).min().unwrap_or(start)
+        open_parens.map(|(_, s, _)| *s).min().unwrap_or(start)
     }
 
     /// Inserts `opening` before the source range and `)` after it.
-    fn wrap_after(&mut self, opening: &str, start: usize, end: usize) {
+    fn wrap_with_prefix(&mut self, opening: &str, start: usize, end: usize) {
         let start = self.balanced_start(start, end);
         self.insert(start, 1, -(end as i64), opening);
         self.insert(end, 0, -(start as i64), ")");
     }
 
-    /// Wraps everything between the first `{{` and the last `}}` in a call of `ALONE`, so that the
-    /// value keeps its type.
+    /// Wraps everything between the first `{{` and the last `}}` in a call of `SINGLE_EXPRESSION`,
+    /// so that the value keeps its type.
     fn wrap_single_expression(&mut self) {
         let from = self
             .tokens
@@ -289,13 +290,13 @@ impl Rewriter<'_> {
             .rfind(|(t, ..)| matches!(t, Token::VariableEnd))
             .map(|(_, start, _)| *start);
         if let (Some(from), Some(to)) = (from, to) {
-            self.insert(from, 0, i64::MAX, format!("{ALONE}("));
+            self.insert(from, 0, i64::MAX, format!("{SINGLE_EXPRESSION}("));
             self.insert(to, 1, i64::MIN, ")");
         }
     }
 
-    /// Rewrites each variable that the template does not set itself as an attribute of `FOREIGN`,
-    /// so that it is undefined in an import without context.
+    /// Rewrites each variable that the template does not set itself as an attribute of
+    /// `FOREIGN_NAMES`, so that it is undefined in an import without context.
     fn hide_foreign_names(&mut self, template: &Stmt<'_>, source: &str) {
         for (start, end) in apart::foreign_names(template) {
             self.edits.push(Edit {
@@ -303,7 +304,7 @@ impl Rewriter<'_> {
                 end,
                 rank: 2,
                 order: 0,
-                text: format!("{FOREIGN}.{}", &source[start..end]),
+                text: format!("{FOREIGN_NAMES}.{}", &source[start..end]),
             });
         }
     }
@@ -319,11 +320,11 @@ impl Rewriter<'_> {
             .any(|pair| matches!(pair, [Token::Ident(a), Token::Ident("context")] if *a == word))
     }
 
-    /// Wraps the file name of an import or include in `IMPORTED`, unless it gets this template's
-    /// context (`with_context`).
+    /// Wraps the file name of an import or include in `MARK_IMPORTED`, unless it gets this
+    /// template's context (`with_context`).
     fn mark_import(&mut self, name: &Expr<'_>, with_context: bool) {
         if !with_context {
-            self.wrap(IMPORTED, start(name), end(name));
+            self.wrap(MARK_IMPORTED, start(name), end(name));
         }
     }
 
@@ -338,8 +339,8 @@ impl Rewriter<'_> {
         }
     }
 
-    /// Rewrites the call of a user's filter or test at offset `at` as a call of [`BY_NAME`], whose
-    /// first argument is the name.
+    /// Rewrites the call of a user's filter or test at offset `at` as a call of
+    /// [`DISPATCH_PLUGIN`], whose first argument is the name.
     fn dispatch_user_plugin(&mut self, name: &str, at: usize, args: &[ast::CallArg<'_>]) {
         let end = at + name.len();
         let parenthesis = self
@@ -348,7 +349,7 @@ impl Rewriter<'_> {
             .find(|(_, start, _)| *start >= end)
             .filter(|(t, ..)| matches!(t, Token::ParenOpen));
         let comma = if args.is_empty() { "" } else { ", " };
-        let text = format!("{}('{name}'{comma}", BY_NAME);
+        let text = format!("{}('{name}'{comma}", DISPATCH_PLUGIN);
         match (parenthesis, args.last()) {
             (Some((_, _, after)), _) => {
                 self.edits.push(Edit { start: at, end: *after, rank: 2, order: 0, text })
@@ -366,7 +367,7 @@ impl Rewriter<'_> {
     /// Rewrites a filter call: dispatches a user's plugin, shortens a qualified name, and prepares
     /// the input of `default` and `unvault`.
     fn filter(&mut self, f: &ast::Filter<'_>, at: usize) {
-        if self.plugins.is_of_user(Kind::Filter, f.name) {
+        if self.plugins.is_user_plugin(Kind::Filter, f.name) {
             return self.dispatch_user_plugin(f.name, at, &f.args);
         }
         self.shorten_plugin_name(Kind::Filter, f.name, at);
@@ -376,19 +377,19 @@ impl Rewriter<'_> {
             self.chain(x);
         }
         if unqualified_name(f.name) == "unvault" {
-            self.wrap_encrypted(x);
+            self.keep_encrypted(x);
         }
     }
 
     /// Rewrites a test call: dispatches a user's plugin, shortens a qualified name, and prepares
     /// the input of `defined`, `undefined` and `vault_encrypted`.
     fn test(&mut self, t: &ast::Test<'_>, at: usize) {
-        if self.plugins.is_of_user(Kind::Test, t.name) {
+        if self.plugins.is_user_plugin(Kind::Test, t.name) {
             return self.dispatch_user_plugin(t.name, at, &t.args);
         }
         self.shorten_plugin_name(Kind::Test, t.name, at);
         if unqualified_name(t.name) == "vault_encrypted" {
-            self.wrap_encrypted(&t.expr);
+            self.keep_encrypted(&t.expr);
         }
         if matches!(t.name, "defined" | "undefined") {
             let (from, to) = (start(&t.expr), end(&t.expr));
@@ -405,7 +406,7 @@ impl Rewriter<'_> {
 
     /// Wraps a variable access so that a vaulted value gives its ciphertext instead of being
     /// decrypted.
-    fn wrap_encrypted(&mut self, e: &Expr<'_>) {
+    fn keep_encrypted(&mut self, e: &Expr<'_>) {
         if matches!(e, Expr::Var(_) | Expr::GetAttr(_) | Expr::GetItem(_)) {
             let (from, to) = (start(e), end(e));
             self.insert(
@@ -477,7 +478,7 @@ impl Visit for Rewriter<'_> {
         self.rewrite_partial_expr(e);
         self.chain_parts(e);
         match e {
-            Expr::List(_) | Expr::Map(_) => self.wrap(FRESH, start(e), end(e)),
+            Expr::List(_) | Expr::Map(_) => self.wrap(MAKE_MUTABLE, start(e), end(e)),
             Expr::Slice(_) => self.slice(e),
             Expr::GetAttr(_) => self.filtered_loop_attribute(e),
             Expr::BinOp(b) => self.binary_operator(b, start(e), end(e)),
@@ -504,11 +505,11 @@ impl Visit for Rewriter<'_> {
                     && self.lookup_name != Some(start(e))
                     && c.value.as_str().is_some_and(syntax::is_template) =>
             {
-                self.wrap(RENDERED, start(e), end(e));
+                self.wrap(RENDER_NESTED, start(e), end(e));
             }
             _ => {}
         }
-        let around = (self.in_lookup, self.lookup_name);
+        let outer_lookup = (self.in_lookup, self.lookup_name);
         if let Expr::Call(call) = e
             && matches!(&call.expr, Expr::Var(v) if matches!(v.id, "lookup" | "query" | "q"))
         {
@@ -518,6 +519,6 @@ impl Visit for Rewriter<'_> {
             (self.in_lookup, self.lookup_name) = (true, name);
         }
         walk_expr(self, e);
-        (self.in_lookup, self.lookup_name) = around;
+        (self.in_lookup, self.lookup_name) = outer_lookup;
     }
 }

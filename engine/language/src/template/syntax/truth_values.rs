@@ -49,15 +49,15 @@ pub struct NoTruthValue {
 struct InferredType {
     kind: Kind,
     /// True if the type applies only when a variable is undefined.
-    by_default: bool,
+    only_if_undefined: bool,
     /// True if the variable may be overridden with another type.
-    may_differ: bool,
+    is_overridable: bool,
 }
 
 impl InferredType {
     /// Returns a type that is certain: it neither comes from a `default` nor can be overridden.
     fn certain(kind: Kind) -> Option<InferredType> {
-        Some(InferredType { kind, by_default: false, may_differ: false })
+        Some(InferredType { kind, only_if_undefined: false, is_overridable: false })
     }
 }
 
@@ -115,34 +115,34 @@ pub(crate) fn find_non_boolean(
     condition: &str,
     variable: &dyn Fn(&str) -> Option<Kind>,
 ) -> Option<NoTruthValue> {
-    const BEFORE: &str = "{{ ";
+    const PREFIX: &str = "{{ ";
     // Templates inside conditions are deprecated anyway.
     if super::is_template(condition) || condition.trim().is_empty() {
         return None;
     }
-    let source = format!("{BEFORE}{condition} }}}}");
+    let source = format!("{PREFIX}{condition} }}}}");
     let template = parse(&source, "condition", SyntaxConfig::default()).ok()?;
     let Stmt::Template(template) = &template else { return None };
-    let [Stmt::EmitExpr(condition_itself)] = template.children.as_slice() else { return None };
+    let [Stmt::EmitExpr(emit)] = template.children.as_slice() else { return None };
     let mut parts = Vec::new();
-    collect_result_parts(&condition_itself.expr, &mut parts);
-    let wrong: Vec<_> =
+    collect_result_parts(&emit.expr, &mut parts);
+    let non_boolean: Vec<_> =
         parts.iter().filter_map(|part| Some((*part, infer_type(part, variable)?))).collect();
-    let (first, what) = wrong.first()?;
+    let (first, first_type) = non_boolean.first()?;
     let text = |part: &Expr<'_>| {
         source.get(start(part)..part.span().end_offset as usize).unwrap_or_default().to_owned()
     };
-    let always = parts.len() == 1 && !what.by_default && !what.may_differ;
-    let (part, kind) = (text(first), what.kind);
+    let always = parts.len() == 1 && !first_type.only_if_undefined && !first_type.is_overridable;
+    let (part, kind) = (text(first), first_type.kind);
     let mut repaired_source = source.clone();
-    for (part, known) in wrong.iter().rev() {
+    for (part, inferred) in non_boolean.iter().rev() {
         repaired_source.replace_range(
             start(part)..part.span().end_offset as usize,
-            &as_boolean(&text(part), part, known),
+            &as_boolean(&text(part), part, inferred),
         );
     }
     let repaired_source =
-        repaired_source.strip_prefix(BEFORE)?.strip_suffix("}}")?.trim().to_owned();
+        repaired_source.strip_prefix(PREFIX)?.strip_suffix("}}")?.trim().to_owned();
     Some(NoTruthValue { part, kind, always, mended: repaired_source })
 }
 
@@ -163,15 +163,15 @@ fn collect_result_parts<'e, 's>(e: &'e Expr<'s>, found: &mut Vec<&'e Expr<'s>>) 
 }
 
 /// Rewrites a non-boolean part as a boolean expression, such as `x | length > 0`.
-fn as_boolean(text: &str, part: &Expr<'_>, known: &InferredType) -> String {
+fn as_boolean(text: &str, part: &Expr<'_>, inferred: &InferredType) -> String {
     let text = if matches!(part, Expr::BinOp(_) | Expr::UnaryOp(_)) {
         format!("({text})")
     } else {
         text.to_owned()
     };
-    match known.kind {
+    match inferred.kind {
         // If the variable is defined, it can have any type.
-        _ if known.by_default => format!("{text} is truthy"),
+        _ if inferred.only_if_undefined => format!("{text} is truthy"),
         Kind::Word => format!("{text} | bool"),
         Kind::Number => format!("{text} != 0"),
         Kind::Text | Kind::List | Kind::Dictionary => format!("{text} | length > 0"),
@@ -194,9 +194,11 @@ fn infer_type(e: &Expr<'_>, variable: &dyn Fn(&str) -> Option<Kind>) -> Option<I
         Expr::Const(c) => literal_type(c).and_then(InferredType::certain),
         Expr::List(_) | Expr::Tuple(_) => InferredType::certain(Kind::List),
         Expr::Map(_) => InferredType::certain(Kind::Dictionary),
-        Expr::Var(v) => {
-            variable(v.id).map(|kind| InferredType { kind, by_default: false, may_differ: true })
-        }
+        Expr::Var(v) => variable(v.id).map(|kind| InferredType {
+            kind,
+            only_if_undefined: false,
+            is_overridable: true,
+        }),
         Expr::UnaryOp(u) if matches!(u.op, UnaryOpKind::Neg) => InferredType::certain(Kind::Number),
         Expr::BinOp(b) => match b.op {
             BinOpKind::Concat => InferredType::certain(Kind::Text),
@@ -245,23 +247,29 @@ fn infer_filter_type(
 ) -> Option<InferredType> {
     let name = unqualified_name(f.name);
     if matches!(name, "default" | "d") {
-        let own = f.expr.as_ref().and_then(|inner| infer_type(inner, variable));
-        let other = match f.args.first() {
-            Some(CallArg::Pos(other)) => infer_type(other, variable).map(|known| known.kind),
+        let input_type = f.expr.as_ref().and_then(|inner| infer_type(inner, variable));
+        let fallback = match f.args.first() {
+            Some(CallArg::Pos(fallback)) => {
+                infer_type(fallback, variable).map(|inferred| inferred.kind)
+            }
             Some(_) => None,
             None => Some(Kind::Text),
         };
-        return own.or_else(|| {
-            other.map(|kind| InferredType { kind, by_default: true, may_differ: true })
+        return input_type.or_else(|| {
+            fallback.map(|kind| InferredType {
+                kind,
+                only_if_undefined: true,
+                is_overridable: true,
+            })
         });
     }
-    let of = |names: &[&str], kind: Kind| {
+    let type_if_listed = |names: &[&str], kind: Kind| {
         if names.contains(&name) { InferredType::certain(kind) } else { None }
     };
-    of(STRING_FILTERS, Kind::Text)
-        .or_else(|| of(LIST_FILTERS, Kind::List))
-        .or_else(|| of(NUMBER_FILTERS, Kind::Number))
-        .or_else(|| of(DICT_FILTERS, Kind::Dictionary))
+    type_if_listed(STRING_FILTERS, Kind::Text)
+        .or_else(|| type_if_listed(LIST_FILTERS, Kind::List))
+        .or_else(|| type_if_listed(NUMBER_FILTERS, Kind::Number))
+        .or_else(|| type_if_listed(DICT_FILTERS, Kind::Dictionary))
 }
 
 #[cfg(test)]

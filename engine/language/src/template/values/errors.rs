@@ -56,8 +56,8 @@ impl FailedLookup {
 
 /// Returns the diagnostic that [`from_diagnostic`] wrapped, if it reports something undefined.
 pub(crate) fn undefined_cause(error: &Error) -> Option<Diagnostic> {
-    let problem = std::error::Error::source(error)?.downcast_ref::<DiagnosticError>()?;
-    (problem.0.kind == Kind::Undefined).then(|| problem.0.clone())
+    let carried = std::error::Error::source(error)?.downcast_ref::<DiagnosticError>()?;
+    (carried.0.kind == Kind::Undefined).then(|| carried.0.clone())
 }
 
 /// The source of a container's names, which are listed only if a message needs them.
@@ -135,20 +135,20 @@ pub(crate) fn clear_misses() {
 }
 
 /// Converts a MiniJinja error to a diagnostic, located within the template that starts at `place`.
-/// For a file, `file` is the number of lines that precede the text.
+/// For a file, `line_offset` is the number of lines that precede the text.
 pub(crate) fn diagnose(
     error: &Error,
     place: &Place,
-    file: Option<usize>,
+    line_offset: Option<usize>,
     frame: &Frame,
 ) -> Diagnostic {
     let mut inner: Option<&(dyn std::error::Error + 'static)> = std::error::Error::source(error);
     let mut deepest = error;
     while let Some(e) = inner {
-        if let Some(problem) = e.downcast_ref::<DiagnosticError>() {
-            let problem = problem.0.clone();
-            let at = locate(error, place, file, last_quoted_name(&problem));
-            return problem.at(&at);
+        if let Some(carried) = e.downcast_ref::<DiagnosticError>() {
+            let carried = carried.0.clone();
+            let location = locate(error, place, line_offset, last_quoted_name(&carried));
+            return carried.at(&location);
         }
         if let Some(e) = e.downcast_ref::<Error>() {
             deepest = e;
@@ -162,14 +162,14 @@ pub(crate) fn diagnose(
                 .with_ansible_context("Syntax error in template")
         }
         ErrorKind::SyntaxError | ErrorKind::BadEscape => {
-            return syntax_diagnostic(deepest, place, file);
+            return syntax_diagnostic(deepest, place, line_offset);
         }
         _ if undefined_in_detail(deepest).is_some() => undefined_diagnostic(deepest, frame),
         _ => Diagnostic::new(Kind::Template, error_summary(deepest))
             .with_ansible_context("Error rendering template"),
     };
-    let at = locate(deepest, place, file, last_quoted_name(&diagnostic));
-    diagnostic.at(&at)
+    let location = locate(deepest, place, line_offset, last_quoted_name(&diagnostic));
+    diagnostic.at(&location)
 }
 
 /// Returns the last name in backticks in a diagnostic's summary.
@@ -177,17 +177,21 @@ fn last_quoted_name(error: &Diagnostic) -> Option<&str> {
     error.summary.rsplit('`').nth(1)
 }
 
-/// Converts a template's syntax error to a located diagnostic. For a file, `file` is the number of
-/// lines that precede the text.
-pub(crate) fn syntax_diagnostic(error: &Error, place: &Place, file: Option<usize>) -> Diagnostic {
+/// Converts a template's syntax error to a located diagnostic. For a file, `line_offset` is the
+/// number of lines that precede the text.
+pub(crate) fn syntax_diagnostic(
+    error: &Error,
+    place: &Place,
+    line_offset: Option<usize>,
+) -> Diagnostic {
     let detail = error
         .detail()
         .unwrap_or("syntax error")
         .replace("end of variable block", "end of the expression");
-    let words = format!("Syntax error in template: {}", jinja_wording(&detail));
+    let ansible_message = format!("Syntax error in template: {}", jinja_wording(&detail));
     Diagnostic::new(Kind::Template, format!("cannot read this template: {detail}"))
-        .with_ansible_message(words)
-        .at(&locate(error, place, file, None))
+        .with_ansible_message(ansible_message)
+        .at(&locate(error, place, line_offset, None))
 }
 
 /// Rewords a syntax error as Jinja would report it.
@@ -199,17 +203,17 @@ fn jinja_wording(detail: &str) -> String {
 /// error is returned unchanged.
 pub(crate) fn plugin_error(kind: &str, name: &str, error: Error) -> Error {
     let mut deepest: &(dyn std::error::Error + 'static) = &error;
-    let mut problem = None;
+    let mut carried = None;
     loop {
-        problem = deepest.downcast_ref::<DiagnosticError>().or(problem);
+        carried = deepest.downcast_ref::<DiagnosticError>().or(carried);
         match deepest.source() {
             Some(inner) => deepest = inner,
             None => break,
         }
     }
-    let diagnostic = match (problem, deepest.downcast_ref::<Error>().unwrap_or(&error)) {
-        (Some(problem), _) if problem.0.kind == Kind::Undefined => return error,
-        (Some(problem), _) => problem.0.clone(),
+    let diagnostic = match (carried, deepest.downcast_ref::<Error>().unwrap_or(&error)) {
+        (Some(carried), _) if carried.0.kind == Kind::Undefined => return error,
+        (Some(carried), _) => carried.0.clone(),
         (None, e) if e.kind() == ErrorKind::UndefinedError || undefined_in_detail(e).is_some() => {
             return error;
         }
@@ -245,9 +249,9 @@ fn unknown_plugin_diagnostic(error: &Error, engine: &dyn Engine) -> Diagnostic {
     } else {
         PluginKind::Test
     };
-    let what = kind.word();
-    let error = Diagnostic::new(Kind::Template, format!("there is no {what} `{name}`"))
-        .with_ansible_message(format!("No {what} named '{name}'."));
+    let kind_name = kind.word();
+    let error = Diagnostic::new(Kind::Template, format!("there is no {kind_name} `{name}`"))
+        .with_ansible_message(format!("No {kind_name} named '{name}'."));
     with_plugin_hint(error, kind, name, engine.native_names(kind))
 }
 
@@ -259,11 +263,12 @@ pub(crate) fn with_plugin_hint(
     name: &str,
     native: &[&str],
 ) -> Diagnostic {
-    let short = name.rsplit('.').next().unwrap_or(name);
+    let short_name = name.rsplit('.').next().unwrap_or(name);
     // A built-in with the same short name is a different plugin, and no correction.
-    let is_namesake = native.contains(&short);
-    let known = native.iter().copied().filter(|known| !is_namesake && !known.contains('.'));
-    let error = error.nearest(short, known);
+    let shares_builtin_name = native.contains(&short_name);
+    let candidates =
+        native.iter().copied().filter(|candidate| !shares_builtin_name && !candidate.contains('.'));
+    let error = error.nearest(short_name, candidates);
     let install_hint = plugin_names::install_hint(kind.word(), name, &crate::plugins::bases());
     install_hint.into_iter().fold(error, Diagnostic::hint)
 }
@@ -314,24 +319,24 @@ fn undefined_diagnostic(error: &Error, frame: &Frame) -> Diagnostic {
     match miss.owner {
         None => {
             let names = frame.names();
-            let known = names.iter().map(String::as_str).filter(|n| *n != miss.key);
+            let candidates = names.iter().map(String::as_str).filter(|n| *n != miss.key);
             Diagnostic::new(Kind::Undefined, format!("`{}` is undefined", miss.key))
                 .with_ansible_message(format!("'{}' is undefined", miss.key))
-                .nearest(&miss.key, known)
+                .nearest(&miss.key, candidates)
         }
-        Some(Owner { name, has, known }) => {
-            let names = known.names();
+        Some(Owner { name, has, known: candidates }) => {
+            let names = candidates.names();
             let name = name.map(|o| o.to_string()).or_else(|| owner_part(expression));
             let owner = name.map_or_else(|| "the dictionary".into(), |name| format!("`{name}`"));
-            let known = names.iter().map(String::as_str).filter(|n| *n != miss.key);
-            let words = match has {
+            let candidates = names.iter().map(String::as_str).filter(|n| *n != miss.key);
+            let ansible_message = match has {
                 "host" => format!("hostvars['{}']", miss.key),
                 "variable" => no_attribute_diagnostic("HostVarsVars", &miss.key),
                 _ => no_attribute_diagnostic("dict", &miss.key),
             };
             Diagnostic::new(Kind::Undefined, format!("{owner} has no {has} `{}`", miss.key))
-                .with_ansible_message(words)
-                .nearest(&miss.key, known)
+                .with_ansible_message(ansible_message)
+                .nearest(&miss.key, candidates)
         }
     }
 }
@@ -356,14 +361,16 @@ fn type_of(expression: &str, frame: &Frame) -> Option<String> {
 
 /// Returns an expression without its last attribute or subscript: `a.b` for `a.b.c`.
 fn owner_part(expression: &str) -> Option<String> {
-    let cut = expression.rfind(['.', '['])?;
-    Some(expression[..cut].to_owned())
+    let separator_index = expression.rfind(['.', '['])?;
+    Some(expression[..separator_index].to_owned())
 }
 
 /// Returns the last attribute or key of an expression: `c` for `a.b['c']`.
 fn last_part(expression: &str) -> &str {
     match expression.rfind(['.', '[']) {
-        Some(cut) => expression[cut + 1..].trim_end_matches(']').trim_matches(['"', '\'']),
+        Some(separator_index) => {
+            expression[separator_index + 1..].trim_end_matches(']').trim_matches(['"', '\''])
+        }
         None => expression,
     }
 }

@@ -179,7 +179,7 @@ impl Frame {
         self: &Arc<Self>,
         names: IndexMap<String, protocol::value::Value>,
     ) -> Arc<Frame> {
-        Frame::new(Arc::new(OverlayScope { below: self.scope.clone(), names }), self.engine.clone())
+        Frame::new(Arc::new(OverlayScope { base: self.scope.clone(), names }), self.engine.clone())
     }
 
     /// Returns a variable's template value, or `None` if it is undefined.
@@ -196,13 +196,13 @@ impl Frame {
                 let Some(binding) = cache::lookup(&self.scope, self.is_host(), name) else {
                     let is_variable =
                         !rewrite::is_internal_name(name) && !FUNCTIONS.contains(&name);
-                    if let Some(what) = self.scope.open(name).filter(|_| is_variable) {
+                    if let Some(reason) = self.scope.open(name).filter(|_| is_variable) {
                         // The cache tracks such variables only in `hostvars`.
                         if !self.is_host() {
                             cache::mark_uncacheable();
                         }
                         // Even whether it is defined is unknown.
-                        return Some(taint::unknown_name(&format!("{name}, {what}")));
+                        return Some(taint::unknown_name(&format!("{name}, {reason}")));
                     }
                     if is_variable
                         && let Some(label) = unreadable::label(&self.scope, self.is_host(), name)
@@ -218,7 +218,7 @@ impl Frame {
         if !slot.is_resolved() {
             let resolved = match with_recursion_check(name, || slot.resolve(Some(name))) {
                 Ok(resolved) => self.mark_if_secret(name, resolved),
-                Err(looping) => return Some(JinjaValue::from(from_diagnostic(*looping))),
+                Err(cycle_error) => return Some(JinjaValue::from(from_diagnostic(*cycle_error))),
             };
             self.cache
                 .lock()
@@ -294,9 +294,9 @@ fn with_recursion_check<T>(name: &str, f: impl FnOnce() -> T) -> Result<T, Box<D
 fn recursion_error(name: &str) -> Diagnostic {
     let names = VARIABLE_STACK.with_borrow(Clone::clone);
     let last = names.len() - 1;
-    let before = names[..last].iter().rposition(|n| n == name).unwrap_or(0);
+    let cycle_start = names[..last].iter().rposition(|n| n == name).unwrap_or(0);
     Diagnostic::new(Kind::Template, format!("recursive loop in the variable `{name}`"))
-        .note(format!("it refers to itself: {}", names[before..].join(" -> ")))
+        .note(format!("it refers to itself: {}", names[cycle_start..].join(" -> ")))
 }
 
 /// A scope's variables as a dictionary: `vars`, `hostvars[h]`, and every template's context.
@@ -315,10 +315,13 @@ impl Object for Names {
     }
     fn enumerate(self: &Arc<Self>) -> Enumerator {
         // Self-referential entries are accessible by name but are not enumerated.
-        let inside = self.0.label.is_some();
-        let own =
-            |name: &String| !(inside && (name == "vars" || self.0.is_host() && name == "hostvars"));
-        Enumerator::Values(self.0.names().into_iter().filter(own).map(JinjaValue::from).collect())
+        let is_nested = self.0.label.is_some();
+        let is_enumerable = |name: &String| {
+            !(is_nested && (name == "vars" || self.0.is_host() && name == "hostvars"))
+        };
+        Enumerator::Values(
+            self.0.names().into_iter().filter(is_enumerable).map(JinjaValue::from).collect(),
+        )
     }
 }
 
@@ -341,8 +344,8 @@ impl Object for Frames {
     }
     fn get_value(self: &Arc<Self>, key: &JinjaValue) -> Option<JinjaValue> {
         let name = key.as_str()?;
-        if let Some(known) = self.frames.lock().unwrap_or_else(PoisonError::into_inner).get(name) {
-            return Some(known.clone());
+        if let Some(cached) = self.frames.lock().unwrap_or_else(PoisonError::into_inner).get(name) {
+            return Some(cached.clone());
         }
         let Some(scope) = self.scopes.scope(name) else {
             record_missing_entry(
@@ -382,37 +385,37 @@ pub(crate) fn python_type(value: &JinjaValue) -> Option<&'static str> {
 
 /// Extra variables layered over a scope, such as the template lookup's `template_vars`.
 struct OverlayScope {
-    below: Arc<dyn Scope>,
+    base: Arc<dyn Scope>,
     names: IndexMap<String, protocol::value::Value>,
 }
 
 impl Scope for OverlayScope {
     fn lookup(&self, name: &str) -> Option<Binding> {
-        self.names.get(name).cloned().map(Binding::Value).or_else(|| self.below.lookup(name))
+        self.names.get(name).cloned().map(Binding::Value).or_else(|| self.base.lookup(name))
     }
     fn names(&self) -> Vec<String> {
-        self.names.keys().cloned().chain(self.below.names()).collect()
+        self.names.keys().cloned().chain(self.base.names()).collect()
     }
     fn search_path(&self, kind: &str) -> Vec<std::path::PathBuf> {
-        self.below.search_path(kind)
+        self.base.search_path(kind)
     }
     fn module(&self) -> Option<&str> {
-        self.below.module()
+        self.base.module()
     }
     fn is_secret(&self, name: &str) -> bool {
-        self.below.is_secret(name)
+        self.base.is_secret(name)
     }
     fn open(&self, name: &str) -> Option<String> {
-        self.below.open(name)
+        self.base.open(name)
     }
     fn is_over(&self) -> bool {
-        self.below.is_over()
+        self.base.is_over()
     }
     fn is_prediction(&self) -> bool {
-        self.below.is_prediction()
+        self.base.is_prediction()
     }
     fn may_execute(&self) -> bool {
-        self.below.may_execute()
+        self.base.may_execute()
     }
 }
 
@@ -421,12 +424,12 @@ pub(crate) fn lazy_node(node: &Node, frame: &Arc<Frame>) -> LazyValue {
     LazyValue::Source(node.clone(), frame.clone())
 }
 
-/// Records that the current template uses `what`, which differs in every run. The result is not
-/// cached, and is unknown in a plan.
-pub(crate) fn use_volatile(what: &str) {
+/// Records that the current template uses `description`, which differs in every run. The result is
+/// not cached, and is unknown in a plan.
+pub(crate) fn use_volatile(description: &str) {
     cache::mark_uncacheable();
     if Frame::running().is_some_and(|frame| frame.is_prediction()) {
-        taint::mark_unknown(what);
+        taint::mark_unknown(description);
     }
 }
 

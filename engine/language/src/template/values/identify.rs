@@ -53,11 +53,15 @@ impl<'a> Template<'a> {
     pub(crate) fn identify(&self, result: Value, frame: &Arc<Frame>) -> Value {
         let Value::Unknown(label) = result.reveal() else { return result };
         let address = self.text.as_ptr().addr();
-        if !confinement::is_active() || IN_PROGRESS.with_borrow(|all| all.contains(&address)) {
+        if !confinement::is_active()
+            || IN_PROGRESS.with_borrow(|in_progress| in_progress.contains(&address))
+        {
             return result;
         }
-        IN_PROGRESS.with_borrow_mut(|all| all.push(address));
-        let identity = self.by_expression(frame).unwrap_or_else(|| self.as_whole(label, frame));
+        IN_PROGRESS.with_borrow_mut(|in_progress| in_progress.push(address));
+        let identity = self
+            .identify_by_expression(frame)
+            .unwrap_or_else(|| self.identify_by_text(label, frame));
         IN_PROGRESS.with_borrow_mut(Vec::pop);
         let unknown = Value::unknown(identity.label());
         if result.has_secret() { unknown.into_secret() } else { unknown }
@@ -71,44 +75,48 @@ impl<'a> Template<'a> {
 
     /// Identifies a template that consists of text and `{{ }}` by evaluating each expression alone.
     /// It then makes no difference whether a known part is literal or comes from a loop item.
-    fn by_expression(&self, frame: &Arc<Frame>) -> Option<Identity> {
-        let has_more = ["{%", "{#", "{{-", "-}}"].iter().any(|mark| self.text.contains(mark));
-        if has_more || !self.options.is_empty() || !self.has_default_syntax() {
+    fn identify_by_expression(&self, frame: &Arc<Frame>) -> Option<Identity> {
+        let has_other_syntax =
+            ["{%", "{#", "{{-", "-}}"].iter().any(|delimiter| self.text.contains(delimiter));
+        if has_other_syntax || !self.options.is_empty() || !self.has_default_syntax() {
             return None;
         }
-        let (mut known, mut unknown, mut rest) = (vec![String::new()], Vec::new(), self.text);
+        let (mut known_parts, mut unknown_parts, mut rest) =
+            (vec![String::new()], Vec::new(), self.text);
         while let Some(start) = rest.find("{{") {
             let end = start + rest[start..].find("}}")? + 2;
-            known.last_mut()?.push_str(&rest[..start]);
+            known_parts.last_mut()?.push_str(&rest[..start]);
             let expression = &rest[start..end];
             let (value, used) = taint::run_isolated(|| evaluate(expression, self.place, frame));
             if used.unknown.is_empty() {
                 let value = value.filter(|value| value.first_unknown().is_none())?;
-                known.last_mut()?.push_str(&value.revealed().to_string());
+                known_parts.last_mut()?.push_str(&value.revealed().to_string());
             } else {
-                unknown.push(identify_expression(expression, &used, self.place, frame));
-                known.push(String::new());
+                unknown_parts.push(identify_expression(expression, &used, self.place, frame));
+                known_parts.push(String::new());
             }
             rest = &rest[end..];
         }
-        known.last_mut()?.push_str(rest);
-        if unknown.is_empty() || unknown.len() == 1 && known.iter().all(String::is_empty) {
-            return unknown.pop();
+        known_parts.last_mut()?.push_str(rest);
+        if unknown_parts.is_empty()
+            || unknown_parts.len() == 1 && known_parts.iter().all(String::is_empty)
+        {
+            return unknown_parts.pop();
         }
         let mut builder = IdentityBuilder::default();
-        known.iter().for_each(|text| builder.text(text));
-        unknown.iter().for_each(|identity| builder.identity(identity));
+        known_parts.iter().for_each(|text| builder.text(text));
+        unknown_parts.iter().for_each(|identity| builder.identity(identity));
         Some(builder.finish())
     }
 
     /// Identifies the template by its whole text. `label` names the unknown values that it used.
-    fn as_whole(&self, label: &str, frame: &Arc<Frame>) -> Identity {
+    fn identify_by_text(&self, label: &str, frame: &Arc<Frame>) -> Identity {
         let mut inputs = Inputs::new(frame);
         inputs.builder.identity(&Identity::of_label(label));
         for (name, value) in self.options {
             inputs.builder.text(&format!("{name}={value}"));
         }
-        inputs.beside = self.place.source.path().parent().map(Path::to_owned);
+        inputs.template_dir = self.place.source.path().parent().map(Path::to_owned);
         if self.has_default_syntax() {
             let terms = inputs.resolve(&tokenize(self.text), self.place);
             inputs.add_terms(&terms);
@@ -165,7 +173,7 @@ struct Inputs<'a> {
     frame: &'a Arc<Frame>,
     builder: IdentityBuilder,
     /// The directory of the template file, which is searched for includes.
-    beside: Option<PathBuf>,
+    template_dir: Option<PathBuf>,
     /// The attribute names and strings, any of which may select a variable in `hostvars` or `vars`.
     keys: BTreeSet<String>,
     reads_any_host: bool,
@@ -178,7 +186,7 @@ impl<'a> Inputs<'a> {
         Inputs {
             frame,
             builder: IdentityBuilder::default(),
-            beside: None,
+            template_dir: None,
             keys: BTreeSet::new(),
             reads_any_host: false,
             reads_any_variable: false,
@@ -188,18 +196,18 @@ impl<'a> Inputs<'a> {
 
     /// Replaces the variables among the tokens with their values.
     fn resolve<'t>(&mut self, tokens: &[Token<'t>], place: &Place) -> Vec<Term<'t>> {
-        let (mut terms, mut at) = (Vec::new(), 0);
-        while let Some(&token) = tokens.get(at) {
-            let is_member = at > 0 && matches!(tokens[at - 1], Token::Symbol("." | "|"));
-            at += 1;
+        let (mut terms, mut index) = (Vec::new(), 0);
+        while let Some(&token) = tokens.get(index) {
+            let is_member = index > 0 && matches!(tokens[index - 1], Token::Symbol("." | "|"));
+            index += 1;
             let term = match token {
                 Token::Word(word) if is_member => {
                     self.keys.insert(word.to_owned());
                     Term::Token(token)
                 }
-                Token::Word(name) => match self.resolve_variable(name, &tokens[at..]) {
+                Token::Word(name) => match self.resolve_variable(name, &tokens[index..]) {
                     Some((term, length)) => {
-                        at += length;
+                        index += length;
                         term
                     }
                     None => Term::Token(token),
@@ -224,7 +232,8 @@ impl<'a> Inputs<'a> {
                 Term::String(text.to_string())
             }
             _ => {
-                let nested = Template::new(text, place).as_whole("a nested template", self.frame);
+                let nested =
+                    Template::new(text, place).identify_by_text("a nested template", self.frame);
                 Term::Variable(nested)
             }
         }
@@ -276,7 +285,7 @@ impl<'a> Inputs<'a> {
 
     /// Adds the terms, and the files that their includes and lookups may read.
     fn add_terms(&mut self, terms: &[Term<'_>]) {
-        for (at, term) in terms.iter().enumerate() {
+        for (index, term) in terms.iter().enumerate() {
             match term {
                 Term::Token(
                     Token::Text(text)
@@ -288,7 +297,7 @@ impl<'a> Inputs<'a> {
                 Term::Variable(identity) => self.builder.identity(identity),
             }
             let Term::Token(Token::Word(word)) = term else { continue };
-            match &terms[at + 1..] {
+            match &terms[index + 1..] {
                 [_, Term::String(lookup), _, arguments @ ..] if LOOKUP_FUNCTIONS.contains(word) => {
                     self.add_lookup(lookup.rsplit('.').next().unwrap_or_default(), arguments);
                 }
@@ -332,7 +341,7 @@ impl<'a> Inputs<'a> {
     /// Adds the files on the search path that `text`, or one of its words, names.
     fn add_named_files(&mut self, kind: &str, text: &str) {
         let mut directories = self.frame.search_path(kind);
-        directories.extend(self.beside.clone());
+        directories.extend(self.template_dir.clone());
         let words = text.split(|c: char| c.is_whitespace() || c == '=');
         for name in std::iter::once(text).chain(words) {
             let mut candidates = directories.iter().map(|directory| directory.join(name));

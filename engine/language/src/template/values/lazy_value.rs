@@ -86,7 +86,7 @@ impl LazyValue {
     /// Returns the value for a template; an unknown value or a secret taints the running template.
     pub(crate) fn value(&self) -> JinjaValue {
         match self {
-            LazyValue::Data(Value::Unknown(what)) => taint::unknown_value(what),
+            LazyValue::Data(Value::Unknown(label)) => taint::unknown_value(label),
             LazyValue::Data(v) => convert::to_jinja(v.clone()),
             LazyValue::Ready(v) => v.clone(),
             LazyValue::Secret(inner) => {
@@ -150,11 +150,11 @@ fn resolve_node(node: &Node, frame: &Arc<Frame>, name: Option<&str>) -> LazyValu
             LazyValue::Ready(datetime::parse_exact_scalar(text))
         }
         Data::Vault(text) => {
-            let opened = match node_values::decrypt_value(text, node, frame) {
+            let decrypted = match node_values::decrypt_value(text, node, frame) {
                 Ok(value) => LazyValue::Data(value).resolve(name),
                 Err(error) => LazyValue::Failed(Arc::from(error)),
             };
-            LazyValue::Encrypted(text.clone(), Box::new(opened))
+            LazyValue::Encrypted(text.clone(), Box::new(decrypted))
         }
         _ => LazyValue::Data(node_values::with_secrecy(
             node_values::unrendered_value(node),
@@ -189,16 +189,15 @@ fn lazy_entries(
 /// Renders a variable's template, and stores in the result whether it is unknown, secret, undefined
 /// or failed.
 fn render_variable(text: &str, node: &Node, frame: &Arc<Frame>) -> LazyValue {
-    let (result, touched) =
-        taint::run_isolated(|| frame.engine().evaluate(text, node.place(), frame));
-    let result = touched.redact(result, frame.engine().vault());
-    if !touched.unknown.is_empty() {
-        let unknown = Value::unknown(touched.names());
+    let (result, used) = taint::run_isolated(|| frame.engine().evaluate(text, node.place(), frame));
+    let result = used.redact(result, frame.engine().vault());
+    if !used.unknown.is_empty() {
+        let unknown = Value::unknown(used.names());
         let unknown = Template::new(text, node.place()).identify(unknown, frame);
-        return LazyValue::Data(if touched.secret { unknown.into_secret() } else { unknown });
+        return LazyValue::Data(if used.secret { unknown.into_secret() } else { unknown });
     }
     match result {
-        Ok(v) if touched.secret => LazyValue::Secret(Box::new(LazyValue::Ready(v))),
+        Ok(v) if used.secret => LazyValue::Secret(Box::new(LazyValue::Ready(v))),
         Ok(v) => LazyValue::Ready(v),
         Err(d) if d.kind == Kind::Undefined => LazyValue::Undefined(Arc::from(d)),
         Err(d) => LazyValue::Failed(Arc::from(d)),

@@ -64,9 +64,9 @@ pub(crate) fn check_container_count(count: usize) -> Result<(), Error> {
 ///
 /// # Errors
 /// The result is too long.
-pub(crate) fn checked_repeat(once: &str, times: usize) -> Result<String, Error> {
-    check_text_length(once.len().saturating_mul(times))?;
-    Ok(once.repeat(times))
+pub(crate) fn checked_repeat(text: &str, times: usize) -> Result<String, Error> {
+    check_text_length(text.len().saturating_mul(times))?;
+    Ok(text.repeat(times))
 }
 
 /// Replaces occurrences of `old` with `new`, at most `max_count` times.
@@ -74,18 +74,18 @@ pub(crate) fn checked_repeat(once: &str, times: usize) -> Result<String, Error> 
 /// # Errors
 /// The result is too long.
 pub(crate) fn checked_replace(
-    whole: &str,
+    text: &str,
     old: &str,
     new: &str,
     max_count: Option<usize>,
 ) -> Result<String, Error> {
     if new.len() > old.len() {
-        let found = whole.matches(old).take(max_count.unwrap_or(usize::MAX)).count();
-        check_text_length(whole.len().saturating_add(found.saturating_mul(new.len() - old.len())))?;
+        let found = text.matches(old).take(max_count.unwrap_or(usize::MAX)).count();
+        check_text_length(text.len().saturating_add(found.saturating_mul(new.len() - old.len())))?;
     }
     Ok(match max_count {
-        Some(max_count) => whole.replacen(old, new, max_count),
-        None => whole.replace(old, new),
+        Some(max_count) => text.replacen(old, new, max_count),
+        None => text.replace(old, new),
     })
 }
 
@@ -94,8 +94,8 @@ pub(crate) fn checked_replace(
 /// # Errors
 /// The result is too long.
 pub(crate) fn checked_join(parts: &[String], separator: &str) -> Result<String, Error> {
-    let between = separator.len().saturating_mul(parts.len().saturating_sub(1));
-    check_text_length(parts.iter().map(String::len).fold(between, usize::saturating_add))?;
+    let separator_bytes = separator.len().saturating_mul(parts.len().saturating_sub(1));
+    check_text_length(parts.iter().map(String::len).fold(separator_bytes, usize::saturating_add))?;
     Ok(parts.join(separator))
 }
 

@@ -5,12 +5,12 @@ use crate::template::syntax::{rewrite, template_name};
 use minijinja::Error;
 use std::ops::Range;
 
-/// Returns the location of an error in the text that starts at `place`. For a file, `file` is the
-/// number of lines that precede the text. If `word` is given, that word is highlighted.
+/// Returns the location of an error in the text that starts at `place`. For a file, `line_offset`
+/// is the number of lines that precede the text. If `word` is given, that word is highlighted.
 pub(crate) fn locate(
     error: &Error,
     place: &Place,
-    file: Option<usize>,
+    line_offset: Option<usize>,
     word: Option<&str>,
 ) -> Place {
     if let Some((path, text)) = error.name().and_then(template_name::file_of) {
@@ -21,26 +21,31 @@ pub(crate) fn locate(
     if place.line == 0 {
         return place.clone();
     }
-    locate_word(error, place, file.unwrap_or(0), word)
-        .unwrap_or_else(|| locate_line(error, place, file))
+    locate_word(error, place, line_offset.unwrap_or(0), word)
+        .unwrap_or_else(|| locate_line(error, place, line_offset))
 }
 
 /// Locates `word`, or the subject of the failed expression, in the user's source. It finds the same
 /// occurrence as in the rewritten template, which has the same words in the same order.
-fn locate_word(error: &Error, start: &Place, before: usize, word: Option<&str>) -> Option<Place> {
+fn locate_word(
+    error: &Error,
+    start: &Place,
+    line_offset: usize,
+    word: Option<&str>,
+) -> Option<Place> {
     let text = error.template_source()?;
     let range = error.range()?;
     let word = match word {
         Some(word) => word,
         None => expression_subject(text.get(range.clone())?)?,
     };
-    let all: Vec<Range<usize>> = word_ranges(text, word).collect();
-    let nth = all
+    let occurrences: Vec<Range<usize>> = word_ranges(text, word).collect();
+    let nth = occurrences
         .iter()
         .position(|w| w.start >= range.start && w.end <= range.end.max(range.start + word.len()))
-        .or_else(|| all.iter().rposition(|w| w.start <= range.start))?;
-    let mut left = nth;
-    let first = start.line + u32::try_from(before).ok()?;
+        .or_else(|| occurrences.iter().rposition(|w| w.start <= range.start))?;
+    let mut remaining = nth;
+    let first = start.line + u32::try_from(line_offset).ok()?;
     let lines = u32::try_from(text.lines().count()).ok()? + 64;
     for number in first..first + lines {
         let line = start.source.line(number)?;
@@ -52,12 +57,12 @@ fn locate_word(error: &Error, start: &Place, before: usize, word: Option<&str>) 
             false => 0,
         };
         for found in word_ranges(line, word).filter(|w| w.start >= skipped) {
-            if left == 0 {
+            if remaining == 0 {
                 let column = u32::try_from(line[..found.start].chars().count()).ok()? + 1;
                 let length = u32::try_from(word.chars().count()).ok()?;
                 return Some(Place { source: start.source.clone(), line: number, column, length });
             }
-            left -= 1;
+            remaining -= 1;
         }
     }
     None
@@ -86,23 +91,28 @@ fn expression_subject(expression: &str) -> Option<&str> {
 
 /// Returns the byte ranges at which `word` occurs as a whole word.
 fn word_ranges<'t>(text: &'t str, word: &'t str) -> impl Iterator<Item = Range<usize>> + 't {
-    let inside = |c: char| c.is_alphanumeric() || c == '_';
+    let is_word_char = |c: char| c.is_alphanumeric() || c == '_';
     text.match_indices(word).map(move |(i, _)| i..i + word.len()).filter(move |r| {
-        !word.is_empty() && !text[..r.start].ends_with(inside) && !text[r.end..].starts_with(inside)
+        !word.is_empty()
+            && !text[..r.start].ends_with(is_word_char)
+            && !text[r.end..].starts_with(is_word_char)
     })
 }
 
 /// Locates an error by line only, if no word can be highlighted.
-fn locate_line(error: &Error, place: &Place, file: Option<usize>) -> Place {
+fn locate_line(error: &Error, place: &Place, line_offset: Option<usize>) -> Place {
     let Some(line) = error.line() else { return place.clone() };
-    if line + file.unwrap_or(0) <= 1 {
+    if line + line_offset.unwrap_or(0) <= 1 {
         return place.clone();
     }
     // A block scalar's first line of text is the line after its indicator.
     let head = place.source.line(place.line).unwrap_or_default().trim_end();
-    let before = match file {
+    let before = match line_offset {
         Some(lines) => lines,
-        None => [">", "|", ">-", "|-", ">+", "|+"].iter().any(|mark| head.ends_with(mark)).into(),
+        None => [">", "|", ">-", "|-", ">+", "|+"]
+            .iter()
+            .any(|indicator| head.ends_with(indicator))
+            .into(),
     };
     let number = place.line + u32::try_from(before + line - 1).unwrap_or(0);
     match place.source.line(number) {

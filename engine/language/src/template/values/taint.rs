@@ -17,16 +17,16 @@ pub(crate) struct Taint {
     /// Whether a secret was used.
     pub(crate) secret: bool,
     /// The first secrets that were used, for redaction in messages.
-    given: Vec<LazyValue>,
+    used_secrets: Vec<LazyValue>,
 }
 
 /// What an expression depends on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Touched {
+pub(crate) enum TaintKind {
     /// Only known, non-secret values.
-    Nothing,
+    Clean,
     /// A string that contains placeholders.
-    Part,
+    PartialString,
     /// A value that is unknown until apply.
     Unknown,
     /// A secret.
@@ -53,13 +53,13 @@ impl Taint {
     /// Returns the result, redacting the secrets that were used from its error. The vault also
     /// records them, so that they are recognised elsewhere.
     pub(crate) fn redact<T>(&self, result: Result<T>, vault: &Vault) -> Result<T> {
-        self.given
+        self.used_secrets
             .iter()
             .filter_map(LazyValue::known_data)
             .for_each(|value| vault.remember_used(&value));
         let redact_error = |error: Box<Diagnostic>| {
             let values: Vec<_> = self
-                .given
+                .used_secrets
                 .iter()
                 .filter_map(|slot| Some(slot.data().ok()?.into_secret()))
                 .collect();
@@ -83,29 +83,29 @@ pub(crate) fn mark_secret() {
 pub(crate) fn record_secret(slot: &LazyValue) {
     TAINT.with_borrow_mut(|t| {
         t.secret = true;
-        if t.given.len() < MAX_RECORDED_SECRETS {
-            t.given.push(slot.clone());
+        if t.used_secrets.len() < MAX_RECORDED_SECRETS {
+            t.used_secrets.push(slot.clone());
         }
     });
 }
 
-/// Marks the running computation as depending on `what`, which is unknown until apply, and returns
-/// the error that stops it.
-pub(crate) fn unknown(what: &str) -> Error {
+/// Marks the running computation as depending on `description`, which is unknown until apply, and
+/// returns the error that stops it.
+pub(crate) fn unknown(description: &str) -> Error {
     TAINT.with_borrow_mut(|t| {
-        t.unknown.insert(what.to_owned());
+        t.unknown.insert(description.to_owned());
     });
     Error::new(ErrorKind::InvalidOperation, "known only after apply")
 }
 
 /// Marks the running computation as unknown, and returns a stand-in: an error value, a `Gap` in
 /// partial rendering, or an `UnknownValue` inside `is defined`.
-pub(crate) fn unknown_value(what: &str) -> JinjaValue {
-    let error = unknown(what);
+pub(crate) fn unknown_value(description: &str) -> JinjaValue {
+    let error = unknown(description);
     match DEFINED_TESTS.get() {
         0 if ALLOWS_GAPS.get() => JinjaValue::from_object(undefined::Gap { secret: false }),
         0 => JinjaValue::from(error),
-        _ => JinjaValue::from_object(undefined::UnknownValue(what.to_owned())),
+        _ => JinjaValue::from_object(undefined::UnknownValue(description.to_owned())),
     }
 }
 
@@ -126,13 +126,13 @@ pub(crate) fn restore(taint: Taint) {
 
 /// Sets whether unknown values become placeholders or stop the computation, and returns the
 /// previous setting.
-pub(crate) fn allow_gaps(wanted: bool) -> bool {
-    ALLOWS_GAPS.replace(wanted)
+pub(crate) fn allow_gaps(enabled: bool) -> bool {
+    ALLOWS_GAPS.replace(enabled)
 }
 
 /// Marks the current computation as unknown without stopping it.
-pub(crate) fn mark_unknown(what: &str) {
-    TAINT.with_borrow_mut(|t| _ = t.unknown.insert(what.to_owned()));
+pub(crate) fn mark_unknown(description: &str) {
+    TAINT.with_borrow_mut(|t| _ = t.unknown.insert(description.to_owned()));
 }
 
 /// Resets this thread's taint and returns the previous one, for `take_since`.
@@ -141,34 +141,36 @@ pub(crate) fn begin() -> Taint {
 }
 
 /// Classifies what was used since [`begin`], and restores the earlier taint.
-pub(crate) fn take_since(before: Taint) -> Touched {
-    let since = TAINT.replace(before);
-    match (since.unknown.iter().any(|name| name != PARTIAL_STRING_NAME), since.secret) {
-        (true, _) => Touched::Unknown,
-        (_, true) => Touched::Secret,
-        _ if since.unknown.is_empty() => Touched::Nothing,
-        _ => Touched::Part,
+pub(crate) fn take_since(before: Taint) -> TaintKind {
+    let used = TAINT.replace(before);
+    match (used.unknown.iter().any(|name| name != PARTIAL_STRING_NAME), used.secret) {
+        (true, _) => TaintKind::Unknown,
+        (_, true) => TaintKind::Secret,
+        _ if used.unknown.is_empty() => TaintKind::Clean,
+        _ => TaintKind::PartialString,
     }
 }
 
 /// Restores the taint from before [`begin`], dropping the unknown values used since but keeping the
 /// secrets.
 pub(crate) fn forget_unknown_since(before: Taint) {
-    let since = TAINT.replace(before);
-    TAINT.with_borrow_mut(|now| {
-        now.secret |= since.secret;
-        now.given.extend(
-            since.given.into_iter().take(MAX_RECORDED_SECRETS.saturating_sub(now.given.len())),
+    let used = TAINT.replace(before);
+    TAINT.with_borrow_mut(|taint| {
+        taint.secret |= used.secret;
+        taint.used_secrets.extend(
+            used.used_secrets
+                .into_iter()
+                .take(MAX_RECORDED_SECRETS.saturating_sub(taint.used_secrets.len())),
         );
     });
 }
 
 /// Marks the running computation as unknown, and returns a stand-in for a variable that may not
 /// even be defined, so that `is defined` is unknown too.
-pub(crate) fn unknown_name(what: &str) -> JinjaValue {
-    let error = unknown(what);
-    let leaves_gap = DEFINED_TESTS.get() == 0 && ALLOWS_GAPS.get();
-    if leaves_gap {
+pub(crate) fn unknown_name(description: &str) -> JinjaValue {
+    let error = unknown(description);
+    let allows_gap = DEFINED_TESTS.get() == 0 && ALLOWS_GAPS.get();
+    if allows_gap {
         JinjaValue::from_object(undefined::Gap { secret: false })
     } else {
         JinjaValue::from(error)
@@ -189,8 +191,8 @@ pub(crate) fn run_isolated<T>(f: impl FnOnce() -> T) -> (T, Taint) {
 }
 
 /// Sets whether vaulted variables yield their ciphertext (true) or are decrypted.
-pub(crate) fn keep_encrypted(wanted: bool) {
-    KEEPS_ENCRYPTED.set(wanted);
+pub(crate) fn keep_encrypted(enabled: bool) {
+    KEEPS_ENCRYPTED.set(enabled);
 }
 
 /// Returns true if vaulted values stay encrypted.
@@ -210,10 +212,10 @@ pub(crate) fn leave_defined_test() {
 }
 
 /// Fails if the current computation has used a value that is unknown until apply. This stops a side
-/// effect (`what`) from acting on that value.
-pub(crate) fn require_known(what: &str) -> std::result::Result<(), Error> {
+/// effect (`description`) from acting on that value.
+pub(crate) fn require_known(description: &str) -> std::result::Result<(), Error> {
     if is_unknown() {
-        Err(template_error(format!("{what} depends on a value known only after apply")))
+        Err(template_error(format!("{description} depends on a value known only after apply")))
     } else {
         Ok(())
     }

@@ -111,8 +111,8 @@ fn map_case(text: &str, mut push: impl FnMut(char, &str, &mut String)) -> String
     let lower = text.to_lowercase();
     let (mut rest, mut out) = (lower.as_str(), String::with_capacity(text.len()));
     for c in text.chars() {
-        let (own, after) = rest.split_at(c.to_lowercase().map(char::len_utf8).sum());
-        push(c, own, &mut out);
+        let (lowered, after) = rest.split_at(c.to_lowercase().map(char::len_utf8).sum());
+        push(c, lowered, &mut out);
         rest = after;
     }
     out

@@ -39,7 +39,7 @@ pub(super) fn label(scope: &Arc<dyn Scope>, is_host: bool, name: &str) -> Option
     if sources.is_empty() {
         return None;
     }
-    sources.sort_by(|one, other| one.digest().cmp(other.digest()));
+    sources.sort_by(|left, right| left.digest().cmp(right.digest()));
     let mut builder = IdentityBuilder::default();
     builder.text(name);
     sources.iter().for_each(|source| builder.identity(source));

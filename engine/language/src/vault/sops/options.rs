@@ -36,7 +36,7 @@ const ENVIRONMENT_OPTIONS: [(&str, &str, Kind); 11] = [
 /// How to find the keys of a file, and how to run `sops`.
 pub(crate) struct Options {
     /// The process environment with the options added.
-    pub(super) around: Environment,
+    pub(super) environment: Environment,
     /// The program to run instead of `sops` on `PATH`.
     pub(super) program: Option<PathBuf>,
     /// Arguments for `sops` that the built-in decryption has no equivalent for.
@@ -75,13 +75,13 @@ impl Options {
             get(&origins)
         };
         let path = |value: Value| configuration::expand_path(&value.to_string());
-        let mut around = Environment::of_process();
+        let mut environment = Environment::of_process();
         for (name, variable, kind) in ENVIRONMENT_OPTIONS {
             match value(name, kind)? {
                 Some(found) if kind == Kind::Path => {
-                    around.set(variable, &path(found).to_string_lossy())
+                    environment.set(variable, &path(found).to_string_lossy())
                 }
-                Some(found) => around.set(variable, &found.to_string()),
+                Some(found) => environment.set(variable, &found.to_string()),
                 None => {}
             }
         }
@@ -113,6 +113,6 @@ impl Options {
             arguments.extend(["--keyservice".to_owned(), address]);
             needs_program = Some("keyservice");
         }
-        Ok(Options { around, program, arguments, needs_program })
+        Ok(Options { environment, program, arguments, needs_program })
     }
 }

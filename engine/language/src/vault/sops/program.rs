@@ -22,14 +22,14 @@ pub(super) fn decrypt(
     command.args(&options.arguments).arg("--decrypt");
     command.args(["--input-type", input.name(), "--output-type", output.name()]);
     command.args(extract.into_iter().flat_map(|path| ["--extract", path]));
-    command.arg("/dev/stdin").envs(options.around.pairs());
+    command.arg("/dev/stdin").envs(options.environment.pairs());
     let program = program.display();
     let failure = match (run(command, text), options.needs_program) {
-        (Ok(done), _) if done.status.success() => {
-            return Some(Ok(byte_text::lossless(&done.stdout)));
+        (Ok(finished), _) if finished.status.success() => {
+            return Some(Ok(byte_text::lossless(&finished.stdout)));
         }
-        (Ok(done), _) => Failure::new(format!("`{program}` cannot decrypt it"))
-            .note(String::from_utf8_lossy(&done.stderr).trim()),
+        (Ok(finished), _) => Failure::new(format!("`{program}` cannot decrypt it"))
+            .note(String::from_utf8_lossy(&finished.stderr).trim()),
         (Err(e), Some(option)) => {
             Failure::new(format!("the option `{option}` needs the program `{program}`"))
                 .note(format!("cannot start it: {e}"))

@@ -48,10 +48,10 @@ impl SopsVars {
         let plugins =
             first(&[Env("ANSIBLE_VARS_ENABLED"), Ini("defaults", "vars_plugins_enabled")]);
         let plugins = split_list(&plugins.unwrap_or_default());
-        let own_position = plugins.iter().position(|name| name == PLUGIN_NAME);
+        let sops_position = plugins.iter().position(|name| name == PLUGIN_NAME);
         let plain_position = plugins.iter().position(|name| name.ends_with("host_group_vars"));
         let unencrypted = match setting("handle_unencrypted_files").as_deref() {
-            None if own_position.is_none() => Unencrypted::Read,
+            None if sops_position.is_none() => Unencrypted::Read,
             None | Some("error") => Unencrypted::Error,
             Some("skip") => Unencrypted::Skip,
             Some("warn") => Unencrypted::Warn,
@@ -71,16 +71,16 @@ impl SopsVars {
             ),
             unencrypted,
             is_disabled,
-            yields_to_plain_files: own_position
+            yields_to_plain_files: sops_position
                 .zip(plain_position)
-                .is_some_and(|(own, plain)| own < plain),
+                .is_some_and(|(sops_index, plain_index)| sops_index < plain_index),
         })
     }
 
     /// Returns a file's name without its SOPS extension, or `None` if it has none.
     pub fn stem<'n>(&self, file_name: &'n str) -> Option<&'n str> {
         let stem =
-            self.extensions.iter().find_map(|ending| file_name.strip_suffix(ending.as_str()));
+            self.extensions.iter().find_map(|extension| file_name.strip_suffix(extension.as_str()));
         stem.filter(|stem| !stem.is_empty())
     }
 

@@ -7,11 +7,11 @@ use std::sync::Arc;
 
 /// Where to look for the agent first, and where to install it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Place {
+pub(super) enum AgentLocation {
     /// The user's cache directory.
     Home,
     /// A temporary directory.
-    Elsewhere,
+    TempDir,
     /// A root-owned directory from which all users can run the agent.
     Shared,
 }
@@ -22,7 +22,7 @@ const SHARED_DIR: &str = "/var/cache/engine";
 /// Returns the bootstrap script for any POSIX shell. It is one line without single quotes,
 /// backslashes or exclamation marks, so that it also survives csh and fish. It only trusts
 /// directories and files that the user owns and that are not symlinks. The host chooses among
-/// `agents`. `named` is a fallback directory if the home directory is unusable.
+/// `agents`. `fallback_dir` is a fallback directory if the home directory is unusable.
 ///
 /// A host that lacks the full agent receives the core agent, if there is one and the transport is
 /// worth compressing for (`forms` is not empty).
@@ -30,14 +30,14 @@ pub(super) fn script(
     agents: &[(Arc<Executable>, Identity)],
     forms: &[Form],
     claim: Option<&str>,
-    place: Place,
-    named: Option<&str>,
+    place: AgentLocation,
+    fallback_dir: Option<&str>,
 ) -> String {
-    let choices = agents.iter().map(|(agent, Identity { hash, size, core })| {
+    let machine_cases = agents.iter().map(|(agent, Identity { hash, size, core })| {
         let names: Vec<String> = agent.machine.names().map(|name| format!("\"{name}\"")).collect();
         let xz = if agent.is_available_as(Form::Xz) { "1" } else { "" };
         // Only root could install the full agent next to a shared core agent.
-        let core = core.as_ref().filter(|_| !forms.is_empty() && place != Place::Shared);
+        let core = core.as_ref().filter(|_| !forms.is_empty() && place != AgentLocation::Shared);
         let core = core.map_or_else(
             || "C=; T=0".to_owned(),
             |core| format!("C={}; T={}", core.hash, core.size),
@@ -48,9 +48,9 @@ pub(super) fn script(
             agent.machine.name
         )
     });
-    let choices: String = choices.collect();
-    let tools = forms.iter().flat_map(|form| {
-        let tools: &[(&str, &str)] = match form {
+    let machine_cases: String = machine_cases.collect();
+    let decompressors = forms.iter().flat_map(|form| {
+        let decompressors: &[(&str, &str)] = match form {
             // apt decompresses packages with its helper, so it exists on hosts without zstd.
             Form::Zstd => &[
                 ("command -v zstd >/dev/null 2>&1", "zstd -dc"),
@@ -61,26 +61,27 @@ pub(super) fn script(
             Form::Gzip => &[("command -v gzip >/dev/null 2>&1", "gzip -dc")],
             Form::Raw => &[],
         };
-        tools
+        decompressors
             .iter()
-            .map(|(has, tool)| format!("if {has}; then f={}; z=\"{tool}\"; el", form.word()))
+            .map(|(probe, tool)| format!("if {probe}; then f={}; z=\"{tool}\"; el", form.word()))
     });
-    let tools: String = tools.collect();
-    let unlinked = |path: &str| format!("if [ -L \"{path}\" ]; then false; fi");
-    let elsewhere = match place {
-        Place::Shared => format!("\"{SHARED_DIR}\""),
+    let decompressors: String = decompressors.collect();
+    let not_symlink_test = |path: &str| format!("if [ -L \"{path}\" ]; then false; fi");
+    let fallback_dirs = match place {
+        AgentLocation::Shared => format!("\"{SHARED_DIR}\""),
         _ => {
-            let folders = named.into_iter().chain(["/var/tmp", "/tmp", "/dev/shm"]);
+            let folders = fallback_dir.into_iter().chain(["/var/tmp", "/tmp", "/dev/shm"]);
             folders.map(|folder| format!("\"{folder}/.engine-$i\"")).collect::<Vec<_>>().join(" ")
         }
     };
-    let mode = if place == Place::Shared { 755 } else { 700 };
+    let mode = if place == AgentLocation::Shared { 755 } else { 700 };
     // Keep the previous version's agents for controllers that still use them.
-    let first_old = if agents.iter().any(|(_, identity)| identity.core.is_some()) { 4 } else { 3 };
+    let first_stale_line =
+        if agents.iter().any(|(_, identity)| identity.core.is_some()) { 4 } else { 3 };
     let lines = [
         "PATH=\"$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\"; export PATH".to_owned(),
         format!("say() {{ echo; echo \"{MARK}$*\"; }}"),
-        format!("h={}", if place == Place::Home { "1" } else { "" }),
+        format!("h={}", if place == AgentLocation::Home { "1" } else { "" }),
         "c=; if [ -z \"$h\" ]; then :; elif [ -n \"$XDG_CACHE_HOME\" ] && [ -O \"$XDG_CACHE_HOME\" ]; then c=\"$XDG_CACHE_HOME\"; \
          elif [ -n \"$HOME\" ] && [ -O \"$HOME\" ]; then c=\"$HOME/.cache\"; fi"
             .to_owned(),
@@ -88,13 +89,13 @@ pub(super) fn script(
         format!(
             "same() {{ [ -O \"$1\" ] && [ -O \"$1/seen-$2\" ] && [ -O \"$1/agent-$2\" ] && [ -x \"$1/agent-$2\" ] && {} && {} && {} && read -r o < \"$1/seen-$2\" && \
              s=$(stat -c \"%i %s %z/%a\" \"$1/agent-$2\" \"$1\" 2>/dev/null) && [ \"${{s%%/*}}\" = \"$o\" ] && [ \"${{s##*/}}\" = {mode} ]; }}",
-            unlinked("$1"),
-            unlinked("$1/agent-$2"),
-            unlinked("$1/seen-$2")
+            not_symlink_test("$1"),
+            not_symlink_test("$1/agent-$2"),
+            not_symlink_test("$1/seen-$2")
         ),
         // Select the agent: its name, hash and size, those of its core agent, and whether it is
         // available as xz.
-        format!("fits() {{ case \"$1\" in {choices} *) false;; esac; }}"),
+        format!("fits() {{ case \"$1\" in {machine_cases} *) false;; esac; }}"),
         // Prefer the full agent. Use the core agent unless it has fetched a full agent that still
         // needs verifying.
         "ready() { same \"$1\" \"$H\" || { [ -n \"$C\" ] && if [ -e \"$1/agent-$H\" ]; then false; fi && same \"$1\" \"$C\" && H=$C; }; }"
@@ -105,13 +106,13 @@ pub(super) fn script(
          then d=\"$c/engine\"; else u=$(umask); umask 077"
             .to_owned(),
         "m=$(uname -sm); if fits \"$m\"; then :; else say machine \"$m\"; exit 0; fi".to_owned(),
-        format!("own() {{ [ -d \"$1\" ] && [ -O \"$1\" ] && {} && chmod {mode} \"$1\" 2>/dev/null; }}", unlinked("$1")),
+        format!("own() {{ [ -d \"$1\" ] && [ -O \"$1\" ] && {} && chmod {mode} \"$1\" 2>/dev/null; }}", not_symlink_test("$1")),
         "keep() { stat -c \"%i %s %z\" \"$1/agent-$2\" > \"$1/seen-$2\"; } 2>/dev/null".to_owned(),
         format!(
             "good() {{ [ -f \"$1\" ] && [ -O \"$1\" ] && [ -x \"$1\" ] && {} && \
              if command -v sha256sum >/dev/null 2>&1; then s=$(sha256sum < \"$1\") && [ \"${{s%% *}}\" = \"$H\" ]; \
              else [ \"$(wc -c < \"$1\")\" -eq \"$S\" ]; fi; }}",
-            unlinked("$1")
+            not_symlink_test("$1")
         ),
         "apt_dc() { cat > \"$t.zst\"; /usr/lib/apt/apt-helper cat-file \"$t.zst\"; rm -f \"$t.zst\"; }".to_owned(),
         "has() { own \"$1\" && { same \"$1\" \"$H\" || { good \"$1/agent-$H\" && { keep \"$1\" \"$H\"; true; }; }; }; }".to_owned(),
@@ -120,7 +121,7 @@ pub(super) fn script(
          if [ \"$r\" -lt \"$((R * 3 / 2048 + 64))\" ] 2>/dev/null; then false; fi; }"
             .to_owned(),
         format!(
-            "seek() {{ for p in \"${{c:+$c/engine}}\" {elsewhere}; do if [ -n \"$p\" ] && has \"$p\"; then d=\"$p\"; break; fi; done; }}"
+            "seek() {{ for p in \"${{c:+$c/engine}}\" {fallback_dirs}; do if [ -n \"$p\" ] && has \"$p\"; then d=\"$p\"; break; fi; done; }}"
         ),
         "d=; i=$(id -u); R=$((S + T)); w=full; seek".to_owned(),
         // Only root can modify the shared agent, and it was verified on upload.
@@ -131,15 +132,15 @@ pub(super) fn script(
         "if [ -z \"$d\" ] && [ -n \"$C\" ]; then H=$C; S=$T; w=core; seek; fi".to_owned(),
         format!(
             "if [ -z \"$d\" ]; then \
-             for p in \"${{c:+$c/engine}}\" {elsewhere}; do if [ -n \"$p\" ] && mkdir -p \"$p\" 2>/dev/null && own \"$p\" && room \"$p\"; then t=\"$p/.new-$$\"; rm -f \"$t\"; \
+             for p in \"${{c:+$c/engine}}\" {fallback_dirs}; do if [ -n \"$p\" ] && mkdir -p \"$p\" 2>/dev/null && own \"$p\" && room \"$p\"; then t=\"$p/.new-$$\"; rm -f \"$t\"; \
              if ( : > \"$t\" ) 2>/dev/null && chmod {mode} \"$t\" && [ -x \"$t\" ]; then d=\"$p\"; break; fi; rm -f \"$t\"; fi; done; \
              if [ -z \"$d\" ]; then say nowhere; exit 0; fi; \
              find \"$d\" -name \".new-*\" -mmin +60 -exec rm -f {{}} + 2>/dev/null; \
-             {tools}if true; then f=raw; z=cat; fi; say need $f $k $w; \
+             {decompressors}if true; then f=raw; z=cat; fi; say need $f $k $w; \
              {{ while read -r n && [ \"$n\" -gt 0 ]; do head -c \"$n\" || break; say more >&3; done | $z > \"$t\"; }} 3>&1; \
              if [ $f = raw ]; then good \"$t\"; else [ \"$(wc -c < \"$t\")\" -eq \"$S\" ]; fi; \
              if [ $? -eq 0 ] && mv -f \"$t\" \"$d/agent-$H\"; then keep \"$d\" \"$H\"; else rm -f \"$t\"; say broken; exit 0; fi; \
-             ls -t \"$d\"/agent-* | tail -n +{first_old} | while read -r o; do rm -f \"$o\" \"$d/seen-${{o##*/agent-}}\"; done; fi"
+             ls -t \"$d\"/agent-* | tail -n +{first_stale_line} | while read -r o; do rm -f \"$o\" \"$d/seen-${{o##*/agent-}}\"; done; fi"
         ),
         "umask \"$u\"; fi".to_owned(),
         "say have $k".to_owned(),

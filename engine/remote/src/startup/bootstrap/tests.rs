@@ -37,7 +37,7 @@ async fn boot(
                 &program.agents().await?,
                 &forms,
                 Some(CLAIM),
-                Place::Home,
+                AgentLocation::Home,
                 program.fallback_dir_of("web").as_deref()
             )
         );
@@ -48,7 +48,7 @@ async fn boot(
             .collect();
         let channel = Channel::local("/usr/bin/env".as_ref(), "env".as_ref(), &args).unwrap();
         match receive("web", channel, program, None, std::future::pending()).await? {
-            StartOutcome::Foreign(uname) => program.find("web", &uname)?,
+            StartOutcome::OtherPlatform(uname) => program.find("web", &uname)?,
             received => {
                 if let Some(started) = received.started_or_drop_compression(&mut forms)? {
                     break started;
@@ -84,8 +84,8 @@ fn shells() -> Vec<Vec<&'static str>> {
 
 #[test]
 fn script_works_in_every_login_shell() {
-    for place in [Place::Home, Place::Elsewhere, Place::Shared] {
-        let agent = Executable::at("agent".as_ref(), "agent".as_ref(), Machine::own());
+    for place in [AgentLocation::Home, AgentLocation::TempDir, AgentLocation::Shared] {
+        let agent = Executable::at("agent".as_ref(), "agent".as_ref(), Machine::local());
         let script = script(
             &[(agent.into(), Identity { hash: "ab".repeat(32), size: 5, core: None })],
             &Form::ALL,
@@ -162,7 +162,7 @@ async fn large_agents_are_sent_in_chunks() {
     std::fs::write(&path, &bytes).unwrap();
     let program = Program::at(&path);
     assert!(
-        program.agents().await.unwrap()[0].0.packed(Form::Gzip).await.unwrap().len()
+        program.agents().await.unwrap()[0].0.compressed(Form::Gzip).await.unwrap().len()
             > 2 * UPLOAD_CHUNK_BYTES
     );
     for forms in (0..=Form::ALL.len()).map(|from| &Form::ALL[from..]) {
@@ -241,7 +241,7 @@ async fn each_machine_gets_its_own_agent() {
 async fn configured_directory_replaces_the_home_directory() {
     let dir = tempfile::tempdir().unwrap();
     let (program, place) = (program(dir.path(), 1), dir.path().join("named"));
-    program.place("web", &place.display().to_string());
+    program.set_fallback_dir("web", &place.display().to_string());
     let said =
         boot(&["sh"], &dir.path().join("missing"), &program, &Form::ALL[1..], "").await.unwrap();
     assert!(said.starts_with("agent 1 "), "{said}");

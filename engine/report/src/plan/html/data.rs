@@ -265,7 +265,7 @@ fn build_rows<'a>(
     if row.is_unknown() && row.changes.is_empty() {
         return vec![row_without_changes("unknown")];
     }
-    let mut of = |change: &'a PlannedChange| Line {
+    let mut change_line = |change: &'a PlannedChange| Line {
         t: number,
         a: if row.is_unknown() { "unknown" } else { action_name(change.action) },
         k: &change.kind,
@@ -281,7 +281,7 @@ fn build_rows<'a>(
         w: delegate(),
         f: change.notable_fields().map(|field| build_attribute(field, texts)).collect(),
     };
-    tolerated_failure.into_iter().chain(row.changes.iter().map(&mut of)).collect()
+    tolerated_failure.into_iter().chain(row.changes.iter().map(&mut change_line)).collect()
 }
 
 /// Converts a changed field for the page: its values before and after, or the index of its diff,

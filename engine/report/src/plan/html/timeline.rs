@@ -55,8 +55,8 @@ impl Observer for Timeline {
 
     fn observe(&self, event: &Event) {
         let Event::TaskDone { task, host, result } = event else { return };
-        let took = result.elapsed.as_secs_f64();
-        let began = (self.started.elapsed().as_secs_f64() - took).max(0.0);
+        let duration = result.elapsed.as_secs_f64();
+        let start = (self.started.elapsed().as_secs_f64() - duration).max(0.0);
         let what = match (result.is_failure(), result.changed) {
             (true, _) => "bad",
             (false, Changed::Yes) => "yes",
@@ -64,8 +64,8 @@ impl Observer for Timeline {
         };
         lock(&self.lanes).entry(host.clone()).or_default().push(Span(
             line(&task.name).into_owned(),
-            began,
-            took,
+            start,
+            duration,
             what,
         ));
     }

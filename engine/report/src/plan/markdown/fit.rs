@@ -45,7 +45,9 @@ pub(super) fn sections(sections: &[Section], max_bytes: usize) -> String {
     let render = |content_bytes: usize| -> String {
         sections
             .iter()
-            .map(|one| one.render(&(shorten_contents(&one.body, content_bytes) + &one.hosts)))
+            .map(|section| {
+                section.render(&(shorten_contents(&section.body, content_bytes) + &section.hosts))
+            })
             .collect()
     };
     let complete = render(usize::MAX);
@@ -57,12 +59,12 @@ pub(super) fn sections(sections: &[Section], max_bytes: usize) -> String {
     if best.len() > budget {
         return without_some_resources(sections, budget) + SHORTENED_NOTE;
     }
-    let (mut fitting, mut too_long) = (0, budget);
-    while too_long - fitting > 1 {
-        let middle = fitting + (too_long - fitting) / 2;
+    let (mut largest_fitting, mut too_long) = (0, budget);
+    while too_long - largest_fitting > 1 {
+        let middle = largest_fitting + (too_long - largest_fitting) / 2;
         let text = render(middle);
         if text.len() <= budget {
-            (fitting, best) = (middle, text);
+            (largest_fitting, best) = (middle, text);
         } else {
             too_long = middle;
         }
@@ -76,22 +78,23 @@ fn without_some_resources(sections: &[Section], max_bytes: usize) -> String {
     let sizes: Vec<usize> =
         sections.iter().zip(&bodies).map(|(one, body)| one.render(body).len()).collect();
     let mut out = String::new();
-    for (at, (section, body)) in sections.iter().zip(&bodies).enumerate() {
-        let left = max_bytes.saturating_sub(out.len() + MAX_OMISSION_NOTE_BYTES);
+    for (index, (section, body)) in sections.iter().zip(&bodies).enumerate() {
+        let remaining_bytes = max_bytes.saturating_sub(out.len() + MAX_OMISSION_NOTE_BYTES);
         // A large section leaves the later ones their share.
-        let share = left / (sections.len() - at);
-        let reserved: usize = sizes[at + 1..].iter().map(|size| share.min(*size)).sum();
-        let allowed = (left - reserved).max(MIN_SECTION_BYTES).min(left);
+        let fair_share = remaining_bytes / (sections.len() - index);
+        let reserved: usize = sizes[index + 1..].iter().map(|size| fair_share.min(*size)).sum();
+        let allowed_bytes =
+            (remaining_bytes - reserved).max(MIN_SECTION_BYTES).min(remaining_bytes);
         let markup = section.render("").len();
-        if sizes[at] > allowed && markup + MAX_OMISSION_NOTE_BYTES > allowed {
-            let count = sections[at..].iter().filter(|one| !one.body.is_empty()).count();
+        if sizes[index] > allowed_bytes && markup + MAX_OMISSION_NOTE_BYTES > allowed_bytes {
+            let count = sections[index..].iter().filter(|one| !one.body.is_empty()).count();
             let note = format!("\n… and {count} more sets of hosts, left out here\n");
             if out.len() + note.len() <= max_bytes {
                 out.push_str(&note);
             }
             break;
         }
-        out.push_str(&section.render(&items(&split_into_resources(body), allowed - markup)));
+        out.push_str(&section.render(&items(&split_into_resources(body), allowed_bytes - markup)));
     }
     out
 }
@@ -122,7 +125,8 @@ pub(super) fn shorten_contents(list: &str, max_bytes: usize) -> String {
         if line.starts_with("  ```") {
             // The block's own lines have only shorter runs of backticks.
             let closing = format!("{}\n", line.trim_end_matches(|c: char| c != '`'));
-            let block: Vec<&str> = lines.by_ref().take_while(|own| *own != closing).collect();
+            let block: Vec<&str> =
+                lines.by_ref().take_while(|block_line| *block_line != closing).collect();
             write_block(&mut out, (line, closing.as_str()), &block, max_bytes);
         } else if !line.starts_with("  - ") || line.len() <= max_bytes {
             out.push_str(line);
@@ -152,8 +156,8 @@ fn write_block(
     if let Some(first) = lines.first().filter(|_| count == 0)
         && (!is_diff || max_bytes >= MIN_FIRST_LINE_BYTES)
     {
-        let allowed = max_bytes.max(MIN_FIRST_LINE_BYTES);
-        kept = match first.char_indices().find(|(at, c)| *at >= allowed && *c != '\n') {
+        let allowed_bytes = max_bytes.max(MIN_FIRST_LINE_BYTES);
+        kept = match first.char_indices().find(|(at, c)| *at >= allowed_bytes && *c != '\n') {
             Some((end, _)) => format!("{}…\n", &first[..end]),
             None => (*first).to_owned(),
         };
@@ -167,7 +171,7 @@ fn write_block(
         // At this point every byte is needed for names.
         _ if max_bytes == 0 && is_diff => {}
         1 => out.push_str("  … 1 line left out\n"),
-        more => _ = writeln!(out, "  … {more} lines left out"),
+        omitted_count => _ = writeln!(out, "  … {omitted_count} lines left out"),
     }
 }
 

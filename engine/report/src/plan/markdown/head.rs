@@ -24,15 +24,15 @@ pub(super) fn write<'a>(
     outline: &Outline<'a>,
     max_bytes: usize,
 ) {
-    let share = max_bytes / 10;
+    let block_budget = max_bytes / 10;
     let blocks = [
         origin(overview),
         group_table(overview),
-        verdicts(&overview.annotations.verdicts, share),
-        failures(overview, outline, share),
+        verdicts(&overview.annotations.verdicts, block_budget),
+        failures(overview, outline, block_budget),
         destructive_changes(&destructive::collect(overview, outline), max_bytes / 2),
         undeclared(overview, max_bytes / 4),
-        fit::items(&notes(overview, outline), share),
+        fit::items(&notes(overview, outline), block_budget),
     ];
     for block in blocks {
         if out.len() + block.len() <= max_bytes {
@@ -161,9 +161,9 @@ fn notes(overview: &Overview<'_>, outline: &Outline<'_>) -> Vec<String> {
     {
         notes.push(format!("\n{}\n", words(&left)));
     }
-    if let Some((certain, causes)) = outline.certainty.summarize(format_task_label) {
+    if let Some((certainty_summary, causes)) = outline.certainty.summarize(format_task_label) {
         let causes: Vec<String> = causes.iter().map(|line| format!("- {line}\n")).collect();
-        notes.push(format!("\n{certain}\n\n{}", causes.concat()));
+        notes.push(format!("\n{certainty_summary}\n\n{}", causes.concat()));
     }
     for rollout in rolling_update::find_rollouts(plan) {
         let mut note = format!("\n**{}**. {}\n\n", words(&rollout.title()), words(&rollout.rule));

@@ -36,8 +36,8 @@ pub(crate) fn validate(
     let mut provided = variables(ctx, scope, options)?;
     match args.get("provided_arguments") {
         None | Some(Value::Null) => {}
-        Some(given) => match given.as_map() {
-            Some(given) => provided.extend(given.clone()),
+        Some(provided_arguments) => match provided_arguments.as_map() {
+            Some(provided_arguments) => provided.extend(provided_arguments.clone()),
             None => {
                 return Err(Box::new(
                     Diagnostic::input("`provided_arguments` must be a dictionary").at(place),
@@ -46,8 +46,8 @@ pub(crate) fn validate(
         },
     }
     let secrets = no_log::register_values(ctx, options, &provided);
-    if let Some(what) = provided.values().find_map(Value::first_unknown) {
-        return Ok(ActionResult::unknown(format!("checks arguments that depend on {what}")));
+    if let Some(cause) = provided.values().find_map(Value::first_unknown) {
+        return Ok(ActionResult::unknown(format!("checks arguments that depend on {cause}")));
     }
     let mut errors = Vec::new();
     Level { options, path: &[] }.check(&mut provided, &mut errors);
@@ -75,19 +75,19 @@ pub(crate) fn validate(
 
 /// Returns the defined variables that match an option name or alias.
 fn variables(ctx: &TaskContext<'_>, scope: &HostScope, options: &Map) -> Result<Map> {
-    let mut found = Map::default();
+    let mut variables = Map::default();
     for (name, option) in options {
         let name = name.to_string();
         for name in aliases(option).into_iter().chain([name]) {
             match scope.lookup(&name) {
-                Some(Binding::Value(value)) => found.insert(Value::str(&name), value),
-                Some(Binding::Source(node)) => found
+                Some(Binding::Value(value)) => variables.insert(Value::str(&name), value),
+                Some(Binding::Source(node)) => variables
                     .insert(Value::str(&name), ctx.run.templates.value(&node, &scope.shared())?),
                 _ => None,
             };
         }
     }
-    Ok(found)
+    Ok(variables)
 }
 
 fn aliases(option: &Value) -> Vec<String> {
@@ -124,22 +124,22 @@ impl Level<'_> {
     }
 
     /// Validates the given values and adds an error for each invalid one.
-    fn check(&self, given: &mut Map, errors: &mut Vec<String>) {
+    fn check(&self, values: &mut Map, errors: &mut Vec<String>) {
         let mut unsupported = BTreeSet::new();
-        self.check_all(given, errors, &mut unsupported);
+        self.check_all(values, errors, &mut unsupported);
         if !unsupported.is_empty() {
             let mut supported: BTreeSet<String> = BTreeSet::new();
-            let mut others: BTreeSet<String> = BTreeSet::new();
+            let mut supported_aliases: BTreeSet<String> = BTreeSet::new();
             let options = self.options_at_last_path(&unsupported);
             for (name, option) in &options {
                 supported.insert(name.to_string());
-                others.extend(aliases(option));
+                supported_aliases.extend(aliases(option));
             }
             let list = |names: BTreeSet<String>| names.into_iter().collect::<Vec<_>>().join(", ");
             let mut message =
                 format!("{}. Supported parameters include: {}", list(unsupported), list(supported));
-            if !others.is_empty() {
-                message.push_str(&format!(" ({})", list(others)));
+            if !supported_aliases.is_empty() {
+                message.push_str(&format!(" ({})", list(supported_aliases)));
             }
             errors.push(format!("{message}."));
         }
@@ -163,30 +163,30 @@ impl Level<'_> {
         options
     }
 
-    /// Applies aliases and defaults to `given`, then checks required options, types, choices and
+    /// Applies aliases and defaults to `values`, then checks required options, types, choices and
     /// suboptions. Adds the dotted paths of unknown options to `unsupported`.
     fn check_all(
         &self,
-        given: &mut Map,
+        values: &mut Map,
         errors: &mut Vec<String>,
         unsupported: &mut BTreeSet<String>,
     ) {
-        self.rename_aliases(given);
-        for name in given.keys().map(Value::to_string) {
-            let known = self
+        self.rename_aliases(values);
+        for name in values.keys().map(Value::to_string) {
+            let is_supported = self
                 .options
                 .iter()
                 .any(|(n, o)| n.as_str() == Some(name.as_str()) || aliases(o).contains(&name));
-            if !known {
+            if !is_supported {
                 unsupported
                     .insert(self.path.iter().chain([&name]).cloned().collect::<Vec<_>>().join("."));
             }
         }
-        self.fill_defaults(given);
+        self.fill_defaults(values);
         let missing: Vec<String> = self
             .options
             .iter()
-            .filter(|(name, o)| flag(o, "required") && !given.contains_key(*name))
+            .filter(|(name, o)| flag(o, "required") && !values.contains_key(*name))
             .map(|(name, _)| name.to_string())
             .collect();
         if !missing.is_empty() {
@@ -198,84 +198,85 @@ impl Level<'_> {
                 self.found_in_suffix()
             ));
         }
-        self.check_types(given, errors);
-        self.check_choices(given, errors);
-        self.check_suboptions(given, errors, unsupported);
+        self.check_types(values, errors);
+        self.check_choices(values, errors);
+        self.check_suboptions(values, errors, unsupported);
     }
 
     /// Copies each value given under an alias to the option's own name. The alias entry stays.
-    fn rename_aliases(&self, given: &mut Map) {
+    fn rename_aliases(&self, values: &mut Map) {
         for (name, option) in self.options {
             for alias in aliases(option) {
-                if let Some(value) = given.get(alias.as_str()).cloned() {
-                    given.insert(name.clone(), value);
+                if let Some(value) = values.get(alias.as_str()).cloned() {
+                    values.insert(name.clone(), value);
                 }
             }
         }
     }
 
-    fn fill_defaults(&self, given: &mut Map) {
+    fn fill_defaults(&self, values: &mut Map) {
         for (name, option) in self.options {
-            if let Some(default) = option.get("default").filter(|_| !given.contains_key(name)) {
-                given.insert(name.clone(), default.clone());
+            if let Some(default) = option.get("default").filter(|_| !values.contains_key(name)) {
+                values.insert(name.clone(), default.clone());
             }
         }
     }
 
     /// Converts each given value to its option's type in place, and adds an error for each that
     /// cannot be converted.
-    fn check_types(&self, given: &mut Map, errors: &mut Vec<String>) {
+    fn check_types(&self, values: &mut Map, errors: &mut Vec<String>) {
         for (name, option) in self.options {
-            let Some(value) = given.get(name).cloned() else { continue };
+            let Some(value) = values.get(name).cloned() else { continue };
             if matches!(value, Value::Null) && !flag(option, "required") {
                 continue;
             }
-            let wanted = option.get("type").map_or_else(|| "str".to_owned(), Value::to_string);
-            let value = match types::convert(&wanted, &value) {
+            let expected_type =
+                option.get("type").map_or_else(|| "str".to_owned(), Value::to_string);
+            let value = match types::convert(&expected_type, &value) {
                 Ok(value) => value,
-                Err(why) => {
-                    let inside = if self.path.is_empty() {
+                Err(reason) => {
+                    let parent_suffix = if self.path.is_empty() {
                         String::new()
                     } else {
                         format!(" found in '{}'.", self.path.join(" -> "))
                     };
                     let actual_type = value.reveal().python_type();
-                    errors.push(format!("argument '{name}' is of type {actual_type}{inside} and we were unable to convert to {wanted}: {why}"));
+                    errors.push(format!("argument '{name}' is of type {actual_type}{parent_suffix} and we were unable to convert to {expected_type}: {reason}"));
                     continue;
                 }
             };
             let elements =
-                option.get("elements").map(Value::to_string).filter(|_| wanted == "list");
+                option.get("elements").map(Value::to_string).filter(|_| expected_type == "list");
             let value = match (elements, value.as_list()) {
                 (Some(element), Some(items)) => self.check_elements(name, &element, items, errors),
                 _ => value,
             };
-            given.insert(name.clone(), value);
+            values.insert(name.clone(), value);
         }
     }
 
-    /// Returns the list with its items converted to the type `wanted`. An item that cannot be
-    /// converted stays as it is and adds an error.
+    /// Returns the list with its items converted to the type `expected_type`. An item that cannot
+    /// be converted stays as it is and adds an error.
     fn check_elements(
         &self,
         name: &Value,
-        wanted: &str,
+        expected_type: &str,
         items: &[Value],
         errors: &mut Vec<String>,
     ) -> Value {
         let mut converted = Vec::new();
         for item in items {
-            match types::convert(wanted, item) {
+            match types::convert(expected_type, item) {
                 Ok(value) => converted.push(value),
-                Err(why) => {
+                Err(reason) => {
                     let actual_type = item.reveal().python_type();
-                    let inside = if self.path.is_empty() {
+                    let parent_suffix = if self.path.is_empty() {
                         String::new()
                     } else {
                         format!(" found in '{}'.", self.path.join(" -> "))
                     };
                     errors.push(format!(
-                        "Elements value for option '{name}'{inside} is of type {actual_type} and we were unable to convert to {wanted}: {why}"
+                        "Elements value for option '{name}'{parent_suffix} is of type {actual_type} and we were unable to convert to {expected_type}: {reason}"
                     ));
                     converted.push(item.clone());
                 }
@@ -284,14 +285,14 @@ impl Level<'_> {
         Value::list(converted)
     }
 
-    fn check_choices(&self, given: &Map, errors: &mut Vec<String>) {
+    fn check_choices(&self, values: &Map, errors: &mut Vec<String>) {
         for (name, option) in self.options {
             let (Some(choices), Some(value)) =
-                (option.get("choices").and_then(Value::as_list), given.get(name))
+                (option.get("choices").and_then(Value::as_list), values.get(name))
             else {
                 continue;
             };
-            let shown = choices.iter().map(Value::to_string).collect::<Vec<_>>().join(", ");
+            let choice_list = choices.iter().map(Value::to_string).collect::<Vec<_>>().join(", ");
             match value {
                 Value::Null => {}
                 Value::List(items) => {
@@ -302,12 +303,12 @@ impl Level<'_> {
                         .collect();
                     if !invalid.is_empty() {
                         let invalid = invalid.join(", ");
-                        errors.push(format!("value of {name} must be one or more of: {shown}. Got no match for: {invalid}{}", self.found_in_suffix()));
+                        errors.push(format!("value of {name} must be one or more of: {choice_list}. Got no match for: {invalid}{}", self.found_in_suffix()));
                     }
                 }
                 value if !choices.contains(value) => {
                     errors.push(format!(
-                        "value of {name} must be one of: {shown}, got: {value}{}",
+                        "value of {name} must be one of: {choice_list}, got: {value}{}",
                         self.found_in_suffix()
                     ));
                 }
@@ -319,22 +320,22 @@ impl Level<'_> {
     /// Checks suboptions, in dictionaries and in lists of dictionaries.
     fn check_suboptions(
         &self,
-        given: &mut Map,
+        values: &mut Map,
         errors: &mut Vec<String>,
         unsupported: &mut BTreeSet<String>,
     ) {
         for (name, option) in self.options {
-            let wanted = option.get("type").map(Value::to_string).unwrap_or_default();
-            let Some(inner) = option.get("options").and_then(Value::as_map) else { continue };
+            let expected_type = option.get("type").map(Value::to_string).unwrap_or_default();
+            let Some(suboptions) = option.get("options").and_then(Value::as_map) else { continue };
             let mut path = self.path.to_vec();
             path.push(name.to_string());
-            let level = Level { options: inner, path: &path };
-            let entries = match given.get(name) {
+            let level = Level { options: suboptions, path: &path };
+            let entries = match values.get(name) {
                 None | Some(Value::Null) => continue,
                 Some(Value::List(items)) => items.to_vec(),
                 Some(other) => vec![other.clone()],
             };
-            if wanted != "dict"
+            if expected_type != "dict"
                 && option.get("elements").map(Value::to_string).as_deref() != Some("dict")
             {
                 continue;
@@ -344,11 +345,11 @@ impl Level<'_> {
                     Ok(Value::Map(entry)) => {
                         level.check_all(&mut (*entry).clone(), errors, unsupported)
                     }
-                    Err(why) if wanted == "dict" => {
+                    Err(reason) if expected_type == "dict" => {
                         errors.push(format!(
                             "value of '{name}' must be of type dict or list of dicts"
                         ));
-                        errors.push(why);
+                        errors.push(reason);
                     }
                     _ => {}
                 }

@@ -18,8 +18,8 @@ const ARGUMENTS: [&str; 5] = ["that", "fail_msg", "msg", "success_msg", "quiet"]
 
 /// Evaluates the conditions in `that`, stopping at the first false one.
 pub(crate) fn assert(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionResult> {
-    let given = defaults(ctx, scope, &ctx.task.action.module)?;
-    let mut args = arguments_as_nodes(scope, &given, &ctx.task.action.place)?;
+    let default_args = defaults(ctx, scope, &ctx.task.action.module)?;
+    let mut args = arguments_as_nodes(scope, &default_args, &ctx.task.action.place)?;
     for template in &ctx.task.action.templates {
         args.extend(arguments_from_template(ctx, template, scope)?);
     }
@@ -51,8 +51,8 @@ pub(crate) fn assert(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionR
     for condition in &conditions {
         match ctx.run.templates.condition(condition, &shared)? {
             Condition::True => {}
-            Condition::Unknown(what) => {
-                return Ok(ActionResult::unknown(format!("asserts what depends on {what}")));
+            Condition::Unknown(cause) => {
+                return Ok(ActionResult::unknown(format!("asserts what depends on {cause}")));
             }
             Condition::False => {
                 let message =
@@ -61,8 +61,8 @@ pub(crate) fn assert(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionR
                 returns.insert("assertion".into(), condition.raw());
                 returns.insert("evaluated_to".into(), Value::Bool(false));
                 returns.insert("msg".into(), message.as_str().into());
-                let shown = format!("{message}: `{}` does not hold", condition.raw());
-                return Ok(ActionResult { returns, ..ActionResult::failed(shown) });
+                let failure_message = format!("{message}: `{}` does not hold", condition.raw());
+                return Ok(ActionResult { returns, ..ActionResult::failed(failure_message) });
             }
         }
     }
@@ -120,7 +120,7 @@ fn arguments_from_template(
     template: &Node,
     scope: &HostScope,
 ) -> Result<Vars> {
-    let named = |node: &Node| -> Vars {
+    let to_vars = |node: &Node| -> Vars {
         node.as_map()
             .unwrap_or_default()
             .iter()
@@ -131,7 +131,7 @@ fn arguments_from_template(
         template.as_str().and_then(lone).and_then(|name| scope.lookup(name))
         && node.as_map().is_some()
     {
-        return Ok(named(&node));
+        return Ok(to_vars(&node));
     }
     let value = ctx.run.templates.value(template, &scope.shared())?;
     let Value::Map(pairs) = value.reveal() else {

@@ -18,10 +18,10 @@ fn unrendered_argument<'a>(args: &'a Vars, name: &str) -> Option<&'a Node> {
 pub(crate) fn fail(args: &Map) -> Result<ActionResult> {
     let message =
         args.get("msg").cloned().unwrap_or_else(|| "Failed as requested from task".into());
-    let shown = message.redacted().to_string();
+    let redacted_message = message.redacted().to_string();
     Ok(ActionResult {
         returns: Map::from_iter([("msg".into(), message)]),
-        ..ActionResult::failed(shown)
+        ..ActionResult::failed(redacted_message)
     })
 }
 
@@ -50,8 +50,8 @@ pub(crate) fn debug(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Res
             }
             let name = var.reveal().to_string();
             let node = unrendered_argument(&ctx.task.action.args, "var");
-            if let Some(why) = untrusted_reason(scope, node, &name) {
-                let error = Diagnostic::new(Kind::Template, why)
+            if let Some(reason) = untrusted_reason(scope, node, &name) {
+                let error = Diagnostic::new(Kind::Template, reason)
                     .at(node.map_or(&ctx.task.action.place, Node::place));
                 let error = error
                     .with_ansible_message("Encountered untrusted template or expression.")
@@ -59,18 +59,18 @@ pub(crate) fn debug(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Res
                 return Err(Box::new(error.hint("use `msg` to show a computed value")));
             }
             let mut errors = Vec::new();
-            let shown = variable(ctx, scope, &name, &mut errors)?;
-            if shown.as_str() == Some(OMIT) {
+            let value = variable(ctx, scope, &name, &mut errors)?;
+            if value.as_str() == Some(OMIT) {
                 returns.insert(Value::str(&name), "<<Omit>>".into());
                 let warning = format!("`{name}` is `omit`, which could not be omitted here");
                 returns.insert("warnings".into(), Value::list([Value::str(&warning)]));
                 return Ok(ActionResult { warnings: vec![warning], ..ActionResult::ok(returns) });
             }
-            returns.insert(Value::str(&name), shown);
+            returns.insert(Value::str(&name), value);
             if !errors.is_empty() {
-                let many = if errors.len() == 1 { "" } else { "s" };
+                let plural_suffix = if errors.len() == 1 { "" } else { "s" };
                 let warning = format!(
-                    "Encountered {} template error{many}.\n{}",
+                    "Encountered {} template error{plural_suffix}.\n{}",
                     errors.len(),
                     errors.join("\n")
                 );
@@ -88,18 +88,23 @@ pub(crate) fn debug(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Res
 }
 
 /// Returns the reason why `var` must not be evaluated as an expression, or `None` if it is trusted.
-/// The string may come from a host, and data must never be evaluated as code. `written` is `None`
-/// if the string comes from `module_defaults` or from a dictionary.
-fn untrusted_reason(scope: &HostScope, written: Option<&Node>, text: &str) -> Option<&'static str> {
+/// The string may come from a host, and data must never be evaluated as code. `source_node` is
+/// `None` if the string comes from `module_defaults` or from a dictionary.
+fn untrusted_reason(
+    scope: &HostScope,
+    source_node: Option<&Node>,
+    text: &str,
+) -> Option<&'static str> {
     const COMPUTED: &str = "a computed string cannot be used as an expression";
-    let Some(written) = written else {
+    let Some(source_node) = source_node else {
         return (!scope.is_written(text) && text != OMIT).then_some(COMPUTED);
     };
-    match written.data() {
+    match source_node.data() {
         Data::Unsafe(_) => Some("a value marked `!unsafe` cannot be used as an expression"),
         Data::Str(template) if template.contains("{{") || template.contains("{%") => {
-            let is_named = reads_variables(template, written.place()) && scope.is_written(text);
-            (!is_named && text != OMIT).then_some(COMPUTED)
+            let is_trusted =
+                reads_variables(template, source_node.place()) && scope.is_written(text);
+            (!is_trusted && text != OMIT).then_some(COMPUTED)
         }
         _ => None,
     }
@@ -152,11 +157,11 @@ fn render_leniently(
         }
         _ => match ctx.run.templates.value(node, &scope.shared()) {
             Err(error) if error.kind == Kind::Undefined => {
-                let problem_text =
+                let error_text =
                     format!("error {} - {}", errors.len() + 1, error.ansible_message());
-                let shown = Value::str(format!("<< {problem_text} >>"));
-                errors.push(problem_text);
-                Ok(shown)
+                let placeholder = Value::str(format!("<< {error_text} >>"));
+                errors.push(error_text);
+                Ok(placeholder)
             }
             other => other,
         },

@@ -33,17 +33,17 @@ pub(crate) async fn fetch(
     scope: &HostScope,
     args: &Map,
 ) -> Result<ActionResult> {
-    let needed = |name: &str| {
+    let required_argument = |name: &str| {
         let error = || {
             Diagnostic::input(format!("`fetch` needs the argument `{name}`"))
                 .at(&ctx.task.action.place)
         };
-        let missing = || Box::new(error().with_ansible_message("src and dest are required"));
-        args.get(name).filter(|v| !matches!(v, Value::Null)).ok_or_else(missing)
+        let missing_error = || Box::new(error().with_ansible_message("src and dest are required"));
+        args.get(name).filter(|v| !matches!(v, Value::Null)).ok_or_else(missing_error)
     };
-    let (source, dest) = (needed("src")?, needed("dest")?);
-    if let Some(what) = source.first_unknown().or(dest.first_unknown()) {
-        return Ok(ActionResult::unknown(format!("fetches what depends on {what}")));
+    let (source, dest) = (required_argument("src")?, required_argument("dest")?);
+    if let Some(cause) = source.first_unknown().or(dest.first_unknown()) {
+        return Ok(ActionResult::unknown(format!("fetches what depends on {cause}")));
     }
     for (name, value) in [("source", source), ("dest", dest)] {
         if matches!(value.reveal(), Value::List(_) | Value::Map(_)) {
@@ -59,85 +59,92 @@ pub(crate) async fn fetch(
     }
     let (source, dest) = (source.reveal().to_string(), dest.reveal().to_string());
     let target = target(ctx, scope)?;
-    let ask = async |from: u64, packs: bool| {
-        let part = [
-            ("_from", Value::Int(from as i64)),
+    let read_chunk = async |offset: u64, compress: bool| {
+        let chunk_args = [
+            ("_from", Value::Int(offset as i64)),
             ("_most", Value::Int(CHUNK_BYTES as i64)),
-            ("_packs", Value::Bool(packs)),
+            ("_packs", Value::Bool(compress)),
         ];
-        let asked = [("src", Value::str(&source))].into_iter().chain(part);
-        let asked = asked.map(|(name, value)| (name.into(), value)).collect();
+        let slurp_args = [("src", Value::str(&source))].into_iter().chain(chunk_args);
+        let slurp_args = slurp_args.map(|(name, value)| (name.into(), value)).collect();
         // Not journaled: a resumed run checks the file again.
-        let answer = send_as(ctx, scope, &target, "slurp", asked, None).await?;
-        Ok::<_, Box<Diagnostic>>(result_from_response(answer, target.delegate.clone()))
+        let response = send_as(ctx, scope, &target, "slurp", slurp_args, None).await?;
+        Ok::<_, Box<Diagnostic>>(result_from_response(response, target.delegate.clone()))
     };
-    let first = ask(0, !matches!(target.connection.kind, ConnectionKind::Local)).await?;
-    if first.status == Status::Failed {
-        return Ok(adjust_read_failure(first, &source, flag(args, "fail_on_missing", true)));
+    let first_response =
+        read_chunk(0, !matches!(target.connection.kind, ConnectionKind::Local)).await?;
+    if first_response.status == Status::Failed {
+        return Ok(adjust_read_failure(
+            first_response,
+            &source,
+            flag(args, "fail_on_missing", true),
+        ));
     }
     let path = match destination(ctx, args, &source, &dest) {
         Ok(path) => path,
         Err(message) => return Ok(ActionResult::failed(message)),
     };
-    let (Some(mut piece), Some(checksum)) =
-        (decoded_content(&first), first.returns.get("checksum").and_then(Value::as_str))
-    else {
-        if first.status == Status::Unknown {
+    let (Some(mut chunk), Some(checksum)) = (
+        decoded_content(&first_response),
+        first_response.returns.get("checksum").and_then(Value::as_str),
+    ) else {
+        if first_response.status == Status::Unknown {
             planned::mark_content_unknown(&path, &format!("the task `{}`", ctx.name.name));
         }
-        return Ok(first);
+        return Ok(first_response);
     };
-    let size = first.returns.get("size").and_then(Value::as_int).unwrap_or(0).unsigned_abs();
+    let size =
+        first_response.returns.get("size").and_then(Value::as_int).unwrap_or(0).unsigned_abs();
     let mut returns = Map::default();
     returns.insert("dest".into(), path.display().to_string().into());
     returns.insert("file".into(), source.clone().into());
     returns.insert("checksum".into(), checksum.into());
-    let before = digests(&path).await;
-    if let Some((_, md5)) = before.as_ref().filter(|(sha1, _)| sha1 == checksum) {
+    let local_digests = digests(&path).await;
+    if let Some((_, md5)) = local_digests.as_ref().filter(|(sha1, _)| sha1 == checksum) {
         returns.insert("md5sum".into(), md5.as_str().into());
         return Ok(ActionResult::ok(returns));
     }
     returns.insert("remote_checksum".into(), checksum.into());
     returns.insert("remote_md5sum".into(), Value::Null);
-    let action = if before.is_some() { Action::Update } else { Action::Create };
+    let action = if local_digests.is_some() { Action::Update } else { Action::Create };
     let change = Change::new(action, "fetched file", path.display().to_string());
     if changes_host(ctx, scope)? {
-        if let Some(refused) = ctx.review_controller_change(scope, &change).await {
-            return Ok(refused);
+        if let Some(refusal) = ctx.review_controller_change(scope, &change).await {
+            return Ok(refusal);
         }
-        let refused = |e: io::Error| {
+        let write_error = |e: io::Error| {
             Box::new(
                 Diagnostic::new(Kind::System, format!("cannot write `{}`", path.display()))
                     .note(e.to_string()),
             )
         };
         // Keep a symlink and write to its target.
-        let place = path.canonicalize().unwrap_or_else(|_| path.clone());
-        let mut file = temp_file_next_to(&place).map_err(refused)?;
+        let resolved_path = path.canonicalize().unwrap_or_else(|_| path.clone());
+        let mut file = temp_file_next_to(&resolved_path).map_err(write_error)?;
         // The remaining chunks probably compress as well as the first.
-        let (mut written, packs) = (0, is_compressed(&first));
+        let (mut bytes_written, compress) = (0, is_compressed(&first_response));
         loop {
-            file.write_all(&piece).map_err(refused)?;
-            written += piece.len() as u64;
-            if written >= size || piece.is_empty() {
+            file.write_all(&chunk).map_err(write_error)?;
+            bytes_written += chunk.len() as u64;
+            if bytes_written >= size || chunk.is_empty() {
                 break;
             }
-            let next = ask(written, packs).await?;
-            let Some(more) = decoded_content(&next) else { return Ok(next) };
-            piece = more;
+            let next = read_chunk(bytes_written, compress).await?;
+            let Some(next_chunk) = decoded_content(&next) else { return Ok(next) };
+            chunk = next_chunk;
         }
         // The download must match the initial checksum, even if the remote file has changed since.
-        let arrived = digests(file.path()).await.filter(|(sha1, _)| sha1 == checksum);
-        let Some((_, md5)) = arrived else {
+        let verified_digests = digests(file.path()).await.filter(|(sha1, _)| sha1 == checksum);
+        let Some((_, md5)) = verified_digests else {
             return Ok(ActionResult::failed(format!(
                 "{source} changed while it was being fetched, or the transfer was incomplete"
             )));
         };
-        file.persist(&place).map_err(|e| refused(e.error))?;
+        file.persist(&resolved_path).map_err(|e| write_error(e.error))?;
         returns.insert("md5sum".into(), md5.into());
     } else if size <= CHUNK_BYTES {
-        returns.insert("md5sum".into(), digest::hex("md5", &piece).into());
-        planned::file(&path, piece, scope.hidden);
+        returns.insert("md5sum".into(), digest::hex("md5", &chunk).into());
+        planned::file(&path, chunk, scope.hidden);
     } else {
         planned::mark_content_unknown(&path, &format!("the task `{}`", ctx.name.name));
     }
@@ -145,36 +152,36 @@ pub(crate) async fn fetch(
 }
 
 /// Returns true if the content in a response is compressed.
-fn is_compressed(answer: &ActionResult) -> bool {
-    answer.returns.get("packed").is_some_and(|packed| *packed == Value::Bool(true))
+fn is_compressed(response: &ActionResult) -> bool {
+    response.returns.get("packed").is_some_and(|packed| *packed == Value::Bool(true))
 }
 
 /// Returns the base64-decoded `content` of a `slurp` response. Compressed content is inflated, up
 /// to the size of one chunk.
-fn decoded_content(answer: &ActionResult) -> Option<Vec<u8>> {
-    let content = answer
+fn decoded_content(response: &ActionResult) -> Option<Vec<u8>> {
+    let content = response
         .returns
         .get("content")
         .and_then(Value::as_str)
         .and_then(|text| STANDARD.decode(text).ok())?;
-    if !is_compressed(answer) {
+    if !is_compressed(response) {
         return Some(content);
     }
-    let mut unpacked = Vec::new();
-    ZlibDecoder::new(&*content).take(CHUNK_BYTES).read_to_end(&mut unpacked).ok()?;
-    Some(unpacked)
+    let mut decompressed = Vec::new();
+    ZlibDecoder::new(&*content).take(CHUNK_BYTES).read_to_end(&mut decompressed).ok()?;
+    Some(decompressed)
 }
 
 /// Creates a temporary file in the directory of `path`, creating the directory if needed. The file
 /// gets the permissions of `path` if that exists, and default permissions otherwise.
 fn temp_file_next_to(path: &Path) -> io::Result<tempfile::NamedTempFile> {
-    let folder = path.parent().unwrap_or(Path::new("."));
-    std::fs::create_dir_all(folder)?;
+    let directory = path.parent().unwrap_or(Path::new("."));
+    std::fs::create_dir_all(directory)?;
     let default_mode = std::fs::Permissions::from_mode(0o666);
     let file = tempfile::Builder::new()
         .prefix(".fetched-")
         .permissions(default_mode)
-        .tempfile_in(folder)?;
+        .tempfile_in(directory)?;
     if let Ok(before) = path.metadata() {
         file.as_file().set_permissions(before.permissions())?;
     }
@@ -185,8 +192,9 @@ fn temp_file_next_to(path: &Path) -> io::Result<tempfile::NamedTempFile> {
 async fn digests(path: &Path) -> Option<(String, String)> {
     let path = path.to_owned();
     let read = move || digest::side_by_side(File::open(path)?, &["sha1", "md5"]);
-    let found: [String; 2] = tokio::task::spawn_blocking(read).await.ok()?.ok()?.try_into().ok()?;
-    Some(found.into())
+    let digests: [String; 2] =
+        tokio::task::spawn_blocking(read).await.ok()?.ok()?.try_into().ok()?;
+    Some(digests.into())
 }
 
 /// Returns the controller path for a fetched file. Fails if the path is a directory or is outside
@@ -205,65 +213,70 @@ fn destination(
                 base.display()
             )
         };
-        let own =
-            join_within(&base, ctx.host).filter(|own| *own != base).ok_or_else(escape_error)?;
-        return join_within(&own, source)
-            .filter(|path| stays_within(&own, path))
+        let host_dir = join_within(&base, ctx.host)
+            .filter(|host_dir| *host_dir != base)
+            .ok_or_else(escape_error)?;
+        return join_within(&host_dir, source)
+            .filter(|path| stays_within(&host_dir, path))
             .ok_or_else(escape_error);
     }
     if !dest.ends_with('/') {
-        let why = "dest is an existing directory, use a trailing slash if you want to fetch src into that directory";
-        return if base.is_dir() { Err(why.into()) } else { Ok(base) };
+        let reason = "dest is an existing directory, use a trailing slash if you want to fetch src into that directory";
+        return if base.is_dir() { Err(reason.into()) } else { Ok(base) };
     }
     let path = base.join(Path::new(source).file_name().unwrap_or_default());
     if path.is_dir() {
-        let why = "is an existing directory, use another path that does not point to an existing directory";
-        return Err(format!("calculated dest '{}' {why}", path.display()));
+        let reason = "is an existing directory, use another path that does not point to an existing directory";
+        return Err(format!("calculated dest '{}' {reason}", path.display()));
     }
     Ok(path)
 }
 
-/// Joins `path` to `folder`. Returns `None` if `..` would escape `folder`.
-fn join_within(folder: &Path, path: &str) -> Option<PathBuf> {
-    let mut all = folder.to_path_buf();
+/// Joins `path` to `directory`. Returns `None` if `..` would escape `directory`.
+fn join_within(directory: &Path, path: &str) -> Option<PathBuf> {
+    let mut joined = directory.to_path_buf();
     for part in Path::new(path).components() {
         match part {
-            Component::Normal(name) => all.push(name),
-            Component::ParentDir if all != folder => _ = all.pop(),
+            Component::Normal(name) => joined.push(name),
+            Component::ParentDir if joined != directory => _ = joined.pop(),
             Component::ParentDir => return None,
             _ => {}
         }
     }
-    Some(all)
+    Some(joined)
 }
 
-/// Returns true if no symlink in `path` leads outside `folder`.
-fn stays_within(folder: &Path, path: &Path) -> bool {
-    let Ok(canonical) = folder.canonicalize() else { return true };
+/// Returns true if no symlink in `path` leads outside `directory`.
+fn stays_within(directory: &Path, path: &Path) -> bool {
+    let Ok(canonical) = directory.canonicalize() else { return true };
     path.ancestors()
         .find_map(|part| part.canonicalize().ok())
         .is_none_or(|part| part.starts_with(canonical))
 }
 
 /// Adjusts the failed result of reading `source`. A missing file or a directory becomes a success
-/// unless `fails` (`fail_on_missing`) is set; other failures stay.
-fn adjust_read_failure(mut done: ActionResult, source: &str, fails: bool) -> ActionResult {
+/// unless `fail_on_missing` is set; other failures stay.
+fn adjust_read_failure(
+    mut result: ActionResult,
+    source: &str,
+    fail_on_missing: bool,
+) -> ActionResult {
     // `slurp` returns the cause for this function only, so playbooks must not see it.
-    let mut has_cause = |cause: &str| done.returns.shift_remove(cause).is_some();
-    let plain = if has_cause("missing") {
+    let mut has_cause = |cause: &str| result.returns.shift_remove(cause).is_some();
+    let message = if has_cause("missing") {
         "the remote file does not exist"
     } else if has_cause("is_directory") {
         "remote file is a directory, fetch cannot work on directories"
     } else {
-        return done;
+        return result;
     };
-    if fails {
-        done.returns.insert("msg".into(), plain.into());
-        return done;
+    if fail_on_missing {
+        result.returns.insert("msg".into(), message.into());
+        return result;
     }
     let mut returns = Map::default();
     returns.insert("file".into(), source.into());
-    returns.insert("msg".into(), format!("{plain}, not transferring, ignored").into());
+    returns.insert("msg".into(), format!("{message}, not transferring, ignored").into());
     ActionResult::ok(returns)
 }
 
@@ -288,8 +301,8 @@ mod tests {
 
     #[test]
     fn host_cannot_choose_the_destination() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let own = folder.path().join("got/web");
+        let directory = tempfile::tempdir().expect("a folder");
+        let host_dir = directory.path().join("got/web");
         for (path, expected) in [
             ("/var/log/../lib/x", Some("var/lib/x")),
             ("/a//b/./c", Some("a/b/c")),
@@ -297,12 +310,16 @@ mod tests {
             ("/a/../../x", None),
             ("/a/../../web/x", None),
         ] {
-            assert_eq!(join_within(&own, path), expected.map(|path| own.join(path)), "{path}");
+            assert_eq!(
+                join_within(&host_dir, path),
+                expected.map(|path| host_dir.join(path)),
+                "{path}"
+            );
         }
-        std::fs::create_dir_all(own.join("etc")).expect("made");
-        std::os::unix::fs::symlink("/etc", own.join("out")).expect("made");
-        std::os::unix::fs::symlink("etc", own.join("in")).expect("made");
-        let stays_within = |path: &str| stays_within(&own, &own.join(path));
+        std::fs::create_dir_all(host_dir.join("etc")).expect("made");
+        std::os::unix::fs::symlink("/etc", host_dir.join("out")).expect("made");
+        std::os::unix::fs::symlink("etc", host_dir.join("in")).expect("made");
+        let stays_within = |path: &str| stays_within(&host_dir, &host_dir.join(path));
         assert!(
             stays_within("etc/a")
                 && stays_within("in/a/b")

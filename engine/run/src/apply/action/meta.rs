@@ -3,7 +3,7 @@
 use crate::apply::context::TaskContext;
 use crate::apply::module::target::target;
 use crate::apply::outcome::action_result::ActionResult;
-use crate::apply::run::progress::{HostExit, Progress};
+use crate::apply::run::progress::Progress;
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Result};
 use playbook::controller_actions::META;
@@ -12,12 +12,12 @@ use protocol::value::Map;
 /// Runs `meta` for one host.
 pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionResult> {
     let node = ctx.task.action.free_form.as_ref();
-    let what = node
+    let meta_action = node
         .map(|n| ctx.run.templates.value(n, &scope.shared()).map(|v| v.to_string()))
         .transpose()?
         .unwrap_or_default();
     let progress: &Progress = &ctx.run.progress;
-    let result_message = match what.as_str() {
+    let result_message = match meta_action.as_str() {
         "noop" | "role_complete" => "noop".to_string(),
         // Handlers run in a separate step, so this only builds the message.
         "flush_handlers" => format!("triggered running handlers for {}", ctx.host),
@@ -46,19 +46,19 @@ pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Act
             }
         },
         "end_host" => {
-            ctx.batch.remove_host(ctx.run, ctx.host, HostExit::Ended);
+            ctx.batch.remove_host(ctx.run, ctx.host, progress.exit_if_ended(ctx.host));
             format!("ending play for {}", ctx.host)
         }
         "end_play" | "end_batch" => {
             for host in &ctx.batch.instance.batch {
                 if progress.exit_reason(host).is_none() {
-                    ctx.batch.remove_host(ctx.run, host, HostExit::Ended);
+                    ctx.batch.remove_host(ctx.run, host, progress.exit_if_ended(host));
                 }
             }
-            if what == "end_play" {
+            if meta_action == "end_play" {
                 ctx.batch.end_play();
             }
-            format!("ending {}", what.trim_start_matches("end_"))
+            format!("ending {}", meta_action.trim_start_matches("end_"))
         }
         "reset_connection" => {
             let target = target(ctx, scope)?;
@@ -82,7 +82,7 @@ pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Act
 /// Returns the result of a `meta` task whose condition is false, or `None` if the action ignores
 /// conditions.
 pub(crate) fn skipped(ctx: &TaskContext<'_>) -> Option<Map> {
-    let what = ctx
+    let meta_action = ctx
         .task
         .action
         .free_form
@@ -90,7 +90,7 @@ pub(crate) fn skipped(ctx: &TaskContext<'_>) -> Option<Map> {
         .and_then(language::yaml::Node::as_str)
         .unwrap_or_default();
     let host = ctx.host;
-    let instead = match what {
+    let consequence = match meta_action {
         "flush_handlers" => format!("not running handlers for {host}"),
         "clear_facts" => format!("not clearing facts and fact cache for {host}"),
         "clear_host_errors" => "not clearing host error state".to_string(),
@@ -104,10 +104,10 @@ pub(crate) fn skipped(ctx: &TaskContext<'_>) -> Option<Map> {
         _ => return None,
     };
     let mut returns = Map::default();
-    returns.insert("msg".into(), what.into());
+    returns.insert("msg".into(), meta_action.into());
     returns.insert(
         "skip_reason".into(),
-        format!("{what} conditional evaluated to False, {instead}").into(),
+        format!("{meta_action} conditional evaluated to False, {consequence}").into(),
     );
     Some(returns)
 }

@@ -12,13 +12,13 @@ use terminal::{legible, prompt};
 
 /// Waits for `minutes` or `seconds`, or for Enter. A plan does not wait.
 pub(crate) async fn pause(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionResult> {
-    let given = |name: &str| {
+    let argument = |name: &str| {
         args.get(name).filter(|v| !matches!(v, Value::Null) && v.first_unknown().is_none())
     };
-    let number = |name: &str| given(name).and_then(|v| f64::from_value(v).ok());
+    let number = |name: &str| argument(name).and_then(|v| f64::from_value(v).ok());
     if let Some(name) = ["minutes", "seconds"]
         .into_iter()
-        .find(|name| given(name).is_some() && number(name).is_none())
+        .find(|name| argument(name).is_some() && number(name).is_none())
     {
         return Ok(ActionResult::failed(format!("`{name}` of `pause` is not a number")));
     }
@@ -57,11 +57,14 @@ pub(crate) async fn pause(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionRes
             ctx.run.observer.observe(&Event::Warning { text, problem: None });
         }
     }
-    let took = started.elapsed().as_secs_f64();
-    let (count, unit) =
-        if number("seconds").is_some() { (took, "seconds") } else { (took / 60.0, "minutes") };
+    let elapsed_seconds = started.elapsed().as_secs_f64();
+    let (count, unit) = if number("seconds").is_some() {
+        (elapsed_seconds, "seconds")
+    } else {
+        (elapsed_seconds / 60.0, "minutes")
+    };
     returns.insert("user_input".into(), answer.into());
-    returns.insert("delta".into(), Value::Int(took as i64));
+    returns.insert("delta".into(), Value::Int(elapsed_seconds as i64));
     returns.insert("echo".into(), echo.into());
     returns.insert(
         "stdout".into(),

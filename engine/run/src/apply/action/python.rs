@@ -29,7 +29,7 @@ struct PluginState {
     /// Secret values passed to the plugin.
     secrets: Vec<Value>,
     /// Why the result is unknown at plan time.
-    open: Option<String>,
+    unknown_reason: Option<String>,
 }
 
 /// Runs the plugin once a plugin process is available.
@@ -58,30 +58,30 @@ async fn run_plugin(
     args: Map,
 ) -> Result<ActionResult> {
     let name = plugin.name.clone();
-    if let Some(what) = args.values().find_map(Value::first_unknown) {
+    if let Some(cause) = args.values().find_map(Value::first_unknown) {
         let change = Change::new(Action::Run, "action", name);
         return Ok(ActionResult {
             changes: vec![change],
-            ..ActionResult::unknown(format!("depends on {what}"))
+            ..ActionResult::unknown(format!("depends on {cause}"))
         });
     }
     if must_not_execute() {
         return Ok(ActionResult::unknown(NOT_IN_CHECK_MODE));
     }
     let plugin_context = plugin_context(ctx, scope, &name, args)?;
-    let (ask, mut asked) = unbounded_channel();
+    let (request_sender, mut request_receiver) = unbounded_channel();
     let plugin_thread = tokio::task::spawn_blocking(move || {
         plugin.call(&[], &plugin_context, &mut |question| {
-            let (answer, answered) = mpsc::channel();
-            let over = || "the run is over".to_string();
-            ask.send((question, answer)).map_err(|_| over())?;
-            answered.recv().map_err(|_| over())?
+            let (reply_sender, reply_receiver) = mpsc::channel();
+            let run_ended_error = || "the run is over".to_string();
+            request_sender.send((question, reply_sender)).map_err(|_| run_ended_error())?;
+            reply_receiver.recv().map_err(|_| run_ended_error())?
         })
     });
-    let mut parts = PluginState::default();
-    while let Some((question, answer)) = asked.recv().await {
+    let mut state = PluginState::default();
+    while let Some((question, reply_sender)) = request_receiver.recv().await {
         // If the plugin has exited in the meantime, its own result reports that.
-        let _ = answer.send(Box::pin(parts.answer(ctx, scope, question)).await);
+        let _ = reply_sender.send(Box::pin(state.answer(ctx, scope, question)).await);
     }
     let result = plugin_thread.await.unwrap_or_else(|e| {
         Err(Box::new(language::diagnostic::Diagnostic::new(
@@ -89,8 +89,8 @@ async fn run_plugin(
             e.to_string(),
         )))
     });
-    let redactor = Redactor::of(&parts.secrets, ctx.run.templates.vault());
-    redactor.redact_result(parts.build_result(ctx, scope, &name, result))
+    let redactor = Redactor::of(&state.secrets, ctx.run.templates.vault());
+    redactor.redact_result(state.build_result(ctx, scope, &name, result))
 }
 
 /// Builds the `task` and `play` dictionaries that give a Python action plugin its arguments,
@@ -101,35 +101,33 @@ fn plugin_context(
     name: &str,
     args: Map,
 ) -> Result<Vec<(String, Value)>> {
-    let (target, checks) = (target(ctx, scope)?, !changes_host(ctx, scope)?);
-    let background = ctx.number(ctx.task.background.as_ref(), "async", scope)?.unwrap_or(0.0);
+    let (target, check_mode) = (target(ctx, scope)?, !changes_host(ctx, scope)?);
+    let async_seconds = ctx.number(ctx.task.background.as_ref(), "async", scope)?.unwrap_or(0.0);
     let task = [
         ("name", Value::str(&ctx.name.name)),
         ("action", Value::str(library::plain_name(&ctx.task.action.module))),
         ("args", args.into()),
-        ("check_mode", checks.into()),
+        ("check_mode", check_mode.into()),
         ("diff", true.into()),
         ("no_log", scope.hidden.into()),
-        ("async_val", Value::Int(background as i64)),
+        ("async_val", Value::Int(async_seconds as i64)),
         ("delegate_to", target.delegate.as_deref().map_or(Value::Null, Value::str)),
     ];
     let (connection_name, address, port, login) = match &target.connection.kind {
         ConnectionKind::Ssh(ssh) | ConnectionKind::SshClient(_, ssh) => {
             ("ssh", ssh.address.as_str(), ssh.port, ssh.user.as_deref())
         }
-        ConnectionKind::Inside(inside) => {
-            (inside.words[0].as_str(), ctx.host, None, inside.user.as_deref())
+        ConnectionKind::Inside(container) => {
+            (container.words[0].as_str(), ctx.host, None, container.user.as_deref())
         }
-        ConnectionKind::Socket(listening) => {
-            ("socket", ctx.host, None, Some(listening.user.as_str()))
-        }
-        ConnectionKind::Bus(outward) => ("bus", ctx.host, None, Some(outward.user.as_str())),
+        ConnectionKind::Socket(socket) => ("socket", ctx.host, None, Some(socket.user.as_str())),
+        ConnectionKind::Bus(bus_host) => ("bus", ctx.host, None, Some(bus_host.user.as_str())),
         ConnectionKind::Local => ("local", "localhost", None, None),
     };
     let text = |text: Option<&str>| text.map_or(Value::Null, Value::str);
     let play = [
         ("name", Value::str(name)),
-        ("check_mode", checks.into()),
+        ("check_mode", check_mode.into()),
         ("diff", true.into()),
         ("no_log", scope.hidden.into()),
         ("connection", connection_name.into()),
@@ -160,16 +158,16 @@ impl PluginState {
                 .map_err(|error| error.ansible_message().to_owned())?;
             return self.require_known(answer);
         };
-        let done = self
+        let result = self
             .run_requested_action(ctx, scope, work, args)
             .await
             .unwrap_or_else(|error| ActionResult::task_error(&error));
-        if done.status == Status::Unknown {
-            self.open.get_or_insert_with(|| done.message.clone().unwrap_or_default());
-            self.changes.extend(done.changes);
+        if result.status == Status::Unknown {
+            self.unknown_reason.get_or_insert_with(|| result.message.clone().unwrap_or_default());
+            self.changes.extend(result.changes);
             return Err("known only after apply".into());
         }
-        let outcome = TaskOutcome::of(done, "result");
+        let outcome = TaskOutcome::of(result, "result");
         // Omit values that are unknown at plan time. The plugin continues without them.
         let entries = outcome
             .value
@@ -188,8 +186,8 @@ impl PluginState {
     /// is known only after apply, marks the task's result as unknown and fails.
     fn require_known(&mut self, value: Option<Value>) -> Result<Option<Value>, String> {
         let Some(value) = value else { return Ok(None) };
-        if let Some(what) = value.first_unknown() {
-            self.open.get_or_insert_with(|| format!("depends on {what}"));
+        if let Some(cause) = value.first_unknown() {
+            self.unknown_reason.get_or_insert_with(|| format!("depends on {cause}"));
             return Err("known only after apply".into());
         }
         self.secrets.extend(Some(value.clone()).filter(Value::has_secret));
@@ -213,8 +211,10 @@ impl PluginState {
             },
             Work::Module(name) => {
                 if !known_module(&name) {
-                    let unknown = || Box::new(unknown_module(&name, &ctx.task.action.place));
-                    let path = external::find(ctx, scope, &name).ok_or_else(unknown)?;
+                    let unknown_module_error =
+                        || Box::new(unknown_module(&name, &ctx.task.action.place));
+                    let path =
+                        external::find(ctx, scope, &name).ok_or_else(unknown_module_error)?;
                     return external::run(ctx, scope, short_name(&name), &path, args).await;
                 }
                 if modules::registry::traits(short_name(&name)).uploads_src
@@ -229,8 +229,8 @@ impl PluginState {
             }
             Work::Line => {
                 // The plugin decides whether this command counts as a change.
-                let done = on_host(ctx, scope, "shell", args).await?;
-                Ok(ActionResult { changed: Changed::No, changes: Vec::new(), ..done })
+                let result = on_host(ctx, scope, "shell", args).await?;
+                Ok(ActionResult { changed: Changed::No, changes: Vec::new(), ..result })
             }
         }
     }
@@ -244,19 +244,19 @@ impl PluginState {
         name: &str,
         result: Result<Value>,
     ) -> Result<ActionResult> {
-        let anything = || vec![Change::new(Action::Run, "action", name)];
-        if let Some(why) = self.open {
-            let changes = if self.changes.is_empty() { anything() } else { self.changes };
-            let done = ActionResult { changes, ..ActionResult::unknown(why) };
+        let generic_changes = || vec![Change::new(Action::Run, "action", name)];
+        if let Some(reason) = self.unknown_reason {
+            let changes = if self.changes.is_empty() { generic_changes() } else { self.changes };
+            let action_result = ActionResult { changes, ..ActionResult::unknown(reason) };
             return Ok(if ctx.run.live && !changes_host(ctx, scope)? {
-                without_unknown(done)
+                without_unknown(action_result)
             } else {
-                done
+                action_result
             });
         }
         let mut returns = result?.as_map().cloned().unwrap_or_default();
         // As with modules, a non-zero exit code is a failure unless the plugin sets `failed`.
-        let fails = !returns.contains_key("failed")
+        let has_non_zero_exit = !returns.contains_key("failed")
             && returns.get("rc").and_then(Value::as_int).is_some_and(|code| code != 0);
         let mut take_flag = |entry: &str| {
             returns
@@ -265,12 +265,12 @@ impl PluginState {
         };
         let (changed, failed, skipped, unreachable) = (
             take_flag("changed"),
-            fails || take_flag("failed"),
+            has_non_zero_exit || take_flag("failed"),
             take_flag("skipped"),
             take_flag("unreachable"),
         );
         let message = returns.get("msg").map(ToString::to_string);
-        let done = ActionResult {
+        let action_result = ActionResult {
             message: message.filter(|_| failed || unreachable),
             ..ActionResult::ok(returns)
         };
@@ -285,14 +285,14 @@ impl PluginState {
             .is_some_and(|seconds| seconds > 0.0);
         if runs_in_background
             && status == Status::Ok
-            && !done.returns.contains_key("ansible_job_id")
+            && !action_result.returns.contains_key("ansible_job_id")
         {
             return Ok(ActionResult::failed("No job id was returned by the async task"));
         }
         if !changed {
-            return Ok(ActionResult { status, ..done });
+            return Ok(ActionResult { status, ..action_result });
         }
-        let changes = if self.changes.is_empty() { anything() } else { self.changes };
-        Ok(ActionResult { status, changed: Changed::Yes, changes, ..done })
+        let changes = if self.changes.is_empty() { generic_changes() } else { self.changes };
+        Ok(ActionResult { status, changed: Changed::Yes, changes, ..action_result })
     }
 }

@@ -26,13 +26,13 @@ pub(crate) async fn raw(
             Diagnostic::input("`raw` needs a command line").at(&ctx.task.action.place),
         ));
     };
-    if let Some(what) = line.first_unknown() {
-        return Ok(ActionResult::unknown(format!("runs a line that depends on {what}")));
+    if let Some(cause) = line.first_unknown() {
+        return Ok(ActionResult::unknown(format!("runs a line that depends on {cause}")));
     }
-    let shown = line.redacted().to_string();
-    let redactor = Redactor::of_task(args, &[], ctx.run.templates.vault());
+    let redacted_line = line.redacted().to_string();
+    let redactor = Redactor::for_task(args, &[], ctx.run.templates.vault());
     let line = line.reveal().to_string();
-    let change = Change::new(Action::Run, "command", shown);
+    let change = Change::new(Action::Run, "command", redacted_line);
     let mut returns = Map::default();
     if runs_in_check_mode(ctx, scope)? {
         return Ok(ActionResult { status: Status::Skipped, ..ActionResult::ok(returns) });
@@ -47,8 +47,8 @@ pub(crate) async fn raw(
             ..ActionResult::ok(returns)
         }));
     }
-    if let Some(refused) = ctx.review_controller_change(scope, &change).await {
-        return Ok(refused);
+    if let Some(refusal) = ctx.review_controller_change(scope, &change).await {
+        return Ok(refusal);
     }
     let target = target(ctx, scope)?;
     let line =
@@ -57,14 +57,14 @@ pub(crate) async fn raw(
             None => line,
         };
     let line = match working_directory(ctx, &target) {
-        Some(folder) => {
-            format!("cd {} 2>/dev/null; {line}", single_quoted(&folder.display().to_string()))
+        Some(directory) => {
+            format!("cd {} 2>/dev/null; {line}", single_quoted(&directory.display().to_string()))
         }
         None => line,
     };
     let _slot = ctx.run.limits.forks.acquire().await;
-    let done = ctx.run.remotes.raw(&target.connection, target.user.as_ref(), &line).await;
-    let output = done.inspect_err(|error| {
+    let result = ctx.run.remotes.raw(&target.connection, target.user.as_ref(), &line).await;
+    let output = result.inspect_err(|error| {
         ctx.run.check_login_if_connection_lost(&target.connection.host, error)
     })?;
     if ctx.lockout_rollback_id(scope, &target.connection)?.is_some() {
@@ -74,21 +74,21 @@ pub(crate) async fn raw(
     returns.insert("stdout".into(), protocol::byte_text::lossless(&output.stdout).into());
     returns.insert("stderr".into(), output.errors().into());
     redactor.map(&mut returns);
-    let done = ActionResult {
+    let result = ActionResult {
         changed: Changed::Yes,
         changes: vec![change],
         delegate: target.delegate,
         ..ActionResult::ok(returns)
     };
     Ok(match output.success() {
-        true => done,
+        true => result,
         false => {
-            let mut done = done;
-            done.returns.insert("msg".into(), protocol::outcome::NON_ZERO_EXIT.into());
+            let mut result = result;
+            result.returns.insert("msg".into(), protocol::outcome::NON_ZERO_EXIT.into());
             ActionResult {
                 status: Status::Failed,
                 message: Some(format!("the command exited with code {}", output.code)),
-                ..done
+                ..result
             }
         }
     })
@@ -118,7 +118,7 @@ pub(crate) async fn wait_for_connection(
     if !ctx.run.live {
         return Ok(ActionResult::ok(Map::default()));
     }
-    let (started, limit) = (Instant::now(), Duration::from_secs_f64(number("timeout", 600.0)));
+    let (started, timeout) = (Instant::now(), Duration::from_secs_f64(number("timeout", 600.0)));
     tokio::time::sleep(Duration::from_secs_f64(number("delay", 0.0))).await;
     let target = target(ctx, scope)?;
     let mut polling_connection = target.connection.clone();
@@ -135,7 +135,7 @@ pub(crate) async fn wait_for_connection(
                 returns.insert("elapsed".into(), Value::Int(started.elapsed().as_secs() as i64));
                 return Ok(ActionResult::ok(returns));
             }
-            Err(error) if error.kind == Kind::Unreachable && started.elapsed() < limit => {
+            Err(error) if error.kind == Kind::Unreachable && started.elapsed() < timeout => {
                 tokio::time::sleep(Duration::from_secs_f64(number("sleep", 1.0).max(0.1))).await;
             }
             Err(error) => return Err(error),

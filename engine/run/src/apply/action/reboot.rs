@@ -23,16 +23,16 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The task's arguments.
 struct RebootArgs {
-    boot_id: String,
+    boot_time_command: String,
     test: String,
     command: Option<String>,
     message: String,
-    search: Vec<String>,
-    before: u64,
-    after: u64,
+    search_paths: Vec<String>,
+    pre_reboot_delay: u64,
+    post_reboot_delay: u64,
     /// The timeout for each connection attempt, if set.
-    connect: Option<Duration>,
-    limit: Duration,
+    connect_timeout: Option<Duration>,
+    reboot_timeout: Duration,
 }
 
 impl RebootArgs {
@@ -46,20 +46,23 @@ impl RebootArgs {
                 names.iter().find_map(|name| args.get(*name).and_then(|v| i64::from_value(v).ok()));
             given.map(|n| n.max(0).unsigned_abs())
         };
-        let search = args
+        let search_paths = args
             .get("search_paths")
             .and_then(|v| Vec::<String>::from_value(v).ok())
             .filter(|paths| !paths.is_empty());
         RebootArgs {
-            boot_id: text("boot_time_command").unwrap_or_else(|| BOOT_ID_COMMAND.to_string()),
+            boot_time_command: text("boot_time_command")
+                .unwrap_or_else(|| BOOT_ID_COMMAND.to_string()),
             test: text("test_command").unwrap_or_else(|| "whoami".to_string()),
             command: text("reboot_command"),
             message: text("msg").unwrap_or_else(|| "Reboot initiated by engine".to_string()),
-            search: search.unwrap_or_else(|| DEFAULT_SEARCH_PATHS.map(String::from).to_vec()),
-            before: seconds(["pre_reboot_delay", "pre_reboot_delay_sec"]).unwrap_or(0),
-            after: seconds(["post_reboot_delay", "post_reboot_delay_sec"]).unwrap_or(0),
-            connect: seconds(["connect_timeout", "connect_timeout_sec"]).map(Duration::from_secs),
-            limit: Duration::from_secs(
+            search_paths: search_paths
+                .unwrap_or_else(|| DEFAULT_SEARCH_PATHS.map(String::from).to_vec()),
+            pre_reboot_delay: seconds(["pre_reboot_delay", "pre_reboot_delay_sec"]).unwrap_or(0),
+            post_reboot_delay: seconds(["post_reboot_delay", "post_reboot_delay_sec"]).unwrap_or(0),
+            connect_timeout: seconds(["connect_timeout", "connect_timeout_sec"])
+                .map(Duration::from_secs),
+            reboot_timeout: Duration::from_secs(
                 seconds(["reboot_timeout", "reboot_timeout_sec"]).unwrap_or(600),
             ),
         }
@@ -69,25 +72,25 @@ impl RebootArgs {
     /// `connect_timeout` as its SSH timeout.
     fn polling_connection(&self, base: &Connection) -> Connection {
         let mut poll_connection = base.clone();
-        if let (Some(time), Some(ssh)) = (self.connect, poll_connection.kind.ssh_mut()) {
-            ssh.timeout = time;
+        if let (Some(timeout), Some(ssh)) = (self.connect_timeout, poll_connection.kind.ssh_mut()) {
+            ssh.timeout = timeout;
         }
         poll_connection
     }
 
     /// Returns the shell command that reboots the host. It prints nothing, and exits with 127 if
     /// `shutdown` is not found.
-    fn line(&self) -> String {
+    fn shell_command(&self) -> String {
         let quoted = host::command::quoted;
         if let Some(command) = &self.command {
             return command.clone();
         }
-        let folders: Vec<String> = self.search.iter().map(|p| quoted(p)).collect();
+        let directories: Vec<String> = self.search_paths.iter().map(|p| quoted(p)).collect();
         // The shutdown is slightly delayed, so the response to this command still arrives.
         format!(
             "for d in {}; do if [ -x \"$d/shutdown\" ]; then exec \"$d/shutdown\" -r +{} {}; fi; done; exit 127",
-            folders.join(" "),
-            self.before / 60,
+            directories.join(" "),
+            self.pre_reboot_delay / 60,
             quoted(&self.message)
         )
     }
@@ -99,7 +102,7 @@ pub(crate) async fn reboot(
     scope: &HostScope,
     args: &Map,
 ) -> Result<ActionResult> {
-    let wanted = RebootArgs::of(args);
+    let options = RebootArgs::of(args);
     let change = Change::new(Action::Run, "host", "reboot");
     let (target, step) = (target(ctx, scope)?, journal::step(ctx, scope, "reboot", args)?);
     if let Some(response) = journal::resumed_result(ctx, &target, step.as_deref()).await {
@@ -128,19 +131,22 @@ pub(crate) async fn reboot(
             None,
         ));
     }
-    if let Some(refused) = ctx.review_controller_change(scope, &change).await {
-        return Ok(refused);
+    if let Some(refusal) = ctx.review_controller_change(scope, &change).await {
+        return Ok(refusal);
     }
     let started = Instant::now();
-    let slot = ctx.run.limits.forks.acquire().await;
-    let first =
-        ctx.run.remotes.raw(&target.connection, target.user.as_ref(), &wanted.boot_id).await?;
-    if !first.success() {
-        let combined_output = format!("{}{}", first.text(), first.errors());
+    let permit = ctx.run.limits.forks.acquire().await;
+    let boot_id_output = ctx
+        .run
+        .remotes
+        .raw(&target.connection, target.user.as_ref(), &options.boot_time_command)
+        .await?;
+    if !boot_id_output.success() {
+        let combined_output = format!("{}{}", boot_id_output.text(), boot_id_output.errors());
         return Ok(failed(
             &format!(
                 "reboot: failed to get host boot time info, rc: {}, {}",
-                first.code,
+                boot_id_output.code,
                 combined_output.trim()
             ),
             Some(started),
@@ -148,12 +154,17 @@ pub(crate) async fn reboot(
     }
     // The connection may drop before the response arrives. The boot ID shows whether the host has
     // rebooted.
-    if let Ok(output) =
-        ctx.run.remotes.raw(&target.connection, target.user.as_ref(), &wanted.line()).await
+    if let Ok(output) = ctx
+        .run
+        .remotes
+        .raw(&target.connection, target.user.as_ref(), &options.shell_command())
+        .await
     {
-        if output.code == 127 && wanted.command.is_none() {
-            let message =
-                format!("Unable to find command \"shutdown\" in search paths: {:?}", wanted.search);
+        if output.code == 127 && options.command.is_none() {
+            let message = format!(
+                "Unable to find command \"shutdown\" in search paths: {:?}",
+                options.search_paths
+            );
             return Ok(failed(&message, Some(started)));
         }
         if !output.success() && !output.errors().is_empty() && output.code != 255 {
@@ -165,31 +176,39 @@ pub(crate) async fn reboot(
             return Ok(failed(&message, Some(started)));
         }
     }
-    tokio::time::sleep(Duration::from_secs(wanted.after)).await;
+    tokio::time::sleep(Duration::from_secs(options.post_reboot_delay)).await;
     ctx.run.remotes.reset(&target.connection).await;
-    let poll_connection = wanted.polling_connection(&target.connection);
-    let before = first.text().trim().to_string();
-    let has_rebooted = |boot_id: &str| boot_id.trim() != before;
-    if !poll_until_success(ctx, &target, &poll_connection, &wanted, &wanted.boot_id, has_rebooted)
-        .await
+    let poll_connection = options.polling_connection(&target.connection);
+    let old_boot_id = boot_id_output.text().trim().to_string();
+    let has_rebooted = |new_boot_id: &str| new_boot_id.trim() != old_boot_id;
+    if !poll_until_success(
+        ctx,
+        &target,
+        &poll_connection,
+        &options,
+        &options.boot_time_command,
+        has_rebooted,
+    )
+    .await
     {
         let message = format!(
             "Timed out waiting for last boot time check (timeout={})",
-            wanted.limit.as_secs()
+            options.reboot_timeout.as_secs()
         );
         return Ok(failed(&message, Some(started)));
     }
-    if !poll_until_success(ctx, &target, &poll_connection, &wanted, &wanted.test, |_| true).await {
+    if !poll_until_success(ctx, &target, &poll_connection, &options, &options.test, |_| true).await
+    {
         let message = format!(
             "Timed out waiting for post-reboot test command (timeout={})",
-            wanted.limit.as_secs()
+            options.reboot_timeout.as_secs()
         );
         return Ok(failed(&message, Some(started)));
     }
     if poll_connection != target.connection {
         ctx.run.remotes.reset(&poll_connection).await;
     }
-    drop(slot);
+    drop(permit);
     journal::record_controller_step(ctx, &target, step).await;
     let mut returns = Map::default();
     returns.insert("rebooted".into(), true.into());
@@ -202,22 +221,23 @@ pub(crate) async fn reboot(
     })
 }
 
-/// Reconnects and runs `line` until it succeeds with stdout that `is_expected` accepts. Returns false once
-/// `reboot_timeout` has passed.
+/// Reconnects and runs `command` until it succeeds with stdout that `is_expected` accepts. Returns
+/// false once `reboot_timeout` has passed.
 async fn poll_until_success(
     ctx: &TaskContext<'_>,
     target: &Target,
     poll_connection: &Connection,
-    wanted: &RebootArgs,
-    line: &str,
+    options: &RebootArgs,
+    command: &str,
     is_expected: impl Fn(&str) -> bool,
 ) -> bool {
     let started = Instant::now();
-    while started.elapsed() < wanted.limit {
+    while started.elapsed() < options.reboot_timeout {
         ctx.run.remotes.reset(poll_connection).await;
-        let answer = ctx.run.remotes.raw(poll_connection, target.user.as_ref(), line);
+        let attempt = ctx.run.remotes.raw(poll_connection, target.user.as_ref(), command);
         if let Ok(Ok(output)) =
-            tokio::time::timeout(wanted.limit.saturating_sub(started.elapsed()), answer).await
+            tokio::time::timeout(options.reboot_timeout.saturating_sub(started.elapsed()), attempt)
+                .await
             && output.success()
             && is_expected(&output.text())
         {
@@ -257,11 +277,12 @@ mod tests {
             serde_json::json!({"msg": "it's time", "pre_reboot_delay": 150, "search_paths": ["/lib/molly-guard", "/sbin"]}),
         );
         assert_eq!(
-            base.line(),
+            base.shell_command(),
             r#"for d in /lib/molly-guard /sbin; do if [ -x "$d/shutdown" ]; then exec "$d/shutdown" -r +2 'it'\''s time'; fi; done; exit 127"#
         );
         assert_eq!(
-            parse_args(serde_json::json!({"reboot_command": "launchctl reboot userspace"})).line(),
+            parse_args(serde_json::json!({"reboot_command": "launchctl reboot userspace"}))
+                .shell_command(),
             "launchctl reboot userspace"
         );
     }
@@ -270,7 +291,7 @@ mod tests {
     fn defaults_are_as_documented() {
         let base = parse_args(serde_json::json!({}));
         assert_eq!(
-            (base.limit, base.test.as_str(), base.boot_id.as_str()),
+            (base.reboot_timeout, base.test.as_str(), base.boot_time_command.as_str()),
             (Duration::from_secs(600), "whoami", BOOT_ID_COMMAND)
         );
     }

@@ -17,7 +17,7 @@ pub(crate) fn reports_facts(module: &str) -> bool {
 
 /// Returns the module and the digest under which a snapshot holds the result of a task, or `None` if
 /// snapshots do not hold it.
-pub(crate) fn query<'m>(
+pub(crate) fn snapshot_query<'m>(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     module: &'m str,
@@ -55,14 +55,14 @@ pub(super) fn record(
     ctx: &TaskContext<'_>,
     query: (&str, String),
     asks_for_version: bool,
-    done: &ActionResult,
+    result: &ActionResult,
 ) {
-    let is_observed = matches!(done.status, Status::Ok | Status::Failed)
-        && !done.broken
-        && done.returns.get("rc").is_none_or(|code| code.first_unknown().is_none());
-    if let Some(recorder) = ctx.run.more.recorder.as_ref().filter(|_| is_observed) {
-        let failed = done.status == Status::Failed;
-        recorder.record(ctx.host, query, &ctx.name, failed, asks_for_version, &done.returns);
+    let is_observed = matches!(result.status, Status::Ok | Status::Failed)
+        && !result.is_task_error
+        && result.returns.get("rc").is_none_or(|code| code.first_unknown().is_none());
+    if let Some(recorder) = ctx.run.more_settings.recorder.as_ref().filter(|_| is_observed) {
+        let failed = result.status == Status::Failed;
+        recorder.record(ctx.host, query, &ctx.name, failed, asks_for_version, &result.returns);
     }
 }
 
@@ -71,14 +71,14 @@ pub(super) fn record_unit_alias(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     module: &str,
-    done: &ActionResult,
+    result: &ActionResult,
 ) {
-    let Some(recorder) = ctx.run.more.recorder.as_ref() else { return };
+    let Some(recorder) = ctx.run.more_settings.recorder.as_ref() else { return };
     if scope.hidden || !modules::registry::traits(module).manages_service {
         return;
     }
-    let unit = done.returns.get("status").and_then(|status| status.get("Id"));
-    if let (Some(Value::Str(name)), Some(Value::Str(unit))) = (done.returns.get("name"), unit)
+    let unit = result.returns.get("status").and_then(|status| status.get("Id"));
+    if let (Some(Value::Str(name)), Some(Value::Str(unit))) = (result.returns.get("name"), unit)
         && matches!(delegate(ctx, scope), Ok(None))
     {
         recorder.record_unit(ctx.host, name, unit);

@@ -24,9 +24,9 @@ pub(crate) async fn synchronize(
     mut args: Map,
 ) -> Result<ActionResult> {
     args.retain(|name, _| !name.to_string().starts_with('_'));
-    let reach = ConnectionOptions::new(ctx.run, scope, scope, ctx.inherited);
-    let (remote_connection, user) = (reach.connection()?, reach.user()?);
-    let near = match delegate(ctx, scope)? {
+    let connection_options = ConnectionOptions::new(ctx.run, scope, scope, ctx.inherited);
+    let (remote_connection, user) = (connection_options.connection()?, connection_options.user()?);
+    let rsync_target = match delegate(ctx, scope)? {
         Some(_) => target(ctx, scope)?,
         None => controller_target(),
     };
@@ -35,11 +35,11 @@ pub(crate) async fn synchronize(
     };
     // Strip quotes around a path.
     for name in ["src", "dest"] {
-        let bare = text(&args, name)
+        let unquoted = text(&args, name)
             .and_then(|path| Some(path.strip_prefix('\'')?.strip_suffix('\'')?.to_string()));
-        bare.map(|path| args.insert(name.into(), Value::from(path)));
+        unquoted.map(|path| args.insert(name.into(), Value::from(path)));
     }
-    let is_local = matches!(near.connection.kind, ConnectionKind::Local);
+    let is_local = matches!(rsync_target.connection.kind, ConnectionKind::Local);
     if is_local {
         let pull = text(&args, "mode").as_deref() == Some("pull");
         let name = if pull { "dest" } else { "src" };
@@ -47,11 +47,11 @@ pub(crate) async fn synchronize(
             args.insert(name.into(), Value::from(controller_path(scope, &path, pull)));
         }
     }
-    let mut near = near;
+    let mut rsync_target = rsync_target;
     let is_push = text(&args, "mode").as_deref() != Some("pull");
     let remote_user = user.clone();
     if let Some(ssh) = remote_connection.kind.ssh()
-        && remote_connection != near.connection
+        && remote_connection != rsync_target.connection
     {
         let mut ssh = ssh.clone();
         if let Some(port) = args.get("dest_port").and_then(|v| u16::from_value(v).ok()) {
@@ -60,7 +60,10 @@ pub(crate) async fn synchronize(
         if let Some(key) = text(&args, "private_key") {
             ssh.key_file = Some(key);
         }
-        if args.get("set_remote_user").is_some_and(|v| bool::from_value(v).is_ok_and(|on| !on)) {
+        if args
+            .get("set_remote_user")
+            .is_some_and(|v| bool::from_value(v).is_ok_and(|enabled| !enabled))
+        {
             ssh.user = None;
         }
         if is_local {
@@ -72,7 +75,7 @@ pub(crate) async fn synchronize(
         } else {
             ssh.address.clone()
         };
-        near.user = None;
+        rsync_target.user = None;
         args.insert("_remote".into(), Value::from(address));
         args.insert(
             "_shell".into(),
@@ -87,20 +90,20 @@ pub(crate) async fn synchronize(
             args.insert("_far".into(), Value::from(line));
         }
     } else {
-        near.user = user;
+        rsync_target.user = user;
     }
     let dest = text(&args, "dest").filter(|dest| !dest.contains("://"));
-    let mut done = on_target(ctx, scope, &near, "synchronize", args).await?;
+    let mut result = on_target(ctx, scope, &rsync_target, "synchronize", args).await?;
     if let Some(dest) = dest.filter(|_| ctx.run.fleet.prediction.is_some()) {
         let receiver = if is_push {
             Target { connection: remote_connection, user: remote_user, delegate: None }
         } else {
-            near
+            rsync_target
         };
-        handle_planned_destination(ctx, scope, &receiver, &dest, &mut done).await?;
-        mark_destination_unknown(ctx, &receiver, &dest, &done).await?;
+        handle_planned_destination(ctx, scope, &receiver, &dest, &mut result).await?;
+        mark_destination_unknown(ctx, &receiver, &dest, &result).await?;
     }
-    Ok(done)
+    Ok(result)
 }
 
 /// rsync's dry run cannot see a destination directory that an earlier task of the plan creates. The
@@ -110,13 +113,13 @@ async fn handle_planned_destination(
     scope: &HostScope,
     receiver: &Target,
     dest: &str,
-    done: &mut ActionResult,
+    result: &mut ActionResult,
 ) -> Result<()> {
     let creates_dest = |change: &&mut Change| {
         change.action == Action::Create && change.kind == "directory" && change.name == dest
     };
-    let Some(change) = done.changes.iter_mut().find(creates_dest) else { return Ok(()) };
-    let found = on_target(
+    let Some(change) = result.changes.iter_mut().find(creates_dest) else { return Ok(()) };
+    let stat_result = on_target(
         ctx,
         scope,
         receiver,
@@ -125,13 +128,13 @@ async fn handle_planned_destination(
     )
     .await?;
     let exists =
-        found.returns.get("stat").and_then(Value::as_map).and_then(|stat| stat.get("exists"));
+        stat_result.returns.get("stat").and_then(Value::as_map).and_then(|stat| stat.get("exists"));
     if exists != Some(&Value::Bool(false)) {
         let update = Change::new(Action::Update, "directory", dest);
-        let add = |update: Change, name: &&str| {
+        let add_field = |update: Change, name: &&str| {
             update.field(name, Value::unknown("an earlier task"), "(as the source has it)")
         };
-        *change = ["time", "mode", "owner", "group"].iter().fold(update, add);
+        *change = ["time", "mode", "owner", "group"].iter().fold(update, add_field);
     }
     Ok(())
 }
@@ -142,13 +145,13 @@ async fn mark_destination_unknown(
     ctx: &TaskContext<'_>,
     receiver: &Target,
     dest: &str,
-    done: &ActionResult,
+    result: &ActionResult,
 ) -> Result<()> {
-    if done.changes.is_empty() && done.status != Status::Unknown {
+    if result.changes.is_empty() && result.status != Status::Unknown {
         return Ok(());
     }
-    let why = format!("the task `{}`", ctx.name.name);
-    let existing_files = done
+    let reason = format!("the task `{}`", ctx.name.name);
+    let existing_files = result
         .changes
         .iter()
         .filter(|change| change.kind == "file" && change.action != Action::Create);
@@ -162,7 +165,7 @@ async fn mark_destination_unknown(
                 &receiver.connection,
                 receiver.user.as_ref(),
                 Some(path),
-                why.clone(),
+                reason.clone(),
             )
             .await?;
     }
@@ -183,8 +186,8 @@ fn become_rsync_command(user: &Become) -> Option<String> {
 }
 
 /// Makes a controller path absolute. As with `copy`, the `files` directories of the role and
-/// playbook are searched first, unless the path is a destination (`written`).
-fn controller_path(scope: &HostScope, path: &str, written: bool) -> String {
+/// playbook are searched first, unless the path is a destination (`is_destination`).
+fn controller_path(scope: &HostScope, path: &str, is_destination: bool) -> String {
     let home = path
         .strip_prefix("~/")
         .and_then(|rest| Some(Path::new(&std::env::var_os("HOME")?).join(rest)));
@@ -194,18 +197,20 @@ fn controller_path(scope: &HostScope, path: &str, written: bool) -> String {
     if Path::new(path).is_absolute() || path.contains("::") {
         return path.to_string();
     }
-    let folders = scope.search_path("files");
-    let existing =
-        folders.iter().map(|folder| folder.join(path)).find(|full| !written && full.exists());
+    let directories = scope.search_path("files");
+    let existing = directories
+        .iter()
+        .map(|directory| directory.join(path))
+        .find(|full| !is_destination && full.exists());
     let full = existing.or_else(|| std::path::absolute(path).ok());
     full.map_or_else(|| path.to_string(), |full| keep_slash(path, &full))
 }
 
-/// Returns `full` with a trailing slash if `written` has one. To rsync, a trailing slash means the
+/// Returns `full` with a trailing slash if `original` has one. To rsync, a trailing slash means the
 /// directory's contents.
-fn keep_slash(written: &str, full: &Path) -> String {
+fn keep_slash(original: &str, full: &Path) -> String {
     let full = full.display().to_string();
-    if written.ends_with('/') && !full.ends_with('/') { full + "/" } else { full }
+    if original.ends_with('/') && !full.ends_with('/') { full + "/" } else { full }
 }
 
 #[cfg(test)]

@@ -33,21 +33,21 @@ impl TaskContext<'_> {
 
     /// Returns true if every handler that the task may notify exists.
     pub(crate) fn handlers_exist(&self) -> bool {
-        let found = |names: Vec<(String, Node)>| {
+        let all_exist = |names: Vec<(String, Node)>| {
             names
                 .iter()
                 .all(|(name, _)| !self.batch.handlers_notified_by(self.run, name).is_empty())
         };
-        !self.may_notify() || self.notified_handlers(&self.scope).is_ok_and(found)
+        !self.may_notify() || self.notified_handlers(&self.scope).is_ok_and(all_exist)
     }
 
     /// Returns the handlers that the host must record as pending before this task changes it, so
-    /// that they still run if the connection drops. `is_written` is true if the host also records
-    /// the step in its journal.
+    /// that they still run if the connection drops. `is_journalled` is true if the host also
+    /// records the step in its journal.
     pub(crate) fn handlers_to_record(
         &self,
         scope: &HostScope,
-        is_written: bool,
+        is_journalled: bool,
     ) -> Vec<PendingHandler> {
         let changes_nothing = self
             .task
@@ -61,7 +61,7 @@ impl TaskContext<'_> {
         // before then, that notification is lost.
         let names =
             self.notified_handlers(scope).unwrap_or_default().into_iter().map(|(name, _)| name);
-        let run = if is_written { self.run.journal_run_id() } else { "" };
+        let run = if is_journalled { self.run.journal_run_id() } else { "" };
         let to_pending = |handler| PendingHandler {
             host: self.host.to_string(),
             play: self.batch.instance.name.clone(),

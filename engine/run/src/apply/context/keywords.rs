@@ -18,18 +18,18 @@ impl TaskContext<'_> {
     /// Returns the value of a boolean keyword in `scope`, such as a loop item's scope, or false if
     /// it is unset.
     pub(crate) fn flag_in(&self, scope: &HostScope, keyword: &str) -> Result<bool> {
-        self.flag_within(scope, keyword, false)
+        self.evaluate_flag(scope, keyword, false)
     }
 
-    /// Returns the value of a boolean keyword, or `setting` if it is unset.
-    pub(crate) fn flag_or(&self, keyword: &str, setting: bool) -> Result<bool> {
-        self.flag_within(&self.scope, keyword, setting)
+    /// Returns the value of a boolean keyword, or `default` if it is unset.
+    pub(crate) fn flag_or(&self, keyword: &str, default: bool) -> Result<bool> {
+        self.evaluate_flag(&self.scope, keyword, default)
     }
 
-    /// Evaluates a boolean keyword in `scope`, with `setting` as the default. `ignore_errors` and
+    /// Evaluates a boolean keyword in `scope`, or returns `default`. `ignore_errors` and
     /// `ignore_unreachable` count as true if they are known only after apply.
-    fn flag_within(&self, scope: &HostScope, keyword: &str, setting: bool) -> Result<bool> {
-        let given = match self.rendered_keyword(keyword, scope) {
+    fn evaluate_flag(&self, scope: &HostScope, keyword: &str, default: bool) -> Result<bool> {
+        let rendered = match self.rendered_keyword(keyword, scope) {
             // A value that is unknown at plan time must not cause a failure.
             Err(error)
                 if error.kind == Kind::Unknown
@@ -37,11 +37,11 @@ impl TaskContext<'_> {
             {
                 return Ok(true);
             }
-            given => given?,
+            rendered => rendered?,
         };
-        let Some((value, node)) = given else { return Ok(setting) };
-        bool::from_value(&value).map_err(|why| {
-            Box::new(keyword_type_error(keyword, "bool", &value, &why).at(node.place()))
+        let Some((value, node)) = rendered else { return Ok(default) };
+        bool::from_value(&value).map_err(|reason| {
+            Box::new(keyword_type_error(keyword, "bool", &value, &reason).at(node.place()))
         })
     }
 
@@ -53,9 +53,9 @@ impl TaskContext<'_> {
             Err(error) => {
                 // Do not warn about a speculative evaluation, which will be repeated, or about a
                 // value known only after apply.
-                let is_wrong = error.kind != Kind::Unknown
+                let should_warn = error.kind != Kind::Unknown
                     && scope.pending.as_ref().is_none_or(|pending| pending.is_valid());
-                if let Some(node) = self.inherited.nearest("no_log").filter(|_| is_wrong) {
+                if let Some(node) = self.inherited.nearest("no_log").filter(|_| should_warn) {
                     // Omit the error, because it may quote the data that should be hidden.
                     let warning = Diagnostic::input(
                         "`no_log` cannot be evaluated here, so all output of the task is hidden",
@@ -68,8 +68,8 @@ impl TaskContext<'_> {
     }
 
     /// Evaluates `no_log` for errors in the loop expression itself, before there is any item.
-    pub(crate) fn no_log_of_loop(&self) -> bool {
-        self.rendered_keyword("no_log", &self.scope).is_ok_and(|given| match given {
+    pub(crate) fn loop_no_log(&self) -> bool {
+        self.rendered_keyword("no_log", &self.scope).is_ok_and(|rendered| match rendered {
             Some((value, _)) => bool::from_value(&value).unwrap_or(true),
             None => self.run.settings.no_log,
         })
@@ -96,7 +96,7 @@ impl TaskContext<'_> {
     pub(crate) fn keyword(&self, node: &Node, name: &str, scope: &HostScope) -> Result<Value> {
         let value = self.run.templates.value(node, &scope.shared())?;
         match value.first_unknown() {
-            Some(what) => Err(Box::new(Diagnostic::unknown(name, what).at(node.place()))),
+            Some(cause) => Err(Box::new(Diagnostic::unknown(name, cause).at(node.place()))),
             None => Ok(value),
         }
     }
@@ -110,8 +110,8 @@ impl TaskContext<'_> {
     ) -> Result<Option<f64>> {
         let Some(node) = node else { return Ok(None) };
         let value = self.keyword(node, name, scope)?;
-        f64::from_value(&value).map(Some).map_err(|why| {
-            Box::new(keyword_type_error(name, "float", &value, &why).at(node.place()))
+        f64::from_value(&value).map(Some).map_err(|reason| {
+            Box::new(keyword_type_error(name, "float", &value, &reason).at(node.place()))
         })
     }
 
@@ -123,7 +123,7 @@ impl TaskContext<'_> {
         scope: &HostScope,
     ) -> Result<(Condition, Option<String>)> {
         let shared = scope.shared();
-        let mut open = None;
+        let mut first_unknown = None;
         for node in conditions {
             match self.run.templates.condition(node, &shared) {
                 Ok(Condition::True) => {}
@@ -131,24 +131,24 @@ impl TaskContext<'_> {
                     return Ok((Condition::False, Some(condition_source(node))));
                 }
                 Ok(unknown) => {
-                    _ = open.get_or_insert_with(|| (unknown, Some(condition_source(node))))
+                    _ = first_unknown.get_or_insert_with(|| (unknown, Some(condition_source(node))))
                 }
                 // The apply may never reach this condition.
-                Err(_) if open.is_some() => {}
+                Err(_) if first_unknown.is_some() => {}
                 Err(error) => return Err(error),
             }
         }
-        Ok(open.unwrap_or((Condition::True, None)))
+        Ok(first_unknown.unwrap_or((Condition::True, None)))
     }
 
     /// The task's `timeout`.
     pub(crate) fn time_limit(&self, scope: &HostScope) -> Result<Option<Duration>> {
         let Some((value, node)) = self.rendered_keyword("timeout", scope)? else {
-            return Ok(self.run.more.task_timeout);
+            return Ok(self.run.more_settings.task_timeout);
         };
         let seconds = i64::from_value(&value);
-        let seconds = seconds.map_err(|why| {
-            Box::new(Diagnostic::input(format!("`timeout` {why}")).at(node.place()))
+        let seconds = seconds.map_err(|reason| {
+            Box::new(Diagnostic::input(format!("`timeout` {reason}")).at(node.place()))
         })?;
         if !(0..=100_000_000).contains(&seconds) {
             let error = Diagnostic::input(format!(
@@ -164,7 +164,7 @@ impl TaskContext<'_> {
 }
 
 /// Returns the conditions of a keyword that accepts a single condition or a list.
-pub(crate) fn conditions_of(node: &Node) -> Vec<Node> {
+pub(crate) fn condition_list(node: &Node) -> Vec<Node> {
     node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec)
 }
 
@@ -174,13 +174,13 @@ pub(crate) fn keyword_type_error(
     keyword: &str,
     kind: &str,
     value: &Value,
-    why: &impl std::fmt::Display,
+    reason: &impl std::fmt::Display,
 ) -> Diagnostic {
     let shown = match value {
         Value::Str(text) => python_quoted(text),
         other => other.to_string(),
     };
-    let error = Diagnostic::input(format!("`{keyword}` {why}"));
+    let error = Diagnostic::input(format!("`{keyword}` {reason}"));
     error.with_ansible_message(format!("Error processing keyword '{keyword}': The value {shown} could not be converted to '{kind}'."))
 }
 

@@ -16,12 +16,12 @@ pub(crate) fn task_name(
     task: &Arc<Task>,
     scope: &HostScope,
 ) -> Arc<TaskName> {
-    let is_plain =
+    let is_literal =
         |name: &Node| name.as_str().is_some_and(|text| !text.is_empty() && !text.contains('{'));
     // The name, `check_mode` and the module may be templates, which can differ between hosts.
-    let is_same_for_all = task.name.as_ref().is_some_and(is_plain)
+    let is_same_for_all = task.name.as_ref().is_some_and(is_literal)
         && step.context.nearest("check_mode").is_none()
-        && step.task().is_some_and(|own| Arc::ptr_eq(own, task));
+        && step.task().is_some_and(|step_task| Arc::ptr_eq(step_task, task));
     match is_same_for_all {
         true => step.name.of(|| build_task_name(run, step, task, scope)).clone(),
         false => build_task_name(run, step, task, scope),
@@ -31,7 +31,7 @@ pub(crate) fn task_name(
 /// Builds the task description for events: the rendered name (or the module name if there is none)
 /// prefixed with the role name, the source location and the check mode.
 fn build_task_name(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostScope) -> Arc<TaskName> {
-    let written = task.name.as_ref().map(|node| {
+    let rendered_name = task.name.as_ref().map(|node| {
         let rendered =
             run.templates.value(node, &scope.shared()).ok().filter(|v| v.first_unknown().is_none());
         let rendered = rendered
@@ -41,7 +41,7 @@ fn build_task_name(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostScope) 
             |v| v.redacted().to_string(),
         )
     });
-    let called = || match step.module() {
+    let included_role_name = || match step.module() {
         "include_role" => {
             let role = task
                 .action
@@ -56,15 +56,16 @@ fn build_task_name(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostScope) 
         }
         _ => None,
     };
-    let own = written.filter(|n| !n.is_empty());
-    let name = match (&step.context.role, own.is_none().then(called).flatten()) {
-        // This already includes the role name.
-        (_, Some(called)) => called,
-        (Some(role), None) => {
-            format!("{} : {}", role.name, own.as_ref().unwrap_or(&task.action.module))
-        }
-        (None, None) => own.unwrap_or_else(|| task.action.module.clone()),
-    };
+    let explicit_name = rendered_name.filter(|n| !n.is_empty());
+    let name =
+        match (&step.context.role, explicit_name.is_none().then(included_role_name).flatten()) {
+            // This already includes the role name.
+            (_, Some(included_role_name)) => included_role_name,
+            (Some(role), None) => {
+                format!("{} : {}", role.name, explicit_name.as_ref().unwrap_or(&task.action.module))
+            }
+            (None, None) => explicit_name.unwrap_or_else(|| task.action.module.clone()),
+        };
     Arc::new(TaskName {
         id: step.id,
         name,

@@ -22,7 +22,7 @@ const BLOCKING_KEYWORDS: [&str; 5] =
 /// step must have no side effects before its request reaches the host, so that it can be prepared
 /// again.
 pub(crate) fn may_speculate(run: &Run, step: &Step) -> bool {
-    run.more.offline.is_none() && !has_observing_guard(run) && allows_pipelining(run, step)
+    run.more_settings.offline.is_none() && !has_observing_guard(run) && allows_pipelining(run, step)
 }
 
 /// Returns true if the agent's response lists everything that the step changes, and the agent can
@@ -34,7 +34,7 @@ pub(crate) fn reports_all_changes(run: &Run, step: &Step) -> bool {
 /// Decides whether a step must start or commit in its turn. `previous` is the preceding step, or
 /// `None` if all hosts synchronize between the two.
 pub(crate) fn turn_rule(run: &Run, step: &Step, previous: Option<&Step>) -> TurnRule {
-    if run.more.lockstep {
+    if run.more_settings.lockstep {
         TurnRule::StartInTurn
     } else if !run.live {
         if step.task().is_some_and(|task| is_independent_in_plan(task)) {
@@ -86,16 +86,18 @@ fn allows_pipelining(run: &Run, step: &Step) -> bool {
             .any(|role| role.once);
     // These options select individual tasks.
     let selects_tasks = run.resumed_run().is_some() || !run.settings.aims.is_empty();
-    let is_verbose = run.fleet.options.verbosity > 2 || run.more.steps.is_some();
-    let waits = || BLOCKING_KEYWORDS.iter().any(|keyword| step.context.nearest(keyword).is_some());
-    let is_allowed = !run.more.lockstep && !may_repeat_role && !selects_tasks && !is_verbose;
-    is_allowed && *step.plain.of(|| !waits() && is_repeatable(step, task, run.live))
+    let is_verbose = run.fleet.options.verbosity > 2 || run.more_settings.steps.is_some();
+    let has_blocking_keyword =
+        || BLOCKING_KEYWORDS.iter().any(|keyword| step.context.nearest(keyword).is_some());
+    let is_allowed =
+        !run.more_settings.lockstep && !may_repeat_role && !selects_tasks && !is_verbose;
+    is_allowed && *step.plain.of(|| !has_blocking_keyword() && is_repeatable(step, task, run.live))
 }
 
 /// Returns true if it is safe to prepare the task twice.
 fn is_repeatable(step: &Step, task: &Task, live: bool) -> bool {
     let name = short_name(&task.action.module);
-    let is_module = || {
+    let is_pipelined_module = || {
         modules::registry::find(name)
             .is_some_and(|module| !modules::registry::traits(module.name).not_pipelined)
     };
@@ -106,32 +108,35 @@ fn is_repeatable(step: &Step, task: &Task, live: bool) -> bool {
             || task.action.args.iter().any(|(name, _)| name == "cacheable")
     };
     let sets_fact = || name == "set_fact" && task.looped.is_none() && !is_cached();
-    let is_known = controller_actions::has(name, Trait::Repeatable) || sets_fact() || is_module();
+    let is_repeatable_action =
+        controller_actions::has(name, Trait::Repeatable) || sets_fact() || is_pipelined_module();
     // `changed_when` may cancel handlers that the host has recorded as pending. That must be
     // resolved before the host records anything else.
     let may_notify = task.notify.is_some() || !step.context.notify.is_empty();
-    let may_take_back_handlers = task.changed_when.is_some() && may_notify;
+    let may_withdraw_notifications = task.changed_when.is_some() && may_notify;
     // The next item would run before this one is retried. That is only safe in a plan, which
     // changes nothing.
-    let is_tried_again =
+    let is_retried =
         (task.until.is_some() || task.retries.is_some()) && (live || !repeats_only_failures(task));
-    let runs_once = !task.action.local && task.background.is_none() && !is_tried_again;
-    is_known && !may_take_back_handlers && runs_once && !task.reads_own_results
+    let runs_once = !task.action.local && task.background.is_none() && !is_retried;
+    is_repeatable_action && !may_withdraw_notifications && runs_once && !task.reads_own_results
 }
 
 /// Returns true if the task is retried only after a failure, as with `until: result is success`.
 fn repeats_only_failures(task: &Task) -> bool {
     let Some(until) = &task.until else { return true };
-    let single = until.as_list().and_then(|all| if let [only] = all { Some(only) } else { None });
-    let (Some(text), Some(own)) = (single.unwrap_or(until).as_str(), task.register.as_deref())
+    let single = until
+        .as_list()
+        .and_then(|conditions| if let [only] = conditions { Some(only) } else { None });
+    let (Some(text), Some(register)) = (single.unwrap_or(until).as_str(), task.register.as_deref())
     else {
         return false;
     };
     match text.split_whitespace().collect::<Vec<_>>()[..] {
         [name, "is", "success" | "succeeded" | "successful"]
         | [name, "is", "not", "failed"]
-        | ["not", name, "is", "failed"] => name == own,
-        ["not", failed] => failed.strip_suffix(".failed") == Some(own),
+        | ["not", name, "is", "failed"] => name == register,
+        ["not", failed] => failed.strip_suffix(".failed") == Some(register),
         _ => false,
     }
 }
@@ -201,7 +206,7 @@ impl TaskContext<'_> {
 
     /// Lets the next step start speculatively from this task's outcome before earlier steps have
     /// finished, if the outcome is known and is not a failure.
-    pub(crate) fn publish(&self, outcome: &TaskOutcome) {
+    pub(crate) fn publish_effects(&self, outcome: &TaskOutcome) {
         if self.may_speculate
             && !self.snapshot.is_next
             && !outcome.is_failure()

@@ -13,8 +13,8 @@ impl TaskContext<'_> {
     /// Returns the value to register under `name`: secret if the result is hidden, and with its
     /// unknown entries labelled by that name.
     pub(crate) fn registered(&self, outcome: &TaskOutcome, name: &str) -> Value {
-        let known = self.run.live && self.run.settings.aims.is_empty();
-        let value = if known {
+        let is_fully_known = self.run.live && self.run.settings.aims.is_empty();
+        let value = if is_fully_known {
             outcome.value.clone()
         } else {
             with_labelled_unknowns(&outcome.value, name)
@@ -48,13 +48,17 @@ impl TaskContext<'_> {
 
     /// Returns the task's results so far as `_task` exposes them, or `None` if none of its
     /// expressions read them.
-    fn own_results(&self, latest: Option<Value>, whole: Option<Value>) -> Option<Arc<TaskResults>> {
+    fn own_results(
+        &self,
+        latest: Option<Value>,
+        loop_result: Option<Value>,
+    ) -> Option<Arc<TaskResults>> {
         let items = self.task.looped.as_ref().map(|_| self.finished_items.clone());
         let results = || {
             Arc::new(TaskResults {
                 latest,
                 items,
-                whole,
+                whole: loop_result,
                 projections: self.task.projections.clone(),
             })
         };
@@ -89,7 +93,7 @@ impl TaskContext<'_> {
             .unwrap_or_else(|| self.scope.clone())
             .with_results(results)
             .shared();
-        let mut wrong: Vec<(&str, Box<Diagnostic>)> = Vec::new();
+        let mut errors: Vec<(&str, Box<Diagnostic>)> = Vec::new();
         for (name, expression) in self.task.projections.iter() {
             match self.run.templates.value(expression, &scope) {
                 Ok(value) if matches!(value.reveal(), Value::Unknown(_)) => {
@@ -103,14 +107,15 @@ impl TaskContext<'_> {
                 {
                     registered.push((name.clone(), Value::unknown(name)));
                 }
-                Err(error) => wrong.push((name, error)),
+                Err(error) => errors.push((name, error)),
             }
         }
-        let count = wrong.len();
-        if let Some((name, error)) = wrong.into_iter().next() {
-            let all = self.task.projections.len();
-            let message =
-                format!("Task failed due to errors in {count} out of {all} register projections.");
+        let count = errors.len();
+        if let Some((name, error)) = errors.into_iter().next() {
+            let total = self.task.projections.len();
+            let message = format!(
+                "Task failed due to errors in {count} out of {total} register projections."
+            );
             outcome.fail_register(
                 &error
                     .note(format!("this is the `register` expression for `{name}`"))
@@ -125,11 +130,11 @@ impl TaskContext<'_> {
 /// `stdout`.
 fn with_labelled_unknowns(value: &Value, register: &str) -> Value {
     match value {
-        Value::Unknown(what)
-            if what.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
-                && **what != *register =>
+        Value::Unknown(label)
+            if label.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+                && **label != *register =>
         {
-            Value::unknown(format!("{register}.{what}"))
+            Value::unknown(format!("{register}.{label}"))
         }
         Value::Map(map) => Value::from(
             map.iter()

@@ -20,65 +20,62 @@ impl TaskContext<'_> {
 
     /// Returns the resources that `--target` selects on the host that runs the task, which may be a
     /// delegate, or `None` if there is no limit.
-    pub(crate) fn selected_on(&self, target: &Target) -> Option<Vec<Named>> {
-        let own = self.targeted_resources()?;
-        Some(
-            target
-                .delegate
-                .as_ref()
-                .map_or(own, |other| targeted_resources(self.run, other).unwrap_or_default()),
-        )
+    pub(crate) fn selected_resources_on(&self, target: &Target) -> Option<Vec<Named>> {
+        let host_resources = self.targeted_resources()?;
+        Some(target.delegate.as_ref().map_or(host_resources, |delegate| {
+            targeted_resources(self.run, delegate).unwrap_or_default()
+        }))
     }
 
     /// Converts the response to a request limited by `--target`, and records which targets matched.
     /// If none did, the result has no changes.
     pub(crate) fn selected_result(&self, response: Response, target: &Target) -> ActionResult {
         let matched = response.met.clone();
-        let done = result_from_response(response, target.delegate.clone());
+        let result = result_from_response(response, target.delegate.clone());
         if matched.is_empty() {
-            return ActionResult { changed: Changed::No, changes: Vec::new(), ..done };
+            return ActionResult { changed: Changed::No, changes: Vec::new(), ..result };
         }
         lock(&self.run.matched_targets.0).extend(matched);
-        done
+        result
     }
 
     /// Strips the changes from a controller action's result if `--target` limits the host to
     /// certain resources.
-    pub(crate) fn without_unselected(&self, done: ActionResult) -> ActionResult {
+    pub(crate) fn without_unselected(&self, result: ActionResult) -> ActionResult {
         if self.targeted_resources().is_some() {
-            ActionResult { changed: Changed::No, changes: Vec::new(), ..done }
+            ActionResult { changed: Changed::No, changes: Vec::new(), ..result }
         } else {
-            done
+            result
         }
     }
 
     /// Returns true if `--target` limits the host and none of these changes belongs to a selected
     /// resource, so that their being unknown does not matter. Records the targets that match.
     pub(crate) fn is_unselected(&self, changes: &[Change]) -> bool {
-        let Some(only) = self.targeted_resources() else { return false };
-        let matched: Vec<Named> = only
+        let Some(targeted) = self.targeted_resources() else { return false };
+        let matched: Vec<Named> = targeted
             .into_iter()
-            .filter(|named| changes.iter().any(|change| named.is_called(&change.name)))
+            .filter(|resource| changes.iter().any(|change| resource.is_called(&change.name)))
             .collect();
-        let none = matched.is_empty();
+        let is_unmatched = matched.is_empty();
         lock(&self.run.matched_targets.0).extend(matched);
-        none
+        is_unmatched
     }
 
     /// Turns the unknown outcome of a task selected by `--target` into a failure during apply: it
     /// depends on tasks that the run leaves out.
-    pub(crate) fn fail_if_target_unknown(&self, done: TaskOutcome) -> TaskOutcome {
-        let out = self.run.live
-            && done.status == Status::Unknown
+    pub(crate) fn fail_if_target_unknown(&self, outcome: TaskOutcome) -> TaskOutcome {
+        let must_fail = self.run.live
+            && outcome.status == Status::Unknown
             && self.targeted_resources().is_some()
-            && !self.is_unselected(&done.changes);
-        if !out {
-            return done;
+            && !self.is_unselected(&outcome.changes);
+        if !must_fail {
+            return outcome;
         }
-        let why = done.message.unwrap_or_default();
+        let reason = outcome.message.unwrap_or_default();
         let hint = Some(format!("apply all of {}: `--target {0}`", self.host));
         let failed = ActionResult::failed(format!(
-            "{why}, which is known only after the earlier tasks have run"
+            "{reason}, which is known only after the earlier tasks have run"
         ));
         TaskOutcome::of(ActionResult { hint, ..failed }, "")
     }

@@ -25,20 +25,20 @@ impl Run {
     /// tasks can repair.
     pub async fn disturb(&self, hosts: &[String]) -> Vec<Disturbed> {
         let ledgers = self.read_ledgers(hosts).await;
-        let mut all = Vec::new();
-        for (host, kept) in ledgers {
+        let mut results = Vec::new();
+        for (host, stored) in ledgers {
             let mut disturbed =
                 Disturbed { host: host.clone(), changes: Vec::new(), troubles: Vec::new() };
-            for UserLedger { content: kept, login: (connection, user), .. } in
-                kept.into_iter().flat_map(|ledgers| ledgers.users)
+            for UserLedger { content: stored, login: (connection, user), .. } in
+                stored.into_iter().flat_map(|ledgers| ledgers.users)
             {
-                let is_own = |task: &&protocol::ledger::Task| {
+                let is_project_task = |task: &&protocol::ledger::Task| {
                     task.host == host
                         && task.dropped.is_none()
                         && self.settings.project.as_ref() == Some(&task.project)
                 };
                 // Process the newest task first, so that its dependencies still exist.
-                for task in kept.ledger.tasks.iter().filter(is_own).rev() {
+                for task in stored.ledger.tasks.iter().filter(is_project_task).rev() {
                     let args: Map = task
                         .args
                         .as_ref()
@@ -63,19 +63,20 @@ impl Run {
                     };
                     match self.remotes.run(&connection, user.as_ref(), request).await {
                         Ok(response) => {
-                            let done = result_from_response(response, None);
-                            disturbed.changes.extend(done.changes);
-                            let failed = done.message.filter(|_| done.status == Status::Failed);
-                            disturbed
-                                .troubles
-                                .extend(failed.map(|why| format!("{}: {why}", task.name)));
+                            let result = result_from_response(response, None);
+                            disturbed.changes.extend(result.changes);
+                            let failure_message =
+                                result.message.filter(|_| result.status == Status::Failed);
+                            disturbed.troubles.extend(
+                                failure_message.map(|reason| format!("{}: {reason}", task.name)),
+                            );
                         }
                         Err(error) => disturbed.troubles.push(error.summary.clone()),
                     }
                 }
             }
-            all.push(disturbed);
+            results.push(disturbed);
         }
-        all
+        results
     }
 }

@@ -87,26 +87,28 @@ impl Run {
         project: Option<&str>,
         ignored: &[Named],
     ) -> DriftGaps {
-        let ask = async |(host, ledgers): (String, Result<HostLedgers>)| match ledgers {
-            Ok(ledgers) => (host, self.drift_of(ledgers, project).await),
+        let query_host = async |(host, ledgers): (String, Result<HostLedgers>)| match ledgers {
+            Ok(ledgers) => (host, self.read_host_drift(ledgers, project).await),
             Err(error) => (host, Err(error)),
         };
-        let mut answers =
-            futures::future::join_all(self.read_ledgers(hosts).await.into_iter().map(ask)).await;
+        let mut results =
+            futures::future::join_all(self.read_ledgers(hosts).await.into_iter().map(query_host))
+                .await;
         let mut gaps = DriftGaps::default();
-        answers.retain(|(host, answer)| {
-            let is_known = answer
+        results.retain(|(host, result)| {
+            let is_known = result
                 .as_ref()
                 .map_or(true, |drift| drift.reports.iter().any(|report| report.is_known));
-            let why = match answer {
+            let reason = match result {
                 Err(_) => Some(UnknownDriftReason::Failed),
                 Ok(drift) if drift.lacks_root => Some(UnknownDriftReason::Unread),
                 Ok(_) => (!is_known).then_some(UnknownDriftReason::NothingApplied),
             };
-            gaps.unknown_hosts.extend(why.map(|why| UnknownDrift { host: host.clone(), why }));
+            gaps.unknown_hosts
+                .extend(reason.map(|reason| UnknownDrift { host: host.clone(), why: reason }));
             is_known
         });
-        let hosts = answers.iter().map(|(host, _)| host.clone()).collect();
+        let hosts = results.iter().map(|(host, _)| host.clone()).collect();
         self.observer.observe(&Event::PlayStarted {
             play: "drift".into(),
             hosts,
@@ -115,8 +117,8 @@ impl Run {
             wave: None,
         });
         let warnings = GroupedWarnings::default();
-        for (host, answer) in answers {
-            match answer {
+        for (host, result) in results {
+            match result {
                 Ok(drift) => {
                     gaps.unchecked.extend(self.report_drift(&host, drift, ignored, &warnings))
                 }
@@ -127,11 +129,15 @@ impl Run {
         gaps
     }
 
-    async fn drift_of(&self, ledgers: HostLedgers, project: Option<&str>) -> Result<HostDrift> {
+    async fn read_host_drift(
+        &self,
+        ledgers: HostLedgers,
+        project: Option<&str>,
+    ) -> Result<HostDrift> {
         let query = Query::Drift(ledgers.recorded_name.clone(), project.map(str::to_owned));
-        let recorded = ledgers.users.iter().flat_map(|user| &user.summary.users);
-        let users: Vec<&String> = recorded
-            .filter(|(own, _)| project.is_none_or(|name| name == *own))
+        let users_by_project = ledgers.users.iter().flat_map(|user| &user.summary.users);
+        let users: Vec<&String> = users_by_project
+            .filter(|(recorded_project, _)| project.is_none_or(|name| name == *recorded_project))
             .flat_map(|(_, users)| users)
             .collect();
         let mut drift = HostDrift { lacks_root: ledgers.lacks_root(), ..HostDrift::default() };
@@ -160,15 +166,16 @@ impl Run {
             |change: &Change| !ignored.iter().any(|rule| rule.covers(&change.kind, &change.name));
         let unchecked =
             |task: String, reason: String| Unchecked { host: host.to_owned(), task, reason };
-        let of_user = |user: &String| {
+        let unchecked_for_user = |user: &String| {
             unchecked(
                 format!("the tasks that ran as {user}"),
                 "that user's ledger is missing or unreadable".into(),
             )
         };
-        let mut all: Vec<Unchecked> = drift.unrecorded_users.iter().map(of_user).collect();
+        let mut unchecked_tasks: Vec<Unchecked> =
+            drift.unrecorded_users.iter().map(unchecked_for_user).collect();
         for report in drift.reports {
-            let redactor = Redactor::of_names(&report.secrets);
+            let redactor = Redactor::for_names(&report.secrets);
             for mut task in report.tasks {
                 task.changes.iter_mut().for_each(|change| redactor.change(change));
                 task.changes.retain(is_reported);
@@ -196,15 +203,17 @@ impl Run {
                 .conflicts
                 .iter()
                 .for_each(|conflict| warnings.add(host, redactor.text(conflict)));
-            all.extend(report.unchecked.into_iter().map(|task| unchecked(task.name, task.reason)));
+            unchecked_tasks
+                .extend(report.unchecked.into_iter().map(|task| unchecked(task.name, task.reason)));
         }
-        all
+        unchecked_tasks
     }
 
     fn report_task_drift(&self, host: &str, drift: TaskDrift, redactor: &Redactor) {
         let TaskDrift { task, project, applied, changes, failure, .. } = drift;
-        let applied =
-            applied.map(|(when, by)| format!("applied {when} by {by}, ")).unwrap_or_default();
+        let applied = applied
+            .map(|(applied_at, applied_by)| format!("applied {applied_at} by {applied_by}, "))
+            .unwrap_or_default();
         let name = recorded_task_name(
             &format!("{}: {applied}{project}", task.name),
             &task.module,

@@ -1,7 +1,7 @@
 //! Reads the ledgers on hosts, one per user.
 
 use crate::apply::run::Run;
-use crate::apply::run::records::former_names::recognised;
+use crate::apply::run::records::former_names::apply_host_rename;
 use crate::apply::run::records::queries::Login;
 use host::ledger::{Query, Summary};
 use language::diagnostic::{Diagnostic, Kind, Result};
@@ -49,59 +49,67 @@ impl Run {
     /// Reads the ledgers of hosts concurrently. Entries under a host's former name are treated as
     /// its own. Warns about such entries, and if root's ledger was not read.
     pub async fn read_ledgers(&self, hosts: &[String]) -> Vec<(String, Result<HostLedgers>)> {
-        let mut all = futures::future::join_all(
-            hosts.iter().map(async |host| (host.clone(), self.ledgers_of(host).await)),
+        let mut host_ledgers = futures::future::join_all(
+            hosts.iter().map(async |host| (host.clone(), self.read_host_ledgers(host).await)),
         )
         .await;
-        for (host, ledgers) in
-            all.iter_mut().filter_map(|(host, ledgers)| Some((host, ledgers.as_mut().ok()?)))
+        for (host, ledgers) in host_ledgers
+            .iter_mut()
+            .filter_map(|(host, ledgers)| Some((host, ledgers.as_mut().ok()?)))
         {
             let mut contents: Vec<&mut Ledger> =
                 ledgers.users.iter_mut().map(|user| &mut user.content.ledger).collect();
-            let former =
-                recognised(&mut contents, host, &language::locks::read(&self.fleet.inventory));
-            if let Some((name, last)) = former {
-                let until = if last.is_empty() { last } else { format!(" until {last}") };
+            let former_name = apply_host_rename(
+                &mut contents,
+                host,
+                &language::locks::read(&self.fleet.inventory),
+            );
+            if let Some((name, last_used)) = former_name {
+                let until_suffix =
+                    if last_used.is_empty() { last_used } else { format!(" until {last_used}") };
                 self.warn(Diagnostic::input(format!(
-                    "{host} was known as {name}{until}: resources applied under that name belong to this host"
+                    "{host} was known as {name}{until_suffix}: resources applied under that name belong to this host"
                 )));
                 ledgers.recorded_name = name;
             }
         }
-        let unread =
-            all.iter().filter(|(_, ledgers)| ledgers.as_ref().is_ok_and(HostLedgers::lacks_root));
-        let unread: Vec<&str> = unread.map(|(host, _)| host.as_str()).collect();
-        if !unread.is_empty() {
+        let hosts_without_root = host_ledgers
+            .iter()
+            .filter(|(_, ledgers)| ledgers.as_ref().is_ok_and(HostLedgers::lacks_root));
+        let hosts_without_root: Vec<&str> =
+            hosts_without_root.map(|(host, _)| host.as_str()).collect();
+        if !hosts_without_root.is_empty() {
             let warning = Diagnostic::input(format!(
                 "root's ledger could not be read on {}",
-                unread.join(", ")
+                hosts_without_root.join(", ")
             ));
             self.warn(warning.hint("add `-K` if becoming root takes a password"));
         }
-        all
+        host_ledgers
     }
 
     /// Reads the ledgers of the login user, the `become` user and the `become` users of recorded
     /// tasks. The login user's ledger is required, and so is the `become` user's if `become` was
     /// requested.
-    async fn ledgers_of(&self, host: &str) -> Result<HostLedgers> {
-        let (connection, requested) = self.connection_and_user(host)?;
+    async fn read_host_ledgers(&self, host: &str) -> Result<HostLedgers> {
+        let (connection, become_user) = self.connection_and_user(host)?;
         let mut ledgers = HostLedgers {
             users: Vec::new(),
             recorded_name: host.to_owned(),
             unread_users: Vec::new(),
         };
         self.add_ledger(&mut ledgers, (connection.clone(), None)).await?;
-        if requested.is_some() {
-            self.add_ledger(&mut ledgers, (connection.clone(), requested)).await?;
+        if become_user.is_some() {
+            self.add_ledger(&mut ledgers, (connection.clone(), become_user)).await?;
         } else if let Some(user) =
             self.configured_become_user(host).ok().filter(|_| ledgers.lacks_root())
         {
             // `read_ledgers` warns if this fails.
             let _ = self.add_ledger(&mut ledgers, (connection.clone(), Some(user))).await;
         }
-        let recorded = ledgers.users.iter().flat_map(|user| user.summary.users.values().flatten());
-        let mut users: BTreeSet<String> = recorded.cloned().collect();
+        let recorded_users =
+            ledgers.users.iter().flat_map(|user| user.summary.users.values().flatten());
+        let mut users: BTreeSet<String> = recorded_users.cloned().collect();
         users.retain(|name| {
             ledgers.users.iter().all(|user| user.content.user != *name)
                 && !(name == "root" && ledgers.lacks_root())
@@ -116,10 +124,10 @@ impl Run {
     }
 
     async fn add_ledger(&self, ledgers: &mut HostLedgers, login: Login) -> Result<()> {
-        let slot = self.limits.forks.acquire().await;
+        let permit = self.limits.forks.acquire().await;
         let content = self.remotes.ledger(&login.0, login.1.as_ref()).await?;
-        drop(slot);
-        if ledgers.users.iter().all(|known| known.content.user != content.user) {
+        drop(permit);
+        if ledgers.users.iter().all(|existing| existing.content.user != content.user) {
             let summary = self.query(&login, &Query::Summary(login.0.host.clone())).await?;
             ledgers.users.push(UserLedger { content, summary, login });
         }

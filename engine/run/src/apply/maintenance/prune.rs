@@ -65,17 +65,17 @@ impl Run {
         let warnings = GroupedWarnings::default();
         let hosts: Vec<String> =
             language::locks::read(&self.fleet.inventory).hosts.keys().cloned().collect();
-        let found =
+        let orphans_by_host =
             futures::future::join_all(hosts.iter().map(|host| self.find_orphans(host, &warnings)))
                 .await;
-        let found = hosts
+        let orphans_by_host = hosts
             .iter()
-            .zip(found)
+            .zip(orphans_by_host)
             .filter(|(_, ledgers)| ledgers.iter().any(|ledger| !ledger.orphans.is_empty()));
-        let found: Vec<(&String, Vec<LedgerOrphans>)> = found.collect();
-        if !found.is_empty() {
+        let orphans_by_host: Vec<(&String, Vec<LedgerOrphans>)> = orphans_by_host.collect();
+        if !orphans_by_host.is_empty() {
             self.observer.observe(&Event::PruneStarted {
-                hosts: found.iter().map(|(host, _)| (*host).clone()).collect(),
+                hosts: orphans_by_host.iter().map(|(host, _)| (*host).clone()).collect(),
             });
         }
         let notifications = Notifications::of(self);
@@ -89,9 +89,9 @@ impl Run {
                 kept: IndexMap::new(),
             };
             prune.remove_all(ledgers).await;
-            prune.warn_of_kept();
+            prune.warn_about_kept_resources();
         };
-        futures::future::join_all(found.iter().map(prune)).await;
+        futures::future::join_all(orphans_by_host.iter().map(prune)).await;
         warnings.emit(self);
         notifications.run_handlers(self).await;
     }
@@ -133,7 +133,7 @@ impl HostPrune<'_> {
     /// Fails the host if there are so many removals that the wrong inventory or playbook may be in
     /// use.
     fn is_within_limit(&self, ledgers: &[LedgerOrphans], protection: &Protection) -> bool {
-        let counts = |orphan: &&Orphan| {
+        let counts_toward_limit = |orphan: &&Orphan| {
             orphan.retention.is_none()
                 && !orphan.is_companion
                 && protection.pattern_for(orphan.kind(), &orphan.change_name).is_none()
@@ -142,7 +142,7 @@ impl HostPrune<'_> {
         let removals: Vec<&str> = ledgers
             .iter()
             .flat_map(|ledger| &ledger.orphans)
-            .filter(counts)
+            .filter(counts_toward_limit)
             .map(|orphan| &*orphan.label)
             .collect();
         let (count, managed) =
@@ -150,7 +150,7 @@ impl HostPrune<'_> {
         let is_small =
             count <= MAX_REMOVALS && (count <= ALWAYS_ALLOWED_REMOVALS || count * 3 <= managed);
         if self.options.reviewed.is_some()
-            || self.options.most.map_or(is_small, |most| count <= most)
+            || self.options.most.map_or(is_small, |max_removals| count <= max_removals)
         {
             return true;
         }
@@ -166,11 +166,14 @@ impl HostPrune<'_> {
     }
 
     /// Returns the orphans to send to the host. A saved plan removes only what it lists.
-    fn selected(&mut self, ledger: &LedgerOrphans, protection: &Protection) -> Vec<Orphan> {
-        let reviewed =
-            self.options.reviewed.as_ref().map(|all| {
-                all.iter().filter(|(host, ..)| host == self.host).map(|(.., name)| name)
-            });
+    fn orphans_to_remove(
+        &mut self,
+        ledger: &LedgerOrphans,
+        protection: &Protection,
+    ) -> Vec<Orphan> {
+        let reviewed = self.options.reviewed.as_ref().map(|reviewed_removals| {
+            reviewed_removals.iter().filter(|(host, ..)| host == self.host).map(|(.., name)| name)
+        });
         let reviewed: Option<HashSet<&String>> = reviewed.map(Iterator::collect);
         let pattern_for =
             |orphan: &Orphan| protection.pattern_for(orphan.kind(), &orphan.change_name);
@@ -181,12 +184,12 @@ impl HostPrune<'_> {
             .filter(|orphan| !orphan.is_companion)
             .filter_map(|orphan| Some((&orphan.task, pattern_for(orphan)?)))
             .collect();
-        let mut selected = Vec::new();
+        let mut orphans_to_remove = Vec::new();
         for orphan in &ledger.orphans {
-            let of_task =
+            let task_pattern =
                 || protected_tasks.get(&orphan.task).copied().filter(|_| orphan.is_companion);
             if let Some(pattern) =
-                pattern_for(orphan).or_else(of_task).filter(|_| orphan.retention.is_none())
+                pattern_for(orphan).or_else(task_pattern).filter(|_| orphan.retention.is_none())
             {
                 self.keep(&ledger.redactor, orphan, &format!("`{PROTECT}` lists `{pattern}`"));
                 continue;
@@ -198,15 +201,15 @@ impl HostPrune<'_> {
                 None if reviewed.as_ref().is_some_and(|names| {
                     !names.contains(&ledger.redactor.text(&orphan.change_name))
                 }) => {}
-                _ => selected.push(orphan.clone()),
+                _ => orphans_to_remove.push(orphan.clone()),
             }
         }
-        selected
+        orphans_to_remove
     }
 
     /// Removes the orphans of one ledger. Returns false if the host cannot continue.
     async fn remove_from(&mut self, ledger: &LedgerOrphans, protection: &Protection) -> bool {
-        let orphans = self.selected(ledger, protection);
+        let orphans = self.orphans_to_remove(ledger, protection);
         // A request that removes a user first stops that user's agents, so it cannot be batched.
         let batches: Vec<&[Orphan]> = orphans
             .chunk_by(|a, b| a.task == b.task && a.user().is_none() && b.user().is_none())
@@ -215,13 +218,13 @@ impl HostPrune<'_> {
         for task in batches.iter().map(|batch| &batch[0].task) {
             let name =
                 || recorded_task_name(&task.name, &task.module, &task.place, &task.identity, false);
-            let new = || TaskRemovals {
+            let new_removals = || TaskRemovals {
                 name: name(),
                 requests_left: 0,
                 changes: Vec::new(),
                 elapsed: Duration::ZERO,
             };
-            tasks.entry(task).or_insert_with(new).requests_left += 1;
+            tasks.entry(task).or_insert_with(new_removals).requests_left += 1;
         }
         let mut can_continue = true;
         for batch in batches {
@@ -232,7 +235,7 @@ impl HostPrune<'_> {
             };
             let started_at = Instant::now();
             let mut result = match self.send(ledger, &task.name, batch).await {
-                Ok(response) => self.result_of(ledger, batch, response),
+                Ok(response) => self.build_task_result(ledger, batch, response),
                 Err(error) => TaskResult::plain(Status::Unreachable, Some(error.summary.clone())),
             };
             task.changes.append(&mut result.changes);
@@ -302,40 +305,43 @@ impl HostPrune<'_> {
             .await
     }
 
-    fn result_of(
+    fn build_task_result(
         &mut self,
         ledger: &LedgerOrphans,
         orphans: &[Orphan],
         mut response: Response,
     ) -> TaskResult {
         // If the request failed, the response reports the failure instead.
-        let kept: Vec<KeptResource> = Query::answer(&response).unwrap_or_default();
-        kept.iter()
-            .for_each(|kept| self.keep(&ledger.redactor, &orphans[kept.index], &kept.reason));
+        let retained: Vec<KeptResource> = Query::answer(&response).unwrap_or_default();
+        retained.iter().for_each(|retained| {
+            self.keep(&ledger.redactor, &orphans[retained.index], &retained.reason)
+        });
         if response.access {
             self.run.access_changes.note(&ledger.login.0, ledger.login.1.as_ref());
         }
         if !response.changes.is_empty() {
-            let kept: HashSet<usize> = kept.iter().map(|kept| kept.index).collect();
-            let removed = orphans.iter().enumerate().filter(|(index, _)| !kept.contains(index));
+            let retained: HashSet<usize> = retained.iter().map(|retained| retained.index).collect();
+            let removed = orphans.iter().enumerate().filter(|(index, _)| !retained.contains(index));
             removed.for_each(|(_, orphan)| {
                 self.notifications.notify(self.run, self.host, orphan, self.warnings)
             });
         }
         self.run.check_undo_data(self.host, &orphans[0].task.name, &mut response);
         response.returns.clear();
-        for redactor in [&ledger.redactor].into_iter().chain(&self.run.host_secrets.of(self.host)) {
+        for redactor in
+            [&ledger.redactor].into_iter().chain(&self.run.host_secrets.result_redactor(self.host))
+        {
             redactor.redact_response(&mut response);
         }
         std::mem::take(&mut response.warnings)
             .into_iter()
             .for_each(|warning| self.warnings.add(self.host, warning));
-        let done = result_from_response(response, None);
+        let result = result_from_response(response, None);
         TaskResult {
-            changes: done.changes,
-            changed: done.changed,
-            hint: done.hint,
-            ..TaskResult::plain(done.status, done.message)
+            changes: result.changes,
+            changed: result.changed,
+            hint: result.hint,
+            ..TaskResult::plain(result.status, result.message)
         }
     }
 
@@ -370,7 +376,7 @@ impl HostPrune<'_> {
         super::report_result(self.run, name, self.host, result);
     }
 
-    fn warn_of_kept(&self) {
+    fn warn_about_kept_resources(&self) {
         for (reason, labels) in &self.kept {
             let warning = match self.list_labels(labels) {
                 (labels, 1) => format!("{labels} is no longer declared and stays: {reason}"),
@@ -384,10 +390,10 @@ impl HostPrune<'_> {
     fn list_labels(&self, labels: &[String]) -> (String, usize) {
         let limit = if self.run.fleet.options.verbosity > 0 { usize::MAX } else { MAX_NAMED };
         let labels: IndexSet<&str> = labels.iter().map(String::as_str).collect();
-        let named = labels.iter().copied().take(limit).collect::<Vec<_>>().join(", ");
+        let listed = labels.iter().copied().take(limit).collect::<Vec<_>>().join(", ");
         match labels.len().saturating_sub(limit) {
-            0 => (named, labels.len()),
-            more => (format!("{named} and {more} more (listed with `-v`)"), labels.len()),
+            0 => (listed, labels.len()),
+            omitted => (format!("{listed} and {omitted} more (listed with `-v`)"), labels.len()),
         }
     }
 }

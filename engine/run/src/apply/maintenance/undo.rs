@@ -46,7 +46,7 @@ struct HostUndo<'a> {
     new_users: Vec<(&'a Login, String)>,
     has_changed: bool,
     /// Why the host cannot continue. A failed step does not stop the others.
-    stop: Option<HostExit>,
+    exit_reason: Option<HostExit>,
     has_failed: bool,
 }
 
@@ -65,7 +65,7 @@ impl Run {
     }
 
     async fn run_undo(&self, playbooks: &[PathBuf]) -> Result<(), Vec<Diagnostic>> {
-        let Some(undo) = self.more.undo.as_deref() else { return Ok(()) };
+        let Some(undo) = self.more_settings.undo.as_deref() else { return Ok(()) };
         for playbook in playbooks {
             let directory = playbook.parent().unwrap_or(Path::new(""));
             self.fleet.enter_playbook_dir(directory, self.templates.vault())?;
@@ -80,28 +80,29 @@ impl Run {
         let has_implicit_host = self.settings.limit.is_none()
             && !read(&self.fleet.inventory).hosts.contains_key(IMPLICIT_HOST)
             && undo.hosts.iter().all(|host| host != IMPLICIT_HOST);
-        let implicit = has_implicit_host.then_some(IMPLICIT_HOST);
-        let hosts: Vec<&str> = undo.hosts.iter().map(String::as_str).chain(implicit).collect();
-        let found = join_all(hosts.iter().map(|host| self.undo_history(host))).await;
-        let (mut histories, mut unread) = (Vec::new(), Vec::new());
-        for (host, history) in hosts.iter().zip(found) {
+        let implicit_host = has_implicit_host.then_some(IMPLICIT_HOST);
+        let hosts: Vec<&str> = undo.hosts.iter().map(String::as_str).chain(implicit_host).collect();
+        let results = join_all(hosts.iter().map(|host| self.undo_history(host))).await;
+        let (mut histories, mut read_errors) = (Vec::new(), Vec::new());
+        for (host, history) in hosts.iter().zip(results) {
             match history {
                 Ok(history) => histories.push(history),
-                Err(error) => unread.push((*host, *error)),
+                Err(error) => read_errors.push((*host, *error)),
             }
         }
         let target = lock(&undo.target).clone();
-        let runs = timeline::select(self, &target, &histories, implicit, &unread)?;
+        let runs = timeline::select(self, &target, &histories, implicit_host, &read_errors)?;
         *lock(&undo.target) = UndoTarget::Runs(runs.clone());
 
         histories.retain(|history| history.is_affected_by(&runs));
         let affected: Vec<String> = histories.iter().map(|history| history.host.clone()).collect();
         self.require_plan_for(&affected)?;
-        if let Some(plan) = self.more.plan.as_ref().filter(|_| self.live && !self.settings.resumes)
+        if let Some(plan) =
+            self.more_settings.plan.as_ref().filter(|_| self.live && !self.settings.resumes)
         {
             self.mark_plan_applied(plan, &affected.iter().cloned().collect()).await?;
         }
-        let unread_hosts = unread.iter().map(|(host, _)| (*host).to_owned());
+        let unread_hosts = read_errors.iter().map(|(host, _)| (*host).to_owned());
         self.observer.observe(&Event::PlayStarted {
             play: "undo".into(),
             hosts: affected.into_iter().chain(unread_hosts).collect(),
@@ -109,14 +110,14 @@ impl Run {
             checks: !self.live,
             wave: None,
         });
-        for (host, error) in &unread {
+        for (host, error) in &read_errors {
             self.report_unread_ledger(host, error);
             undo.remains.add(host, "everything: its undo data could not be read".to_owned());
         }
-        let mut all = Vec::new();
+        let mut host_undos = Vec::new();
         for history in &histories {
             self.progress.enter_play(&history.host);
-            all.push(HostUndo {
+            host_undos.push(HostUndo {
                 run: self,
                 undo,
                 history,
@@ -126,23 +127,23 @@ impl Run {
                 remains: IndexMap::new(),
                 new_users: Vec::new(),
                 has_changed: false,
-                stop: None,
+                exit_reason: None,
                 has_failed: false,
             });
         }
         let mut steps = Vec::new();
-        for host in &mut all {
+        for host in &mut host_undos {
             steps.push(host.perform_steps());
         }
         join_all(steps).await;
-        all.into_iter().for_each(HostUndo::finish);
+        host_undos.into_iter().for_each(HostUndo::finish);
         Ok(())
     }
 }
 
 impl<'a> HostUndo<'a> {
     async fn perform_steps(&mut self) {
-        for (label, reason) in self.history.gaps(self.runs) {
+        for (label, reason) in self.history.irreversible_changes(self.runs) {
             self.remains.entry(reason).or_default().insert(label);
         }
         for (name, step) in [
@@ -156,9 +157,10 @@ impl<'a> HostUndo<'a> {
             self.perform_for_all(name, step).await;
         }
         // An unfinished undo may have restored files without restarting their services.
-        let restarts = self.has_changed || self.history.ends_with_unfinished_undo();
-        self.perform_for_all("start services", UndoStep::StartServices(restarts)).await;
-        self.perform_for_all("restore the firewall", UndoStep::RestoreFirewall(restarts)).await;
+        let should_restart = self.has_changed || self.history.ends_with_unfinished_undo();
+        self.perform_for_all("start services", UndoStep::StartServices(should_restart)).await;
+        self.perform_for_all("restore the firewall", UndoStep::RestoreFirewall(should_restart))
+            .await;
         let users = std::mem::take(&mut self.new_users);
         self.logins.retain(|(user, _)| users.iter().all(|(_, new)| new != user));
         let removals = users.into_iter().map(|(login, user)| (login, UndoStep::RemoveUser(user)));
@@ -187,23 +189,23 @@ impl<'a> HostUndo<'a> {
         let task = recorded_task_name(name, "undo", "undo", name, false);
         let (started_at, mut result) = (Instant::now(), TaskResult::plain(Status::Ok, None));
         for (login, step) in requests {
-            if self.stop.is_some() || run.stopped() {
+            if self.exit_reason.is_some() || run.stopped() {
                 break;
             }
-            let mut own = match self.send(&task, login, step).await {
-                Ok(response) => self.result_of(&task, login, response),
+            let mut step_result = match self.send(&task, login, step).await {
+                Ok(response) => self.build_task_result(&task, login, response),
                 Err(error) => {
-                    self.stop = Some(HostExit::Unreachable);
+                    self.exit_reason = Some(HostExit::Unreachable);
                     TaskResult::plain(Status::Unreachable, Some(error.summary.clone()))
                 }
             };
             if run.has_deviated(&history.host) {
-                self.stop = Some(HostExit::Stale);
+                self.exit_reason = Some(HostExit::Stale);
             }
-            self.has_failed |= own.status == Status::Failed;
-            result.changes.append(&mut own.changes);
-            if own.status != Status::Ok {
-                result = TaskResult { changes: result.changes, ..own };
+            self.has_failed |= step_result.status == Status::Failed;
+            result.changes.append(&mut step_result.changes);
+            if step_result.status != Status::Ok {
+                result = TaskResult { changes: result.changes, ..step_result };
             }
         }
         if result.changes.is_empty() && result.status == Status::Ok {
@@ -248,7 +250,7 @@ impl<'a> HostUndo<'a> {
         reviewer.supervise(id, response, || async { true }).await
     }
 
-    fn result_of(
+    fn build_task_result(
         &mut self,
         task: &TaskName,
         login: &'a Login,
@@ -269,12 +271,12 @@ impl<'a> HostUndo<'a> {
         for warning in std::mem::take(&mut response.warnings) {
             run.warn(Diagnostic::input(format!("{host}: {warning}")));
         }
-        let done = result_from_response(response, None);
+        let result = result_from_response(response, None);
         TaskResult {
-            changes: done.changes,
-            changed: done.changed,
-            hint: done.hint,
-            ..TaskResult::plain(done.status, done.message)
+            changes: result.changes,
+            changed: result.changed,
+            hint: result.hint,
+            ..TaskResult::plain(result.status, result.message)
         }
     }
 
@@ -283,19 +285,19 @@ impl<'a> HostUndo<'a> {
         let (run, host) = (self.run, &self.history.host);
         let limit = if run.fleet.options.verbosity > 0 { usize::MAX } else { MAX_NAMED };
         for (reason, labels) in &self.remains {
-            let named: Vec<&str> = labels.iter().take(limit).map(String::as_str).collect();
-            let more = match labels.len() - named.len() {
+            let listed: Vec<&str> = labels.iter().take(limit).map(String::as_str).collect();
+            let omitted = match labels.len() - listed.len() {
                 0 => String::new(),
-                more => format!(" and {more} more (listed with `-v`)"),
+                omitted => format!(" and {omitted} more (listed with `-v`)"),
             };
-            self.undo.remains.add(host, format!("{}{more}: {reason}", named.join(", ")));
+            self.undo.remains.add(host, format!("{}{omitted}: {reason}", listed.join(", ")));
         }
-        if self.stop.is_some() || run.stopped() {
+        if self.exit_reason.is_some() || run.stopped() {
             let text = "the remaining steps: the undo was cut short; run it again to continue";
             self.undo.remains.add(host, text.to_owned());
         }
         // A host that has deviated from the plan has its exit reason already.
-        let exit = self.stop.or(self.has_failed.then_some(HostExit::Failed));
+        let exit = self.exit_reason.or(self.has_failed.then_some(HostExit::Failed));
         if let Some(exit) = exit.filter(|exit| *exit != HostExit::Stale) {
             run.progress.leave(host, exit);
         }

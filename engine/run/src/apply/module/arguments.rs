@@ -20,13 +20,13 @@ use protocol::value::{Map, Value};
 
 /// Returns the module name, which may be a template: `action: "{{ … }}"`.
 pub(crate) fn render_module_name(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<String> {
-    let written = &ctx.task.action.module;
-    if !written.contains("{{") {
-        return Ok(written.clone());
+    let raw_name = &ctx.task.action.module;
+    if !raw_name.contains("{{") {
+        return Ok(raw_name.clone());
     }
     let node = Node::new(
         ctx.task.action.place.clone(),
-        language::yaml::Data::Str(written.as_str().into()),
+        language::yaml::Data::Str(raw_name.as_str().into()),
     );
     let value = ctx.run.templates.value(&node, &scope.shared())?;
     Ok(value.to_string())
@@ -35,32 +35,34 @@ pub(crate) fn render_module_name(ctx: &TaskContext<'_>, scope: &HostScope) -> Re
 /// The rendered arguments of the task.
 pub(crate) fn arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Map> {
     let (run, action, shared) = (ctx.run, &ctx.task.action, scope.shared());
-    let called = render_module_name(ctx, scope)?;
-    let module = short_name(&called);
-    let mut args = defaults(ctx, scope, &called)?;
+    let module_name = render_module_name(ctx, scope)?;
+    let module = short_name(&module_name);
+    let mut args = defaults(ctx, scope, &module_name)?;
     for template in &action.templates {
         let value = run.templates.value(template, &shared)?;
         match (value.as_map(), value.first_unknown()) {
             (Some(map), _) => args.extend(map.clone()),
-            (None, Some(what)) => {
-                args.insert("_raw_params".into(), Value::unknown(what));
+            (None, Some(cause)) => {
+                args.insert("_raw_params".into(), Value::unknown(cause));
             }
             (None, None) if value.as_str() == Some(language::template::OMIT) => {}
-            (None, None) if library::takes_free_text(&called, &ctx.inherited.collections()) => {
+            (None, None)
+                if library::takes_free_text(&module_name, &ctx.inherited.collections()) =>
+            {
                 args.insert("_raw_params".into(), value);
             }
             (None, None) => return Err(not_a_dictionary(&value, template.place(), &action.module)),
         }
     }
     let render = |name: &str, node: &Node| {
-        let explained = |error| {
+        let with_context = |error| {
             Box::new(argument_error(
                 before_2_19::add_migration_hints(ctx, scope, node, error),
                 &action.module,
                 name,
             ))
         };
-        run.templates.value(node, &shared).map_err(|error| explained(*error))
+        run.templates.value(node, &shared).map_err(|error| with_context(*error))
     };
     for (name, node) in &action.args {
         let value = render(name, node)?;

@@ -48,45 +48,46 @@ pub(crate) async fn run(
     args: Map,
     (seconds, poll): (u64, f64),
 ) -> Result<ActionResult> {
-    let end = if poll > 0.0 { journal::step(ctx, scope, "async result", &args)? } else { None };
+    let result_step =
+        if poll > 0.0 { journal::step(ctx, scope, "async result", &args)? } else { None };
     if let Some(response) =
-        journal::resumed_result(ctx, target, end.as_deref()).await.filter(is_finished)
+        journal::resumed_result(ctx, target, result_step.as_deref()).await.filter(is_finished)
     {
         return Ok(result_from_response(response, target.delegate.clone()));
     }
     let redactor =
-        Arc::new(Redactor::of_task(&args, &environment(ctx, scope)?.1, ctx.run.templates.vault()));
+        Arc::new(Redactor::for_task(&args, &environment(ctx, scope)?.1, ctx.run.templates.vault()));
     let id = ctx.run.job_name();
-    let mut order = Map::default();
-    order.insert("jid".into(), id.as_str().into());
-    order.insert("folder".into(), async_dir(ctx, scope)?.into());
-    order.insert("seconds".into(), Value::Int(seconds.cast_signed()));
-    order.insert("module".into(), module.into());
-    order.insert(
+    let mut job_args = Map::default();
+    job_args.insert("jid".into(), id.as_str().into());
+    job_args.insert("folder".into(), async_dir(ctx, scope)?.into());
+    job_args.insert("seconds".into(), Value::Int(seconds.cast_signed()));
+    job_args.insert("module".into(), module.into());
+    job_args.insert(
         "args".into(),
         args.into_iter().map(|(k, v)| (k, v.revealed())).collect::<Map>().into(),
     );
     let started = result_from_response(
-        send(ctx, scope, target, STARTER, order).await?,
+        send(ctx, scope, target, STARTER, job_args).await?,
         target.delegate.clone(),
     );
     // A resumed run continues with the job that the interrupted run started.
     let id =
         started.returns.get("ansible_job_id").and_then(Value::as_str).map_or(id, str::to_owned);
-    ctx.run.host_secrets.keep_for_job(id.clone(), redactor);
+    ctx.run.host_secrets.remember_job_secrets(id.clone(), redactor);
     if poll == 0.0 || started.status != Status::Ok {
         let change = Change::new(Action::Run, module, format!("in the background, as {id}"));
         let changes = if started.earlier.is_none() { vec![change] } else { Vec::new() };
         return Ok(ActionResult { changed: Changed::Yes, changes, ..started });
     }
-    let mut done = wait(ctx, scope, target, (&id, end), (seconds, poll)).await?;
-    if done.returns.get("finished").is_some_and(Value::truthy) {
+    let mut result = wait(ctx, scope, target, (&id, result_step), (seconds, poll)).await?;
+    if result.returns.get("finished").is_some_and(Value::truthy) {
         // A failed cleanup is harmless: it only leaves one file behind.
         let _ = query_job(ctx, scope, target, (&id, None), "cleanup").await;
     }
-    report_job(ctx, &id, Some(done.status));
-    done.delegate.clone_from(&target.delegate);
-    Ok(done)
+    report_job(ctx, &id, Some(result.status));
+    result.delegate.clone_from(&target.delegate);
+    Ok(result)
 }
 
 /// Extends a module's planned result with the values that a background task returns during apply.
@@ -108,28 +109,28 @@ async fn wait(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     target: &Target,
-    (id, end): (&str, Option<Box<Step>>),
+    (id, result_step): (&str, Option<Box<Step>>),
     (seconds, poll): (u64, f64),
 ) -> Result<ActionResult> {
-    let (started_at, limit) = (Instant::now(), Duration::from_secs(seconds));
+    let (started_at, timeout) = (Instant::now(), Duration::from_secs(seconds));
     loop {
-        tokio::time::sleep(Duration::from_secs_f64(poll).min(limit)).await;
-        match query_job(ctx, scope, target, (id, end.clone()), "status").await {
+        tokio::time::sleep(Duration::from_secs_f64(poll).min(timeout)).await;
+        match query_job(ctx, scope, target, (id, result_step.clone()), "status").await {
             Ok(response) => {
-                let done = result_from_response(response, target.delegate.clone());
-                if done.status != Status::Ok
-                    || done.returns.get("finished").is_some_and(Value::truthy)
+                let result = result_from_response(response, target.delegate.clone());
+                if result.status != Status::Ok
+                    || result.returns.get("finished").is_some_and(Value::truthy)
                 {
-                    return Ok(done);
+                    return Ok(result);
                 }
                 report_job(ctx, id, None);
             }
-            Err(error) if error.kind == Kind::Unreachable && started_at.elapsed() < limit => {
+            Err(error) if error.kind == Kind::Unreachable && started_at.elapsed() < timeout => {
                 ctx.run.remotes.reset(&target.connection).await;
             }
             Err(error) => return Err(error),
         }
-        if started_at.elapsed() >= limit {
+        if started_at.elapsed() >= timeout {
             let message =
                 format!("async task did not complete within the requested time - {seconds}s");
             let returns = Map::from_iter([
@@ -146,12 +147,12 @@ fn is_finished(response: &Response) -> bool {
 }
 
 /// Calls `async_status` for a job in `mode` (`status` or `cleanup`), and redacts the job's secrets
-/// in the response. `end` is the journal entry for the job's result.
+/// in the response. `result_step` is the journal entry for the job's result.
 async fn query_job(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     target: &Target,
-    (id, end): (&str, Option<Box<Step>>),
+    (id, result_step): (&str, Option<Box<Step>>),
     mode: &str,
 ) -> Result<Response> {
     let args = [
@@ -161,9 +162,9 @@ async fn query_job(
     ];
     let args =
         args.into_iter().map(|(name, value)| (Value::from(name), Value::from(value))).collect();
-    let end = end.map(|step| Box::new(Step { resumes: false, ..*step }));
-    let mut response = send_as(ctx, scope, target, "async_status", args, end).await?;
-    let redactor = ctx.run.host_secrets.of_job(id);
+    let result_step = result_step.map(|step| Box::new(Step { resumes: false, ..*step }));
+    let mut response = send_as(ctx, scope, target, "async_status", args, result_step).await?;
+    let redactor = ctx.run.host_secrets.job_redactor(id);
     redactor.iter().for_each(|redactor| redactor.redact_response(&mut response));
     Ok(response)
 }
@@ -174,14 +175,14 @@ pub(crate) async fn status(
     scope: &HostScope,
     args: Map,
 ) -> Result<ActionResult> {
-    if let Some(what) = args.values().find_map(Value::first_unknown) {
+    if let Some(cause) = args.values().find_map(Value::first_unknown) {
         return Ok(ActionResult::unknown(format!(
-            "asks for a task in the background that depends on {what}"
+            "asks for a task in the background that depends on {cause}"
         )));
     }
-    let known =
+    let validation =
         modules::registry::find("async_status").map(|module| (module.check)(&args)).transpose();
-    known.map_err(|e| at_argument(ctx, e))?;
+    validation.map_err(|e| at_argument(ctx, e))?;
     let text = |name: &str| args.get(name).map(|v| v.reveal().to_string());
     let (id, mode) =
         (text("jid").unwrap_or_default(), text("mode").unwrap_or_else(|| "status".into()));
@@ -194,8 +195,8 @@ pub(crate) async fn status(
 
 /// Returns the directory on the host that holds job results.
 fn async_dir(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<String> {
-    let named = variable(ctx.run, scope, "ansible_async_dir")?;
-    Ok(named.map_or_else(|| FOLDER.to_string(), |v| v.reveal().to_string()))
+    let configured = variable(ctx.run, scope, "ansible_async_dir")?;
+    Ok(configured.map_or_else(|| FOLDER.to_string(), |v| v.reveal().to_string()))
 }
 
 /// Notifies callbacks and the `ansible-playbook` output of a job's final `status`. `None` means

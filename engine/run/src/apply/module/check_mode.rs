@@ -22,30 +22,30 @@ pub(crate) fn runs_in_check_mode(ctx: &TaskContext<'_>, scope: &HostScope) -> Re
 /// Fills the unknown return values of a command that was not run, as if it had exited with 0 and
 /// printed nothing.
 pub(crate) fn without_output(returns: Map) -> Map {
-    let silent = |name: &Value| match name.as_str().unwrap_or_default() {
+    let empty_value = |name: &Value| match name.as_str().unwrap_or_default() {
         "rc" => Value::Int(0),
         "stdout" | "stderr" => Value::str(""),
         "stdout_lines" | "stderr_lines" => Value::list([]),
         _ => Value::Null,
     };
-    let known = |(name, value): (Value, Value)| match value.first_unknown() {
-        Some(_) => (name.clone(), silent(&name)),
+    let fill_unknown = |(name, value): (Value, Value)| match value.first_unknown() {
+        Some(_) => (name.clone(), empty_value(&name)),
         None => (name, value),
     };
-    returns.into_iter().map(known).collect()
+    returns.into_iter().map(fill_unknown).collect()
 }
 
 /// Adjusts the result of a `check_mode: true` task during apply. Removes unknown values, because
 /// they would prevent later tasks from running.
-pub(crate) fn without_unknown(mut done: ActionResult) -> ActionResult {
-    done.returns.retain(|_, value| value.first_unknown().is_none());
-    if done.changed == Changed::Unknown {
-        done.changed = Changed::Yes;
+pub(crate) fn without_unknown(mut result: ActionResult) -> ActionResult {
+    result.returns.retain(|_, value| value.first_unknown().is_none());
+    if result.changed == Changed::Unknown {
+        result.changed = Changed::Yes;
     }
-    if done.status == Status::Unknown {
-        done.status = Status::Ok;
+    if result.status == Status::Unknown {
+        result.status = Status::Ok;
     }
-    done
+    result
 }
 
 /// Returns true if this task changes its host and `--target` does not limit it.
@@ -58,6 +58,7 @@ pub(crate) fn may_change(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<boo
     let Some((value, node)) = ctx.rendered_keyword("check_mode", scope)? else {
         return Ok(ctx.run.live);
     };
-    let wrong = |why| Box::new(Diagnostic::input(format!("`check_mode` {why}")).at(node.place()));
-    Ok(!bool::from_value(&value).map_err(wrong)? && !must_not_execute())
+    let type_error =
+        |reason| Box::new(Diagnostic::input(format!("`check_mode` {reason}")).at(node.place()));
+    Ok(!bool::from_value(&value).map_err(type_error)? && !must_not_execute())
 }

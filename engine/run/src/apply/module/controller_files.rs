@@ -27,11 +27,11 @@ fn is_controller(target: &Target) -> bool {
 
 /// Marks the content of a controller path as unknown in the plan, or of any path if `path` is
 /// `None`. Does nothing unless `target` is the controller.
-pub(crate) fn leave_open(target: &Target, path: Option<&str>, what: &str) {
+pub(crate) fn mark_path_unknown(target: &Target, path: Option<&str>, origin: &str) {
     match path {
         _ if !is_controller(target) => {}
-        Some(path) => planned::mark_content_unknown(Path::new(path), what),
-        None => planned::may_make(what, ""),
+        Some(path) => planned::mark_content_unknown(Path::new(path), origin),
+        None => planned::may_make(origin, ""),
     }
 }
 
@@ -46,9 +46,9 @@ impl CommandWords {
             return None;
         }
         let is_command = playbook::controller_actions::traits(module).runs_command;
-        let leaves =
+        let may_write_files =
             !is_command || !host::processes::effects::predict_for_task(module, args).is_nothing();
-        leaves.then(|| CommandWords(Value::from(args.clone()).to_json().to_string()))
+        may_write_files.then(|| CommandWords(Value::from(args.clone()).to_json().to_string()))
     }
 }
 
@@ -57,17 +57,17 @@ impl CommandWords {
 pub(crate) async fn record_planned_changes(
     ctx: &TaskContext<'_>,
     target: &Target,
-    words: Option<CommandWords>,
+    command_words: Option<CommandWords>,
     secret: bool,
     response: &Response,
 ) {
     if !is_controller(target) {
         return;
     }
-    let name = format!("the task `{}`", ctx.name.name);
-    let mut files = 0;
+    let origin = format!("the task `{}`", ctx.name.name);
+    let mut file_count = 0;
     for change in &response.changes {
-        files += usize::from(change.kind == "file");
+        file_count += usize::from(change.kind == "file");
         let path = Path::new(&change.name);
         match (change.kind.as_str(), change.action) {
             ("file" | "directory" | "link", Action::Delete) => planned::mark_removed(path),
@@ -75,10 +75,12 @@ pub(crate) async fn record_planned_changes(
             // Only the file's attributes change.
             ("file", Action::Update)
                 if !change.fields.iter().any(|field| field.name == "content") => {}
-            ("file" | "link", _) if files > MAX_TRACKED_FILES => {
-                planned::mark_content_unknown(path, &name)
+            ("file" | "link", _) if file_count > MAX_TRACKED_FILES => {
+                planned::mark_content_unknown(path, &origin)
             }
-            ("file", _) if let Some(hash) = local_content_hash(ctx, change, words.as_ref()) => {
+            ("file", _)
+                if let Some(hash) = local_content_hash(ctx, change, command_words.as_ref()) =>
+            {
                 let contents = ctx.run.remotes.contents().clone();
                 planned::file_from(
                     path,
@@ -88,16 +90,16 @@ pub(crate) async fn record_planned_changes(
             }
             ("file" | "link", _) => match content(ctx, target, path).await {
                 Some(content) => planned::file(path, content, secret),
-                None => planned::mark_content_unknown(path, &name),
+                None => planned::mark_content_unknown(path, &origin),
             },
-            _ if may_create_files(change) => {
-                words.iter().for_each(|words| planned::may_make(&name, &words.0))
-            }
+            _ if may_create_files(change) => command_words
+                .iter()
+                .for_each(|command_words| planned::may_make(&origin, &command_words.0)),
             _ => {}
         }
     }
     if matches!(response.status, Status::Unknown(_)) {
-        words.iter().for_each(|words| planned::may_make(&name, &words.0));
+        command_words.iter().for_each(|command_words| planned::may_make(&origin, &command_words.0));
     }
 }
 
@@ -113,13 +115,13 @@ fn may_create_files(change: &Change) -> bool {
 fn local_content_hash(
     ctx: &TaskContext<'_>,
     change: &Change,
-    words: Option<&CommandWords>,
+    command_words: Option<&CommandWords>,
 ) -> Option<String> {
     let after = &change.fields.iter().find(|field| field.name == "content")?.after;
     let (hash, size) = parse_shown_digest(after.as_str().filter(|_| !after.has_secret())?)?;
     // For an existing file, a change may show only the part that differs.
-    let is_whole =
-        change.action == Action::Create || words.is_some_and(|words| words.0.contains(hash));
+    let is_whole = change.action == Action::Create
+        || command_words.is_some_and(|command_words| command_words.0.contains(hash));
     (is_whole && size <= MAX_CONTENT_BYTES.unsigned_abs() && ctx.run.remotes.contents().has(hash))
         .then(|| hash.to_owned())
 }

@@ -36,18 +36,19 @@ pub(crate) fn environment(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
 ) -> Result<(Variables, Vec<Value>)> {
-    let (mut all, mut hidden) = (indexmap::IndexMap::new(), Vec::new());
+    let (mut variables, mut secrets) = (indexmap::IndexMap::new(), Vec::new());
     // The environment may refer to facts, so undefined entries are skipped while gathering facts.
-    let gathers = controller_actions::has(short_name(&ctx.task.action.module), Trait::GathersFacts);
+    let gathers_facts =
+        controller_actions::has(short_name(&ctx.task.action.module), Trait::GathersFacts);
     for node in ctx.inherited.others.get("environment").into_iter().flatten() {
-        if gathers && let Some(pairs) = node.as_map() {
+        if gathers_facts && let Some(pairs) = node.as_map() {
             for (key, value) in pairs {
                 match ctx.run.templates.value(value, &scope.shared()) {
                     Err(error) if error.kind == Kind::Undefined => {}
                     value => {
                         let value = value?;
-                        all.insert(key.raw().to_string(), value.reveal().to_string());
-                        hidden.extend(Some(value).filter(Value::has_secret));
+                        variables.insert(key.raw().to_string(), value.reveal().to_string());
+                        secrets.extend(Some(value).filter(Value::has_secret));
                     }
                 }
             }
@@ -63,15 +64,14 @@ pub(crate) fn environment(
             super::arguments::before_2_19::convert_string(ctx, "environment", &value, node.place())
                 .unwrap_or(value);
         if value.has_secret() {
-            hidden.push(value.clone());
+            secrets.push(value.clone());
         }
         let dictionaries: Vec<Value> =
             value.as_list().map_or_else(|| vec![value.clone()], <[Value]>::to_vec);
         for dictionary in dictionaries {
             match dictionary.as_map() {
-                Some(map) => {
-                    all.extend(map.iter().map(|(k, v)| (k.to_string(), v.reveal().to_string())))
-                }
+                Some(map) => variables
+                    .extend(map.iter().map(|(k, v)| (k.to_string(), v.reveal().to_string()))),
                 None if matches!(dictionary, Value::Null)
                     || dictionary
                         .as_str()
@@ -86,5 +86,5 @@ pub(crate) fn environment(
             }
         }
     }
-    Ok((all.into_iter().collect(), hidden))
+    Ok((variables.into_iter().collect(), secrets))
 }

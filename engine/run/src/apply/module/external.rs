@@ -22,12 +22,12 @@ use std::path::{Path, PathBuf};
 
 /// Finds the source file of an external module.
 pub(crate) fn find(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Option<PathBuf> {
-    let folders: Vec<PathBuf> = scope
+    let directories: Vec<PathBuf> = scope
         .search_path("library")
         .into_iter()
-        .filter(|folder| folder.ends_with("library"))
+        .filter(|directory| directory.ends_with("library"))
         .collect();
-    library::find_among(name, &folders, &ctx.task.path, &ctx.inherited.collections())
+    library::find_among(name, &directories, &ctx.task.path, &ctx.inherited.collections())
 }
 
 /// Detects from a module's source, as Ansible does, how it takes its arguments: `packed` (uses
@@ -35,7 +35,7 @@ pub(crate) fn find(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Opti
 /// (`key=value`).
 fn kind(source: &[u8]) -> &'static str {
     let text = String::from_utf8_lossy(source);
-    let holds = |part: &str| text.contains(part);
+    let contains = |part: &str| text.contains(part);
     let imports = [
         "from ansible.module_utils",
         "import ansible.module_utils",
@@ -46,11 +46,11 @@ fn kind(source: &[u8]) -> &'static str {
     ];
     if source.contains(&0) {
         "json"
-    } else if imports.iter().any(|import| holds(import)) {
+    } else if imports.iter().any(|import| contains(import)) {
         "packed"
-    } else if holds("<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>") {
+    } else if contains("<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>") {
         "inserted"
-    } else if holds("WANT_JSON") {
+    } else if contains("WANT_JSON") {
         "json"
     } else {
         "pairs"
@@ -88,7 +88,8 @@ pub(crate) async fn run(
     if let Some(core) = &core {
         let source = String::from_utf8_lossy(&source);
         let module = PythonModule { path, source: &source, playbook: &playbook, core };
-        let support = ctx.run.python_libraries.offer(&module, contents, !ctx.run.more.lockstep);
+        let support =
+            ctx.run.python_libraries.offer(&module, contents, !ctx.run.more_settings.lockstep);
         let support = support.map_err(|e| {
             Diagnostic::new(Kind::System, "cannot pack Ansible's Python library")
                 .note(e.to_string())
@@ -99,25 +100,25 @@ pub(crate) async fn run(
         }
     }
     call.insert("_blob".into(), contents.keep(source).into());
-    let python =
-        text(ctx, scope, "ansible_python_interpreter")?.or_else(|| ctx.run.more.python.clone());
+    let python = text(ctx, scope, "ansible_python_interpreter")?
+        .or_else(|| ctx.run.more_settings.python.clone());
     if let Some(python) = python.filter(|python| !python.starts_with("auto")) {
         call.insert("_interpreter".into(), python.into());
     }
     let planned_call = ctx.run.fleet.prediction.is_some().then(|| self::call_as_change(&call));
-    let mut done = on_host(ctx, scope, "foreign", call).await?;
-    register_secrets(ctx, &mut done);
+    let mut result = on_host(ctx, scope, "foreign", call).await?;
+    register_secrets(ctx, &mut result);
     if let Some(planned_call) = planned_call {
         // The module did not run, so even the keys of its result are unknown.
-        if done.status == Status::Ok
-            && done.changes.iter().any(|change| change.action == Action::Run)
+        if result.status == Status::Ok
+            && result.changes.iter().any(|change| change.action == Action::Run)
         {
-            done.returns.clear();
-            done.returns.insert(UNKNOWN_RESULT.into(), Value::Bool(true));
-            done.changed = Changed::Unknown;
+            result.returns.clear();
+            result.returns.insert(UNKNOWN_RESULT.into(), Value::Bool(true));
+            result.changed = Changed::Unknown;
         }
         // Some collections detect check mode with a module instead of `ansible_check_mode`.
-        if let Some(check_mode @ Value::Bool(true)) = done
+        if let Some(check_mode @ Value::Bool(true)) = result
             .returns
             .get_mut("check_mode")
             .filter(|_| ctx.inherited.nearest("check_mode").is_none())
@@ -125,25 +126,26 @@ pub(crate) async fn run(
             *check_mode = Value::Bool(false);
             mark_dependent();
         }
-        done.changes
+        result
+            .changes
             .iter_mut()
             .for_each(|change| change.fields.extend(planned_call.fields.iter().cloned()));
     }
     if core == Some(Core::StandIns)
-        && done.message.as_ref().is_some_and(|text| text.contains("'ansible"))
+        && result.message.as_ref().is_some_and(|text| text.contains("'ansible"))
     {
-        done.hint = Some(
+        result.hint = Some(
             "the module needs Ansible's whole module library: run `engine install` to fetch it, or install ansible-core on this machine".into(),
         );
     }
-    Ok(done)
+    Ok(result)
 }
 
 /// Removes from a result the secrets that the module registered with `module_utils.secrets`, and
 /// registers them for redaction. Since ansible-core 2.22 they include the values of its `no_log`
 /// options, which the module no longer masks itself.
-pub(crate) fn register_secrets(ctx: &TaskContext<'_>, done: &mut ActionResult) {
-    if let Some(secrets) = done.returns.shift_remove("_ansible_new_secrets") {
+pub(crate) fn register_secrets(ctx: &TaskContext<'_>, result: &mut ActionResult) {
+    if let Some(secrets) = result.returns.shift_remove("_ansible_new_secrets") {
         ctx.run
             .host_secrets
             .register(ctx.host, &Redactor::of([&secrets.into_secret()], ctx.run.templates.vault()));
@@ -180,9 +182,9 @@ fn text(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Result<Option<S
 fn internal_arguments(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Result<Map> {
     // Modules create files in this directory and then move them, so it must be on a disk filesystem
     // that preserves file attributes.
-    let temporary = text(ctx, scope, "ansible_remote_tmp")?.unwrap_or_else(|| "/var/tmp".into());
-    let known: [(&str, Value); 10] = [
-        ("_ansible_remote_tmp", temporary.into()),
+    let remote_tmp = text(ctx, scope, "ansible_remote_tmp")?.unwrap_or_else(|| "/var/tmp".into());
+    let arguments: [(&str, Value); 10] = [
+        ("_ansible_remote_tmp", remote_tmp.into()),
         ("_ansible_check_mode", Value::Bool(!changes_host(ctx, scope)?)),
         ("_ansible_no_log", Value::Bool(scope.hidden)),
         ("_ansible_debug", Value::Bool(false)),
@@ -196,7 +198,7 @@ fn internal_arguments(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> R
             Value::list(["fuse", "nfs", "vboxsf", "ramfs", "9p", "vfat"].map(Value::str)),
         ),
     ];
-    Ok(known.into_iter().map(|(key, value)| (Value::str(key), value)).collect())
+    Ok(arguments.into_iter().map(|(key, value)| (Value::str(key), value)).collect())
 }
 
 #[cfg(test)]

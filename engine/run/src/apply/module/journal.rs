@@ -35,8 +35,9 @@ pub(crate) fn step(
     {
         return Ok(None);
     }
-    let (environment, hidden) = environment(ctx, scope)?;
-    let secret = scope.hidden || !hidden.is_empty() || args.values().any(Value::has_secret);
+    let (environment, environment_secrets) = environment(ctx, scope)?;
+    let is_secret =
+        scope.hidden || !environment_secrets.is_empty() || args.values().any(Value::has_secret);
     let mut args = args.clone();
     if module == STARTER {
         // The job ID differs on every run.
@@ -48,22 +49,22 @@ pub(crate) fn step(
         Value::from(args).revealed().to_json()
     );
     // A plain digest could be used to guess a secret, so use an HMAC with the user's key.
-    let own = if secret { host::own_key() } else { None };
-    if secret && own.is_none() {
+    let user_key = if is_secret { host::own_key() } else { None };
+    if is_secret && user_key.is_none() {
         return Ok(None);
     }
-    let digest = own.as_ref().map_or_else(
+    let digest = user_key.as_ref().map_or_else(
         || Sha256::digest(&digest_input).to_vec(),
-        |own| hmac_sha256(own, &digest_input),
+        |user_key| hmac_sha256(user_key, &digest_input),
     );
-    let words: String = digest.iter().take(16).map(|byte| format!("{byte:02x}")).collect();
+    let hex_digest: String = digest.iter().take(16).map(|byte| format!("{byte:02x}")).collect();
     let (count, is_past_resume) = steps.with(ctx.host, |journal| {
-        let count = journal.occurrences.entry(words.clone()).or_default();
+        let count = journal.occurrences.entry(hex_digest.clone()).or_default();
         *count += 1;
         (*count, journal.is_past_resume)
     });
-    let id = format!("{words}-{count}");
-    let key = own.map(|own| hmac_sha256(&own, &id)).unwrap_or_default();
+    let id = format!("{hex_digest}-{count}");
+    let key = user_key.map(|user_key| hmac_sha256(&user_key, &id)).unwrap_or_default();
     let run = ctx.run.journal_run_id().to_owned();
     Ok(Some(Box::new(Step {
         run,

@@ -10,7 +10,7 @@ use crate::apply::context::TaskContext;
 use crate::apply::context::probes::Probe;
 use crate::apply::context::review::Attempt;
 use crate::apply::run::connection_options::Target;
-use crate::apply::run::package_tasks::is_resolved_ahead;
+use crate::apply::run::package_tasks::can_batch_packages;
 use crate::apply::run::records::ledger::declarer;
 use crate::apply::run::redaction::Redactor;
 use crate::apply::run::review::Reviewer;
@@ -76,48 +76,53 @@ pub(crate) async fn send_as(
     mut args: Map,
     step: Option<Box<Step>>,
 ) -> Result<Response> {
-    let covered_text = args.shift_remove(REDACTED_CONTENT_ARGUMENT).map(|text| text.to_string());
-    let gaps = args.shift_remove(PLACEHOLDERS_ARGUMENT);
-    let has_secret_gaps = gaps.as_ref().is_some_and(Value::has_secret);
-    let gaps = gaps.map(|what| what.reveal().to_string());
-    let mut step = ctx.run.records.journal.met(step);
+    let redacted_content =
+        args.shift_remove(REDACTED_CONTENT_ARGUMENT).map(|text| text.to_string());
+    let placeholder_cause = args.shift_remove(PLACEHOLDERS_ARGUMENT);
+    let has_secret_placeholders = placeholder_cause.as_ref().is_some_and(Value::has_secret);
+    let placeholder_cause = placeholder_cause.map(|cause| cause.reveal().to_string());
+    let mut step = ctx.run.records.journal.reserve(step);
     report_escalation(ctx, target)?;
     let timeout = ctx.time_limit(scope)?.map_or(0, |limit| limit.as_secs());
     let traits = playbook::controller_actions::traits(module);
     // An external module's arguments determine whether it may change anything.
-    let only = ctx
-        .selected_on(target)
-        .map(|only| if traits.runs_external_module { Vec::new() } else { only });
+    let selected_resources = ctx.selected_resources_on(target).map(|selected_resources| {
+        if traits.runs_external_module { Vec::new() } else { selected_resources }
+    });
     // Rendered first, because a plan does not execute a task whose environment depends on
     // `ansible_check_mode`.
-    let (mut environment, hidden) = environment(ctx, scope)?;
+    let (mut environment, environment_secrets) = environment(ctx, scope)?;
     // Even with `check_mode: false`, a plan gains nothing from running these for real, and they
     // would miss the changes of earlier tasks.
     let is_simulated = ctx.run.fleet.prediction.is_some()
         && (traits.returns_temporary_path || reads_own_host(module));
     let live = may_change(ctx, scope)?
-        && !(traits.runs_external_module && only.is_some())
+        && !(traits.runs_external_module && selected_resources.is_some())
         && !is_simulated;
     if traits.ignores_home_variable {
         environment.retain(|(name, _)| name != "HOME");
     }
     // Even a plan must record declarations, in order to find orphans and conflicts with other
     // projects.
-    let recorded = if ctx.run.live {
+    let should_record = if ctx.run.live {
         live
     } else {
-        !ctx.run.settings.forgetful && ctx.flag("check_mode").is_ok_and(|checks| !checks)
+        !ctx.run.settings.forgetful && ctx.flag("check_mode").is_ok_and(|check_mode| !check_mode)
     };
-    let record = if recorded {
-        journal::record(ctx, module, &args, scope.hidden || !hidden.is_empty())
+    let record = if should_record {
+        journal::record(ctx, module, &args, scope.hidden || !environment_secrets.is_empty())
     } else {
         None
     };
-    let redactor = Arc::new(Redactor::of_task(&args, &hidden, ctx.run.templates.vault()));
+    let redactor =
+        Arc::new(Redactor::for_task(&args, &environment_secrets, ctx.run.templates.vault()));
     if !scope.hidden {
-        ctx.run.host_secrets.keep_values(
+        ctx.run.host_secrets.remember_values(
             ctx.host,
-            &Redactor::of_parts(args.values().chain(&hidden), ctx.run.templates.vault()),
+            &Redactor::for_secret_parts(
+                args.values().chain(&environment_secrets),
+                ctx.run.templates.vault(),
+            ),
         );
     }
     let may_declare =
@@ -126,7 +131,7 @@ pub(crate) async fn send_as(
     if may_declare && is_recorded {
         ctx.run.records.ledger_use.note_task(ctx.host, &ctx.name.name, target);
     }
-    let secret = scope.hidden || has_secret_gaps || args.values().any(Value::has_secret);
+    let secret = scope.hidden || has_secret_placeholders || args.values().any(Value::has_secret);
     let guard = revert_after::rollback_timer(ctx, scope)?;
     let is_read_only = !live
         && ctx
@@ -134,7 +139,7 @@ pub(crate) async fn send_as(
             .changed_when
             .as_ref()
             .is_some_and(|node| matches!(node.data(), Data::Bool(false)));
-    let words = if ctx.run.live || live || is_read_only {
+    let command_words = if ctx.run.live || live || is_read_only {
         None
     } else {
         controller_files::CommandWords::of(target, module, &args)
@@ -159,7 +164,7 @@ pub(crate) async fn send_as(
         unseen: ctx.task.register.is_none()
             && !ctx.task.reads_own_results
             && !ctx.run.observer.is_curious(),
-        only,
+        only: selected_resources,
         // A task with `revert_after` already has its own guard.
         access: if (live || !ctx.run.live) && guard.is_none() {
             ctx.lockout_rollback_id(scope, &target.connection)?
@@ -168,8 +173,8 @@ pub(crate) async fn send_as(
         },
         guard,
         step: step.step(),
-        gaps,
-        covered: covered_text,
+        gaps: placeholder_cause,
+        covered: redacted_content,
         ..Request::default()
     });
     if request.record.as_ref().is_some_and(|record| record.secret) {
@@ -186,12 +191,12 @@ pub(crate) async fn send_as(
     };
     let _offered = (!ctx.run.live
         && !live
-        && !ctx.run.more.lockstep
-        && is_resolved_ahead(module, ctx.inherited))
+        && !ctx.run.more_settings.lockstep
+        && can_batch_packages(module, ctx.inherited))
     .then(|| {
         let (run, host, module) = (ctx.run.clone(), ctx.host.to_owned(), module.to_owned());
         ctx.run.remotes.later_packages().offer(request.id, move || {
-            run.package_tasks.guess(&run.fleet, &run.templates, &host, &module)
+            run.package_tasks.predict_packages(&run.fleet, &run.templates, &host, &module)
         })
     });
     if let Some(reviewer) = &reviewer {
@@ -204,7 +209,7 @@ pub(crate) async fn send_as(
         reviewer.restrict(&mut request, subject.as_deref());
     }
     rules::protect(ctx, target, &mut request)?;
-    let sent = match reviewer {
+    let result = match reviewer {
         Some(reviewer) => {
             Box::pin(
                 reviewer
@@ -214,7 +219,7 @@ pub(crate) async fn send_as(
         }
         None => exchange(ctx, scope, target, request).await,
     };
-    match &sent {
+    match &result {
         Ok(response) if !matches!(response.status, Status::Refused) => {
             step.take().into_iter().for_each(|step| {
                 ctx.run.records.journal.record_response(step, target, module, response)
@@ -229,7 +234,7 @@ pub(crate) async fn send_as(
     }
     // The host records nothing for a task that fails, runs in check mode or runs in the background,
     // even if the run continues.
-    let has_failed = match &sent {
+    let has_failed = match &result {
         Ok(response) => matches!(response.status, Status::Failed(_) | Status::Unknown(_)),
         Err(error) => error.kind != Kind::Unknown,
     };
@@ -238,7 +243,7 @@ pub(crate) async fn send_as(
     if may_declare && (has_failed || !is_recorded || is_delegated) {
         ctx.note_unevaluated();
     }
-    let mut response = sent?;
+    let mut response = result?;
     rules::note_refusal(ctx, &response);
     ctx.run.check_undo_data(ctx.host, &ctx.name.name, &mut response);
     if live && response.changes.iter().any(|change| change.action == Action::Run) {
@@ -250,7 +255,8 @@ pub(crate) async fn send_as(
         ctx.run.note_irreversible(ctx.host, &ctx.name.name, "delegated tasks are not undone");
     }
     if !ctx.run.live && !live {
-        controller_files::record_planned_changes(ctx, target, words, secret, &response).await;
+        controller_files::record_planned_changes(ctx, target, command_words, secret, &response)
+            .await;
     }
     if live && ctx.run.fleet.prediction.is_some() {
         response
@@ -265,7 +271,7 @@ pub(crate) async fn send_as(
     redactor.redact_response(&mut response);
     // The values of a `no_log` task may legitimately appear elsewhere.
     if !scope.hidden && !response.changes.is_empty() {
-        ctx.run.host_secrets.keep(ctx.host, &redactor);
+        ctx.run.host_secrets.remember_arguments(ctx.host, &redactor);
     }
     Ok(response)
 }
@@ -330,26 +336,27 @@ async fn exchange(
     target: &Target,
     mut request: Box<Request>,
 ) -> Result<Response> {
-    let too_early = || Box::new(Diagnostic::new(Kind::Unknown, "what comes before is not over"));
+    let too_early_error =
+        || Box::new(Diagnostic::new(Kind::Unknown, "what comes before is not over"));
     if let Some(guard) = request.guard.clone().filter(|_| request.live) {
         if !ctx.start().await {
-            return Err(too_early());
+            return Err(too_early_error());
         }
         let _slot = ctx.slot.permit(&ctx.run.limits.forks).await;
         return Box::pin(revert_after::run(ctx, target, *request, &guard)).await;
     }
-    let safe = ctx.may_release_next();
+    let may_release_next = ctx.may_release_next();
     if !ctx.may_send(scope) {
-        return Err(too_early());
+        return Err(too_early_error());
     }
-    let asking = ctx.sending.lock().await;
+    let send_guard = ctx.send_lock.lock().await;
     ctx.slot.wait_for_route(&target.connection, target.user.as_ref(), &request).await;
     let permit = ctx.slot.permit(&ctx.run.limits.forks).await;
     // Decide this before calling `may_send`, which accounts for every earlier change once the turn
     // is open.
     let is_probe = request.live && ctx.may_only_probe();
     if !ctx.may_send(scope) {
-        return Err(too_early());
+        return Err(too_early_error());
     }
     let probe = is_probe.then(|| ctx.probes.begin());
     if is_probe {
@@ -364,19 +371,19 @@ async fn exchange(
     }
     // Without a queue position, the agent neither resolves packages ahead of time nor reuses cached
     // query results.
-    request.turn =
-        (target.delegate.is_none() && !ctx.run.more.lockstep).then(|| ctx.queue_position());
+    request.turn = (target.delegate.is_none() && !ctx.run.more_settings.lockstep)
+        .then(|| ctx.queue_position());
     tracing::debug!(host = ctx.host, task = %ctx.task.place, read_only_probe = is_probe, "releasing a task to its host");
-    let asked = ctx.run.remotes.ask(&target.connection, target.user.as_ref(), request).await;
-    if let Ok(asked) = &asked {
+    let sent_request = ctx.run.remotes.ask(&target.connection, target.user.as_ref(), request).await;
+    if let Ok(sent_request) = &sent_request {
         scope.pending.iter().for_each(|pending| pending.set_sent());
-        ctx.slot.set_remote(target.delegate.is_none() && !asked.here);
-        ctx.item_sent(safe);
+        ctx.slot.set_remote(target.delegate.is_none() && !sent_request.here);
+        ctx.item_sent(may_release_next);
     }
-    drop(asking);
-    let answer = async {
-        let response = match asked {
-            Ok(asked) => asked.answer().await,
+    drop(send_guard);
+    let await_response = async {
+        let response = match sent_request {
+            Ok(sent_request) => sent_request.answer().await,
             Err(error) => Err(error),
         };
         // Release the permit before the step commits. Otherwise hosts waiting for their turn would
@@ -388,9 +395,9 @@ async fn exchange(
             .for_each(Probe::pass);
         response
     };
-    let (has_started, response) = futures::join!(ctx.start(), answer);
+    let (has_started, response) = futures::join!(ctx.start(), await_response);
     if !has_started {
-        return Err(too_early());
+        return Err(too_early_error());
     }
     match &response {
         Ok(Response { status: Status::Refused, .. }) => ctx.set_refused(),
@@ -428,9 +435,9 @@ pub(crate) fn throttle(
             format!("Failed to convert the throttle value to an integer: {}", e.ansible_message());
         Box::new(e.with_ansible_message(message))
     })?;
-    let max_hosts = f64::from_value(&value).map_err(|why| {
+    let max_hosts = f64::from_value(&value).map_err(|reason| {
         let message = format!("Failed to convert the throttle value to an integer: invalid literal for int() with base 10: '{value}'");
-        Box::new(Diagnostic::input(format!("`throttle` {why}")).at(node.place()).with_ansible_message(message))
+        Box::new(Diagnostic::input(format!("`throttle` {reason}")).at(node.place()).with_ansible_message(message))
     })? as usize;
     if max_hosts == 0 {
         return Ok(None);

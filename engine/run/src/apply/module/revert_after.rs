@@ -25,8 +25,8 @@ pub(crate) fn rollback_timer(
     scope: &HostScope,
 ) -> Result<Option<RollbackTimer>> {
     let Some((value, node)) = ctx.rendered_keyword("revert_after", scope)? else {
-        let guard = ctx.handler.and_then(|number| ctx.run.progress.guard_of(ctx.host, number));
-        return Ok(guard.map(|guard| RollbackTimer { again: true, ..guard }));
+        let timer = ctx.handler.and_then(|number| ctx.run.progress.guard_of(ctx.host, number));
+        return Ok(timer.map(|timer| RollbackTimer { again: true, ..timer }));
     };
     // A task that changes nothing needs no guard.
     if ctx.task.changed_when.as_ref().is_some_and(|node| matches!(node.data(), Data::Bool(false))) {
@@ -74,48 +74,48 @@ pub(crate) async fn run(
     ctx: &TaskContext<'_>,
     target: &Target,
     request: Request,
-    guard: &RollbackTimer,
+    timer: &RollbackTimer,
 ) -> Result<Response> {
     let (remotes, user) = (&ctx.run.remotes, target.user.as_ref());
-    let revert_delay = Duration::from_secs(guard.seconds);
+    let revert_delay = Duration::from_secs(timer.seconds);
     let new_connection = target.connection.with_own_master();
     let check_timer = async |disarm: bool| {
-        let found = tokio::time::timeout(
+        let state = tokio::time::timeout(
             ATTEMPT_TIMEOUT,
-            remotes.rollback_timer_state(&new_connection, user, &guard.id, disarm),
+            remotes.rollback_timer_state(&new_connection, user, &timer.id, disarm),
         )
         .await;
         // Each check needs a new connection, unless the host is the controller.
         if new_connection != target.connection {
             remotes.reset(&new_connection).await;
         }
-        found.ok().and_then(Result::ok)
+        state.ok().and_then(Result::ok)
     };
-    let mut running = Box::pin(remotes.run(&target.connection, user, request));
-    let answer = loop {
+    let mut pending_response = Box::pin(remotes.run(&target.connection, user, request));
+    let first_response = loop {
         // If the change has cut the connection, neither a response nor an error may ever arrive.
-        match tokio::time::timeout(revert_delay, &mut running).await {
+        match tokio::time::timeout(revert_delay, &mut pending_response).await {
             Ok(Ok(response)) if !response.guarded => return Ok(response),
             Ok(Ok(response)) => break Some(response),
             Ok(Err(error)) if error.kind != Kind::Unreachable => return Err(error),
             Ok(Err(_)) => break None,
             // If a new connection succeeds, the change is just slow, so keep waiting.
             Err(_) => match check_timer(false).await {
-                Some(RollbackState::PutBack(what)) => {
-                    return Err(rolled_back_error(ctx, guard, &what));
+                Some(RollbackState::PutBack(restored)) => {
+                    return Err(rolled_back_error(ctx, timer, &restored));
                 }
                 Some(_) => {}
                 None => break None,
             },
         }
     };
-    drop(running);
+    drop(pending_response);
     let started_at = Instant::now();
-    if let Some(response) = answer {
+    if let Some(response) = first_response {
         while started_at.elapsed() < revert_delay {
             match check_timer(true).await {
-                Some(RollbackState::PutBack(what)) => {
-                    return Err(rolled_back_error(ctx, guard, &what));
+                Some(RollbackState::PutBack(restored)) => {
+                    return Err(rolled_back_error(ctx, timer, &restored));
                 }
                 Some(_) => return Ok(response),
                 None => tokio::time::sleep(RETRY_INTERVAL).await,
@@ -124,14 +124,16 @@ pub(crate) async fn run(
     }
     let text = format!(
         "has not responded since the change; it rolls the change back after {} s",
-        guard.seconds
+        timer.seconds
     );
     ctx.run.observer.observe(&Event::Message { host: ctx.host.to_string(), text });
     // The old connection may hang.
     let _ = tokio::time::timeout(ATTEMPT_TIMEOUT, remotes.reset(&target.connection)).await;
     while started_at.elapsed() < revert_delay + ROLLBACK_TIMEOUT {
         match check_timer(false).await {
-            Some(RollbackState::PutBack(what)) => return Err(rolled_back_error(ctx, guard, &what)),
+            Some(RollbackState::PutBack(restored)) => {
+                return Err(rolled_back_error(ctx, timer, &restored));
+            }
             _ => tokio::time::sleep(RETRY_INTERVAL).await,
         }
     }
@@ -139,26 +141,26 @@ pub(crate) async fn run(
         Kind::Unreachable,
         format!("{} cannot be reached since the change", ctx.host),
     );
-    let error = error.note(format!("it was due to roll the change back after {} s", guard.seconds));
+    let error = error.note(format!("it was due to roll the change back after {} s", timer.seconds));
     Err(Box::new(error.hint(
         "`guards` in /var/lib/engine on the host holds the backup and the script `put-back`",
     )))
 }
 
-/// Returns the error for a host that could not be reached in time and rolled back `what`.
+/// Returns the error for a host that could not be reached in time and rolled back `restored`.
 fn rolled_back_error(
     ctx: &TaskContext<'_>,
-    guard: &RollbackTimer,
-    what: &[String],
+    timer: &RollbackTimer,
+    restored: &[String],
 ) -> Box<Diagnostic> {
     let summary = format!(
         "{} accepted no new connection within {} s of the change, and rolled it back",
-        ctx.host, guard.seconds
+        ctx.host, timer.seconds
     );
-    let error = what
+    let error = restored
         .iter()
-        .fold(Diagnostic::new(Kind::Failed, summary).at(&ctx.task.place), |error, what| {
-            error.note(format!("as before: {what}"))
+        .fold(Diagnostic::new(Kind::Failed, summary).at(&ctx.task.place), |error, restored| {
+            error.note(format!("as before: {restored}"))
         });
     Box::new(error.hint("check that the change allows SSH connections from the controller, or connections from an outbound-only host to the bus"))
 }

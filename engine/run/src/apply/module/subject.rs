@@ -65,9 +65,10 @@ pub(super) fn unrendered_argument<'a>(ctx: &'a TaskContext<'_>, name: &str) -> O
 pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, args: &Map) -> Change {
     let change = Change::new(Action::Run, module, of(ctx, scope, args));
     // With a path, only `file` removes its subject. Other modules remove a part of that file.
-    let is_whole = module == "file" || ["name", "pkg"].iter().any(|name| args.contains_key(*name));
+    let removes_subject =
+        module == "file" || ["name", "pkg"].iter().any(|name| args.contains_key(*name));
     let state = unrendered_argument(ctx, "state")
-        .filter(|_| is_whole)
+        .filter(|_| removes_subject)
         .and_then(|node| ctx.run.templates.value(node, &scope.shared()).ok());
     if state.is_some_and(|state| state.as_str() == Some("absent")) {
         change.field("state", Value::Null, "absent")
@@ -87,18 +88,18 @@ pub(crate) fn name_if_unknown(
     scope: &HostScope,
     module: &str,
     args: &Map,
-    mut done: ActionResult,
+    mut result: ActionResult,
 ) -> ActionResult {
-    if done.status == Status::Unknown && may_change_host(module) {
+    if result.status == Status::Unknown && may_change_host(module) {
         let subject = change(ctx, scope, module, args);
         // The subject replaces an action plugin's name, and a command line that differs only in
         // quoting.
-        done.changes.retain(|change| {
+        result.changes.retain(|change| {
             change.kind != "action" && (change.kind != "command" || subject.name.is_empty())
         });
-        if !done.changes.iter().any(|change| change.name == subject.name) {
-            done.changes.push(subject);
+        if !result.changes.iter().any(|change| change.name == subject.name) {
+            result.changes.push(subject);
         }
     }
-    done
+    result
 }

@@ -14,19 +14,19 @@ use transport::{Connection, ConnectionKind};
 pub(crate) fn target(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Target> {
     let delegate = delegate(ctx, scope)?;
     let delegate_scope = delegate.as_ref().map(|name| scope.for_other_host(name));
-    let reach = ConnectionOptions::new(
+    let options = ConnectionOptions::new(
         ctx.run,
         scope,
         delegate_scope.as_ref().unwrap_or(scope),
         ctx.inherited,
     );
     let connection =
-        reach.connection().map_err(|e| match ctx.inherited.nearest("delegate_to") {
+        options.connection().map_err(|e| match ctx.inherited.nearest("delegate_to") {
             Some(node) => Box::new(e.at(node.place())),
             None => e,
         })?;
     let delegate = delegate.filter(|name| name != ctx.host);
-    Ok(Target { connection, user: reach.user()?, delegate })
+    Ok(Target { connection, user: options.user()?, delegate })
 }
 
 /// The controller, as the user who runs `engine`.
@@ -52,11 +52,11 @@ const DELEGATE_VARIABLES: [&str; 7] = [
 /// Adds `ansible_delegated_vars`, which describes the connection to the delegate.
 pub(crate) fn with_delegated_vars(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<HostScope> {
     let Some(name) = delegate(ctx, scope)? else { return Ok(scope.clone()) };
-    let other = scope.for_other_host(&name);
+    let delegate_scope = scope.for_other_host(&name);
     let mut vars = Map::default();
     for variable in DELEGATE_VARIABLES {
         // An error in one of these variables only matters if it is used.
-        if let Ok(Some(value)) = connection_options::variable(ctx.run, &other, variable) {
+        if let Ok(Some(value)) = connection_options::variable(ctx.run, &delegate_scope, variable) {
             vars.insert(variable.into(), value);
         }
     }
@@ -94,10 +94,11 @@ pub(crate) fn empty_delegate(ctx: &TaskContext<'_>, scope: &HostScope) -> Option
     let error = || {
         Diagnostic::input("the `delegate_to` template rendered an empty host name").at(node.place())
     };
-    let words = || format!("Empty hostname produced from delegate_to: \"{}\"", node.raw());
+    let ansible_message =
+        || format!("Empty hostname produced from delegate_to: \"{}\"", node.raw());
     (value.as_str() == Some("")).then(|| {
         error()
-            .with_ansible_message(words())
+            .with_ansible_message(ansible_message())
             .hint("use `default(omit)` to keep the task on its own host")
     })
 }

@@ -31,7 +31,7 @@ pub(crate) struct ActionResult {
     pub(crate) fact_owner: FactOwner,
     pub(crate) set: Vec<(String, Value)>,
     pub(crate) delegate: Option<String>,
-    pub(crate) broken: bool,
+    pub(crate) is_task_error: bool,
     /// The error that caused a failure, if it has more detail than the message.
     pub(crate) problem: Option<Arc<Diagnostic>>,
     /// Set if the interrupted run that is being resumed had already completed the step.
@@ -52,7 +52,7 @@ impl ActionResult {
             fact_owner: FactOwner::Own,
             set: Vec::new(),
             delegate: None,
-            broken: false,
+            is_task_error: false,
             problem: None,
             earlier: None,
         }
@@ -68,11 +68,11 @@ impl ActionResult {
     }
 
     /// Returns a result that is known only after apply, with the reason as its message.
-    pub(crate) fn unknown(why: impl Into<String>) -> ActionResult {
+    pub(crate) fn unknown(reason: impl Into<String>) -> ActionResult {
         ActionResult {
             status: Status::Unknown,
             changed: Changed::Unknown,
-            message: Some(why.into()),
+            message: Some(reason.into()),
             ..ActionResult::ok(Map::default())
         }
     }
@@ -86,7 +86,13 @@ impl ActionResult {
         let message = format!("Task failed: {}", error_message(error));
         let (hint, problem) = (error.hints.first().cloned(), Some(Arc::new(error.clone())));
         let returns = Map::from_iter([("exception".into(), error.render(false).into())]);
-        ActionResult { broken: true, hint, problem, returns, ..ActionResult::failed(message) }
+        ActionResult {
+            is_task_error: true,
+            hint,
+            problem,
+            returns,
+            ..ActionResult::failed(message)
+        }
     }
 
     /// Adds Ansible's `timedout` and `msg` return values to the result of a task that was stopped
@@ -116,7 +122,7 @@ impl ActionResult {
 /// notes.
 fn error_message(error: &Diagnostic) -> String {
     match &error.said {
-        Some(words) => words.clone(),
+        Some(ansible_message) => ansible_message.clone(),
         None => {
             error.notes.iter().fold(error.summary.clone(), |text, note| format!("{text}\n{note}"))
         }
@@ -134,13 +140,13 @@ pub(crate) fn result_from_response(response: Response, delegate: Option<String>)
         _ => Changed::Yes,
     };
     let Response { changes, warnings, returns, .. } = response;
-    let done =
+    let result =
         ActionResult { changed, changes, warnings, delegate, earlier, ..ActionResult::ok(returns) };
     match response.status {
-        WireStatus::Done | WireStatus::Skipped => done,
+        WireStatus::Done | WireStatus::Skipped => result,
         WireStatus::Failed(failure) => {
             let is_non_zero_exit = failure.is_non_zero_exit();
-            let mut returns = done.returns;
+            let mut returns = result.returns;
             returns.extend(failure.returns);
             // Keep the module's own `msg`, which may use Ansible's wording because playbooks match
             // on it.
@@ -156,13 +162,13 @@ pub(crate) fn result_from_response(response: Response, delegate: Option<String>)
                 message: Some(message),
                 hint: failure.hint.map(Into::into),
                 returns,
-                ..done
+                ..result
             }
         }
-        WireStatus::Unknown(what) => ActionResult {
-            changes: done.changes,
-            delegate: done.delegate,
-            ..ActionResult::unknown(what)
+        WireStatus::Unknown(cause) => ActionResult {
+            changes: result.changes,
+            delegate: result.delegate,
+            ..ActionResult::unknown(cause)
         },
         WireStatus::Refused => ActionResult::unknown("the host refused to start the task"),
     }

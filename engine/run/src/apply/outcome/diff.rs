@@ -20,12 +20,12 @@ pub(crate) fn diff(module: &str, changes: &[Change]) -> Value {
         };
         let before = (change.action != ChangeAction::Create)
             .then(|| ("before_header", Value::str(&change.name)));
-        let others = [
+        let entries = [
             ("before", text(|f| &f.before)),
             ("after", text(|f| &f.after)),
             ("after_header", Value::str(&change.name)),
         ];
-        Value::map(others.into_iter().chain(before))
+        Value::map(entries.into_iter().chain(before))
     };
     match changes {
         [change] if !playbook::controller_actions::traits(module).diff_is_list => entry(change),

@@ -8,8 +8,8 @@ use protocol::value::Value;
 const MAX_LINES: usize = 2_000_000;
 
 /// Leaves the line list empty for a stream with too many lines. If the playbook can read the result
-/// (`is_read`), the task also fails.
-pub(crate) fn limit_output_lines(mut result: ActionResult, is_read: bool) -> ActionResult {
+/// (`is_result_read`), the task also fails.
+pub(crate) fn limit_output_lines(mut result: ActionResult, is_result_read: bool) -> ActionResult {
     for stream in ["stdout", "stderr"] {
         let text = result
             .returns
@@ -23,7 +23,7 @@ pub(crate) fn limit_output_lines(mut result: ActionResult, is_read: bool) -> Act
             continue;
         }
         result.returns.insert(format!("{stream}_lines").into(), Value::list([]));
-        if is_read {
+        if is_result_read {
             let message = format!(
                 "the task's {stream} has {lines} lines, and at most {MAX_LINES} can be registered"
             );

@@ -19,11 +19,11 @@ impl Batch {
         self: &Arc<Batch>,
         run: &Arc<Run>,
         step: &Arc<Step>,
-        all: &Hosts,
+        all_hosts: &Hosts,
     ) -> GraphEdit<Vertex, Edge> {
         if let Some(forced) = &self.forced_handlers {
             let is_implicit = matches!(step.kind, StepKind::Flush(None));
-            all.iter().for_each(|host| {
+            all_hosts.iter().for_each(|host| {
                 forced.begin_flush(
                     host,
                     is_implicit,
@@ -32,7 +32,9 @@ impl Batch {
             });
         }
         let mut notified_hosts = Vec::new();
-        for host in all.iter().filter(|h| self.is_forced(run, h) || should_run_step(run, step, h)) {
+        for host in
+            all_hosts.iter().filter(|h| self.is_forced(run, h) || should_run_step(run, step, h))
+        {
             if !matches!(step.kind, StepKind::Flush(Some(_)))
                 || task::should_flush_handlers(run, self, step, host).await
             {
@@ -47,20 +49,23 @@ impl Batch {
         }
         // A failing handler is rescued by the blocks around the flush, not by those around the
         // handler's definition.
-        let in_flush_context = |own: &Arc<Step>| match step.context.sections.is_empty() {
-            true => own.clone(),
+        let in_flush_context = |original: &Arc<Step>| match step.context.sections.is_empty() {
+            true => original.clone(),
             false => {
-                let context = |own: &Context| {
-                    Arc::new(Context { sections: step.context.sections.clone(), ..own.clone() })
+                let context = |original: &Context| {
+                    Arc::new(Context {
+                        sections: step.context.sections.clone(),
+                        ..original.clone()
+                    })
                 };
                 Arc::new(Step {
-                    context: context(&own.context),
-                    outer: context(&own.outer),
-                    ..(**own).clone()
+                    context: context(&original.context),
+                    outer: context(&original.outer),
+                    ..(**original).clone()
                 })
             }
         };
         let steps: Vec<Arc<Step>> = lock(&self.handlers).steps().map(in_flush_context).collect();
-        insert_steps(run, self, vec![(steps, hosts.into())], all.clone())
+        insert_steps(run, self, vec![(steps, hosts.into())], all_hosts.clone())
     }
 }

@@ -101,11 +101,14 @@ pub(crate) fn order(
             });
         }
         other => {
-            let known = ["inventory", "sorted", "reverse_sorted", "reverse_inventory", "shuffle"];
+            let valid_orders =
+                ["inventory", "sorted", "reverse_sorted", "reverse_inventory", "shuffle"];
             let error =
                 Diagnostic::input(format!("unknown `order` value `{other}`")).at(node.place());
             return Err(Box::new(
-                error.nearest(other, known).hint(format!("it takes: {}", known.join(", "))),
+                error
+                    .nearest(other, valid_orders)
+                    .hint(format!("it takes: {}", valid_orders.join(", "))),
             ));
         }
     }
@@ -129,14 +132,14 @@ pub(crate) fn batches(
         .map(|v| batch_size(v, hosts.len(), node))
         .collect::<Result<Vec<usize>>>()?
         .into_iter();
-    let (mut out, mut rest, mut size) = (Vec::new(), hosts, hosts.len());
+    let (mut batches, mut rest, mut size) = (Vec::new(), hosts, hosts.len());
     while !rest.is_empty() {
         size = sizes.next().unwrap_or(size);
-        let take = if size == 0 { rest.len() } else { size.min(rest.len()) };
-        out.push(rest[..take].to_vec());
-        rest = &rest[take..];
+        let count = if size == 0 { rest.len() } else { size.min(rest.len()) };
+        batches.push(rest[..count].to_vec());
+        rest = &rest[count..];
     }
-    Ok(out)
+    Ok(batches)
 }
 
 /// Parses one `serial` value: a number, or a percentage of `hosts` (at least 1 host). A result of 0

@@ -22,18 +22,21 @@ pub(crate) fn expand_includes(
             || step.context.handler && batch.is_forced(run, host)
     });
     let mut groups: Vec<(IncludeRequest, Vec<Arc<str>>)> = Vec::new();
-    let items = requests.values().flatten().map(|request| request.number + 1).max().unwrap_or(0);
+    let item_count =
+        requests.values().flatten().map(|request| request.number + 1).max().unwrap_or(0);
     // Item by item, so that each host keeps its order, and hosts with the same item stay together.
-    for number in 0..items {
-        let from = groups.len();
+    for number in 0..item_count {
+        let first_group = groups.len();
         for host in hosts.iter() {
-            let Some(request) = requests
-                .get(host)
-                .and_then(|wanted| wanted.iter().find(|request| request.number == number))
-            else {
+            let Some(request) = requests.get(host).and_then(|host_requests| {
+                host_requests.iter().find(|request| request.number == number)
+            }) else {
                 continue;
             };
-            match groups[from..].iter_mut().find(|(other, _)| is_same_include(other, request)) {
+            match groups[first_group..]
+                .iter_mut()
+                .find(|(other, _)| is_same_include(other, request))
+            {
                 Some((_, members)) => members.push(host.clone()),
                 None => groups.push((request.clone(), vec![host.clone()])),
             }
@@ -42,11 +45,11 @@ pub(crate) fn expand_includes(
     let mut fragments: Vec<Fragment> = Vec::new();
     for (request, members) in groups {
         match expand(run, batch, step, &request) {
-            Ok(unfolded) if unfolded.problems.is_empty() => {
-                fragments.push((unfolded.steps, members.into()))
+            Ok(expansion) if expansion.problems.is_empty() => {
+                fragments.push((expansion.steps, members.into()))
             }
-            Ok(unfolded) => {
-                unfolded.problems.into_iter().for_each(|p| run.reject(p));
+            Ok(expansion) => {
+                expansion.problems.into_iter().for_each(|p| run.reject(p));
                 return None;
             }
             Err(error) => {
@@ -62,9 +65,9 @@ pub(crate) fn expand_includes(
         );
     }
     // Hosts that have left the play take no part in synchronization.
-    let all =
+    let active_hosts =
         hosts.iter().filter(|host| run.progress.exit_reason(host).is_none()).cloned().collect();
-    insert_steps(run, batch, fragments, all)
+    insert_steps(run, batch, fragments, active_hosts)
 }
 
 /// Returns true if two requests include the same file or role with the same local variables.

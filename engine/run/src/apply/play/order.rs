@@ -19,13 +19,13 @@ pub(crate) fn insert_steps(
     run: &Arc<Run>,
     batch: &Arc<Batch>,
     fragments: Vec<Fragment>,
-    all: Hosts,
+    all_hosts: Hosts,
 ) -> GraphEdit<Vertex, Edge> {
-    fragments.iter().for_each(|(steps, _)| lock(&batch.outlook).index_variables(steps));
+    fragments.iter().for_each(|(steps, _)| lock(&batch.dependency_index).index_variables(steps));
     let (run, batch) = (run.clone(), batch.clone());
-    Some(Box::new(move |dag, at| {
-        let order = waiting_rules(&run, &batch);
-        let after = dag::successors(dag, at);
+    Some(Box::new(move |dag, current_node| {
+        let order = synchronization_rules(&run, &batch);
+        let successors = dag::successors(dag, current_node);
         // If only some hosts get new steps, the others wait for them, unless those steps affect no
         // other host.
         let needs_barrier = |step: &Arc<Step>| {
@@ -34,12 +34,13 @@ pub(crate) fn insert_steps(
                 || (order.once)(step)
                 || (order.meets)(step)
         };
-        let has_fewer_hosts = |(_, hosts): &Fragment| hosts.len() < all.len();
-        let together = batch.strategy == Strategy::Linear
+        let has_fewer_hosts = |(_, hosts): &Fragment| hosts.len() < all_hosts.len();
+        let needs_gate = batch.strategy == Strategy::Linear
             && fragments.iter().any(|f| has_fewer_hosts(f) && f.0.iter().any(needs_barrier));
-        let entry = if together { dag::barrier(dag, at, &all) } else { at };
+        let entry =
+            if needs_gate { dag::barrier(dag, current_node, &all_hosts) } else { current_node };
         let tails = dag::append(dag, &fragments, Some(entry), &order);
-        dag::insert(dag, &after, tails, together);
+        dag::insert(dag, &successors, tails, needs_gate);
     }))
 }
 
@@ -49,12 +50,12 @@ pub(crate) fn with_turns(
     run: Arc<Run>,
     batch: Arc<Batch>,
     parent: Option<Ticket>,
-    growth: GraphEdit<Vertex, Edge>,
+    edit: GraphEdit<Vertex, Edge>,
 ) -> GraphEdit<Vertex, Edge> {
-    let grow = growth?;
-    Some(Box::new(move |dag, at| {
+    let grow = edit?;
+    Some(Box::new(move |dag, current_node| {
         let first = dag.node_count();
-        grow(dag, at);
+        grow(dag, current_node);
         add_turns(&run, &batch, dag, first, parent.as_ref());
     }))
 }
@@ -74,11 +75,11 @@ pub(crate) fn add_turns(
 
 /// Returns true if steps of a batch may act on the controller.
 pub(crate) fn may_run_on_controller(run: &Run, batch: &Batch) -> bool {
-    lock(&batch.outlook).here || run.settings.connection.as_deref() == Some("local")
+    lock(&batch.dependency_index).here || run.settings.connection.as_deref() == Some("local")
 }
 
 /// Returns the rules that decide where the hosts of a batch wait for each other.
-pub(crate) fn waiting_rules<'a>(run: &'a Arc<Run>, batch: &'a Arc<Batch>) -> Order<'a> {
+pub(crate) fn synchronization_rules<'a>(run: &'a Arc<Run>, batch: &'a Arc<Batch>) -> Order<'a> {
     let runs_once = |step: &Step| {
         if step.applies_to_whole_play() {
             return true;
@@ -99,15 +100,15 @@ pub(crate) fn waiting_rules<'a>(run: &'a Arc<Run>, batch: &'a Arc<Batch>) -> Ord
         }
         is_enabled
     };
-    let needs = |step: &Step| match run.settings.lockstep || run.more.lockstep {
+    let needs = |step: &Step| match run.settings.lockstep || run.more_settings.lockstep {
         true => Needs { others: !matches!(step.kind, StepKind::BlockEnd(_)), files: false },
-        false => lock(&batch.outlook).needs(step, &batch.instance),
+        false => lock(&batch.dependency_index).needs(step, &batch.instance),
     };
     let on_controller = may_run_on_controller(run, batch);
-    let fatal = |step: &Step| {
+    let is_fatal = |step: &Step| {
         run.settings.any_errors_fatal || step.context.nearest("any_errors_fatal").is_some()
     };
-    let needs_barrier = move |step: &Step| batch.max_fail_percentage.is_some() || fatal(step);
+    let needs_barrier = move |step: &Step| batch.max_fail_percentage.is_some() || is_fatal(step);
     Order {
         strategy: batch.strategy,
         needs: Box::new(needs),

@@ -81,13 +81,13 @@ pub(crate) async fn visit(
             None
         }
         Vertex::Unfold { step, hosts } => {
-            let growth = if matches!(step.kind, StepKind::Flush(_)) {
+            let edit = if matches!(step.kind, StepKind::Flush(_)) {
                 run.queues.drain(&hosts).await;
                 batch.flush(&run, &step, &hosts).await
             } else {
                 include::expand_includes(&run, &batch, &step, &hosts)
             };
-            with_turns(run, batch, ticket, growth)
+            with_turns(run, batch, ticket, edit)
         }
     }
 }
@@ -149,23 +149,23 @@ impl Batch {
             }
             StepKind::Handler(_, number) => {
                 slot.wait_for_earlier().await;
-                let may =
+                let is_active =
                     self.is_forced(run, host) || run.progress.active(host, &step.context.sections);
-                let notified = for_hosts
+                let notified_count = for_hosts
                     .iter()
-                    .filter(|h| may && run.progress.take_notified(h, *number))
+                    .filter(|h| is_active && run.progress.take_notified(h, *number))
                     .count();
-                if notified > 0 && self.is_wanted(run, step).await {
+                if notified_count > 0 && self.is_confirmed(run, step).await {
                     slot.wait_for_turn().await;
                     let snapshot = slot.snapshot(false, false).await;
                     if task::perform(run, self, step, host, slot, &snapshot).await.is_err() {
                         // The run was stopped before the handler began, so it remains pending.
                         return;
                     }
-                    let well = |host: &&Arc<str>| {
-                        run.progress.exit_reason(host).is_none_or(|why| why == HostExit::Ended)
+                    let has_not_failed = |host: &&Arc<str>| {
+                        run.progress.exit_reason(host).is_none_or(|exit| exit == HostExit::Ended)
                     };
-                    for host in for_hosts.iter().filter(well) {
+                    for host in for_hosts.iter().filter(has_not_failed) {
                         self.clear_pending_handler(run, host, *number).await;
                     }
                 }
@@ -174,13 +174,13 @@ impl Batch {
                 let mut may_start_early = pipelining::may_speculate(run, step);
                 loop {
                     let snapshot = slot.snapshot(may_start_early, step.is_include()).await;
-                    let runs = should_run_step(run, step, host)
+                    let should_run = should_run_step(run, step, host)
                         || step.context.handler && self.is_forced(run, host);
-                    let runs = runs && self.is_wanted(run, step).await;
-                    if runs && !can_skip_gathering(run, task, host) {
+                    let should_run = should_run && self.is_confirmed(run, step).await;
+                    if should_run && !can_skip_gathering(run, task, host) {
                         match task::perform(run, self, step, host, slot, &snapshot).await {
                             Ok(_) => return,
-                            Err(early) if early.depends_on_pending_hosts => {
+                            Err(rollback) if rollback.depends_on_pending_hosts => {
                                 slot.wait_for_turn().await
                             }
                             Err(_) if snapshot.is_next || run.stopped() => {
@@ -190,7 +190,7 @@ impl Batch {
                             Err(_) => {}
                         }
                     } else if snapshot.is_next {
-                        self.skip_step(run, step, host, slot, &snapshot, runs).await;
+                        self.skip_step(run, step, host, slot, &snapshot, should_run).await;
                         return;
                     } else if run.live || !unknown::is_in_rescue(step) {
                         // The host may still reach this step if an earlier step fails.
@@ -203,8 +203,8 @@ impl Batch {
     }
 
     /// Returns true unless the user was prompted for the step and declined it.
-    async fn is_wanted(self: &Arc<Batch>, run: &Run, step: &Arc<Step>) -> bool {
-        match &run.more.steps {
+    async fn is_confirmed(self: &Arc<Batch>, run: &Run, step: &Arc<Step>) -> bool {
+        match &run.more_settings.steps {
             Some(steps) => steps.allows(self, step).await,
             None => true,
         }
@@ -218,18 +218,18 @@ impl Batch {
         host: &Arc<str>,
         slot: &QueueSlot,
         snapshot: &Snapshot,
-        runs: bool,
+        should_run: bool,
     ) {
         if matches!(
             run.progress.exit_reason(host),
             Some(HostExit::Failed | HostExit::Unreachable | HostExit::Stale)
         ) {
             record_unreached_task(run, step, std::slice::from_ref(host));
-        } else if !runs && !run.progress.has_run(host, step.context.role.as_ref()) {
+        } else if !should_run && !run.progress.has_run(host, step.context.role.as_ref()) {
             run.note_unreached(host, step);
         }
         if !run.live
-            && !runs
+            && !should_run
             && unknown::is_in_rescue(step)
             && run.progress.rescues_failed_change(host, &step.context.sections)
         {
@@ -241,18 +241,20 @@ impl Batch {
 /// Returns true if fact gathering can be skipped for this host, because `gathering` is `smart` and
 /// its facts are known.
 pub(crate) fn can_skip_gathering(run: &Run, task: &playbook::Task, host: &str) -> bool {
-    let gathers = task.own && task.action.module == "ansible.builtin.setup";
-    let smart = run.fleet.options.gathering == crate::vars::Gathering::Smart;
-    gathers && smart && read(&run.fleet.memory(host).facts).contains_key("module_setup")
+    let is_implicit_gathering = task.own && task.action.module == "ansible.builtin.setup";
+    let is_smart = run.fleet.options.gathering == crate::vars::Gathering::Smart;
+    is_implicit_gathering
+        && is_smart
+        && read(&run.fleet.memory(host).facts).contains_key("module_setup")
 }
 
 /// Returns true if a host should run a step now: it is still in the play, no enclosing block has
 /// failed, and the role has not ended.
 pub(crate) fn should_run_step(run: &Run, step: &Step, host: &str) -> bool {
     let role = step.context.role.as_ref();
-    let done = matches!(step.kind, StepKind::Task(_) | StepKind::Flush(Some(_)))
+    let is_role_finished = matches!(step.kind, StepKind::Task(_) | StepKind::Flush(Some(_)))
         && (run.progress.has_ended(host, role) || run.progress.has_run(host, role));
-    !done && run.progress.active(host, &step.context.sections)
+    !is_role_finished && run.progress.active(host, &step.context.sections)
 }
 
 /// Records a task that hosts did not reach, so that the remaining work can be reported.

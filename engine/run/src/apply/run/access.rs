@@ -53,9 +53,11 @@ impl AccessChanges {
     /// Records that a change which may lock out logins was made over this connection and `become`
     /// user, to be checked later.
     pub(crate) fn note(&self, connection: &Connection, user: Option<&Become>) {
-        let mut all = lock(&self.unchecked);
-        if !all.iter().any(|(known, by)| known == connection && by.as_ref() == user) {
-            all.push((connection.clone(), user.cloned()));
+        let mut unchecked = lock(&self.unchecked);
+        if !unchecked.iter().any(|(other_connection, other_user)| {
+            other_connection == connection && other_user.as_ref() == user
+        }) {
+            unchecked.push((connection.clone(), user.cloned()));
         }
     }
 
@@ -96,7 +98,7 @@ impl Run {
             _ => return Ok(false),
         };
         bool::from_value(&value)
-            .map_err(|why| Box::new(Diagnostic::input(format!("`{ALLOW_LOCKOUT}` {why}"))))
+            .map_err(|reason| Box::new(Diagnostic::input(format!("`{ALLOW_LOCKOUT}` {reason}"))))
     }
 
     /// Schedules a login check if a `raw` command, for which the host keeps no rollback data, may
@@ -151,14 +153,15 @@ impl Run {
 
     async fn check_access(&self, may_open_port: bool) -> Result<(), Vec<Diagnostic>> {
         let mut lockouts = self.access_changes.lockouts.lock().await;
-        let early = std::mem::take(&mut *lock(&self.access_changes.early));
-        let early = futures::future::join_all(early).await;
+        let early_checks = std::mem::take(&mut *lock(&self.access_changes.early));
+        let early_checks = futures::future::join_all(early_checks).await;
         let hosts = self.access_changes.take();
         let login_checks = futures::future::join_all(
             hosts.iter().map(|(host, logins)| self.check_logins(host, logins, may_open_port)),
         )
         .await;
-        lockouts.extend(early.into_iter().filter_map(Result::ok).chain(login_checks).flatten());
+        lockouts
+            .extend(early_checks.into_iter().filter_map(Result::ok).chain(login_checks).flatten());
         if lockouts.is_empty() { Ok(()) } else { Err(lockouts.clone()) }
     }
 
@@ -176,8 +179,8 @@ impl Run {
         let (run, host) = (self.clone(), host.to_string());
         let check = async move {
             match run.try_new_login(&logins, None).await {
-                Ok(kept) if kept.is_empty() => None,
-                Ok(kept) => Some(run.fail_locked_out_host(&host, &kept, None)),
+                Ok(rolled_back) if rolled_back.is_empty() => None,
+                Ok(rolled_back) => Some(run.fail_locked_out_host(&host, &rolled_back, None)),
                 Err(_) => {
                     // The host may be rebooting. Check again at the end of the run.
                     logins.iter().for_each(|(connection, user)| {
@@ -193,7 +196,7 @@ impl Run {
     /// At the end of a plan, warns about hosts whose firewall would refuse new logins.
     pub async fn warn_about_lockouts(&self) {
         let hosts = self.access_changes.take();
-        let ask = async |logins: &[Login]| {
+        let predict_lockout = async |logins: &[Login]| {
             // The agent that planned last has seen all planned changes.
             let (connection, user) = logins.last()?;
             tokio::time::timeout(
@@ -205,11 +208,12 @@ impl Run {
             .ok()?
         };
         let lockout_reasons =
-            futures::future::join_all(hosts.iter().map(|(_, logins)| ask(logins))).await;
-        for ((host, _), what) in hosts.iter().zip(lockout_reasons) {
-            if let Some(what) = what {
+            futures::future::join_all(hosts.iter().map(|(_, logins)| predict_lockout(logins)))
+                .await;
+        for ((host, _), reason) in hosts.iter().zip(lockout_reasons) {
+            if let Some(reason) = reason {
                 let warning = Diagnostic::input(format!(
-                    "all logins to {host} would be blocked: {what}, because no firewall rule allows it"
+                    "all logins to {host} would be blocked: {reason}, because no firewall rule allows it"
                 ));
                 self.warn(warning.hint("add a task that opens the SSH port; otherwise an apply leaves it open or rolls the change back"));
             }
@@ -230,11 +234,11 @@ impl Run {
             return (!restored.is_empty())
                 .then(|| self.fail_locked_out_host(host, &restored, None));
         }
-        let why = match self.try_new_login(logins, None).await {
-            Ok(kept) if kept.is_empty() => return None,
+        let login_error = match self.try_new_login(logins, None).await {
+            Ok(rolled_back) if rolled_back.is_empty() => return None,
             // The host detected that it was cut off and has already rolled back the changes.
-            Ok(kept) => return Some(self.fail_locked_out_host(host, &kept, None)),
-            Err(why) => why,
+            Ok(rolled_back) => return Some(self.fail_locked_out_host(host, &rolled_back, None)),
+            Err(login_error) => login_error,
         };
         // A host that does not respond at all is down or rebooting, which does not mean that the
         // changes locked it out.
@@ -248,7 +252,7 @@ impl Run {
             let warning = Diagnostic::input(format!(
                 "{host} no longer responds: it is unknown whether this run caused a lockout"
             ));
-            self.warn(warning.note(why.summary.clone()));
+            self.warn(warning.note(login_error.summary.clone()));
             return None;
         }
         let logins = logins.as_slice();
@@ -256,22 +260,22 @@ impl Run {
         let uses_ssh = logins.iter().any(|(connection, _)| connection.kind.ssh().is_some());
         if may_open_port
             && uses_ssh
-            && let Some(open) = self.open_firewall_for_ssh(logins).await
+            && let Some(opened_port) = self.open_firewall_for_ssh(logins).await
             && self.try_new_login(logins, None).await.is_ok()
         {
             let warning = Diagnostic::input(format!(
-                "the firewall of {host} would have blocked all logins: {open} was left open for ssh"
+                "the firewall of {host} would have blocked all logins: {opened_port} was left open for ssh"
             ));
             self.warn(warning.hint("add a task that opens it before the firewall is turned on"));
             return None;
         }
         // sshd listens on these ports but rejects this user, or the user cannot become root.
         let mut refusing_ports: Vec<Option<u16>> =
-            (uses_ssh && is_refusal(&why)).then_some(None).into_iter().collect();
+            (uses_ssh && is_refusal(&login_error)).then_some(None).into_iter().collect();
         for port in self.other_ssh_ports(logins).await {
             match self.try_new_login(logins, Some(port)).await {
-                Ok(kept) if !kept.is_empty() => {
-                    return Some(self.fail_locked_out_host(host, &kept, None));
+                Ok(rolled_back) if !rolled_back.is_empty() => {
+                    return Some(self.fail_locked_out_host(host, &rolled_back, None));
                 }
                 Ok(_) => {
                     let warning = Diagnostic::input(format!(
@@ -280,7 +284,9 @@ impl Run {
                     self.warn(warning.hint(format!("set `ansible_port: {port}` for it")));
                     return None;
                 }
-                Err(why) => refusing_ports.extend(is_refusal(&why).then_some(Some(port))),
+                Err(login_error) => {
+                    refusing_ports.extend(is_refusal(&login_error).then_some(Some(port)))
+                }
             }
         }
         if let Some((user, port)) = self.other_account(logins, &refusing_ports).await {
@@ -295,22 +301,22 @@ impl Run {
             self.warn(warning.hint(format!("set `ansible_user: {user}`{port} for later runs")));
             return None;
         }
-        let name = self.run_rollback_id();
-        let mut kept = Vec::new();
+        let rollback_id = self.run_rollback_id();
+        let mut rolled_back = Vec::new();
         for (connection, user) in logins {
-            if let Ok(Ok(RollbackState::PutBack(what))) = tokio::time::timeout(
+            if let Ok(Ok(RollbackState::PutBack(resources))) = tokio::time::timeout(
                 ATTEMPT_TIMEOUT,
-                self.remotes.roll_back_access(connection, user.as_ref(), &name),
+                self.remotes.roll_back_access(connection, user.as_ref(), &rollback_id),
             )
             .await
             {
-                kept.extend(what);
+                rolled_back.extend(resources);
             }
         }
         Some(self.fail_locked_out_host(
             host,
-            &kept,
-            self.try_new_login(logins, None).await.err().map(|_| why.summary.as_str()),
+            &rolled_back,
+            self.try_new_login(logins, None).await.err().map(|_| login_error.summary.as_str()),
         ))
     }
 
@@ -324,11 +330,11 @@ impl Run {
     ) -> Result<Vec<String>, Box<Diagnostic>> {
         let mut connections: Vec<Connection> = Vec::new();
         // The run itself may have switched to another port or user.
-        let others = logins
+        let agent_logins = logins
             .first()
             .map(|(connection, _)| self.remotes.agent_targets(&connection.host))
             .unwrap_or_default();
-        for (connection, _) in logins.iter().chain(&others) {
+        for (connection, _) in logins.iter().chain(&agent_logins) {
             let mut new_connection = connection.with_own_master();
             if let (Some(ssh), Some(_)) = (new_connection.kind.ssh_mut(), port) {
                 ssh.port = port;
@@ -339,20 +345,20 @@ impl Run {
         }
         let started_at = Instant::now();
         loop {
-            let mut refused = None;
+            let mut first_error = None;
             for connection in &connections {
-                let entered = self.log_in_over(connection, logins).await;
+                let login_result = self.log_in_over(connection, logins).await;
                 // Each attempt needs a new connection.
                 self.remotes.reset(connection).await;
-                match entered {
-                    Ok(kept) => return Ok(kept),
-                    Err(why) => refused = refused.or(Some(why)),
+                match login_result {
+                    Ok(rolled_back) => return Ok(rolled_back),
+                    Err(error) => first_error = first_error.or(Some(error)),
                 }
             }
             // A denied login will be denied again, and sshd blocks clients that retry too often.
-            let is_final = refused.as_ref().is_none_or(|why| is_denied(why));
+            let is_final = first_error.as_ref().is_none_or(|error| is_denied(error));
             if is_final || started_at.elapsed() >= LOGIN_RETRY_TIMEOUT {
-                return Err(refused.unwrap_or_else(|| {
+                return Err(first_error.unwrap_or_else(|| {
                     Box::new(Diagnostic::new(
                         Kind::Unreachable,
                         "no connection to the host is known",
@@ -370,23 +376,25 @@ impl Run {
         connection: &Connection,
         logins: &[Login],
     ) -> Result<Vec<String>, Box<Diagnostic>> {
-        let (name, mut kept) = (self.run_rollback_id(), Vec::new());
+        let (rollback_id, mut rolled_back) = (self.run_rollback_id(), Vec::new());
         for (_, user) in logins {
             let cancellation =
-                self.remotes.rollback_timer_state(connection, user.as_ref(), &name, true);
-            let silent = |_| {
+                self.remotes.rollback_timer_state(connection, user.as_ref(), &rollback_id, true);
+            let timeout_error = |_| {
                 Box::new(Diagnostic::new(
                     Kind::Unreachable,
                     format!("{} does not answer", connection.host),
                 ))
             };
-            if let RollbackState::PutBack(what) =
-                tokio::time::timeout(ATTEMPT_TIMEOUT, cancellation).await.map_err(silent)??
+            if let RollbackState::PutBack(resources) =
+                tokio::time::timeout(ATTEMPT_TIMEOUT, cancellation)
+                    .await
+                    .map_err(timeout_error)??
             {
-                kept.extend(what);
+                rolled_back.extend(resources);
             }
         }
-        Ok(kept)
+        Ok(rolled_back)
     }
 
     /// Cancels the pending rollback over the existing connections. Returns what the host has rolled
@@ -413,11 +421,12 @@ impl Run {
 
     /// Opens the firewall for SSH. Returns a description of the port and firewall.
     async fn open_firewall_for_ssh(&self, logins: &[Login]) -> Option<String> {
-        let name = self.run_rollback_id();
+        let rollback_id = self.run_rollback_id();
         for (connection, user) in logins {
-            let asked = self.remotes.open_ssh_port(connection, user.as_ref(), &name);
-            if let Ok(Ok(Some(open))) = tokio::time::timeout(ATTEMPT_TIMEOUT, asked).await {
-                return Some(open);
+            let request = self.remotes.open_ssh_port(connection, user.as_ref(), &rollback_id);
+            if let Ok(Ok(Some(opened_port))) = tokio::time::timeout(ATTEMPT_TIMEOUT, request).await
+            {
+                return Some(opened_port);
             }
         }
         None
@@ -448,17 +457,18 @@ impl Run {
         ports
     }
 
-    /// Marks a host that refused new logins as failed, and returns the error. `kept` lists what was
-    /// rolled back. `remaining_error` is the login error if logins fail even after the rollback.
+    /// Marks a host that refused new logins as failed, and returns the error. `rolled_back` lists
+    /// what was rolled back. `remaining_error` is the login error if logins fail even after the
+    /// rollback.
     fn fail_locked_out_host(
         &self,
         host: &str,
-        kept: &[String],
+        rolled_back: &[String],
         remaining_error: Option<&str>,
     ) -> Diagnostic {
         self.progress.count(host, |counts| counts.failed += 1);
         self.progress.leave(host, HostExit::Failed);
-        let rollback_outcome = match (kept, remaining_error) {
+        let rollback_outcome = match (rolled_back, remaining_error) {
             ([], _) => "and they could not be rolled back",
             (_, Some(_)) => "and still refuses them although the changes were rolled back",
             (_, None) => "and they were rolled back",
@@ -467,19 +477,21 @@ impl Run {
             Kind::Failed,
             format!("{host} refused all logins after this run's changes, {rollback_outcome}"),
         );
-        let error = kept.iter().fold(error, |error, what| error.note(format!("as before: {what}")));
+        let error = rolled_back
+            .iter()
+            .fold(error, |error, resource| error.note(format!("as before: {resource}")));
         let error = remaining_error
             .iter()
-            .fold(error, |error, why| error.note(format!("a new connection: {why}")));
+            .fold(error, |error, reason| error.note(format!("a new connection: {reason}")));
         let uses_bus = self
             .connection_and_user(host)
             .is_ok_and(|(connection, _)| matches!(connection.kind, ConnectionKind::Bus(_)));
-        let check = if uses_bus {
+        let hint = if uses_bus {
             "check that the changes allow new connections from the host to the bus, and leave the login user its rights"
         } else {
             "check that the changes allow the login user to connect over SSH from the controller"
         };
-        error.hint(check).hint(format!(
+        error.hint(hint).hint(format!(
             "if the lockout is intended, set `{ALLOW_LOCKOUT}: true` for the host or the play, or pass `-e {ALLOW_LOCKOUT}=true`"
         ))
     }
@@ -499,7 +511,7 @@ fn is_denied(error: &Diagnostic) -> bool {
 /// account that is expired or has no shell, sshd closes the session.
 fn is_refusal(error: &Diagnostic) -> bool {
     let is_network_error = |line: &String| {
-        ["timed out", "Connection refused", "No route"].iter().any(|words| line.contains(words))
+        ["timed out", "Connection refused", "No route"].iter().any(|phrase| line.contains(phrase))
     };
     is_denied(error) || !error.notes.iter().any(is_network_error)
 }

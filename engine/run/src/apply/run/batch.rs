@@ -35,9 +35,9 @@ pub(crate) struct Batch {
     /// the include.
     pub(crate) requests: Mutex<HashMap<u32, IncludeRequests>>,
     /// The steps whose failure ends the play for all hosts (`any_errors_fatal`).
-    pub(crate) fatal: Mutex<BTreeSet<u32>>,
+    pub(crate) fatal_steps: Mutex<BTreeSet<u32>>,
     /// Tracks which steps read other hosts' variables.
-    pub(crate) outlook: Mutex<Dependencies>,
+    pub(crate) dependency_index: Mutex<Dependencies>,
     pub(crate) strategy: Strategy,
     /// `None` if hosts never wait for each other: under the `free` strategy, or with a single host.
     pub(crate) turns: Option<Arc<Turns>>,
@@ -63,7 +63,7 @@ impl Batch {
     /// Fails all hosts because of this step: immediately if hosts do not wait for each other, and
     /// otherwise at the next synchronization point.
     pub(crate) fn fail_all(&self, run: &Run, step: &Step) {
-        lock(&self.fatal).insert(step.id);
+        lock(&self.fatal_steps).insert(step.id);
         if self.strategy == Strategy::Free {
             self.check_failures(run, step);
         }
@@ -94,7 +94,7 @@ impl Batch {
 
     /// Applies `any_errors_fatal` and `max_fail_percentage` after a step.
     pub(crate) fn check_failures(&self, run: &Run, step: &Step) {
-        if lock(&self.fatal).remove(&step.id) {
+        if lock(&self.fatal_steps).remove(&step.id) {
             // This includes hosts that are waiting after the step's `rescue` because they did not
             // need it.
             for host in self
@@ -116,7 +116,7 @@ impl Batch {
             .instance
             .batch
             .iter()
-            .filter(|h| run.progress.exit_reason(h).is_some_and(|g| g != HostExit::Ended))
+            .filter(|h| run.progress.exit_reason(h).is_some_and(|exit| exit != HostExit::Ended))
             .count();
         let percentage = failed as f64 * 100.0 / self.size().max(1) as f64;
         if self.max_fail_percentage.is_some_and(|max| percentage > max) {
@@ -142,8 +142,8 @@ impl Batch {
     }
 
     /// Removes a host from the play.
-    pub(crate) fn remove_host(&self, run: &Run, host: &str, why: HostExit) {
-        run.progress.leave(host, why);
+    pub(crate) fn remove_host(&self, run: &Run, host: &str, exit: HostExit) {
+        run.progress.leave(host, exit);
         write(&self.instance.gone).insert(host.to_string());
     }
 
@@ -164,7 +164,7 @@ impl Batch {
     /// reached the step yet.
     pub(crate) fn take_requests(&self, step: u32, hosts: &[Arc<str>]) -> IncludeRequests {
         let mut requests = lock(&self.requests);
-        let Some(all) = requests.get_mut(&step) else { return HashMap::new() };
-        hosts.iter().filter_map(|host| all.remove_entry(host)).collect()
+        let Some(step_requests) = requests.get_mut(&step) else { return HashMap::new() };
+        hosts.iter().filter_map(|host| step_requests.remove_entry(host)).collect()
     }
 }

@@ -14,10 +14,10 @@ type Answer = (Arc<Batch>, Arc<Step>, bool);
 #[derive(Default)]
 pub struct Confirmation {
     /// Held while prompting, so that only one prompt is shown at a time.
-    turn: tokio::sync::Mutex<()>,
+    prompt_lock: tokio::sync::Mutex<()>,
     answers: Mutex<Vec<Answer>>,
     /// True once the user has chosen to continue without further prompts.
-    continues: Mutex<bool>,
+    skips_prompts: Mutex<bool>,
 }
 
 impl std::fmt::Debug for Confirmation {
@@ -30,15 +30,16 @@ impl Confirmation {
     /// Returns true if the user confirms this step's task. `meta` tasks run without a prompt.
     pub(crate) async fn allows(&self, batch: &Arc<Batch>, step: &Arc<Step>) -> bool {
         let Some(task) = step.task().filter(|_| step.module() != "meta") else { return true };
-        let _turn = self.turn.lock().await;
-        if *lock(&self.continues) {
+        let _turn = self.prompt_lock.lock().await;
+        if *lock(&self.skips_prompts) {
             return true;
         }
-        let same = |answer: &&Answer| Arc::ptr_eq(&answer.0, batch) && Arc::ptr_eq(&answer.1, step);
-        if let Some((.., known)) = lock(&self.answers).iter().find(same) {
-            return *known;
+        let is_same_step =
+            |answer: &&Answer| Arc::ptr_eq(&answer.0, batch) && Arc::ptr_eq(&answer.1, step);
+        if let Some((.., should_run)) = lock(&self.answers).iter().find(is_same_step) {
+            return *should_run;
         }
-        let own = task
+        let task_name = task
             .name
             .as_ref()
             .map_or_else(|| task.action.module.clone(), |name| name.raw().to_string());
@@ -47,13 +48,13 @@ impl Confirmation {
         let kind = if matches!(step.kind, StepKind::Handler(..)) { "HANDLER" } else { "TASK" };
         let question = format!(
             "Perform task: {kind}: {} (N)o/(y)es/(c)ontinue: ",
-            line(&format!("{role}{own}"))
+            line(&format!("{role}{task_name}"))
         );
         let answer = tokio::task::spawn_blocking(move || ask(&question)).await.unwrap_or_default();
-        let (runs, ends) = parse_step_answer(&answer);
-        *lock(&self.continues) = ends;
-        lock(&self.answers).push((batch.clone(), step.clone(), runs));
-        runs
+        let (is_confirmed, stop_prompting) = parse_step_answer(&answer);
+        *lock(&self.skips_prompts) = stop_prompting;
+        lock(&self.answers).push((batch.clone(), step.clone(), is_confirmed));
+        is_confirmed
     }
 }
 

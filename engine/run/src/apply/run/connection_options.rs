@@ -24,7 +24,7 @@ pub(crate) struct ConnectionOptions<'a> {
     /// The task's keywords.
     context: &'a Context,
     /// The scope for rendering keywords, which is always the task's own.
-    own: HostScope,
+    task_scope: HostScope,
 }
 
 /// Returns a connection variable, or `None` if it is null or `omit`. Facts are ignored, because a
@@ -36,8 +36,8 @@ pub(crate) fn variable(run: &Run, scope: &HostScope, name: &str) -> Result<Optio
         Some(Binding::Source(node)) => run.templates.value(&node, &scope.shared())?,
         _ => return Ok(None),
     };
-    if let Some(what) = value.first_unknown() {
-        return Err(Box::new(Diagnostic::unknown(name, what)));
+    if let Some(cause) = value.first_unknown() {
+        return Err(Box::new(Diagnostic::unknown(name, cause)));
     }
     Ok(Some(value)
         .filter(|v| !matches!(v, Value::Null) && v.as_str() != Some(language::template::OMIT)))
@@ -47,13 +47,17 @@ impl<'a> ConnectionOptions<'a> {
     /// Creates the options for a task that runs on `target`, which is its own host or a delegate.
     pub(crate) fn new(
         run: &'a Run,
-        own: &HostScope,
+        task_scope: &HostScope,
         target: &HostScope,
         context: &'a Context,
     ) -> ConnectionOptions<'a> {
         let scope = target.for_connection();
-        let own = if std::ptr::eq(own, target) { scope.clone() } else { own.for_connection() };
-        ConnectionOptions { run, scope, context, own }
+        let task_scope = if std::ptr::eq(task_scope, target) {
+            scope.clone()
+        } else {
+            task_scope.for_connection()
+        };
+        ConnectionOptions { run, scope, context, task_scope }
     }
 
     /// Returns the value of the first of these connection variables that is set.
@@ -70,9 +74,9 @@ impl<'a> ConnectionOptions<'a> {
     /// unset or null, and fails if it is known only after apply.
     fn keyword(&self, name: &str) -> Result<Option<Value>> {
         for node in self.context.others.get(name).into_iter().flatten().rev() {
-            let value = self.run.templates.value(node, &self.own.shared())?;
-            if let Some(what) = value.first_unknown() {
-                return Err(Box::new(Diagnostic::unknown(name, what)));
+            let value = self.run.templates.value(node, &self.task_scope.shared())?;
+            if let Some(cause) = value.first_unknown() {
+                return Err(Box::new(Diagnostic::unknown(name, cause)));
             }
             // `omit` defers to the enclosing block.
             if value.as_str() != Some(language::template::OMIT) {
@@ -105,7 +109,7 @@ impl<'a> ConnectionOptions<'a> {
         value
             .map(|v| {
                 bool::from_value(&v)
-                    .map_err(|why| Box::new(Diagnostic::input(format!("`{name}` {why}"))))
+                    .map_err(|reason| Box::new(Diagnostic::input(format!("`{name}` {reason}"))))
             })
             .transpose()
     }
@@ -116,19 +120,21 @@ impl<'a> ConnectionOptions<'a> {
         self.run.fleet.require_variables(&host)?;
         let settings = &self.run.settings;
         let is_local = || {
-            let named = matches!(host.as_str(), "localhost" | "127.0.0.1" | "::1");
-            named && !language::locks::read(&self.run.fleet.inventory).hosts.contains_key(&host)
+            let has_local_name = matches!(host.as_str(), "localhost" | "127.0.0.1" | "::1");
+            has_local_name
+                && !language::locks::read(&self.run.fleet.inventory).hosts.contains_key(&host)
         };
-        let given = self
+        let configured = self
             .text(&["ansible_connection"], "connection")?
             .or_else(|| settings.connection.clone());
-        let kind = given.unwrap_or_else(|| if is_local() { "local" } else { "ssh" }.to_string());
-        let short = match kind.rsplit('.').next().unwrap_or(&kind) {
+        let kind =
+            configured.unwrap_or_else(|| if is_local() { "local" } else { "ssh" }.to_string());
+        let short_kind = match kind.rsplit('.').next().unwrap_or(&kind) {
             // The Docker CLI talks to the same daemon.
             "docker_api" => "docker",
-            short => short,
+            short_kind => short_kind,
         };
-        match short {
+        match short_kind {
             "local" => return Ok(Connection { host, kind: ConnectionKind::Local }),
             "ssh" | "smart" | "paramiko" | "paramiko_ssh" | "openssh" => {}
             "socket" => {
@@ -153,17 +159,18 @@ impl<'a> ConnectionOptions<'a> {
                 let user = self.login_user()?.unwrap_or_else(|| "root".into());
                 return Ok(Connection { host, kind: ConnectionKind::Bus(BusHost { name, user }) });
             }
-            inside if container::KINDS.contains(&inside) => {
-                let kind = ConnectionKind::Inside(self.container_connection(inside, &host)?);
+            container_kind if container::KINDS.contains(&container_kind) => {
+                let kind =
+                    ConnectionKind::Inside(self.container_connection(container_kind, &host)?);
                 return Ok(Connection { host, kind });
             }
             other => {
                 let error = Diagnostic::input(format!(
                     "host `{host}` asks for the connection `{other}`, which is not supported"
                 ));
-                let written =
+                let keyword_node =
                     self.context.nearest("connection").filter(|node| node.as_str() == Some(&kind));
-                let error = written.into_iter().fold(error, |e, node| e.at(node.place()));
+                let error = keyword_node.into_iter().fold(error, |e, node| e.at(node.place()));
                 return Err(Box::new(error.hint(format!(
                     "supported are ssh, local, socket, bus, {}",
                     container::KINDS.join(", ")
@@ -174,8 +181,8 @@ impl<'a> ConnectionOptions<'a> {
             self.text(&["ansible_ssh_host", "ansible_host"], "")?.unwrap_or_else(|| host.clone());
         refuse_option_like(&address)?;
         let ssh = self.ssh(address, settings)?;
-        if let Some(folder) = self.text(&["ansible_remote_tmp"], "")? {
-            self.run.remotes.keep_agent_in(&host, &folder);
+        if let Some(directory) = self.text(&["ansible_remote_tmp"], "")? {
+            self.run.remotes.keep_agent_in(&host, &directory);
         }
         if let Some(bus) = self.run.remotes.bus()
             && let Some(site) = self.text(&["engine_site"], "")?
@@ -184,7 +191,7 @@ impl<'a> ConnectionOptions<'a> {
         }
         let client = self
             .text(&["ansible_ssh_executable"], "")?
-            .or_else(|| self.run.more.ssh_program.clone());
+            .or_else(|| self.run.more_settings.ssh_program.clone());
         let kind = match client {
             Some(client) => ConnectionKind::SshClient(client, ssh),
             None => ConnectionKind::Ssh(ssh),
@@ -196,11 +203,12 @@ impl<'a> ConnectionOptions<'a> {
     fn container_connection(&self, kind: &str, host: &str) -> Result<ContainerConnection> {
         let name = self.text(&["ansible_host"], "")?.unwrap_or_else(|| host.to_owned());
         let user = self.text(&[&format!("ansible_{kind}_user"), "ansible_user"], "remote_user")?;
-        let mut option = |ending: &str| {
-            let (inventory, environment) = container::names(kind, ending);
-            let given = self.text(&inventory.iter().map(String::as_str).collect::<Vec<_>>(), "")?;
-            Ok(given
-                .or_else(|| environment.iter().find_map(|name| std::env::var(name).ok()))
+        let mut option = |suffix: &str| {
+            let (variable_names, environment_names) = container::names(kind, suffix);
+            let value =
+                self.text(&variable_names.iter().map(String::as_str).collect::<Vec<_>>(), "")?;
+            Ok(value
+                .or_else(|| environment_names.iter().find_map(|name| std::env::var(name).ok()))
                 .filter(|text| !text.is_empty()))
         };
         ContainerConnection::new(
@@ -232,7 +240,7 @@ impl<'a> ConnectionOptions<'a> {
             .map_or_else(|| self.keyword("port"), |v| Ok(Some(v)))?;
         let port = port.map(|v| {
             u16::from_value(&v)
-                .map_err(|why| Box::new(Diagnostic::input(format!("`ansible_port` {why}"))))
+                .map_err(|reason| Box::new(Diagnostic::input(format!("`ansible_port` {reason}"))))
         });
         let user = self.login_user()?;
         let mut args = settings.ssh_args.clone();
@@ -265,8 +273,8 @@ impl<'a> ConnectionOptions<'a> {
     /// Returns the task's `become` user, or `None` if `become` is off.
     pub(crate) fn user(&self) -> Result<Option<Become>> {
         let settings = &self.run.settings;
-        let wanted = self.flag(&["ansible_become"], "become")?.unwrap_or(settings.becomes);
-        if wanted { self.configured_become_user().map(Some) } else { Ok(None) }
+        let should_become = self.flag(&["ansible_become"], "become")?.unwrap_or(settings.becomes);
+        if should_become { self.configured_become_user().map(Some) } else { Ok(None) }
     }
 
     /// Returns the `become` user, whether or not `become` is on.
@@ -296,10 +304,10 @@ impl<'a> ConnectionOptions<'a> {
             user,
             exe: self
                 .text(&["ansible_become_exe"], "become_exe")?
-                .or_else(|| self.run.more.become_exe.clone()),
+                .or_else(|| self.run.more_settings.become_exe.clone()),
             flags: self
                 .text(&["ansible_become_flags"], "become_flags")?
-                .or_else(|| self.run.more.become_flags.clone()),
+                .or_else(|| self.run.more_settings.become_flags.clone()),
             password,
         })
     }
@@ -318,8 +326,8 @@ impl Run {
     pub(crate) fn connection_and_user(&self, host: &str) -> Result<(Connection, Option<Become>)> {
         let scope = HostScope::of_host(&self.fleet, host);
         let context = Context::default();
-        let reach = ConnectionOptions::new(self, &scope, &scope, &context);
-        Ok((reach.connection()?, reach.user()?))
+        let options = ConnectionOptions::new(self, &scope, &scope, &context);
+        Ok((options.connection()?, options.user()?))
     }
 
     /// Returns the user that a host's tasks would become if a play enabled `become`.

@@ -51,7 +51,7 @@ impl GroupedWarnings {
 fn format_host_list(hosts: &[String]) -> String {
     match hosts.len().checked_sub(MAX_LISTED_HOSTS) {
         None | Some(0 | 1) => hosts.join(", "),
-        Some(more) => format!("{} and {more} more", hosts[..MAX_LISTED_HOSTS].join(", ")),
+        Some(omitted) => format!("{} and {omitted} more", hosts[..MAX_LISTED_HOSTS].join(", ")),
     }
 }
 

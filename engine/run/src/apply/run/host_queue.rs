@@ -65,7 +65,7 @@ struct InFlight {
     route: Option<Arc<Route>>,
     /// The tasks waiting for this step to become the oldest. Kept per step, so that finishing one
     /// step does not wake all later ones.
-    waiting: Vec<Waker>,
+    wakers: Vec<Waker>,
 }
 
 /// A step's position in its host's queue. Dropping it ends the step.
@@ -92,7 +92,7 @@ pub(crate) struct Snapshot {
 
 impl Snapshot {
     /// Marks all earlier steps as finished, so that variables read from now on are final.
-    pub(crate) fn settle(&self) {
+    pub(crate) fn mark_earlier_steps_finished(&self) {
         self.pending.iter().for_each(|pending| pending.settle());
     }
 
@@ -113,8 +113,9 @@ impl HostQueues {
         ticket: Option<Ticket>,
         batch_size: usize,
     ) -> QueueSlot {
-        let waits = ticket.as_ref().is_some_and(|ticket| ticket.rule() != TurnRule::Unobservable);
-        let window = if waits {
+        let waits_for_turn =
+            ticket.as_ref().is_some_and(|ticket| ticket.rule() != TurnRule::Unobservable);
+        let window = if waits_for_turn {
             MAX_IN_FLIGHT.min(MAX_WAITING_FOR_TURNS / batch_size)
         } else {
             MAX_IN_FLIGHT
@@ -128,7 +129,7 @@ impl HostQueues {
             window,
             effects: None,
             route: None,
-            waiting: Vec::new(),
+            wakers: Vec::new(),
         });
         drop(state);
         QueueSlot { queue, number, continuation, ticket }
@@ -193,13 +194,13 @@ impl QueueSlot {
         poll_fn(|context| {
             let mut state = lock(&self.queue.state);
             // The oldest step waits for nothing.
-            let Some(own) =
+            let Some(this_step) =
                 state.in_flight.iter_mut().skip(1).find(|step| step.number == self.number)
             else {
                 return Poll::Ready(());
             };
-            if !own.waiting.iter().any(|waker| waker.will_wake(context.waker())) {
-                own.waiting.push(context.waker().clone());
+            if !this_step.wakers.iter().any(|waker| waker.will_wake(context.waker())) {
+                this_step.wakers.push(context.waker().clone());
             }
             Poll::Pending
         })
@@ -238,12 +239,12 @@ impl QueueSlot {
     /// Returns true if nothing that this step read has changed since, so that what was prepared may
     /// be used.
     pub(crate) fn is_valid(&self, snapshot: &Snapshot) -> bool {
-        let is_final = snapshot.pending.as_ref().is_none_or(|pending| pending.is_valid());
+        let is_view_valid = snapshot.pending.as_ref().is_none_or(|pending| pending.is_valid());
         let is_current = || {
             snapshot.earlier_changes == self.earlier_changes()
                 && snapshot.failures == lock(&self.queue.state).failures
         };
-        is_final && (snapshot.is_next || is_current())
+        is_view_valid && (snapshot.is_next || is_current())
     }
 
     /// Returns true if later steps of the host may already rely on this one.
@@ -260,12 +261,12 @@ impl QueueSlot {
         if state.in_flight.iter().any(|step| state.in_flight.len() >= step.window) {
             return;
         }
-        if let Some(own) = state
+        if let Some(this_step) = state
             .in_flight
             .iter_mut()
             .find(|step| step.number == self.number && step.effects.is_none())
         {
-            own.effects = Some(Arc::new(effects));
+            this_step.effects = Some(Arc::new(effects));
             self.continuation.iter().for_each(Continuation::make);
         }
     }
@@ -293,17 +294,20 @@ impl QueueSlot {
         request: &Request,
     ) {
         let is_same = |route: &Arc<Route>| route.0 == *connection && route.1.as_ref() == user;
-        let one_agent = lock(&self.queue.state)
+        let uses_same_agent = lock(&self.queue.state)
             .before(self.number)
             .all(|step| step.route.as_ref().is_none_or(is_same));
-        if !one_agent || remote::ends_agents(request) {
+        if !uses_same_agent || remote::ends_agents(request) {
             self.wait_for_earlier().await;
         }
         let mut state = lock(&self.queue.state);
-        let known = state.in_flight.iter().find_map(|step| step.route.clone().filter(is_same));
-        if let Some(own) = state.in_flight.iter_mut().find(|step| step.number == self.number) {
-            own.route =
-                Some(known.unwrap_or_else(|| Arc::new((connection.clone(), user.cloned()))));
+        let existing_route =
+            state.in_flight.iter().find_map(|step| step.route.clone().filter(is_same));
+        if let Some(this_step) = state.in_flight.iter_mut().find(|step| step.number == self.number)
+        {
+            this_step.route = Some(
+                existing_route.unwrap_or_else(|| Arc::new((connection.clone(), user.cloned()))),
+            );
         }
     }
 
@@ -321,12 +325,12 @@ impl QueueSlot {
     /// `None` if the semaphore is closed.
     pub(crate) async fn permit(&self, forks: &Arc<Semaphore>) -> Option<Arc<OwnedSemaphorePermit>> {
         let mut shared = self.queue.permit.lock().await;
-        if let Some(held) = shared.upgrade() {
-            return Some(held);
+        if let Some(permit) = shared.upgrade() {
+            return Some(permit);
         }
-        let taken = Arc::new(forks.clone().acquire_owned().await.ok()?);
-        *shared = Arc::downgrade(&taken);
-        Some(taken)
+        let acquired = Arc::new(forks.clone().acquire_owned().await.ok()?);
+        *shared = Arc::downgrade(&acquired);
+        Some(acquired)
     }
 }
 
@@ -335,13 +339,13 @@ impl Drop for QueueSlot {
         // Drop the ticket first, so that the next turn is open by the time a barrier finds the
         // queues empty.
         drop(self.ticket.take());
-        let waiting = {
+        let wakers = {
             let mut state = lock(&self.queue.state);
             state.in_flight.retain(|step| step.number != self.number);
-            state.in_flight.front_mut().map(|oldest| std::mem::take(&mut oldest.waiting))
+            state.in_flight.front_mut().map(|oldest| std::mem::take(&mut oldest.wakers))
         };
-        match waiting {
-            Some(waiting) => waiting.into_iter().for_each(Waker::wake),
+        match wakers {
+            Some(wakers) => wakers.into_iter().for_each(Waker::wake),
             None => self.queue.drained.notify_waiters(),
         }
     }
@@ -396,17 +400,17 @@ mod tests {
         let (queues, host) = (Arc::new(HostQueues::default()), Arc::<str>::from("h"));
         let [first, second, third] = [(); 3].map(|()| queues.push(&host, None, None, 1));
         // Items of a loop wait for the same step.
-        let waiting = tokio::spawn(async move {
+        let waiter = tokio::spawn(async move {
             _ = tokio::join!(third.wait_for_earlier(), third.wait_for_earlier())
         });
         let draining = tokio::spawn(async move { queues.drain(&[host]).await });
         tokio::task::yield_now().await;
         drop(second);
         tokio::task::yield_now().await;
-        assert!(!waiting.is_finished() && !draining.is_finished());
+        assert!(!waiter.is_finished() && !draining.is_finished());
         drop(first);
         let both = tokio::time::timeout(std::time::Duration::from_secs(20), async {
-            tokio::try_join!(waiting, draining)
+            tokio::try_join!(waiter, draining)
         });
         both.await.unwrap().unwrap();
     }

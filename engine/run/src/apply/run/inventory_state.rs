@@ -60,9 +60,9 @@ impl InventoryState {
 
     /// Reloads the inventory and reapplies the additions made by tasks.
     pub(crate) fn refresh(&self, fleet: &Fleet) -> Result<()> {
-        let reading =
+        let read_options =
             inventory::ReadOptions { fresh: true, ..read(&fleet.inventory).reading.clone() };
-        let reloaded = inventory::Inventory::read_deferring(&self.sources, &reading);
+        let reloaded = inventory::Inventory::read_deferring(&self.sources, &read_options);
         let mut inventory = reloaded.map_err(|mut errors| Box::new(errors.swap_remove(0)))?;
         let additions = lock(&self.additions);
         for addition in additions.iter() {
@@ -77,12 +77,14 @@ impl InventoryState {
     pub(crate) fn dependencies(&self, fleet: &Fleet) -> Arc<Dependencies> {
         let generation = fleet.generation();
         let mut cached = lock(&self.dependencies);
-        if let Some((_, found)) = cached.as_ref().filter(|(of, _)| *of == generation) {
-            return found.clone();
+        if let Some((_, dependencies)) =
+            cached.as_ref().filter(|(cached_generation, _)| *cached_generation == generation)
+        {
+            return dependencies.clone();
         }
-        let found = Arc::new(Dependencies::of(fleet));
-        *cached = Some((generation, found.clone()));
-        found
+        let dependencies = Arc::new(Dependencies::of(fleet));
+        *cached = Some((generation, dependencies.clone()));
+        dependencies
     }
 }
 

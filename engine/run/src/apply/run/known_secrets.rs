@@ -29,27 +29,27 @@ struct KnownSecrets {
     values: Arc<Redactor>,
 }
 
-fn extend(redactor: &mut Arc<Redactor>, more: &Redactor) {
-    if let Some(extended) = redactor.extended(more) {
+fn extend(redactor: &mut Arc<Redactor>, additional: &Redactor) {
+    if let Some(extended) = redactor.extended(additional) {
         *redactor = Arc::new(extended);
     }
 }
 
 impl HostSecrets {
     /// Remembers the secret arguments of a task that has changed a host.
-    pub(crate) fn keep(&self, host: &str, arguments: &Redactor) {
+    pub(crate) fn remember_arguments(&self, host: &str, arguments: &Redactor) {
         extend(&mut lock(&self.hosts).entry(host.to_owned()).or_default().results, arguments);
     }
 
     /// Remembers the secret values that a task uses. They are on the host even if the task changes
     /// nothing.
-    pub(crate) fn keep_values(&self, host: &str, values: &Redactor) {
+    pub(crate) fn remember_values(&self, host: &str, values: &Redactor) {
         if values.texts().next().is_some() {
             let mut hosts = lock(&self.hosts);
-            let known = hosts.entry(host.to_owned()).or_default();
-            if known.values.texts().count() < MAX_SECRETS {
-                extend(&mut known.results, values);
-                extend(&mut known.values, values);
+            let host_secrets = hosts.entry(host.to_owned()).or_default();
+            if host_secrets.values.texts().count() < MAX_SECRETS {
+                extend(&mut host_secrets.results, values);
+                extend(&mut host_secrets.values, values);
             }
         }
     }
@@ -58,8 +58,8 @@ impl HostSecrets {
     /// are.
     pub(crate) fn register(&self, host: &str, values: &Redactor) {
         let mut hosts = lock(&self.hosts);
-        let known = hosts.entry(host.to_owned()).or_default();
-        for redactor in [&mut known.results, &mut known.values] {
+        let host_secrets = hosts.entry(host.to_owned()).or_default();
+        for redactor in [&mut host_secrets.results, &mut host_secrets.values] {
             if let Some(extended) = redactor.extended_by_all(values) {
                 *redactor = Arc::new(extended);
             }
@@ -67,18 +67,20 @@ impl HostSecrets {
     }
 
     /// Remembers the secret arguments of a background job, whose result a later task may request.
-    pub(crate) fn keep_for_job(&self, job: String, arguments: Arc<Redactor>) {
+    pub(crate) fn remember_job_secrets(&self, job: String, arguments: Arc<Redactor>) {
         lock(&self.jobs).insert(job, arguments);
     }
 
     /// Returns the secret arguments of a background job that this run has started.
-    pub(crate) fn of_job(&self, job: &str) -> Option<Arc<Redactor>> {
+    pub(crate) fn job_redactor(&self, job: &str) -> Option<Arc<Redactor>> {
         lock(&self.jobs).get(job).cloned()
     }
 
     /// Shares a host's secret values with all hosts.
     pub(crate) fn share(&self, host: &str) {
-        let Some(values) = lock(&self.hosts).get(host).map(|known| known.values.clone()) else {
+        let Some(values) =
+            lock(&self.hosts).get(host).map(|host_secrets| host_secrets.values.clone())
+        else {
             return;
         };
         let mut shared = lock(&self.shared);
@@ -88,18 +90,18 @@ impl HostSecrets {
     }
 
     /// Returns the redactor for the results of a host's later tasks.
-    pub(crate) fn of(&self, host: &str) -> Option<Arc<Redactor>> {
-        lock(&self.hosts).get(host).map(|known| known.results.clone())
+    pub(crate) fn result_redactor(&self, host: &str) -> Option<Arc<Redactor>> {
+        lock(&self.hosts).get(host).map(|host_secrets| host_secrets.results.clone())
     }
 
     /// Marks the arguments in which a known secret reappears.
     pub(crate) fn mark(&self, host: &str, args: &mut Map) {
-        let (own, shared) = (
-            lock(&self.hosts).get(host).map(|known| known.values.clone()),
+        let (host_values, shared) = (
+            lock(&self.hosts).get(host).map(|host_secrets| host_secrets.values.clone()),
             lock(&self.shared).clone(),
         );
         let secrets: Vec<&str> =
-            own.iter().chain([&shared]).flat_map(|redactor| redactor.texts()).collect();
+            host_values.iter().chain([&shared]).flat_map(|redactor| redactor.texts()).collect();
         if !secrets.is_empty() {
             args.values_mut().for_each(|value| *value = mark_secrets(value, &secrets));
         }

@@ -38,12 +38,12 @@ pub(crate) struct PackageTasks {
     /// The tasks of the running batch, with the most recent include first.
     running: Mutex<VecDeque<Arc<Group>>>,
     /// The tasks of each play that has not started.
-    to_come: Mutex<VecDeque<Option<Arc<Group>>>>,
+    upcoming: Mutex<VecDeque<Option<Arc<Group>>>>,
 }
 
 /// Returns true if a task installs system packages that can be resolved together with those of
 /// other tasks.
-pub(crate) fn is_resolved_ahead(module: &str, context: &Context) -> bool {
+pub(crate) fn can_batch_packages(module: &str, context: &Context) -> bool {
     modules::registry::traits(module).resolves_packages_ahead
         && EXCLUDING_KEYWORDS.iter().all(|keyword| context.nearest(keyword).is_none())
 }
@@ -57,7 +57,7 @@ impl Group {
     ) -> Option<Arc<Group>> {
         let steps: Vec<Arc<Step>> = steps
             .iter()
-            .filter(|step| is_resolved_ahead(step.module(), &step.context))
+            .filter(|step| can_batch_packages(step.module(), &step.context))
             .cloned()
             .collect();
         let hosts = hosts.iter().map(|host| host.as_ref().to_owned());
@@ -69,12 +69,12 @@ impl Group {
 impl PackageTasks {
     /// Adds the run's next play. Called before any play has started.
     pub(crate) fn expect_play(&self, play: &Arc<PlayInstance>, steps: &[Arc<Step>]) {
-        lock(&self.to_come).push_back(Group::of(play, steps, &play.all_hosts));
+        lock(&self.upcoming).push_back(Group::of(play, steps, &play.all_hosts));
     }
 
     /// Records that the next play is starting.
     pub(crate) fn begin_play(&self) {
-        lock(&self.to_come).pop_front();
+        lock(&self.upcoming).pop_front();
     }
 
     /// Records that a batch of the current play is starting with these steps.
@@ -98,23 +98,24 @@ impl PackageTasks {
     /// Returns the packages that the tasks are likely to install on a host, based on its current
     /// variables. This includes the packages of tasks that have already run, which the host
     /// recognizes as installed. `manager` is the calling module.
-    pub(crate) fn guess(
+    pub(crate) fn predict_packages(
         &self,
         fleet: &Arc<Fleet>,
         templates: &Templates,
         host: &str,
         manager: &str,
     ) -> Vec<String> {
-        let is_of_host = |group: &&Arc<Group>| group.hosts.is_empty() || group.hosts.contains(host);
+        let applies_to_host =
+            |group: &&Arc<Group>| group.hosts.is_empty() || group.hosts.contains(host);
         let mut groups: Vec<Arc<Group>> =
-            lock(&self.running).iter().filter(is_of_host).cloned().collect();
-        groups.extend(lock(&self.to_come).iter().flatten().filter(is_of_host).cloned());
-        let is_of_manager = |step: &&Arc<Step>| {
+            lock(&self.running).iter().filter(applies_to_host).cloned().collect();
+        groups.extend(lock(&self.upcoming).iter().flatten().filter(applies_to_host).cloned());
+        let uses_same_manager = |step: &&Arc<Step>| {
             [manager, step.module()].contains(&"package")
                 || (manager == "apt") == (step.module() == "apt")
         };
         let steps = groups.iter().flat_map(|group| {
-            group.steps.iter().filter(is_of_manager).map(move |step| (group, step))
+            group.steps.iter().filter(uses_same_manager).map(move |step| (group, step))
         });
         let names = steps.flat_map(|(group, step)| {
             let scope = HostScope::of_host(fleet, host)
@@ -141,12 +142,12 @@ impl PackagePredictor<'_> {
     /// hidden.
     fn packages(&self, scope: &HostScope) -> Option<Vec<String>> {
         let task = self.step.task().filter(|_| self.step.context.nearest("no_log").is_none())?;
-        let Some(looped) = &task.looped else { return self.of_item(task, scope) };
-        let items = match &looped.lookup {
-            None => self.value(&looped.items, scope)?,
+        let Some(task_loop) = &task.looped else { return self.item_packages(task, scope) };
+        let items = match &task_loop.lookup {
+            None => self.value(&task_loop.items, scope)?,
             Some(name) => self
                 .templates
-                .lookup(name, &looped.items, &task.action.module, &scope.shared())
+                .lookup(name, &task_loop.items, &task.action.module, &scope.shared())
                 .ok()
                 .filter(is_safe_to_send)?,
         };
@@ -159,32 +160,32 @@ impl PackagePredictor<'_> {
             items.as_list()?.iter().take(MAX_PACKAGES).map(|item| {
                 scope.with_locals(Map::from_iter([(Value::str(variable), item.clone())]))
             });
-        Some(scopes.filter_map(|scope| self.of_item(task, &scope)).flatten().collect())
+        Some(scopes.filter_map(|scope| self.item_packages(task, &scope)).flatten().collect())
     }
 
     /// Returns the packages that the task installs in this scope. A condition that cannot be
     /// evaluated yet is treated as true.
-    fn of_item(&self, task: &Task, scope: &HostScope) -> Option<Vec<String>> {
+    fn item_packages(&self, task: &Task, scope: &HostScope) -> Option<Vec<String>> {
         let is_false = |condition: &Node| {
             matches!(self.templates.condition(condition, &scope.shared()), Ok(Condition::False))
         };
         if self.step.context.when.iter().any(is_false) {
             return None;
         }
-        let given = |names: &[&str]| {
+        let argument = |names: &[&str]| {
             task.action
                 .args
                 .iter()
                 .find(|(name, _)| names.contains(&name.as_str()))
                 .map(|(_, node)| node)
         };
-        let state = given(&["state"])
+        let state = argument(&["state"])
             .map_or(Some(Value::str("present")), |state| self.value(state, scope))?;
         if !matches!(state.as_str()?, "present" | "installed" | "latest" | language::template::OMIT)
         {
             return None;
         }
-        let names = self.value(given(&["name", "package", "pkg"])?, scope)?;
+        let names = self.value(argument(&["name", "package", "pkg"])?, scope)?;
         let texts = names
             .as_list()
             .unwrap_or(std::slice::from_ref(&names))

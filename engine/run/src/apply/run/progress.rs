@@ -39,35 +39,39 @@ struct BlockState {
 
 #[derive(Debug, Default)]
 struct HostProgress {
-    gone: Option<HostExit>,
+    host_exit: Option<HostExit>,
     blocks: HashMap<u32, BlockState>,
+    /// True after a failure that no `rescue` handles, even while `always` sections are left to run.
+    has_unrescued_failure: bool,
     notified: BTreeSet<usize>,
     /// The handlers for which it is unknown at plan time whether they are notified.
     may_not_be_notified: BTreeSet<usize>,
     /// The rollback timers of the changes that notified handlers.
-    guards: HashMap<usize, RollbackTimer>,
+    rollback_timers: HashMap<usize, RollbackTimer>,
     /// Each notified name, with its handlers that have not run yet.
     pending: HashMap<String, BTreeSet<usize>>,
     /// The inverse of `pending`.
     names_by_handler: HashMap<usize, BTreeSet<String>>,
     failure: Map,
-    ended: Vec<Arc<RoleInstance>>,
+    ended_roles: Vec<Arc<RoleInstance>>,
     /// Roles that have run a task. The key is the first use of the role with the same parameters.
-    ran: HashMap<usize, Arc<RoleInstance>>,
+    roles_run: HashMap<usize, Arc<RoleInstance>>,
     counts: Counts,
     declared: DeclaredTasks,
     undone: usize,
     /// The first task that was not reached.
-    next: Option<String>,
+    first_unreached: Option<String>,
     /// The task that is running.
     current: Option<Arc<TaskName>>,
     /// When the last task finished.
-    settled: Option<Instant>,
+    last_task_end: Option<Instant>,
 }
 
 impl HostProgress {
     fn clear_errors(&mut self) {
-        self.gone = self.gone.map(|why| if why == HostExit::Stale { why } else { HostExit::Ended });
+        self.host_exit =
+            self.host_exit.map(|exit| if exit == HostExit::Stale { exit } else { HostExit::Ended });
+        self.has_unrescued_failure = false;
         // A host that is about to be rescued still runs the `rescue`. Other failures recorded in
         // blocks are cleared.
         self.blocks.retain(|_, block| block.failed && !block.rescue_failed && !block.always_failed);
@@ -86,37 +90,37 @@ pub struct Progress {
 }
 
 impl Progress {
-    fn with<T>(&self, host: &str, change: impl FnOnce(&mut HostProgress) -> T) -> T {
-        let mut all = lock(&self.hosts);
-        match all.get_mut(host) {
-            Some(known) => change(known),
-            None => change(all.entry(host.to_string()).or_default()),
+    fn with<T>(&self, host: &str, update: impl FnOnce(&mut HostProgress) -> T) -> T {
+        let mut hosts = lock(&self.hosts);
+        match hosts.get_mut(host) {
+            Some(progress) => update(progress),
+            None => update(hosts.entry(host.to_string()).or_default()),
         }
     }
 
     /// Returns how long a task that just finished occupied its host: since `started`, or since the
     /// previous task ended if it started before its turn. Records the current time as the task's
     /// end.
-    pub(crate) fn kept(&self, host: &str, started: Instant) -> Duration {
+    pub(crate) fn record_task_duration(&self, host: &str, started: Instant) -> Duration {
         let now = Instant::now();
-        let last = self.with(host, |h| h.settled.replace(now));
+        let last = self.with(host, |h| h.last_task_end.replace(now));
         now.saturating_duration_since(last.map_or(started, |last| last.max(started)))
     }
 
     /// Why the host has left the play, if it has.
     pub fn exit_reason(&self, host: &str) -> Option<HostExit> {
-        lock(&self.hosts).get(host).and_then(|h| h.gone)
+        lock(&self.hosts).get(host).and_then(|h| h.host_exit)
     }
 
     /// Removes the host from the play.
-    pub fn leave(&self, host: &str, why: HostExit) {
-        self.with(host, |h| h.gone = Some(why));
+    pub fn leave(&self, host: &str, exit: HostExit) {
+        self.with(host, |h| h.host_exit = Some(exit));
     }
 
     /// Returns true if the host should currently run a step in these block sections.
     pub fn active(&self, host: &str, sections: &[Section]) -> bool {
         self.with(host, |h| {
-            h.gone.is_none()
+            h.host_exit.is_none()
                 && sections.iter().all(|s| {
                     let block = h.blocks.entry(s.block).or_default();
                     match s.part {
@@ -169,7 +173,7 @@ impl Progress {
             let block = |s: &Section| h.blocks.get(&s.block);
             let may_fail =
                 |s: &Section| block(s).is_some_and(|block| fails(block) && !block.failed);
-            h.gone.is_none()
+            h.host_exit.is_none()
                 && sections.iter().all(|s| match s.part {
                     Part::Body => block(s).is_none_or(|block| !block.failed),
                     Part::Rescue => {
@@ -193,7 +197,7 @@ impl Progress {
                     Part::Always => block.always_failed,
                 })
             };
-            h.gone.is_some() || sections.iter().any(has_failed)
+            h.host_exit.is_some() || sections.iter().any(has_failed)
         })
     }
 
@@ -207,9 +211,20 @@ impl Progress {
             if is_rescued && !failure.is_empty() {
                 h.failure = failure;
             }
+            h.has_unrescued_failure |= !is_rescued;
             Self::propagate(h, sections);
         });
         is_rescued
+    }
+
+    /// Returns how the host leaves the play if `meta` ends it now. Skipping the rest of an `always`
+    /// section must not turn a failure into a success.
+    pub(crate) fn exit_if_ended(&self, host: &str) -> HostExit {
+        if self.with(host, |h| h.has_unrescued_failure) {
+            HostExit::Failed
+        } else {
+            HostExit::Ended
+        }
     }
 
     /// Marks the enclosing blocks as failed, innermost first, until one has a `rescue` or an
@@ -236,14 +251,14 @@ impl Progress {
                 return;
             }
         }
-        host.gone = Some(HostExit::Failed);
+        host.host_exit = Some(HostExit::Failed);
     }
 
     /// Ends a block. An unrescued failure is propagated to the enclosing blocks.
     pub fn end_block(&self, host: &str, block: &Section, outer: &[Section]) {
         self.with(host, |h| {
             let state = h.blocks.remove(&block.block).unwrap_or_default();
-            if h.gone.is_some() {
+            if h.host_exit.is_some() {
                 return;
             }
             if state.failed && state.rescue_failed || state.always_failed {
@@ -293,29 +308,29 @@ impl Progress {
     /// Attaches to handlers the `revert_after` rollback timer of the change that notified them.
     pub fn guard(&self, host: &str, handlers: &[usize], guard: &RollbackTimer) {
         self.with(host, |h| {
-            h.guards.extend(handlers.iter().map(|handler| (*handler, guard.clone())))
+            h.rollback_timers.extend(handlers.iter().map(|handler| (*handler, guard.clone())))
         });
     }
 
     /// Returns the `revert_after` rollback timer attached to a handler, if any.
     pub fn guard_of(&self, host: &str, handler: usize) -> Option<RollbackTimer> {
-        self.with(host, |h| h.guards.get(&handler).cloned())
+        self.with(host, |h| h.rollback_timers.get(&handler).cloned())
     }
 
     /// Records that a handler has run. Returns the notified names whose handlers have now all run.
     pub fn settle(&self, host: &str, handler: usize) -> Vec<String> {
         self.with(host, |h| {
-            let mut settled = Vec::new();
+            let mut finished_names = Vec::new();
             for name in h.names_by_handler.remove(&handler).unwrap_or_default() {
                 if h.pending
                     .get_mut(&name)
                     .is_some_and(|handlers| handlers.remove(&handler) && handlers.is_empty())
                 {
                     h.pending.remove(&name);
-                    settled.push(name);
+                    finished_names.push(name);
                 }
             }
-            settled
+            finished_names
         })
     }
 
@@ -354,15 +369,16 @@ impl Progress {
     pub fn enter_play(&self, host: &str) {
         self.with(host, |h| {
             h.blocks.clear();
-            h.ended.clear();
-            h.ran.clear();
+            h.has_unrescued_failure = false;
+            h.ended_roles.clear();
+            h.roles_run.clear();
             h.notified.clear();
-            h.guards.clear();
+            h.rollback_timers.clear();
             h.may_not_be_notified.clear();
             h.pending.clear();
             h.names_by_handler.clear();
-            if h.gone == Some(HostExit::Ended) {
-                h.gone = None;
+            if h.host_exit == Some(HostExit::Ended) {
+                h.host_exit = None;
             }
         });
     }
@@ -379,25 +395,27 @@ impl Progress {
 
     /// `meta: end_role`: ends this use of a role on the host.
     pub fn end_role(&self, host: &str, role: &Arc<RoleInstance>) {
-        self.with(host, |h| h.ended.push(role.clone()));
+        self.with(host, |h| h.ended_roles.push(role.clone()));
     }
 
     /// Records that a task of this role ran on the host.
     pub fn ran_role(&self, host: &str, role: &Arc<RoleInstance>) {
         self.with(host, |h| {
-            h.ran.entry(Self::key(role)).or_insert_with(|| role.clone());
+            h.roles_run.entry(Self::key(role)).or_insert_with(|| role.clone());
         });
     }
 
     /// Returns true if this use of a role should be skipped as a duplicate: it or one of its parent
     /// roles runs only once, and another use of that role has already run on the host.
     pub fn has_run(&self, host: &str, role: Option<&Arc<RoleInstance>>) -> bool {
-        let mut repeated =
+        let mut run_once_roles =
             std::iter::successors(role, |r| r.parent.as_ref()).filter(|r| r.once).peekable();
-        repeated.peek().is_some()
+        run_once_roles.peek().is_some()
             && self.with(host, |h| {
-                repeated.any(|role| {
-                    h.ran.get(&Self::key(role)).is_some_and(|ran| !Arc::ptr_eq(ran, role))
+                run_once_roles.any(|role| {
+                    h.roles_run
+                        .get(&Self::key(role))
+                        .is_some_and(|earlier_use| !Arc::ptr_eq(earlier_use, role))
                 })
             })
     }
@@ -413,7 +431,9 @@ impl Progress {
         let mut chain = std::iter::successors(role, |r| r.parent.as_ref());
         role.is_some()
             && self.with(host, |h| {
-                chain.any(|role| h.ended.iter().any(|ended| Arc::ptr_eq(ended, role)))
+                chain.any(|role| {
+                    h.ended_roles.iter().any(|ended_role| Arc::ptr_eq(ended_role, role))
+                })
             })
     }
 
@@ -421,7 +441,7 @@ impl Progress {
     pub fn mark_task_unreached(&self, host: &str, name: impl FnOnce() -> String) {
         self.with(host, |h| {
             h.undone += 1;
-            h.next.get_or_insert_with(name);
+            h.first_unreached.get_or_insert_with(name);
         });
     }
 
@@ -441,16 +461,16 @@ impl Progress {
     /// Returns the hosts with tasks or handlers left to run. The count of tasks is `usize::MAX`
     /// while one is still running.
     pub fn undone(&self) -> Vec<UnfinishedHost> {
-        let all = lock(&self.hosts);
+        let hosts = lock(&self.hosts);
         let is_unfinished = |h: &HostProgress| {
             h.undone > 0
                 || h.current.is_some()
                 || matches!(
-                    h.gone,
+                    h.host_exit,
                     Some(HostExit::Failed | HostExit::Unreachable | HostExit::Stale)
                 )
         };
-        let one = |(host, h): (&String, &HostProgress)| {
+        let to_unfinished = |(host, h): (&String, &HostProgress)| {
             let mut handlers: Vec<String> = h.pending.keys().cloned().collect();
             handlers.sort();
             // While a task is running, the number of remaining tasks is unknown.
@@ -458,12 +478,16 @@ impl Progress {
             UnfinishedHost {
                 host: host.clone(),
                 tasks,
-                first: h.current.as_ref().map(|task| task.name.clone()).or_else(|| h.next.clone()),
+                first: h
+                    .current
+                    .as_ref()
+                    .map(|task| task.name.clone())
+                    .or_else(|| h.first_unreached.clone()),
                 handlers,
             }
         };
-        let all = all.iter().filter(|(_, h)| is_unfinished(h)).map(one);
-        all.filter(|undone| undone.tasks > 0 || !undone.handlers.is_empty()).collect()
+        let hosts = hosts.iter().filter(|(_, h)| is_unfinished(h)).map(to_unfinished);
+        hosts.filter(|undone| undone.tasks > 0 || !undone.handlers.is_empty()).collect()
     }
 
     /// Records a skipped task.
@@ -511,13 +535,13 @@ impl Progress {
 
     /// The counts of all hosts, in the order in which they appeared.
     pub fn counts(&self) -> Vec<(String, Counts, Option<HostExit>)> {
-        lock(&self.hosts).iter().map(|(name, h)| (name.clone(), h.counts, h.gone)).collect()
+        lock(&self.hosts).iter().map(|(name, h)| (name.clone(), h.counts, h.host_exit)).collect()
     }
 
     /// Returns one host's result counts and why it left the play, if it did; `None` if it has no
     /// part in the run.
     pub fn counts_of(&self, host: &str) -> Option<(Counts, Option<HostExit>)> {
-        lock(&self.hosts).get(host).map(|h| (h.counts, h.gone))
+        lock(&self.hosts).get(host).map(|h| (h.counts, h.host_exit))
     }
 }
 

@@ -76,8 +76,8 @@ impl PythonLibraries {
         may_cache: bool,
     ) -> io::Result<String> {
         let key = (module.path.to_path_buf(), module.source.to_owned(), module.core.clone());
-        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(support) = known.get(&key) {
+        let mut cache = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(support) = cache.get(&key) {
             return Ok(support.clone());
         }
         let mut libraries = vec![core_files(module)?];
@@ -93,7 +93,7 @@ impl PythonLibraries {
             let files: Files = libraries.into_iter().flatten().collect();
             contents.keep(archive(&files)?)
         };
-        known.insert(key, support.clone());
+        cache.insert(key, support.clone());
         Ok(support)
     }
 }
@@ -107,7 +107,8 @@ pub(crate) fn package_of(module: &Path) -> Option<String> {
 /// Splits the path of a collection's file before `ansible_collections`.
 fn split_at_collections_root(file: &Path) -> Option<(&Path, &Path)> {
     library::collection_of(file)?;
-    let root = file.ancestors().find(|above| above.ends_with("ansible_collections"))?.parent()?;
+    let root =
+        file.ancestors().find(|ancestor| ancestor.ends_with("ansible_collections"))?.parent()?;
     Some((root, file.strip_prefix(root).ok()?))
 }
 
@@ -116,8 +117,8 @@ fn split_at_collections_root(file: &Path) -> Option<(&Path, &Path)> {
 fn core_files(module: &PythonModule<'_>) -> io::Result<Files> {
     let mut files = Files::new();
     if let Core::Installed(package) | Core::Fetched(package) = module.core {
-        let inner = Path::new("ansible/module_utils");
-        add_python_files(&package.join("module_utils"), inner, &mut files)?;
+        let archive_path = Path::new("ansible/module_utils");
+        add_python_files(&package.join("module_utils"), archive_path, &mut files)?;
         files.insert("ansible/release.py".into(), std::fs::read(package.join("release.py"))?);
     }
     let packages: &[&str] = match module.core {
@@ -132,12 +133,19 @@ fn core_files(module: &PythonModule<'_>) -> io::Result<Files> {
             &["ansible"]
         }
     };
-    let adjacent = module.path.parent().and_then(Path::parent).map(|up| up.join("module_utils"));
+    let adjacent_utils =
+        module.path.parent().and_then(Path::parent).map(|parent| parent.join("module_utils"));
     let is_in_collection =
         package_of(module.path).is_some_and(|package| package.contains(".plugins.modules"));
-    if let Some(adjacent) = adjacent.filter(|directory| !is_in_collection && directory.is_dir()) {
+    if let Some(adjacent_utils) =
+        adjacent_utils.filter(|directory| !is_in_collection && directory.is_dir())
+    {
         for package in packages {
-            add_python_files(&adjacent, &Path::new(package).join("module_utils"), &mut files)?;
+            add_python_files(
+                &adjacent_utils,
+                &Path::new(package).join("module_utils"),
+                &mut files,
+            )?;
         }
     }
     Ok(files)
@@ -146,9 +154,9 @@ fn core_files(module: &PythonModule<'_>) -> io::Result<Files> {
 /// Adds the built-in replacements for the `ansible` package, under the archive path `package`.
 fn add_stand_ins(package: &str, files: &mut Files) {
     for (name, text) in stand_ins::all() {
-        let Some(below) = name.strip_prefix("ansible") else { continue };
-        let ending = if stand_ins::is_package(name) { "/__init__.py" } else { ".py" };
-        let path = format!("{package}{}{ending}", below.replace('.', "/"));
+        let Some(submodule) = name.strip_prefix("ansible") else { continue };
+        let suffix = if stand_ins::is_package(name) { "/__init__.py" } else { ".py" };
+        let path = format!("{package}{}{suffix}", submodule.replace('.', "/"));
         files.insert(path.into(), text.as_bytes().to_vec());
     }
 }
@@ -157,28 +165,31 @@ fn add_stand_ins(package: &str, files: &mut Files) {
 /// or indirectly.
 fn collection_files(module: &PythonModule<'_>) -> io::Result<Vec<Files>> {
     let own_root = split_at_collections_root(module.path).map(|(root, _)| root.to_path_buf());
-    let own = library::collection_of(module.path)
+    let own_collection = library::collection_of(module.path)
         .map(|(namespace, name)| Path::new(&namespace).join(name));
     let roots = [library::collections(module.playbook), library::collections(module.path)].concat();
     let mut pending = imported_collections(module.source);
-    pending.extend(own.clone());
-    let mut found: BTreeMap<PathBuf, Files> = BTreeMap::new();
-    while let Some(collection) = pending.pop().filter(|_| found.len() < MAX_COLLECTIONS) {
-        if found.contains_key(&collection) {
+    pending.extend(own_collection.clone());
+    let mut libraries: BTreeMap<PathBuf, Files> = BTreeMap::new();
+    while let Some(collection) = pending.pop().filter(|_| libraries.len() < MAX_COLLECTIONS) {
+        if libraries.contains_key(&collection) {
             continue;
         }
-        let inner = Path::new("ansible_collections").join(&collection).join("plugins/module_utils");
+        let archive_path =
+            Path::new("ansible_collections").join(&collection).join("plugins/module_utils");
         let mut candidates =
-            own_root.iter().filter(|_| own.as_ref() == Some(&collection)).chain(&roots);
-        let Some(root) = candidates.find(|root| root.join(&inner).is_dir()) else { continue };
+            own_root.iter().filter(|_| own_collection.as_ref() == Some(&collection)).chain(&roots);
+        let Some(root) = candidates.find(|root| root.join(&archive_path).is_dir()) else {
+            continue;
+        };
         let mut files = Files::new();
-        add_python_files(&root.join(&inner), &inner, &mut files)?;
+        add_python_files(&root.join(&archive_path), &archive_path, &mut files)?;
         for text in files.values() {
             pending.extend(imported_collections(&String::from_utf8_lossy(text)));
         }
-        found.insert(collection, files);
+        libraries.insert(collection, files);
     }
-    Ok(found.into_values().collect())
+    Ok(libraries.into_values().collect())
 }
 
 /// Returns the `namespace/name` of each collection that the source imports.
@@ -190,12 +201,12 @@ fn imported_collections(text: &str) -> Vec<PathBuf> {
     names.collect()
 }
 
-/// Reads all `.py` files under `folder` into `files`, under the archive path `inner`.
-fn add_python_files(folder: &Path, inner: &Path, files: &mut Files) -> io::Result<()> {
-    for entry in std::fs::read_dir(folder)? {
+/// Reads all `.py` files under `directory` into `files`, under `archive_path`.
+fn add_python_files(directory: &Path, archive_path: &Path, files: &mut Files) -> io::Result<()> {
+    for entry in std::fs::read_dir(directory)? {
         let path = entry?.path();
-        let name = inner.join(path.file_name().unwrap_or_default());
-        if path.extension().is_some_and(|ending| ending == "py") {
+        let name = archive_path.join(path.file_name().unwrap_or_default());
+        if path.extension().is_some_and(|extension| extension == "py") {
             files.insert(name, std::fs::read(path)?);
         } else if path.is_dir() {
             add_python_files(&path, &name, files)?;
@@ -212,14 +223,15 @@ fn archive(files: &Files) -> io::Result<Vec<u8>> {
         .compression_method(zip::CompressionMethod::Stored)
         .last_modified_time(zip::DateTime::default());
     let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
-    let mut folders: Vec<&Path> = files.keys().flat_map(|name| name.ancestors().skip(1)).collect();
-    folders.sort();
-    folders.dedup();
-    for folder in folders.into_iter().filter(|folder| !folder.as_os_str().is_empty()) {
-        let init = folder.join("__init__.py");
+    let mut directories: Vec<&Path> =
+        files.keys().flat_map(|name| name.ancestors().skip(1)).collect();
+    directories.sort();
+    directories.dedup();
+    for directory in directories.into_iter().filter(|directory| !directory.as_os_str().is_empty()) {
+        let init = directory.join("__init__.py");
         if !files.contains_key(&init) {
             zip.start_file(init.to_string_lossy(), options)?;
-            if folder.starts_with("ansible_collections") && folder.components().count() <= 2 {
+            if directory.starts_with("ansible_collections") && directory.components().count() <= 2 {
                 zip.write_all(NAMESPACE_PACKAGE.as_bytes())?;
             }
         }

@@ -31,24 +31,26 @@ const MIN_SECRET_BYTES: usize = 8;
 /// Marks password arguments, and arguments hidden by `no_log`, as secret.
 pub(crate) fn with_secrets_marked(module: &str, mut args: Map, is_hidden: bool) -> Map {
     let secret_arguments = modules::registry::traits(module).secret_arguments;
-    let is_named = |name: &str| {
+    let has_secret_name = |name: &str| {
         PASSWORDS.iter().any(|part| name.contains(part)) || secret_arguments.contains(&name)
     };
-    let known = modules::registry::find(module);
+    let definition = modules::registry::find(module);
     // The other controller actions handle variables, which are left unchanged.
-    if known.is_none() && module != "raw" {
+    if definition.is_none() && module != "raw" {
         return args;
     }
     for (name, value) in &mut args {
-        let Some(name) = name.as_str().filter(|name| is_hidden || is_named(name)) else { continue };
-        let declared = known.map(|module| (module.arguments)()).unwrap_or_default();
+        let Some(name) = name.as_str().filter(|name| is_hidden || has_secret_name(name)) else {
+            continue;
+        };
+        let declared = definition.map(|module| (module.arguments)()).unwrap_or_default();
         let argument = declared
             .iter()
             .find(|argument| argument.name == name || argument.aliases.contains(&name));
         let is_secret = match value {
             Value::Null | Value::Unknown(_) => false,
             // Arguments of other types are only options for handling passwords.
-            _ if is_named(name)
+            _ if has_secret_name(name)
                 && argument.is_some_and(|argument| {
                     argument.kind == String::KIND && argument.choices.is_empty()
                 }) =>
@@ -82,24 +84,24 @@ pub(crate) fn with_content_marked(module: &str, args: Map) -> Map {
 pub(crate) struct Redactor {
     secrets: Redaction,
     /// True if a program's command line or input is secret, which makes all its output secret.
-    program: bool,
+    has_secret_command: bool,
 }
 
 impl Redactor {
     /// A redactor for the secrets in these values.
     pub(crate) fn of<'a>(values: impl IntoIterator<Item = &'a Value>, vault: &Vault) -> Redactor {
-        Redactor { secrets: Redaction::of(values, vault), program: false }
+        Redactor { secrets: Redaction::of(values, vault), has_secret_command: false }
     }
 
     /// A redactor for only the secret values that `values` were rendered from, without the
     /// surrounding text.
-    pub(crate) fn of_parts<'a>(
+    pub(crate) fn for_secret_parts<'a>(
         values: impl IntoIterator<Item = &'a Value>,
         vault: &Vault,
     ) -> Redactor {
-        let secret = values.into_iter().filter(|value| value.has_secret());
+        let secret_values = values.into_iter().filter(|value| value.has_secret());
         let parts: Vec<Arc<str>> =
-            secret.flat_map(|value| vault.within(&value.revealed().to_string())).collect();
+            secret_values.flat_map(|value| vault.within(&value.revealed().to_string())).collect();
         // A variable may itself be a whole file with a secret in it.
         let is_document = |part: &&Arc<str>| {
             part.contains('\n')
@@ -114,7 +116,7 @@ impl Redactor {
     }
 
     /// A redactor for the secret parts of names that a ledger has reported.
-    pub(crate) fn of_names<'a>(names: impl IntoIterator<Item = &'a String>) -> Redactor {
+    pub(crate) fn for_names<'a>(names: impl IntoIterator<Item = &'a String>) -> Redactor {
         let names: Vec<Value> =
             names.into_iter().map(|name| Value::str(name).into_secret()).collect();
         Redactor::of(&names, &Vault::default())
@@ -123,24 +125,28 @@ impl Redactor {
     /// Returns this redactor extended with the long secrets of `other`, or `None` if it already has
     /// them.
     pub(super) fn extended(&self, other: &Redactor) -> Option<Redactor> {
-        self.secrets.with_long(&other.secrets).map(|secrets| Redactor { secrets, program: false })
+        self.secrets
+            .with_long(&other.secrets)
+            .map(|secrets| Redactor { secrets, has_secret_command: false })
     }
 
     /// Like [`Redactor::extended`], with secrets of any length.
     pub(super) fn extended_by_all(&self, other: &Redactor) -> Option<Redactor> {
-        self.secrets.with_all(&other.secrets).map(|secrets| Redactor { secrets, program: false })
+        self.secrets
+            .with_all(&other.secrets)
+            .map(|secrets| Redactor { secrets, has_secret_command: false })
     }
 
     pub(crate) fn texts(&self) -> impl Iterator<Item = &str> {
         self.secrets.texts()
     }
 
-    /// A redactor for the secrets in the arguments of a task, and in `others`.
-    pub(crate) fn of_task(args: &Map, others: &[Value], vault: &Vault) -> Redactor {
-        let program = args.iter().any(|(name, value)| {
+    /// A redactor for the secrets in the arguments of a task, and in `other_values`.
+    pub(crate) fn for_task(args: &Map, other_values: &[Value], vault: &Vault) -> Redactor {
+        let has_secret_command = args.iter().any(|(name, value)| {
             value.has_secret() && name.as_str().is_some_and(|n| PROGRAM_ARGUMENTS.contains(&n))
         });
-        Redactor { program, ..Redactor::of(args.values().chain(others), vault) }
+        Redactor { has_secret_command, ..Redactor::of(args.values().chain(other_values), vault) }
     }
 
     /// Redacts the secrets in an agent's response. Return values that contain a secret stay usable
@@ -154,30 +160,34 @@ impl Redactor {
         response.warnings.iter_mut().for_each(|w| *w = self.text(w));
         match &mut response.status {
             Status::Failed(failure) => {
-                failure.message =
-                    if self.program { REDACTED.into() } else { self.text(&failure.message) };
+                failure.message = if self.has_secret_command {
+                    REDACTED.into()
+                } else {
+                    self.text(&failure.message)
+                };
                 failure.hint = failure.hint.as_deref().map(|h| self.text(h).into());
                 self.map(&mut failure.returns);
             }
-            Status::Unknown(what) => *what = self.text(what),
+            Status::Unknown(cause) => *cause = self.text(cause),
             Status::Done | Status::Skipped | Status::Refused => {}
         }
     }
 
     /// Redacts the secrets in an action's result or error.
-    pub(crate) fn redact_result(&self, done: Result<ActionResult>) -> Result<ActionResult> {
+    pub(crate) fn redact_result(&self, result: Result<ActionResult>) -> Result<ActionResult> {
         if self.secrets.is_empty() {
-            return done;
+            return result;
         }
-        let mut done = done.map_err(|error| Box::new(self.secrets.diagnostic(*error)))?;
-        self.map(&mut done.returns);
-        done.changes.iter_mut().for_each(|c| self.change(c));
-        done.warnings.iter_mut().for_each(|w| *w = self.text(w));
-        done.message = done.message.map(|message| self.text(&message));
-        done.hint = done.hint.map(|hint| self.text(&hint));
-        done.problem =
-            done.problem.map(|problem| Arc::new(self.secrets.diagnostic(problem.as_ref().clone())));
-        Ok(done)
+        let mut result = result.map_err(|error| Box::new(self.secrets.diagnostic(*error)))?;
+        self.map(&mut result.returns);
+        result.changes.iter_mut().for_each(|c| self.change(c));
+        result.warnings.iter_mut().for_each(|w| *w = self.text(w));
+        result.message = result.message.map(|message| self.text(&message));
+        result.hint = result.hint.map(|hint| self.text(&hint));
+        result.problem = result
+            .problem
+            .map(|problem| Arc::new(self.secrets.diagnostic(problem.as_ref().clone())));
+        Ok(result)
     }
 
     /// Returns the text with the secrets redacted.
@@ -188,7 +198,7 @@ impl Redactor {
     /// Redacts the secrets in a change's name and fields. If one side of a field is secret, both
     /// become so.
     pub(crate) fn change(&self, change: &mut Change) {
-        let name = if self.program && change.kind == "command" {
+        let name = if self.has_secret_command && change.kind == "command" {
             REDACTED.into()
         } else {
             self.text(&change.name)
@@ -219,7 +229,7 @@ impl Redactor {
     pub(crate) fn map(&self, map: &mut Map) {
         let redact_entry = |(name, value): (Value, Value)| {
             let is_program_output =
-                self.program && name.as_str().is_some_and(|n| OUTPUT_KEYS.contains(&n));
+                self.has_secret_command && name.as_str().is_some_and(|n| OUTPUT_KEYS.contains(&n));
             (
                 self.value(&name),
                 if is_program_output { value.into_secret() } else { self.value(&value) },
@@ -317,7 +327,7 @@ mod tests {
         let mut returns: Map = [("stdout".into(), Value::str("ABC")), ("rc".into(), Value::Int(0))]
             .into_iter()
             .collect();
-        Redactor::of_task(&args, &[], &Vault::default()).map(&mut returns);
+        Redactor::for_task(&args, &[], &Vault::default()).map(&mut returns);
         assert_eq!(
             Value::from(returns).redacted().to_string(),
             "{'stdout': '(sensitive)', 'rc': 0}"

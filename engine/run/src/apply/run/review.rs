@@ -78,7 +78,9 @@ impl Reviewer<'_> {
 
     /// Converts changes to the form in which a plan holds them: redacted, and with fingerprints.
     pub(crate) fn as_planned(&self, mut changes: Vec<Change>) -> Row {
-        for redactor in self.redactors.iter().chain(&self.run.host_secrets.of(self.host)) {
+        for redactor in
+            self.redactors.iter().chain(&self.run.host_secrets.result_redactor(self.host))
+        {
             changes.iter_mut().for_each(|change| redactor.change(change));
         }
         let result = ActionResult {

@@ -64,7 +64,9 @@ impl Run {
     pub(crate) fn host_rules(&self, host: &str) -> Result<Arc<HostRules>> {
         let generation = self.fleet.generation();
         let cached = lock(&self.rules.cache).get(host).cloned();
-        if let Some((_, rules)) = cached.filter(|(of, _)| *of == generation) {
+        if let Some((_, rules)) =
+            cached.filter(|(cached_generation, _)| *cached_generation == generation)
+        {
             return Ok(rules);
         }
         self.fleet.require_variables(host)?;
@@ -120,11 +122,11 @@ impl Run {
 
 /// Returns the error for hosts that require a plan in a run without one.
 pub(crate) fn missing_plan_error(hosts: &[&str]) -> Diagnostic {
-    let named = hosts[..hosts.len().min(MAX_NAMED_HOSTS)].join(", ");
+    let listed = hosts[..hosts.len().min(MAX_NAMED_HOSTS)].join(", ");
     let subject = match hosts.len() {
-        1 => format!("{named} accepts"),
-        count if count <= MAX_NAMED_HOSTS => format!("{named} accept"),
-        count => format!("{named} and {} more hosts accept", count - MAX_NAMED_HOSTS),
+        1 => format!("{listed} accepts"),
+        count if count <= MAX_NAMED_HOSTS => format!("{listed} accept"),
+        count => format!("{listed} and {} more hosts accept", count - MAX_NAMED_HOSTS),
     };
     Diagnostic::input(format!("{subject} only a saved or confirmed plan (`{REQUIRE_PLAN}`)")).hint(
         "have the output of `engine plan --out FILE` reviewed, then run `engine apply FILE`; or run `engine apply` in a terminal, without `--yes`",

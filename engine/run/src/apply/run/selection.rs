@@ -27,12 +27,12 @@ impl TargetFilter {
     /// # Errors
     /// If no host matches.
     pub fn parse(text: &str, inventory: &Inventory) -> Result<TargetFilter> {
-        let colons = text.match_indices(':').map(|(at, _)| at);
+        let colons = text.match_indices(':').map(|(index, _)| index);
         // Host names may contain colons, as IPv6 addresses do.
-        let named = std::iter::once(text.len())
+        let host_name_end = std::iter::once(text.len())
             .chain(colons.clone().rev())
-            .find(|at| inventory.hosts.contains_key(&text[..*at]));
-        let end = named.or_else(|| colons.clone().next()).unwrap_or(text.len());
+            .find(|index| inventory.hosts.contains_key(&text[..*index]));
+        let end = host_name_end.or_else(|| colons.clone().next()).unwrap_or(text.len());
         let (pattern, rest) = text.split_at(end);
         let hosts = inventory.select(pattern)?;
         if hosts.is_empty() {
@@ -62,21 +62,21 @@ pub(crate) fn targeted_resources(run: &Run, host: &str) -> Option<Vec<Named>> {
     if run.settings.aims.is_empty() {
         return None;
     }
-    let own: Vec<&TargetFilter> = run
+    let host_filters: Vec<&TargetFilter> = run
         .settings
         .aims
         .iter()
         .filter(|filter| filter.hosts.iter().any(|other| other == host))
         .collect();
-    if own.iter().any(|filter| filter.resource.is_none()) {
+    if host_filters.iter().any(|filter| filter.resource.is_none()) {
         return None;
     }
-    Some(own.into_iter().filter_map(|filter| filter.resource.clone()).collect())
+    Some(host_filters.into_iter().filter_map(|filter| filter.resource.clone()).collect())
 }
 
 impl Run {
     /// Warns about targeted resources that no task manages.
-    pub(crate) fn warn_of_unmatched_targets(&self) {
+    pub(crate) fn warn_about_unmatched_targets(&self) {
         let matched = lock(&self.matched_targets.0);
         for filter in &self.settings.aims {
             if filter.resource.as_ref().is_some_and(|resource| !matched.contains(resource)) {

@@ -2,7 +2,7 @@
 //! not set.
 
 use crate::apply::context::TaskContext;
-use crate::apply::context::keywords::conditions_of;
+use crate::apply::context::keywords::condition_list;
 use language::locks::lock;
 use language::yaml::Node;
 use protocol::value::{Map, Value};
@@ -38,9 +38,10 @@ pub(super) fn failed_task(ctx: &TaskContext<'_>) -> Value {
         ctx.run.templates.value(node, &ctx.scope.shared()).unwrap_or_else(|_| node.raw())
     };
     let keyword = |name: &str, default: Value| inherited.nearest(name).map_or(default, rendered);
-    let own = |node: &Option<Node>, default: Value| node.as_ref().map_or(default, rendered);
+    let task_keyword =
+        |node: &Option<Node>, default: Value| node.as_ref().map_or(default, rendered);
     let conditions = |node: &Option<Node>| {
-        Value::list(node.iter().flat_map(conditions_of).map(|condition| condition.raw()))
+        Value::list(node.iter().flat_map(condition_list).map(|condition| condition.raw()))
     };
     let all_levels =
         |name: &str| Value::list(inherited.others.get(name).into_iter().flatten().map(Node::raw));
@@ -52,7 +53,7 @@ pub(super) fn failed_task(ctx: &TaskContext<'_>) -> Value {
     } else {
         ""
     };
-    let written_arguments = || {
+    let raw_arguments = || {
         let free_form =
             task.action.free_form.iter().map(|node| (Value::str("_raw_params"), node.raw()));
         task.action
@@ -62,8 +63,7 @@ pub(super) fn failed_task(ctx: &TaskContext<'_>) -> Value {
             .chain(free_form)
             .collect::<Map>()
     };
-    let arguments =
-        Value::from(lock(&ctx.rendered_arguments).take().unwrap_or_else(written_arguments));
+    let arguments = Value::from(lock(&ctx.rendered_arguments).take().unwrap_or_else(raw_arguments));
     let notify = task
         .notify
         .as_ref()
@@ -73,7 +73,7 @@ pub(super) fn failed_task(ctx: &TaskContext<'_>) -> Value {
         ("name", Value::str(name)),
         ("action", Value::str(&ctx.name.module)),
         ("args", if ctx.evaluate_no_log(&ctx.scope) { arguments.into_secret() } else { arguments }),
-        ("async", own(&task.background, Value::Int(0))),
+        ("async", task_keyword(&task.background, Value::Int(0))),
         ("become_method", keyword("become_method", Value::str("sudo"))),
         ("changed_when", conditions(&task.changed_when)),
         ("collections", Value::list(inherited.collections().iter().map(Value::str))),
@@ -84,10 +84,10 @@ pub(super) fn failed_task(ctx: &TaskContext<'_>) -> Value {
                 Value::str(ctx.run.settings.connection.as_deref().unwrap_or("ssh")),
             ),
         ),
-        ("delay", own(&task.delay, Value::Int(5))),
+        ("delay", task_keyword(&task.delay, Value::Int(5))),
         ("environment", all_levels("environment")),
         ("failed_when", conditions(&task.failed_when)),
-        ("loop", task.looped.as_ref().map_or(Value::Null, |looped| looped.items.raw())),
+        ("loop", task.looped.as_ref().map_or(Value::Null, |task_loop| task_loop.items.raw())),
         (
             "loop_control",
             task.loop_control
@@ -98,14 +98,14 @@ pub(super) fn failed_task(ctx: &TaskContext<'_>) -> Value {
             "loop_with",
             task.looped
                 .as_ref()
-                .and_then(|looped| looped.lookup.as_deref())
+                .and_then(|task_loop| task_loop.lookup.as_deref())
                 .map_or(Value::Null, Value::str),
         ),
         ("module_defaults", all_levels("module_defaults")),
         ("notify", notify.unwrap_or_default()),
-        ("poll", own(&task.poll, Value::Int(15))),
+        ("poll", task_keyword(&task.poll, Value::Int(15))),
         ("register", task.register.as_deref().map_or(Value::Null, Value::str)),
-        ("retries", own(&task.retries, Value::Null)),
+        ("retries", task_keyword(&task.retries, Value::Null)),
         ("tags", Value::list(inherited.tags.iter().map(Value::str))),
         ("throttle", keyword("throttle", Value::Int(0))),
         ("timeout", keyword("timeout", Value::Int(0))),

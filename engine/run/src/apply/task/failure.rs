@@ -9,9 +9,14 @@ use plan::event::Status;
 use protocol::value::{Map, Value};
 use std::sync::atomic::Ordering;
 
-/// Passes a failure to the host's `rescue`, or removes the host from the play. If `all` is true,
-/// does the same for all other hosts. Returns true if a `rescue` follows.
-pub(crate) fn fail(ctx: &TaskContext<'_>, step: &Step, outcome: &TaskOutcome, all: bool) -> bool {
+/// Passes a failure to the host's `rescue`, or removes the host from the play. If `fails_all_hosts`
+/// is true, does the same for all other hosts. Returns true if a `rescue` follows.
+pub(crate) fn fail(
+    ctx: &TaskContext<'_>,
+    step: &Step,
+    outcome: &TaskOutcome,
+    fails_all_hosts: bool,
+) -> bool {
     let may_be_rescued = step.context.sections.iter().any(|section| section.rescues);
     let task = if may_be_rescued { failed_task(ctx) } else { Value::Null };
     let result =
@@ -27,15 +32,15 @@ pub(crate) fn fail(ctx: &TaskContext<'_>, step: &Step, outcome: &TaskOutcome, al
     let affects_only_this_host = (outcome.status == Status::Unreachable
         || outcome.cannot_be_ignored)
         && ctx.flag("ignore_errors").unwrap_or(false);
-    let fails_others = all && !has_deviated && !affects_only_this_host;
+    let fails_others = fails_all_hosts && !has_deviated && !affects_only_this_host;
     if fails_others {
-        let others = ctx
+        let other_hosts = ctx
             .batch
             .instance
             .batch
             .iter()
             .filter(|host| **host != ctx.host && !run.progress.has_failed_in(host, sections));
-        others.for_each(|host| {
+        other_hosts.for_each(|host| {
             _ = ctx.batch.fail_host(run, host, sections, step.context.handler, failure.clone())
         });
     }

@@ -13,12 +13,12 @@ pub(crate) fn notify(
     names: Vec<(String, Node)>,
     is_certain: bool,
 ) -> Result<()> {
-    let guard = if ctx.run.live { revert_after::rollback_timer(ctx, &ctx.scope)? } else { None };
+    let timer = if ctx.run.live { revert_after::rollback_timer(ctx, &ctx.scope)? } else { None };
     for (name, node) in names {
-        let found = ctx.batch.handlers_notified_by(ctx.run, &name);
-        if found.is_empty() {
+        let handler_numbers = ctx.batch.handlers_notified_by(ctx.run, &name);
+        if handler_numbers.is_empty() {
             let handlers = language::locks::lock(&ctx.batch.handlers);
-            let known: Vec<String> = handlers
+            let handler_names: Vec<String> = handlers
                 .steps()
                 .filter_map(|step| step.task()?.name.as_ref()?.as_str().map(str::to_string))
                 .collect();
@@ -29,19 +29,19 @@ pub(crate) fn notify(
             let error = error.with_ansible_message(format!(
                 "The requested handler '{name}' was not found in {lists}"
             ));
-            let error = error.nearest(&name, known.iter().map(String::as_str));
+            let error = error.nearest(&name, handler_names.iter().map(String::as_str));
             if ctx.run.settings.error_on_missing_handler {
                 return Err(Box::new(error));
             }
             ctx.run.warn(error);
         }
-        ctx.run.progress.notify(ctx.host, &name, &found, is_certain);
-        found.iter().for_each(|_| {
+        ctx.run.progress.notify(ctx.host, &name, &handler_numbers, is_certain);
+        handler_numbers.iter().for_each(|_| {
             ctx.run
                 .observer
                 .notice(&Notice::Notified { handler: name.clone(), host: ctx.host.to_string() })
         });
-        guard.iter().for_each(|guard| ctx.run.progress.guard(ctx.host, &found, guard));
+        timer.iter().for_each(|timer| ctx.run.progress.guard(ctx.host, &handler_numbers, timer));
     }
     Ok(())
 }

@@ -30,24 +30,26 @@ pub(crate) async fn request(ctx: &TaskContext<'_>, step: &Step, host: &Arc<str>)
     match requests(ctx, step) {
         // The include was evaluated too early and will be evaluated again.
         Ok(
-            IncludeDecision::Wanted(_)
-            | IncludeDecision::PartlyWanted(..)
+            IncludeDecision::Requested(_)
+            | IncludeDecision::PartlyRequested(..)
             | IncludeDecision::Unloadable(_),
         ) if !ctx.may_send(&ctx.scope) => TaskOutcome::skipped(None),
         // The loop is empty.
-        Ok(IncludeDecision::Wanted(wanted)) if wanted.is_empty() => {
+        Ok(IncludeDecision::Requested(include_requests)) if include_requests.is_empty() => {
             combine_items(Vec::new(), false)
         }
-        Ok(IncludeDecision::Wanted(wanted)) => {
-            store_requests(ctx, step, host, wanted.clone());
+        Ok(IncludeDecision::Requested(include_requests)) => {
+            store_requests(ctx, step, host, include_requests.clone());
             let mut included = Map::default();
-            included
-                .insert("include".into(), Value::list(wanted.iter().map(IncludeRequest::shown)));
-            let performed = ActionResult::ok(included);
-            TaskOutcome::of(performed, &ctx.name.name)
+            included.insert(
+                "include".into(),
+                Value::list(include_requests.iter().map(IncludeRequest::shown)),
+            );
+            let result = ActionResult::ok(included);
+            TaskOutcome::of(result, &ctx.name.name)
         }
-        Ok(IncludeDecision::PartlyWanted(wanted, error)) => {
-            store_requests(ctx, step, host, wanted);
+        Ok(IncludeDecision::PartlyRequested(include_requests, error)) => {
+            store_requests(ctx, step, host, include_requests);
             TaskOutcome { ignored: true, ..failed_outcome(ctx, &error) }
         }
         Ok(IncludeDecision::Unloadable(LoadError { error, ends_run })) => {
@@ -57,13 +59,13 @@ pub(crate) async fn request(ctx: &TaskContext<'_>, step: &Step, host: &Arc<str>)
             TaskOutcome { cannot_be_ignored: true, ..failed_outcome(ctx, &error) }
         }
         Ok(IncludeDecision::Skipped(condition)) => ctx.skipped_by_condition(condition),
-        Ok(IncludeDecision::Unknown(why)) => {
+        Ok(IncludeDecision::Unknown(reason)) => {
             let may_set = if !ctx.run.live && ctx.start().await {
                 plan_uncertain_include(ctx, step).await
             } else {
                 Vec::new()
             };
-            TaskOutcome { may_set, ..TaskOutcome::unknown(&ctx.name.name, why) }
+            TaskOutcome { may_set, ..TaskOutcome::unknown(&ctx.name.name, reason) }
         }
         Err(error) => failed_outcome(ctx, &error),
     }
@@ -73,9 +75,9 @@ fn store_requests(
     ctx: &TaskContext<'_>,
     step: &Step,
     host: &Arc<str>,
-    wanted: Vec<IncludeRequest>,
+    include_requests: Vec<IncludeRequest>,
 ) {
-    lock(&ctx.batch.requests).entry(step.id).or_default().insert(host.clone(), wanted);
+    lock(&ctx.batch.requests).entry(step.id).or_default().insert(host.clone(), include_requests);
 }
 
 /// Returns the outcome of a failed include, and ends the run if the include is not rescuable.
@@ -83,23 +85,23 @@ fn failed_outcome(ctx: &TaskContext<'_>, error: &Diagnostic) -> TaskOutcome {
     if !is_rescuable(ctx) {
         ctx.run.reject(error.clone());
     }
-    TaskOutcome { hidden: ctx.no_log_of_loop(), ..TaskOutcome::include_failed(error) }
+    TaskOutcome { hidden: ctx.loop_no_log(), ..TaskOutcome::include_failed(error) }
 }
 
 /// Returns true unless `include_role` sets `rescuable: false`, in which case a missing role ends
 /// the run.
 fn is_rescuable(ctx: &TaskContext<'_>) -> bool {
-    let asked =
+    let argument =
         ctx.task.action.args.iter().find(|(name, _)| name == "rescuable").map(|(_, node)| node);
-    let value = asked.and_then(|node| ctx.run.templates.value(node, &ctx.scope.shared()).ok());
+    let value = argument.and_then(|node| ctx.run.templates.value(node, &ctx.scope.shared()).ok());
     value.is_none_or(|value| bool::from_value(&value).unwrap_or(true))
 }
 
 enum IncludeDecision {
-    Wanted(Vec<IncludeRequest>),
+    Requested(Vec<IncludeRequest>),
     /// Under `ignore_errors`, some loop items cannot be evaluated. Holds the requests of the other
     /// items, and the first error.
-    PartlyWanted(Vec<IncludeRequest>, Box<Diagnostic>),
+    PartlyRequested(Vec<IncludeRequest>, Box<Diagnostic>),
     /// The file or role is missing or invalid. As in Ansible, `ignore_errors` does not apply.
     Unloadable(LoadError),
     Skipped(Option<String>),
@@ -135,14 +137,14 @@ impl From<Box<Diagnostic>> for LoadError {
 /// Decides what this host includes across all loop items: a list of files or roles, or that the
 /// include is skipped or unknown at plan time.
 fn requests(ctx: &TaskContext<'_>, step: &Step) -> Result<IncludeDecision> {
-    let Some(looped) = &ctx.task.looped else {
+    let Some(task_loop) = &ctx.task.looped else {
         return evaluate_item(ctx, step, &ctx.scope, Map::default());
     };
-    let items = match ctx.items(looped) {
+    let items = match ctx.items(task_loop) {
         Ok(Items::Known(items)) => items,
-        Ok(Items::Unknown(what)) => {
+        Ok(Items::Unknown(cause)) => {
             return Ok(IncludeDecision::Unknown(format!(
-                "includes for items that depend on {what}"
+                "includes for items that depend on {cause}"
             )));
         }
         Err(error) => match ctx.evaluate_conditions(&ctx.inherited.when, &ctx.scope) {
@@ -151,7 +153,7 @@ fn requests(ctx: &TaskContext<'_>, step: &Step) -> Result<IncludeDecision> {
         },
     };
     let control = ctx.read_loop_control()?;
-    let (mut wanted, mut skipped, mut ignored_error) = (Vec::new(), None, None);
+    let (mut include_requests, mut skipped, mut ignored_error) = (Vec::new(), None, None);
     for number in 0..items.len() {
         let locals = control.locals(&items, number);
         let scope = ctx.scope.with_locals(locals.clone());
@@ -166,13 +168,13 @@ fn requests(ctx: &TaskContext<'_>, step: &Step) -> Result<IncludeDecision> {
             decision => decision?,
         };
         match decision {
-            IncludeDecision::Wanted(more) => {
+            IncludeDecision::Requested(item_requests) => {
                 let label = if control.is_labelled() {
                     Some(ctx.label(&control, &items[number], &scope)?)
                 } else {
                     None
                 };
-                wanted.extend(more.into_iter().map(|request| IncludeRequest {
+                include_requests.extend(item_requests.into_iter().map(|request| IncludeRequest {
                     number,
                     label: label.clone(),
                     ..request
@@ -186,11 +188,11 @@ fn requests(ctx: &TaskContext<'_>, step: &Step) -> Result<IncludeDecision> {
         ctx.note_unevaluated();
     }
     if let Some(error) = ignored_error {
-        return Ok(IncludeDecision::PartlyWanted(wanted, error));
+        return Ok(IncludeDecision::PartlyRequested(include_requests, error));
     }
-    Ok(match (wanted.is_empty(), skipped) {
+    Ok(match (include_requests.is_empty(), skipped) {
         (true, Some(condition)) => IncludeDecision::Skipped(condition),
-        _ => IncludeDecision::Wanted(wanted),
+        _ => IncludeDecision::Requested(include_requests),
     })
 }
 
@@ -205,18 +207,18 @@ fn evaluate_item(
     match ctx.evaluate_conditions(&ctx.inherited.when, scope)? {
         (Condition::True, _) => {}
         (Condition::False, condition) => return Ok(IncludeDecision::Skipped(condition)),
-        (Condition::Unknown(what), _) => {
+        (Condition::Unknown(cause), _) => {
             return Ok(IncludeDecision::Unknown(format!(
-                "may include: its condition depends on {what}"
+                "may include: its condition depends on {cause}"
             )));
         }
     }
     let args = arguments(ctx, scope)?;
-    if let Some(what) = args.values().find_map(Value::first_unknown) {
-        return Ok(IncludeDecision::Unknown(format!("includes what depends on {what}")));
+    if let Some(cause) = args.values().find_map(Value::first_unknown) {
+        return Ok(IncludeDecision::Unknown(format!("includes what depends on {cause}")));
     }
     match resolve_include(ctx, step, scope, locals, &args) {
-        Ok(wanted) => Ok(IncludeDecision::Wanted(vec![wanted])),
+        Ok(include_requests) => Ok(IncludeDecision::Requested(vec![include_requests])),
         Err(LoadError { error, .. }) if error.kind == Kind::Unknown => {
             Ok(IncludeDecision::Unknown(format!("includes {}", error.summary)))
         }
@@ -233,25 +235,30 @@ pub(crate) fn resolve_include(
     locals: Map,
     args: &Map,
 ) -> Result<IncludeRequest, LoadError> {
-    let mut context = inherited_by_included(ctx, step, locals)?;
+    let mut context = included_context(ctx, step, locals)?;
     let text = |name: &str| args.get(name).map(|v| v.reveal().to_string());
-    let (what, key) = match short_name(&ctx.task.action.module) {
+    let (target, key) = match short_name(&ctx.task.action.module) {
         "include_role" => {
             let call = role_call(ctx, &text, args)?;
             // Load the role now, so that a missing role fails this task and a `rescue` can handle
             // it.
-            let near = context.role.as_ref().and_then(|role| role.role.path.parent());
+            let sibling_roles_dir = context.role.as_ref().and_then(|role| role.role.path.parent());
             let role = ctx
                 .run
                 .compiler
                 .loader
-                .role_among(&call.name, &ctx.batch.instance.dir, near, &context.collections())
+                .role_among(
+                    &call.name,
+                    &ctx.batch.instance.dir,
+                    sibling_roles_dir,
+                    &context.collections(),
+                )
                 .map_err(|e| e.at(&call.place))?;
             let tasks = role.tasks(&call.tasks_from).map_err(LoadError::from_parser)?;
             role.handlers(&call.handlers_from).map_err(LoadError::from_parser)?;
-            for (kind, from) in [("vars", &call.vars_from), ("defaults", &call.defaults_from)] {
-                from.iter()
-                    .try_for_each(|from| role.variables(kind, from).map(drop))
+            for (kind, file) in [("vars", &call.vars_from), ("defaults", &call.defaults_from)] {
+                file.iter()
+                    .try_for_each(|file| role.variables(kind, file).map(drop))
                     .map_err(|e| e.at(&call.place))?;
             }
             let key = call.key();
@@ -288,7 +295,7 @@ pub(crate) fn resolve_include(
     let place =
         ctx.task.action.free_form.as_ref().map_or(&ctx.task.action.place, Node::place).clone();
     Ok(IncludeRequest {
-        what,
+        include_target: target,
         context,
         key,
         place,
@@ -336,11 +343,13 @@ fn role_call(
     text: &dyn Fn(&str) -> Option<String>,
     args: &Map,
 ) -> Result<RoleCall> {
-    let known = playbook::controller_actions::ROLE;
-    if let Some(wrong) = args.keys().map(Value::to_string).find(|k| !known.contains(&k.as_str())) {
-        let error = Diagnostic::input(format!("`include_role` has no argument `{wrong}`"))
+    let supported = playbook::controller_actions::ROLE;
+    if let Some(unsupported) =
+        args.keys().map(Value::to_string).find(|k| !supported.contains(&k.as_str()))
+    {
+        let error = Diagnostic::input(format!("`include_role` has no argument `{unsupported}`"))
             .at(&ctx.task.action.place);
-        return Err(Box::new(error.nearest(&wrong, known.iter().copied())));
+        return Err(Box::new(error.nearest(&unsupported, supported.iter().copied())));
     }
     let name = text("name").or_else(|| text("role"));
     Ok(RoleCall {
@@ -365,10 +374,11 @@ fn role_call(
 
 /// Returns the context that included tasks inherit: the include's enclosing context, its `vars` and
 /// `apply`, and its loop item.
-fn inherited_by_included(ctx: &TaskContext<'_>, step: &Step, locals: Map) -> Result<Context> {
+fn included_context(ctx: &TaskContext<'_>, step: &Step, locals: Map) -> Result<Context> {
     let mut context = (*step.outer).clone();
-    let own: Vec<Arc<Vars>> = ctx.inherited.vars.iter().skip(context.vars.len()).cloned().collect();
-    context.params.extend(own);
+    let include_vars: Vec<Arc<Vars>> =
+        ctx.inherited.vars.iter().skip(context.vars.len()).cloned().collect();
+    context.params.extend(include_vars);
     context.locals.extend(locals);
     let apply = ctx.task.action.args.iter().find(|(k, _)| k == "apply").map(|(_, node)| node);
     for (key, value) in apply.and_then(Node::as_map).unwrap_or_default() {

@@ -2,7 +2,7 @@
 
 use crate::apply::action::facts::is_name;
 use crate::apply::context::TaskContext;
-use crate::apply::context::keywords::{conditions_of, keyword_type_error};
+use crate::apply::context::keywords::{condition_list, keyword_type_error};
 use crate::apply::module::arguments::before_2_19;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::FactOwner;
@@ -50,21 +50,21 @@ pub(crate) struct LoopControl {
 impl TaskContext<'_> {
     /// Evaluates `loop` or `with_*` into a task's items, which may be unknown at plan time. The
     /// items of a secret list stay secret.
-    pub(crate) fn items(&self, looped: &Loop) -> Result<Items> {
+    pub(crate) fn items(&self, task_loop: &Loop) -> Result<Items> {
         let shared = self.scope.shared();
-        let value = match &looped.lookup {
-            None => self.run.templates.value(&looped.items, &shared),
+        let value = match &task_loop.lookup {
+            None => self.run.templates.value(&task_loop.items, &shared),
             Some(name) => {
-                self.run.templates.lookup(name, &looped.items, &self.task.action.module, &shared)
+                self.run.templates.lookup(name, &task_loop.items, &self.task.action.module, &shared)
             }
         };
         let value = value.map_err(|error| {
-            Box::new(before_2_19::add_migration_hints(self, &self.scope, &looped.items, *error))
+            Box::new(before_2_19::add_migration_hints(self, &self.scope, &task_loop.items, *error))
         })?;
-        let value = before_2_19::convert_string(self, "loop", &value, looped.items.place())
+        let value = before_2_19::convert_string(self, "loop", &value, task_loop.items.place())
             .unwrap_or(value);
-        if let Value::Unknown(what) = value.reveal() {
-            return Ok(Items::Unknown(what.to_string()));
+        if let Value::Unknown(cause) = value.reveal() {
+            return Ok(Items::Unknown(cause.to_string()));
         }
         match value.as_list() {
             Some(items) if items.len() > MAX_ITEMS => {
@@ -72,7 +72,7 @@ impl TaskContext<'_> {
                     "the loop has {} items, and at most {MAX_ITEMS} are supported",
                     items.len()
                 );
-                Err(Box::new(Diagnostic::input(summary).at(looped.items.place())))
+                Err(Box::new(Diagnostic::input(summary).at(task_loop.items.place())))
             }
             Some(items) if matches!(value, Value::Secret(_)) => {
                 Ok(Items::Known(items.iter().cloned().map(Value::into_secret).collect()))
@@ -87,7 +87,7 @@ impl TaskContext<'_> {
                     "The `loop` value must resolve to a 'list', not '{}'.",
                     value.python_type()
                 ))
-                .at(looped.items.place())
+                .at(task_loop.items.place())
                 .hint(match value.type_name() {
                     "dictionary" => "loop over `dict | dict2items`",
                     _ => "pass a list, or use `| list`",
@@ -127,8 +127,8 @@ impl TaskContext<'_> {
             };
         let flag = |key: &str, node: &Node| -> Result<bool> {
             let value = self.run.templates.value(node, &shared)?;
-            bool::from_value(&value).map_err(|why| {
-                Box::new(keyword_type_error(key, "bool", &value, &why).at(node.place()))
+            bool::from_value(&value).map_err(|reason| {
+                Box::new(keyword_type_error(key, "bool", &value, &reason).at(node.place()))
             })
         };
         for (key, value) in node.as_map().unwrap_or_default() {
@@ -141,9 +141,9 @@ impl TaskContext<'_> {
                 }
                 "extended" => control.extended = flag("extended", value)?,
                 "extended_allitems" => control.allitems = flag("extended_allitems", value)?,
-                "break_when" => control.break_when = conditions_of(value),
+                "break_when" => control.break_when = condition_list(value),
                 other => {
-                    let known = [
+                    let supported = [
                         "loop_var",
                         "index_var",
                         "label",
@@ -155,7 +155,7 @@ impl TaskContext<'_> {
                     return Err(Box::new(
                         Diagnostic::input(format!("`loop_control` has no `{other}`"))
                             .at(key.place())
-                            .nearest(other, known),
+                            .nearest(other, supported),
                     ));
                 }
             }
@@ -163,8 +163,8 @@ impl TaskContext<'_> {
         Ok(control)
     }
 
-    /// Returns the scope for an item that depends on `what`, which is known only after apply.
-    pub(crate) fn with_unknown_item(&self, what: &str) -> HostScope {
+    /// Returns the scope for an item that depends on `cause`, which is known only after apply.
+    pub(crate) fn with_unknown_item(&self, cause: &str) -> HostScope {
         let mut locals = self
             .read_loop_control()
             .map(|control| control.locals(&[Value::Null], 0))
@@ -172,15 +172,15 @@ impl TaskContext<'_> {
         locals.retain(|name, _| {
             !matches!(name.as_str(), Some("ansible_loop_var" | "ansible_index_var"))
         });
-        locals.values_mut().for_each(|value| *value = Value::unknown(what));
+        locals.values_mut().for_each(|value| *value = Value::unknown(cause));
         let scope = self.scope.with_locals(locals);
         scope.with_no_log(self.evaluate_no_log(&scope))
     }
 
     /// Runs the task once, or for each item of its loop.
     pub(crate) async fn run_loop(&self) -> TaskOutcome {
-        let Some(looped) = &self.task.looped else { return self.run_single(&self.scope).await };
-        match self.run_items(looped).await {
+        let Some(task_loop) = &self.task.looped else { return self.run_single(&self.scope).await };
+        match self.run_items(task_loop).await {
             Ok(outcome) => outcome,
             Err(error) => {
                 // As in Ansible, a false condition suppresses only undefined-variable errors in the
@@ -191,25 +191,26 @@ impl TaskContext<'_> {
                 {
                     return self.skipped_by_condition(condition);
                 }
-                TaskOutcome { hidden: self.no_log_of_loop(), ..TaskOutcome::task_error(&error) }
+                TaskOutcome { hidden: self.loop_no_log(), ..TaskOutcome::task_error(&error) }
             }
         }
     }
 
     /// Runs the task for each item of its loop, pipelined where that is safe, reports each item,
     /// and returns the combined outcome.
-    async fn run_items(&self, looped: &Loop) -> Result<TaskOutcome> {
-        let items = match self.items(looped)? {
+    async fn run_items(&self, task_loop: &Loop) -> Result<TaskOutcome> {
+        let items = match self.items(task_loop)? {
             Items::Known(items) => items,
-            Items::Unknown(what) => {
-                let scope = self.with_unknown_item(&what);
+            Items::Unknown(cause) => {
+                let scope = self.with_unknown_item(&cause);
                 if let Ok((Condition::False, condition)) =
                     self.evaluate_conditions(&self.inherited.when, &scope)
                 {
                     return Ok(self.skipped_by_condition(condition));
                 }
-                let outcome =
-                    self.may_run(&scope, format!("runs for items that depend on {what}")).await;
+                let outcome = self
+                    .plan_possible_run(&scope, format!("runs for items that depend on {cause}"))
+                    .await;
                 return Ok(TaskOutcome {
                     hidden: scope.hidden,
                     ..self.without_unreported(outcome)
@@ -220,41 +221,40 @@ impl TaskContext<'_> {
             Ok(control) => control,
             Err(error) => {
                 // The task has not started, so Ansible reports the error without a prefix.
-                let mut outcome = TaskOutcome {
-                    hidden: self.no_log_of_loop(),
-                    ..TaskOutcome::task_error(&error)
-                };
+                let mut outcome =
+                    TaskOutcome { hidden: self.loop_no_log(), ..TaskOutcome::task_error(&error) };
                 outcome.set_value("msg", error.ansible_message().into());
                 return Ok(outcome);
             }
         };
         self.items_to_send.store(items.len(), Ordering::Relaxed);
         let max_in_flight = if self.may_send_ahead(&control) { MAX_ITEMS_IN_FLIGHT } else { 1 };
-        let (before, last) = (Arc::new(self.effects_between_items()), Mutex::default());
+        let (earlier_effects, previous_result) =
+            (Arc::new(self.effects_between_items()), Mutex::default());
         // Items are prepared lazily and sent one after another, so that the host receives them in
         // order.
         let mut running = stream::iter(0..items.len())
-            .map(|number| self.item(&control, &items, number, &before, &last))
+            .map(|number| self.item(&control, &items, number, &earlier_effects, &previous_result))
             .buffered(max_in_flight);
         let mut outcomes = Vec::new();
         // As in ansible-core 2.21 and later, if one item ignores failures, the failures of all
         // items are ignored.
         let mut failure_ignored = false;
-        let mut taken = self.run.records.journal.taken(self.host);
+        let mut step_count = self.run.records.journal.finished_step_count(self.host);
         while let Some((mut scope, mut outcome, elapsed)) = running.next().await {
             let item = &items[outcomes.len()];
             if !self.start().await {
                 break;
             }
-            let is_void = scope.pending.as_ref().is_some_and(|pending| !pending.is_valid());
+            let is_invalid = scope.pending.as_ref().is_some_and(|pending| !pending.is_valid());
             scope = scope.with_pending(None);
-            if is_void {
+            if is_invalid {
                 // All earlier items have now finished, and no later one has started.
-                self.run.records.journal.discard_steps_after(self.host, taken);
-                scope = self.with_previous_result(scope, &last);
+                self.run.records.journal.discard_steps_after(self.host, step_count);
+                scope = self.with_previous_result(scope, &previous_result);
                 outcome = self.run_single(&scope).await;
             }
-            taken = self.run.records.journal.taken(self.host);
+            step_count = self.run.records.journal.finished_step_count(self.host);
             outcome.set_value("item", item.clone());
             outcome.set_value("ansible_loop_var", Value::str(&control.variable));
             if control.variable != "item" {
@@ -262,7 +262,7 @@ impl TaskContext<'_> {
             }
             // The next item may need this item's facts.
             super::store_facts(self.run, self.host, &outcome);
-            let ends = self.should_break(&control, &scope, &mut outcome);
+            let should_break = self.should_break(&control, &scope, &mut outcome);
             match outcome.status {
                 Status::Skipped => {}
                 Status::Unreachable => {
@@ -309,9 +309,10 @@ impl TaskContext<'_> {
                 && self.inherited.nearest("ignore_unreachable").is_none();
             outcome.hide();
             self.finish_item(&scope, &outcome);
-            *lock(&last) = Some(outcome.value.clone()).filter(|_| self.task.register.is_some());
+            *lock(&previous_result) =
+                Some(outcome.value.clone()).filter(|_| self.task.register.is_some());
             outcomes.push(outcome);
-            if unreachable || ends || self.run.has_deviated(self.host) {
+            if unreachable || should_break || self.run.has_deviated(self.host) {
                 break;
             }
         }
@@ -344,9 +345,12 @@ impl TaskContext<'_> {
         }
         match self.evaluate_conditions(&control.break_when, &self.scope_with_result(scope, outcome))
         {
-            Ok((verdict, _)) => {
-                outcome.set_value("break_when_result", Value::Bool(verdict == Condition::True));
-                verdict == Condition::True
+            Ok((condition_result, _)) => {
+                outcome.set_value(
+                    "break_when_result",
+                    Value::Bool(condition_result == Condition::True),
+                );
+                condition_result == Condition::True
             }
             Err(error) => {
                 outcome.fail_condition("break_when", &error);
@@ -361,8 +365,8 @@ impl TaskContext<'_> {
         control: &LoopControl,
         items: &[Value],
         number: usize,
-        before: &Arc<ExpectedEffects>,
-        last: &Mutex<Option<Value>>,
+        earlier_effects: &Arc<ExpectedEffects>,
+        previous_result: &Mutex<Option<Value>>,
     ) -> (HostScope, TaskOutcome, Duration) {
         if number > 0 && control.pause > 0.0 && self.run.live {
             tokio::time::sleep(Duration::from_secs_f64(control.pause)).await;
@@ -370,16 +374,16 @@ impl TaskContext<'_> {
         let started = Instant::now();
         let mut scope = self.scope.with_locals(control.locals(items, number));
         scope = match number > 0 && self.may_speculate {
-            true => scope.with_pending_step(before.clone()),
-            false => self.with_previous_result(scope, last),
+            true => scope.with_pending_step(earlier_effects.clone()),
+            false => self.with_previous_result(scope, previous_result),
         };
         if self.items_run_singly.load(Ordering::Relaxed) {
             scope.pending.iter().for_each(|pending| pending.invalidate());
             return (scope, TaskOutcome::skipped(None), Duration::ZERO);
         }
         let outcome = self.run_single(&scope).await;
-        let asked = scope.pending.as_ref().is_some_and(|pending| pending.was_sent());
-        if outcome.status == Status::Skipped && !asked && self.may_send(&scope) {
+        let was_sent = scope.pending.as_ref().is_some_and(|pending| pending.was_sent());
+        if outcome.status == Status::Skipped && !was_sent && self.may_send(&scope) {
             self.item_sent(self.may_release_next());
         }
         let elapsed = started.elapsed();
@@ -390,8 +394,12 @@ impl TaskContext<'_> {
     }
 
     /// Adds the previous item's result to the scope, under the task's `register` name.
-    fn with_previous_result(&self, scope: HostScope, last: &Mutex<Option<Value>>) -> HostScope {
-        match (&self.task.register, lock(last).clone()) {
+    fn with_previous_result(
+        &self,
+        scope: HostScope,
+        previous_result: &Mutex<Option<Value>>,
+    ) -> HostScope {
+        match (&self.task.register, lock(previous_result).clone()) {
             (Some(name), Some(result)) => {
                 scope.with_locals([(Value::str(name), result)].into_iter().collect())
             }
@@ -473,15 +481,15 @@ impl LoopControl {
 /// Combines the outcomes of all items into the task's outcome. `failure_ignored` is true if
 /// `ignore_errors` was true for any item, which ignores all failures.
 pub(super) fn combine_items(outcomes: Vec<TaskOutcome>, failure_ignored: bool) -> TaskOutcome {
-    let any = |status: Status| outcomes.iter().any(|o| o.status == status);
-    let ignored = match any(Status::Unreachable) {
+    let any_has_status = |status: Status| outcomes.iter().any(|o| o.status == status);
+    let ignored = match any_has_status(Status::Unreachable) {
         true => outcomes.iter().any(|o| o.status == Status::Unreachable && o.ignored),
-        false => failure_ignored && any(Status::Failed),
+        false => failure_ignored && any_has_status(Status::Failed),
     };
     let all_skipped = outcomes.iter().all(|o| o.status == Status::Skipped);
-    let status = if any(Status::Unreachable) {
+    let status = if any_has_status(Status::Unreachable) {
         Status::Unreachable
-    } else if any(Status::Failed) {
+    } else if any_has_status(Status::Failed) {
         Status::Failed
     } else if all_skipped {
         Status::Skipped
@@ -535,13 +543,13 @@ pub(super) fn combine_items(outcomes: Vec<TaskOutcome>, failure_ignored: bool) -
     let failure =
         outcomes.iter().find(|o| matches!(o.status, Status::Failed | Status::Unreachable));
     let mut facts: Option<Map> = None;
-    for more in outcomes.iter().filter_map(|o| o.facts.as_ref()) {
-        facts.get_or_insert_default().extend(more.clone());
+    for item_facts in outcomes.iter().filter_map(|o| o.facts.as_ref()) {
+        facts.get_or_insert_default().extend(item_facts.clone());
     }
     let mut notifies: Option<Vec<(String, Node)>> = None;
     for (name, node) in outcomes.iter().filter_map(|o| o.notifies.as_ref()).flatten() {
         let names = notifies.get_or_insert_default();
-        if !names.iter().any(|(known, _)| known == name) {
+        if !names.iter().any(|(existing, _)| existing == name) {
             names.push((name.clone(), node.clone()));
         }
     }
@@ -554,7 +562,7 @@ pub(super) fn combine_items(outcomes: Vec<TaskOutcome>, failure_ignored: bool) -
         notifies,
         quiet: false,
         hidden: !outcomes.is_empty() && outcomes.iter().all(|o| o.hidden),
-        broken: outcomes.iter().any(|o| o.broken),
+        is_task_error: outcomes.iter().any(|o| o.is_task_error),
         message: failure
             .or_else(|| outcomes.iter().find(|o| o.status == status))
             .and_then(|o| o.message.clone()),

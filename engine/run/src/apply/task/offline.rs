@@ -12,7 +12,7 @@ pub(crate) mod inspect;
 mod resources;
 mod variables;
 
-use crate::apply::action::recording::{query, reports_facts};
+use crate::apply::action::recording::{reports_facts, snapshot_query};
 use crate::apply::context::TaskContext;
 use crate::apply::module::arguments::arguments;
 use crate::apply::module::target::{facts_owner, with_delegated_vars};
@@ -23,7 +23,7 @@ use crate::apply::run::redaction::with_secrets_marked;
 use crate::declarations::{Collector, Declaration, Nature, Observation, Origin};
 use crate::vars::HostScope;
 use conditions::Conditions;
-pub(super) use conditions::of_possible_include;
+pub(super) use conditions::possible_include_conditions;
 use language::confinement::{Identity, IdentityBuilder, without_identities};
 use language::diagnostic::{Diagnostic, Kind};
 use language::locks::lock;
@@ -49,43 +49,45 @@ pub(super) fn evaluate(
     scope: &HostScope,
     is_reached: bool,
 ) -> Option<TaskOutcome> {
-    let collector = ctx.run.more.offline.as_deref()?;
+    let collector = ctx.run.more_settings.offline.as_deref()?;
     let module = short_name(&ctx.task.action.module);
-    let verdict =
+    let condition_result =
         ctx.evaluate_conditions(&ctx.inherited.when, &ctx.scope_with_earlier_items(scope));
-    if let Ok((Condition::False, condition)) = &verdict {
+    if let Ok((Condition::False, condition)) = &condition_result {
         return (module != "meta" || !is_reached).then(|| TaskOutcome::skipped(condition.clone()));
     }
     if WAITING_ACTIONS.contains(&module) {
         return Some(unknown_outcome(ctx, Changed::No, 0));
     }
-    let conditions = Conditions::of(ctx, scope, matches!(verdict, Ok((Condition::True, _))));
+    let conditions =
+        Conditions::of(ctx, scope, matches!(condition_result, Ok((Condition::True, _))));
     if controller_actions::has(module, Trait::ChangesNoHost)
         || OTHER_CONTROLLER_ACTIONS.contains(&module)
     {
-        let is_certain =
-            is_reached && !ctx.inherited.handler && (conditions.is_empty() || verdict.is_err());
+        let is_certain = is_reached
+            && !ctx.inherited.handler
+            && (conditions.is_empty() || condition_result.is_err());
         handlers::note_recurring(ctx, scope, collector, &[]);
         return variables::evaluate(ctx, scope, collector, &conditions, is_certain);
     }
     let scope = &with_delegated_vars(ctx, scope).unwrap_or_else(|_| scope.clone());
     let (args, error) = render_arguments(ctx, scope);
-    let error = verdict.err().or(error);
+    let error = condition_result.err().or(error);
     let args = with_secrets_marked(module, args, scope.hidden);
-    let observation = query(ctx, scope, module, &args)
+    let observation = snapshot_query(ctx, scope, module, &args)
         .filter(|_| error.is_none() && conditions.is_empty() && is_reached)
         .and_then(|(_, query)| collector.answer(ctx.host, &query));
-    let earlier = lock(&ctx.declarations).len();
+    let first_declaration = lock(&ctx.declarations).len();
     let declared = resources::declare(ctx, scope, args, error, observation.is_some());
     handlers::note_recurring(ctx, scope, collector, &declared);
     declared.into_iter().for_each(|declaration| add(ctx, scope, &conditions, declaration));
     let outcome = match observation {
         Some(observation) => recorded_outcome(ctx, scope, observation),
-        None if ctx.changes_nothing() => unknown_outcome(ctx, Changed::No, earlier),
-        None => unknown_outcome(ctx, Changed::Unknown, earlier),
+        None if ctx.changes_nothing() => unknown_outcome(ctx, Changed::No, first_declaration),
+        None => unknown_outcome(ctx, Changed::Unknown, first_declaration),
     };
     if reports_facts(module) {
-        variables::learn_facts(ctx, scope, &outcome);
+        variables::store_outcome_facts(ctx, scope, &outcome);
     }
     Some(outcome)
 }
@@ -98,9 +100,10 @@ fn render_arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> (Map, Option<Bo
         Err(error) => error,
     };
     let action = &ctx.task.action;
-    let named = action.args.iter().map(|(name, node)| (name.as_str(), node));
-    let free = action.free_form.iter().chain(&action.templates).map(|node| ("_raw_params", node));
-    let args = named.chain(free).map(|(name, node)| {
+    let named_args = action.args.iter().map(|(name, node)| (name.as_str(), node));
+    let free_form_args =
+        action.free_form.iter().chain(&action.templates).map(|node| ("_raw_params", node));
+    let args = named_args.chain(free_form_args).map(|(name, node)| {
         let value = ctx.run.templates.value(node, &scope.shared()).unwrap_or_else(|_| {
             unknown_input(&format!("the argument `{name}`"), &node.raw().to_string())
         });
@@ -152,13 +155,16 @@ fn public_message(ctx: &TaskContext<'_>, scope: &HostScope, message: &str) -> St
 pub(super) fn result_label(ctx: &TaskContext<'_>, first: usize) -> String {
     let mut builder = IdentityBuilder::default();
     let declarations = lock(&ctx.declarations);
-    declarations.iter().skip(first).for_each(|one| builder.identity(&one.identity()));
+    declarations
+        .iter()
+        .skip(first)
+        .for_each(|declaration| builder.identity(&declaration.identity()));
     builder.finish().described_as(&format!("the result of `{}`", ctx.name.name)).label()
 }
 
 fn unknown_outcome(ctx: &TaskContext<'_>, changed: Changed, first: usize) -> TaskOutcome {
-    let is_read = ctx.task.registered_names().next().is_some() || ctx.task.reads_own_results;
-    let label = if is_read { result_label(ctx, first) } else { String::new() };
+    let is_result_read = ctx.task.registered_names().next().is_some() || ctx.task.reads_own_results;
+    let label = if is_result_read { result_label(ctx, first) } else { String::new() };
     TaskOutcome { changed, message: None, ..TaskOutcome::unknown(&label, String::new()) }
 }
 
@@ -182,8 +188,8 @@ fn recorded_outcome(
 }
 
 /// In an offline run, commits a task that has run, and returns its outcome without any failure.
-pub(super) fn conclude(ctx: &TaskContext<'_>, mut outcome: TaskOutcome) -> TaskOutcome {
-    if ctx.run.more.offline.is_none() {
+pub(super) fn finish_task(ctx: &TaskContext<'_>, mut outcome: TaskOutcome) -> TaskOutcome {
+    if ctx.run.more_settings.offline.is_none() {
         return outcome;
     }
     if outcome.status == Status::Failed {
@@ -206,7 +212,7 @@ pub(super) fn conclude(ctx: &TaskContext<'_>, mut outcome: TaskOutcome) -> TaskO
 
 /// In an offline run, passes the task's declarations to the collector.
 pub(super) fn commit(ctx: &TaskContext<'_>) {
-    let Some(collector) = ctx.run.more.offline.as_deref() else { return };
+    let Some(collector) = ctx.run.more_settings.offline.as_deref() else { return };
     declare_unreadable_sources(ctx, collector);
     let handler = handlers::running(ctx, collector);
     let is_recurring =
@@ -224,8 +230,8 @@ fn declare_unreadable_sources(ctx: &TaskContext<'_>, collector: &Collector) {
     for source in language::template::unreadable_sources(&ctx.scope.shared()) {
         if collector.is_new_source(ctx.host, &source) {
             let name = source.causes().values().cloned().collect();
-            let why = "it may set or override any variable";
-            let mut declaration = Declaration::opaque("variables from", name, &source, why);
+            let reason = "it may set or override any variable";
+            let mut declaration = Declaration::opaque("variables from", name, &source, reason);
             declaration.origin = Origin { task: "variables".into(), ..origin(ctx) };
             collector.add(ctx.host, declaration);
         }
@@ -235,9 +241,9 @@ fn declare_unreadable_sources(ctx: &TaskContext<'_>, collector: &Collector) {
 /// In an offline run, starts a play. If it has no hosts although a task may have added some, any
 /// change in its directory may affect them.
 pub(crate) fn begin_play(run: &Run, name: &str, hosts: &[String], directory: &Path, place: &Place) {
-    let Some(collector) = run.more.offline.as_deref() else { return };
+    let Some(collector) = run.more_settings.offline.as_deref() else { return };
     collector.begin_play(name, hosts);
-    if let Some(inspector) = &run.more.inspector {
+    if let Some(inspector) = &run.more_settings.inspector {
         inspector.enter_playbook_dir(directory);
     }
     let candidates = collector.inventory_changers();
@@ -246,9 +252,9 @@ pub(crate) fn begin_play(run: &Run, name: &str, hosts: &[String], directory: &Pa
     }
     let scope = HostScope::of_run(&run.fleet).shared();
     let identity = run.templates.identify_paths(&[Path::new(".").join(directory)], &scope);
-    let why =
+    let reason =
         "its hosts depend on `group_by` or `add_host`, and files that it may use have changed";
-    let mut declaration = Declaration::opaque("play", name.to_owned(), &identity, why);
+    let mut declaration = Declaration::opaque("play", name.to_owned(), &identity, reason);
     let place = format!("{}:{}", place.source.path().display(), place.line);
     declaration.origin = Origin { task: name.to_owned(), place, ..Origin::default() };
     candidates.iter().for_each(|host| collector.add(host, declaration.clone()));

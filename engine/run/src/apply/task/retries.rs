@@ -3,7 +3,7 @@
 
 use crate::apply::action;
 use crate::apply::context::TaskContext;
-use crate::apply::context::keywords::{condition_source, conditions_of};
+use crate::apply::context::keywords::{condition_list, condition_source};
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::outcome::diff::diff;
@@ -24,37 +24,37 @@ impl TaskContext<'_> {
     /// change nothing.
     pub(crate) async fn run_with_retries(&self, scope: &HostScope) -> Result<TaskOutcome> {
         let retries = self.number(self.task.retries.as_ref(), "retries", scope)?;
-        let tries = match (&self.task.until, retries) {
+        let max_attempts = match (&self.task.until, retries) {
             (None, None) => 1,
             (_, retries) => retries.unwrap_or(3.0).max(0.0) as i64 + 1,
         };
         let delay = self.number(self.task.delay.as_ref(), "delay", scope)?.unwrap_or(5.0).max(0.0);
-        let (mut attempt, taken, started_at) =
-            (1, self.run.records.journal.taken(self.host), Instant::now());
+        let (mut attempt, step_count, started_at) =
+            (1, self.run.records.journal.finished_step_count(self.host), Instant::now());
         loop {
             // If loop items were pipelined, other items may have finished in the meantime.
             if attempt == 1 || scope.pending.is_none() {
-                self.run.records.journal.discard_attempt(self.host, taken);
+                self.run.records.journal.discard_attempt(self.host, step_count);
             }
-            let mut performed = self.attempt(scope).await;
+            let mut result = self.attempt(scope).await;
             if self.is_speculation_invalid(scope) {
-                return self.apply_result_conditions(scope, performed);
+                return self.apply_result_conditions(scope, result);
             }
-            if performed.status == Status::Failed && self.run.has_deviated(self.host) {
+            if result.status == Status::Failed && self.run.has_deviated(self.host) {
                 // Neither `failed_when` nor a retry can override a refusal.
-                return Ok(TaskOutcome::of(performed, self.register_name()));
+                return Ok(TaskOutcome::of(result, self.register_name()));
             }
-            let (before, was_read_only) = (performed.earlier, performed.changes.is_empty());
+            let (replayed, was_read_only) = (result.earlier, result.changes.is_empty());
             // The conditions below may use the number of attempts.
-            if tries > 1 && performed.status != Status::Unknown {
-                performed.returns.insert("attempts".into(), Value::Int(attempt));
+            if max_attempts > 1 && result.status != Status::Unknown {
+                result.returns.insert("attempts".into(), Value::Int(attempt));
             }
-            let mut outcome = self.apply_result_conditions(scope, performed)?;
-            let is_expected = match &self.task.until {
-                Some(node) if tries > 1 => {
-                    let seen = self.scope_with_result(scope, &outcome);
+            let mut outcome = self.apply_result_conditions(scope, result)?;
+            let has_succeeded = match &self.task.until {
+                Some(node) if max_attempts > 1 => {
+                    let result_scope = self.scope_with_result(scope, &outcome);
                     match self
-                        .evaluate_conditions(&conditions_of(node), &seen)
+                        .evaluate_conditions(&condition_list(node), &result_scope)
                         .map_err(|error| {
                             error.with_ansible_context("An 'until' expression failed")
                         })?
@@ -67,38 +67,39 @@ impl TaskContext<'_> {
                 }
                 _ => outcome.status != Status::Failed,
             };
-            if !is_expected && before.is_some_and(|earlier| earlier.finished && !earlier.stands) {
+            if !has_succeeded && replayed.is_some_and(|earlier| earlier.finished && !earlier.stands)
+            {
                 // This result was replayed from the interrupted run, which had not finished
                 // retrying. Continue with the next attempt.
                 continue;
             }
-            if is_expected || tries == 1 || outcome.status == Status::Unreachable {
+            if has_succeeded || max_attempts == 1 || outcome.status == Status::Unreachable {
                 return Ok(outcome);
             }
             // Waiting does not help if a change is pending, because a plan does not make it.
-            let may_help = || {
+            let may_retry_help = || {
                 was_read_only
-                    && attempt < tries
+                    && attempt < max_attempts
                     && started_at.elapsed() < PLAN_RETRY_TIMEOUT
                     && self.run.progress.is_untouched()
             };
-            if !self.run.live && !may_help() {
+            if !self.run.live && !may_retry_help() {
                 return Ok(outcome);
             }
-            if attempt >= tries {
+            if attempt >= max_attempts {
                 // As in Ansible, the first attempt does not count as a retry.
-                outcome.set_value("attempts", Value::Int(tries - 1));
+                outcome.set_value("attempts", Value::Int(max_attempts - 1));
                 outcome.set_value("failed", Value::Bool(true));
                 // `failed_when` takes precedence.
                 if outcome.status != Status::Failed && self.task.failed_when.is_none() {
                     outcome.status = Status::Failed;
                     outcome.message.get_or_insert_with(|| {
-                        format!("gave up after {tries} tries: the `until` condition was never true")
+                        format!("gave up after {max_attempts} tries: the `until` condition was never true")
                     });
                 }
                 return Ok(outcome);
             }
-            let left = tries - attempt;
+            let left = max_attempts - attempt;
             self.run.observer.observe(&Event::Retry {
                 task: self.name.clone(),
                 host: self.host.to_string(),
@@ -122,7 +123,7 @@ impl TaskContext<'_> {
             Err(error) => return ActionResult::task_error(&error),
         };
         let started = Instant::now();
-        let done = match limit {
+        let result = match limit {
             // The agent enforces the timeout on the host. This one limits waiting on the
             // controller.
             Some(limit) => {
@@ -134,61 +135,63 @@ impl TaskContext<'_> {
             }
             None => Ok(action::perform(self, scope).await),
         };
-        match (done, limit) {
-            (Ok(Ok(done)), Some(limit))
-                if done.status == Status::Failed && started.elapsed() >= limit =>
+        match (result, limit) {
+            (Ok(Ok(result)), Some(limit))
+                if result.status == Status::Failed && started.elapsed() >= limit =>
             {
-                done.timed_out(limit)
+                result.timed_out(limit)
             }
-            (Ok(done), _) => self.result_of(done),
+            (Ok(result), _) => self.build_task_result(result),
             (Err(_), limit) => ActionResult::failed("").timed_out(limit.unwrap_or_default()),
         }
     }
 
     /// Adds `diff` to an action's result if requested, or converts its error to an unreachable,
     /// failed or unknown result.
-    fn result_of(&self, done: Result<ActionResult>) -> ActionResult {
-        match done {
-            Ok(performed) => self.with_diff(performed),
+    fn build_task_result(&self, attempt_result: Result<ActionResult>) -> ActionResult {
+        match attempt_result {
+            Ok(result) => self.with_diff(result),
             Err(error) if error.kind == Kind::Unreachable => ActionResult::unreachable(&error),
             Err(error) => ActionResult::task_error(&error),
         }
     }
 
     /// Adds `diff` to the result if `--diff` or the `diff` keyword is set.
-    fn with_diff(&self, mut performed: ActionResult) -> ActionResult {
-        let asked = match self.inherited.nearest("diff") {
+    fn with_diff(&self, mut result: ActionResult) -> ActionResult {
+        let wants_diff = match self.inherited.nearest("diff") {
             Some(_) => self.flag("diff").unwrap_or(false),
             None => self.run.fleet.options.diff,
         };
         // A module may return this only for `--diff`.
-        let own = performed.returns.shift_remove(&Value::str("_diff"));
-        if !asked || performed.status == Status::Unknown || performed.returns.contains_key("diff") {
-            return performed;
+        let module_diff = result.returns.shift_remove(&Value::str("_diff"));
+        if !wants_diff || result.status == Status::Unknown || result.returns.contains_key("diff") {
+            return result;
         }
         let module = playbook::short_name(&self.task.action.module);
-        let changed = || (!performed.changes.is_empty()).then(|| diff(module, &performed.changes));
-        if let Some(diff) = own.or_else(changed) {
-            performed.returns.insert("diff".into(), diff);
+        let computed_diff = || (!result.changes.is_empty()).then(|| diff(module, &result.changes));
+        if let Some(diff) = module_diff.or_else(computed_diff) {
+            result.returns.insert("diff".into(), diff);
         }
-        performed
+        result
     }
 
     /// Applies `changed_when` and `failed_when`.
     pub(super) fn apply_result_conditions(
         &self,
         scope: &HostScope,
-        performed: ActionResult,
+        result: ActionResult,
     ) -> Result<TaskOutcome> {
-        let mut outcome = TaskOutcome::of(performed, self.register_name());
-        if matches!(outcome.status, Status::Unreachable | Status::Skipped) || outcome.broken {
+        let mut outcome = TaskOutcome::of(result, self.register_name());
+        if matches!(outcome.status, Status::Unreachable | Status::Skipped) || outcome.is_task_error
+        {
             return Ok(outcome);
         }
         if let Some(node) = &self.task.changed_when {
-            match self
-                .evaluate_conditions(&conditions_of(node), &self.scope_with_result(scope, &outcome))
-            {
-                Ok((verdict, _)) => outcome.apply_changed_when(match verdict {
+            match self.evaluate_conditions(
+                &condition_list(node),
+                &self.scope_with_result(scope, &outcome),
+            ) {
+                Ok((condition_result, _)) => outcome.apply_changed_when(match condition_result {
                     Condition::True => Changed::Yes,
                     Condition::False => Changed::No,
                     Condition::Unknown(_) => Changed::Unknown,
@@ -197,11 +200,12 @@ impl TaskContext<'_> {
             }
         }
         if let Some(node) = &self.task.failed_when {
-            match self
-                .evaluate_conditions(&conditions_of(node), &self.scope_with_result(scope, &outcome))
-            {
-                Ok((verdict, _)) => {
-                    outcome.set_failed(verdict == Condition::True, &condition_source(node))
+            match self.evaluate_conditions(
+                &condition_list(node),
+                &self.scope_with_result(scope, &outcome),
+            ) {
+                Ok((condition_result, _)) => {
+                    outcome.set_failed(condition_result == Condition::True, &condition_source(node))
                 }
                 Err(error) => outcome.fail_condition("failed_when", &error),
             }

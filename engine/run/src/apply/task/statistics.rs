@@ -8,39 +8,39 @@ use protocol::value::Value;
 
 /// Counts the result of a task.
 pub(crate) fn count(run: &Run, host: &str, module: &str, result: &TaskResult) {
-    run.progress.count(host, |c| {
+    run.progress.count(host, |counts| {
         match result.status {
             // An include counts once for each item of its loop.
             Status::Ok => {
-                c.ok += result
+                counts.ok += result
                     .value
                     .get("include")
                     .filter(|_| module.starts_with("include"))
                     .and_then(Value::as_list)
                     .map_or(1, <[Value]>::len)
             }
-            Status::Skipped => c.skipped += 1,
-            Status::Unknown => c.unknown += 1,
+            Status::Skipped => counts.skipped += 1,
+            Status::Unknown => counts.unknown += 1,
             Status::Failed if result.ignored => {
-                c.ok += 1;
-                c.ignored += 1;
+                counts.ok += 1;
+                counts.ignored += 1;
             }
-            Status::Failed if result.rescued => c.rescued += 1,
-            Status::Failed => c.failed += 1,
+            Status::Failed if result.rescued => counts.rescued += 1,
+            Status::Failed => counts.failed += 1,
             Status::Unreachable if result.ignored => {
-                c.ok += 1;
-                c.ignored += 1;
+                counts.ok += 1;
+                counts.ignored += 1;
             }
-            Status::Unreachable => c.unreachable += 1,
+            Status::Unreachable => counts.unreachable += 1,
         }
         // The host does not record what a failed task declares.
-        let lost = result.ignored
+        let is_unrecorded = result.ignored
             && matches!(result.status, Status::Failed | Status::Unreachable)
             && !declares_nothing(module);
-        let open = result.status == Status::Unknown && result.changed != Changed::No;
-        c.undecided += usize::from(lost || open);
+        let may_change = result.status == Status::Unknown && result.changed != Changed::No;
+        counts.undecided += usize::from(is_unrecorded || may_change);
         let failure_ignored = result.status == Status::Failed && result.ignored;
-        c.changed += usize::from(
+        counts.changed += usize::from(
             result.changed == Changed::Yes && (result.status == Status::Ok || failure_ignored),
         );
     });

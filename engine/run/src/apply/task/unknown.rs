@@ -6,9 +6,9 @@ use super::loops::Items;
 use super::offline::inspect::{self, Reach};
 use super::{handlers, include, offline};
 use crate::apply::action::include_vars;
-use crate::apply::context::{TaskContext, UncertainInclude, scope_of};
+use crate::apply::context::{TaskContext, UncertainInclude, step_scope};
 use crate::apply::module::arguments::arguments;
-use crate::apply::module::{leave_open, subject};
+use crate::apply::module::{mark_changes_unknown, subject};
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::Run;
@@ -32,22 +32,27 @@ use tokio::sync::OnceCell;
 impl TaskContext<'_> {
     /// Returns the unknown outcome of a task that may or may not run, with the variables that it
     /// may set. Marks what it may change on the host as unknown.
-    pub(crate) async fn may_run(&self, scope: &HostScope, why: String) -> TaskOutcome {
-        let (outcome, args) = self.describe_possible_run(scope, why);
+    pub(crate) async fn plan_possible_run(&self, scope: &HostScope, reason: String) -> TaskOutcome {
+        let (outcome, args) = self.describe_possible_run(scope, reason);
         if let Some(args) = args.filter(|_| !self.run.live) {
-            leave_open(self, scope, &args, &format!("the task `{}`", self.name.name)).await;
+            mark_changes_unknown(self, scope, &args, &format!("the task `{}`", self.name.name))
+                .await;
         }
         outcome
     }
 
     /// Returns the unknown outcome of a task that may run, and its arguments if it may change the
     /// host.
-    fn describe_possible_run(&self, scope: &HostScope, why: String) -> (TaskOutcome, Option<Map>) {
+    fn describe_possible_run(
+        &self,
+        scope: &HostScope,
+        reason: String,
+    ) -> (TaskOutcome, Option<Map>) {
         if let Some(outcome) = offline::evaluate(self, scope, false) {
             return (outcome, None);
         }
         let mut outcome =
-            TaskOutcome { runs: false, ..TaskOutcome::unknown(self.register_name(), why) };
+            TaskOutcome { runs: false, ..TaskOutcome::unknown(self.register_name(), reason) };
         let module = short_name(&self.task.action.module);
         let origin = self.variable_origin();
         without_executing(|| {
@@ -136,14 +141,15 @@ impl TaskContext<'_> {
     /// During apply, fails a task whose result is still unknown because it depends on a task in
     /// check mode. This ensures that nothing is silently skipped.
     pub(crate) fn fail_if_unknown(&self, outcome: TaskOutcome) -> TaskOutcome {
-        let may_be_open = !self.run.live || self.name.checks || !self.run.settings.aims.is_empty();
+        let may_be_unknown =
+            !self.run.live || self.name.checks || !self.run.settings.aims.is_empty();
         match outcome.status {
-            Status::Unknown if !may_be_open => {
-                let why =
+            Status::Unknown if !may_be_unknown => {
+                let reason =
                     outcome.message.unwrap_or_else(|| "it depends on what is not known".to_owned());
                 TaskOutcome::of(
                     ActionResult::failed(format!(
-                        "not done: {why}, which a task in check mode left open"
+                        "not done: {reason}, which a task in check mode left open"
                     )),
                     "",
                 )
@@ -165,22 +171,22 @@ pub(crate) async fn plan_possible_rescue(
     snapshot: &Snapshot,
 ) {
     let Some(task) = step.task() else { return };
-    let scope = scope_of(run, batch, step, host, snapshot);
+    let scope = step_scope(run, batch, step, host, snapshot);
     // The task does not start, so it must not be reported as running.
     let started = OnceCell::new_with(Some(true));
     let ctx = TaskContext {
         started,
         ..TaskContext::new((run, batch), (step, task), host, scope, (slot, snapshot))
     };
-    let why = "runs only if a task before it fails";
+    let reason = "runs only if a task before it fails";
     inspect::begin_task(&ctx, step, Reach::Possible("it runs only if a task before it fails"));
-    let is_expected = run.progress.may_rescue(host, &step.context.sections);
+    let may_be_reached = run.progress.may_rescue(host, &step.context.sections);
     let describe = async {
         if step.is_include() {
-            ctx.report_possible_run(&TaskOutcome::unknown(&ctx.name.name, why.into()));
+            ctx.report_possible_run(&TaskOutcome::unknown(&ctx.name.name, reason.into()));
             Box::pin(include::plan_uncertain_include(&ctx, step)).await;
         } else {
-            ctx.plan_possible_task(why, is_expected).await;
+            ctx.plan_possible_task(reason, may_be_reached).await;
         }
     };
     // Check mode would not reach the task, so its lookups must not run.
@@ -192,35 +198,37 @@ pub(crate) async fn plan_possible_rescue(
 pub(crate) async fn plan_possibly_included_task(
     parent_ctx: &TaskContext<'_>,
     step: &Arc<Step>,
-    inclusion: &Arc<UncertainInclude>,
+    uncertain_include: &Arc<UncertainInclude>,
 ) -> Vec<(UncertainNames, String)> {
     let Some(task) = step.task() else { return Vec::new() };
     let host: Arc<str> = parent_ctx.host.into();
-    let scope = scope_of(parent_ctx.run, parent_ctx.batch, step, &host, parent_ctx.snapshot);
+    let scope = step_scope(parent_ctx.run, parent_ctx.batch, step, &host, parent_ctx.snapshot);
     let started = OnceCell::new_with(Some(true));
-    let of = TaskContext::new(
+    let base_ctx = TaskContext::new(
         (parent_ctx.run, parent_ctx.batch),
         (step, task),
         &host,
         scope,
         (parent_ctx.slot, parent_ctx.snapshot),
     );
-    let ctx = TaskContext { started, uncertain_include: Some(inclusion.clone()), ..of };
+    let ctx =
+        TaskContext { started, uncertain_include: Some(uncertain_include.clone()), ..base_ctx };
     inspect::begin_task(&ctx, step, Reach::Possible("it may or may not be included"));
     // The task's own condition may rule it out.
     if matches!(ctx.evaluate_conditions(&ctx.inherited.when, &ctx.scope), Ok((Condition::False, _)))
     {
-        return ctx.leave_open(ctx.may_register().collect());
+        return ctx.mark_variables_unknown(ctx.possibly_registered().collect());
     }
     if step.is_include() {
         return Box::pin(include::plan_uncertain_include(&ctx, step)).await;
     }
-    ctx.plan_possible_task(&format!("runs only if {} is included", inclusion.name), true).await
+    ctx.plan_possible_task(&format!("runs only if {} is included", uncertain_include.name), true)
+        .await
 }
 
 impl TaskContext<'_> {
     /// Returns the task's registered names as variables that may be set.
-    fn may_register(&self) -> impl Iterator<Item = (UncertainNames, String)> + '_ {
+    fn possibly_registered(&self) -> impl Iterator<Item = (UncertainNames, String)> + '_ {
         let origin = self.variable_origin();
         self.task
             .registered_names()
@@ -232,15 +240,15 @@ impl TaskContext<'_> {
     /// variables are returned.
     async fn plan_possible_task(
         &self,
-        why: &str,
+        reason: &str,
         affects_later_tasks: bool,
     ) -> Vec<(UncertainNames, String)> {
         let (mut may_set, mut changes) = (Vec::new(), Vec::new());
         for scope in self.possible_items() {
             let outcome = if affects_later_tasks {
-                self.may_run(&scope, why.into()).await
+                self.plan_possible_run(&scope, reason.into()).await
             } else {
-                self.describe_possible_run(&scope, why.into()).0
+                self.describe_possible_run(&scope, reason.into()).0
             };
             may_set.clone_from(&outcome.may_set);
             changes.extend(outcome.changes);
@@ -249,7 +257,7 @@ impl TaskContext<'_> {
             let outcome = TaskOutcome {
                 changes,
                 hidden: self.evaluate_no_log(&self.scope),
-                ..TaskOutcome::unknown(self.register_name(), why.into())
+                ..TaskOutcome::unknown(self.register_name(), reason.into())
             };
             self.report_possible_run(&self.without_unreported(outcome));
         }
@@ -257,14 +265,14 @@ impl TaskContext<'_> {
             && let Ok(names) = self.notified_handlers(&self.scope)
         {
             // A missing handler is reported only if its task definitely runs.
-            let known = names
+            let existing_handlers = names
                 .into_iter()
                 .filter(|(name, _)| !self.batch.handlers_notified_by(self.run, name).is_empty())
                 .collect();
-            let _ = handlers::notify(self, known, false);
+            let _ = handlers::notify(self, existing_handlers, false);
         }
         let may_set = if affects_later_tasks {
-            self.leave_open(self.may_register().chain(may_set).collect())
+            self.mark_variables_unknown(self.possibly_registered().chain(may_set).collect())
         } else {
             Vec::new()
         };
@@ -275,11 +283,11 @@ impl TaskContext<'_> {
     /// Returns the scope of each loop item for which a task that may run would act, or the task's
     /// own scope if it has no loop.
     pub(super) fn possible_items(&self) -> Vec<HostScope> {
-        let Some(looped) = &self.task.looped else {
+        let Some(task_loop) = &self.task.looped else {
             return vec![self.scope.with_no_log(self.evaluate_no_log(&self.scope))];
         };
         let (Ok(Items::Known(items)), Ok(control)) =
-            (without_executing(|| self.items(looped)), self.read_loop_control())
+            (without_executing(|| self.items(task_loop)), self.read_loop_control())
         else {
             return vec![self.with_unknown_item("the loop's items")];
         };
@@ -303,14 +311,14 @@ impl TaskContext<'_> {
     /// The origin of the variables that the task may set, as a clause for messages.
     fn variable_origin(&self) -> String {
         match &self.uncertain_include {
-            _ if self.run.more.offline.is_some() => offline::result_label(self, 0),
-            Some(inclusion) => format!("which {} may set", inclusion.name),
+            _ if self.run.more_settings.offline.is_some() => offline::result_label(self, 0),
+            Some(uncertain_include) => format!("which {} may set", uncertain_include.name),
             None => format!("which the task `{}` may set", self.name.name),
         }
     }
 
     /// Marks these host variables as unknown in the plan, each with its origin, and returns them.
-    pub(crate) fn leave_open(
+    pub(crate) fn mark_variables_unknown(
         &self,
         may_set: Vec<(UncertainNames, String)>,
     ) -> Vec<(UncertainNames, String)> {

@@ -30,7 +30,7 @@ pub(super) fn compare(
     base: &mut Reader,
     head: &mut Reader,
 ) -> io::Result<HostComparison> {
-    let (old, new) = (base.of_host(host), head.of_host(host));
+    let (old, new) = (base.host_headers(host), head.host_headers(host));
     let (mut differences, mut removed) = (Vec::new(), Vec::new());
     if old.iter().map(|(_, old)| old.digest).eq(new.iter().map(|(_, new)| new.digest))
         && old.iter().zip(&new).all(|((_, old), (_, new))| old.key == new.key)
@@ -84,7 +84,8 @@ fn pair_commands(differences: &mut [Difference], removed: &mut Vec<Rc<Declaratio
         let is_predecessor = |old: &Rc<Declaration>| {
             old.nature == Nature::Command && old.origin.task == new.origin.task
         };
-        let Some(old) = removed.iter().position(is_predecessor).map(|at| removed.remove(at)) else {
+        let Some(old) = removed.iter().position(is_predecessor).map(|index| removed.remove(index))
+        else {
             continue;
         };
         let before = Value::str(&old.name);
@@ -114,11 +115,11 @@ fn add_outdated_probes(
         let is_cause =
             |earlier: &&Difference| earlier.position < probe.0 && inspects(&probe.1, earlier);
         if let Some(Difference { change, .. }) = differences.iter().find(is_cause) {
-            let why = format!(
+            let reason = format!(
                 "later tasks may change, because they use a result that depends on {} {}",
                 change.kind, change.name
             );
-            outdated.push(Difference::unknown(&probe, &why));
+            outdated.push(Difference::unknown(&probe, &reason));
         }
     }
     differences.extend(outdated);
@@ -134,9 +135,9 @@ fn inspects(probe: &Declaration, difference: &Difference) -> bool {
     let is_mentioned = |text: &str| {
         let words = text.split(|c: char| c.is_whitespace() || "'\"=,;|<>()".contains(c));
         // In `ssh -V`, the first word is a program and not the service of that name.
-        words.enumerate().any(|(at, word)| {
+        words.enumerate().any(|(index, word)| {
             let is_service = |name: &&str| name.strip_suffix(".service") == Some(word);
-            names.contains(&word) || at > 0 && names.iter().any(is_service)
+            names.contains(&word) || index > 0 && names.iter().any(is_service)
         })
     };
     match probe.kind.as_str() {
@@ -155,8 +156,9 @@ fn add_handlers(
     head: &mut Reader,
     lines: &[(u32, Header)],
 ) -> io::Result<Vec<Difference>> {
-    let mut changed: Vec<Difference> =
-        differences.extract_if(.., |one| one.declaration.origin.handler.is_some()).collect();
+    let mut changed: Vec<Difference> = differences
+        .extract_if(.., |candidate| candidate.declaration.origin.handler.is_some())
+        .collect();
     // Certain notifications are at the end, and so are handled first.
     let mut pending: Vec<(bool, (usize, usize))> =
         differences.iter().flat_map(notifications).collect();
@@ -189,7 +191,7 @@ fn add_handlers(
     // These may affect any task, and so may trigger any handler.
     let has_unknown_effects = differences
         .iter()
-        .any(|one| matches!(one.declaration.nature, Nature::Opaque | Nature::Probe));
+        .any(|candidate| matches!(candidate.declaration.nature, Nature::Opaque | Nature::Probe));
     let is_idle = |handler: &mut Difference| {
         handler.verdict == Verdict::Known && !handler.is_recurring && !has_unknown_effects
     };

@@ -44,12 +44,12 @@ impl Difference {
     }
 
     /// Returns the unknown effect of a declaration that is the same in both revisions.
-    pub(super) fn unknown((position, declaration): &Positioned, why: &str) -> Difference {
+    pub(super) fn unknown((position, declaration): &Positioned, reason: &str) -> Difference {
         Difference {
             position: *position,
             declaration: declaration.clone(),
             change: planned_change(Action::Update, declaration, Vec::new()),
-            verdict: Verdict::Unknown(why.to_owned()),
+            verdict: Verdict::Unknown(reason.to_owned()),
             notifies: notified(&declaration.origin).collect(),
             is_recurring: declaration.is_recurring,
         }
@@ -69,24 +69,24 @@ pub(super) fn compare(
     let (mut differences, mut unmatched, mut last_match) = (Vec::new(), Vec::new(), 0);
     for new in combine(new) {
         let is_same = |old: &Option<Combined>| old.as_ref().is_some_and(|old| old.is_same(&new));
-        let Some(at) = old.iter().position(is_same) else {
+        let Some(index) = old.iter().position(is_same) else {
             unmatched.push(new);
             continue;
         };
-        old[at] = None;
-        if at < last_match && matches!(new.first().nature, Nature::State | Nature::Rule) {
-            let why = "the order of the tasks for this resource has changed";
-            differences.push(Difference::unknown(&new.0[0], why));
+        old[index] = None;
+        if index < last_match && matches!(new.first().nature, Nature::State | Nature::Rule) {
+            let reason = "the order of the tasks for this resource has changed";
+            differences.push(Difference::unknown(&new.0[0], reason));
         }
-        last_match = last_match.max(at);
+        last_match = last_match.max(index);
     }
     let mut old: Vec<Combined> = old.into_iter().flatten().collect();
     for new in unmatched {
         // Of equally similar declarations, the first is taken.
         let scores = old.iter().enumerate().rev();
-        let scores = scores.filter_map(|(at, old)| Some((old.similarity(&new)?, at)));
-        let counterpart = scores.max_by_key(|(score, _)| *score).map(|(_, at)| at);
-        differences.push(new.difference(counterpart.map(|at| old.remove(at)).as_ref()));
+        let scores = scores.filter_map(|(index, old)| Some((old.similarity(&new)?, index)));
+        let counterpart = scores.max_by_key(|(score, _)| *score).map(|(_, index)| index);
+        differences.push(new.difference(counterpart.map(|index| old.remove(index)).as_ref()));
     }
     (differences, old.into_iter().map(|old| old.0[0].1.clone()).collect())
 }
@@ -95,14 +95,14 @@ pub(super) fn compare(
 struct Combined(Vec<Positioned>);
 
 fn combine(declarations: Vec<Positioned>) -> Vec<Combined> {
-    let mut all: Vec<Combined> = Vec::new();
+    let mut combined: Vec<Combined> = Vec::new();
     for declaration in declarations {
-        match all.last_mut().filter(|last| last.can_absorb(&declaration.1)) {
+        match combined.last_mut().filter(|last| last.can_absorb(&declaration.1)) {
             Some(last) => last.0.push(declaration),
-            None => all.push(Combined(vec![declaration])),
+            None => combined.push(Combined(vec![declaration])),
         }
     }
-    all
+    combined
 }
 
 impl Combined {
@@ -119,15 +119,17 @@ impl Combined {
     }
 
     fn has(&self, attribute: &Attribute) -> bool {
-        self.attribute(&attribute.name).is_some_and(|own| own.has_same_value(attribute))
+        self.attribute(&attribute.name).is_some_and(|existing| existing.has_same_value(attribute))
     }
 
-    /// Returns true if the other declaration applies in the same cases, and to the same end.
+    /// Returns true if the other declaration applies under the same conditions, with the same
+    /// effect.
     fn applies_like(&self, other: &Declaration) -> bool {
-        let own = self.first();
-        (own.nature, &own.key, &own.conditions) == (other.nature, &other.key, &other.conditions)
-            && (own.action == Action::Delete) == (other.action == Action::Delete)
-            && own.error.is_some() == other.error.is_some()
+        let first = self.first();
+        (first.nature, &first.key, &first.conditions)
+            == (other.nature, &other.key, &other.conditions)
+            && (first.action == Action::Delete) == (other.action == Action::Delete)
+            && first.error.is_some() == other.error.is_some()
     }
 
     fn can_absorb(&self, next: &Declaration) -> bool {
@@ -154,15 +156,16 @@ impl Combined {
 
     /// Returns how much `new` resembles this declaration, or `None` if it is not its successor.
     fn similarity(&self, new: &Combined) -> Option<usize> {
-        let (own, other) = (self.first(), new.first());
+        let (old_first, new_first) = (self.first(), new.first());
         let shared = new.attributes().filter(|new| new.name != BECOME_USER && self.has(new));
-        let score = shared.count() + usize::from(own.origin.task == other.origin.task);
+        let score = shared.count() + usize::from(old_first.origin.task == new_first.origin.task);
         let is_same_module = || {
-            playbook::short_name(&own.origin.module) == playbook::short_name(&other.origin.module)
+            playbook::short_name(&old_first.origin.module)
+                == playbook::short_name(&new_first.origin.module)
         };
-        let is_successor = own.nature == other.nature
-            && own.key == other.key
-            && (own.nature != Nature::Rule || is_same_module() && score > 0);
+        let is_successor = old_first.nature == new_first.nature
+            && old_first.key == new_first.key
+            && (old_first.nature != Nature::Rule || is_same_module() && score > 0);
         is_successor.then_some(score)
     }
 
@@ -247,7 +250,7 @@ impl Combined {
             old_causes().all(|(other, _)| other != *digest)
                 && old_causes().any(|(_, other)| other == *description)
         };
-        let changed = listed(self.causes().filter(has_changed));
+        let changed = join_causes(self.causes().filter(has_changed));
         if !changed.is_empty() {
             return Verdict::Unknown(format!("depends on {changed}, which has changed"));
         }
@@ -266,7 +269,7 @@ impl Combined {
         if has_hidden_change {
             return Verdict::Unknown(format!(
                 "depends on {}",
-                listed(self.causes().chain(old.causes()))
+                join_causes(self.causes().chain(old.causes()))
             ));
         }
         match &old.first().doubt {
@@ -277,16 +280,23 @@ impl Combined {
 }
 
 /// Joins the descriptions of unknown inputs.
-pub(crate) fn listed<'a>(causes: impl Iterator<Item = (&'a String, &'a String)>) -> String {
+pub(crate) fn join_causes<'a>(causes: impl Iterator<Item = (&'a String, &'a String)>) -> String {
     const MAX_NAMED: usize = 3;
     let descriptions: BTreeSet<&str> = causes.map(|(_, text)| text.as_str()).collect();
-    let mut named: Vec<&str> = descriptions.iter().copied().take(MAX_NAMED).collect();
-    named.extend((descriptions.len() > MAX_NAMED).then_some("more"));
-    named.join(" and ")
+    let mut shown: Vec<&str> = descriptions.iter().copied().take(MAX_NAMED).collect();
+    shown.extend((descriptions.len() > MAX_NAMED).then_some("more"));
+    shown.join(" and ")
 }
 
-fn planned_change(action: Action, of: &Declaration, fields: Vec<PlannedField>) -> PlannedChange {
-    let (kind, name) = (of.kind.clone(), of.real_name.as_ref().unwrap_or(&of.name).clone());
+fn planned_change(
+    action: Action,
+    declaration: &Declaration,
+    fields: Vec<PlannedField>,
+) -> PlannedChange {
+    let (kind, name) = (
+        declaration.kind.clone(),
+        declaration.real_name.as_ref().unwrap_or(&declaration.name).clone(),
+    );
     PlannedChange { action, kind, name, fields, needed: false, brought_by: None }
 }
 

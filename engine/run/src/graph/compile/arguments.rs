@@ -41,18 +41,18 @@ struct Subject<'a> {
 
 impl PlayExpander<'_> {
     /// Adds the step that checks the arguments of a role, if its `argument_specs` have the entry
-    /// point `from`.
+    /// point `tasks_from`.
     pub(super) fn add_role_validation(
         &mut self,
         instance: &Arc<RoleInstance>,
-        from: &str,
+        tasks_from: &str,
         context: &Context,
         place: &Place,
     ) {
         let entry = [".yml", ".yaml", ".json"]
             .iter()
-            .find_map(|ending| from.strip_suffix(ending))
-            .unwrap_or(from);
+            .find_map(|extension| tasks_from.strip_suffix(extension))
+            .unwrap_or(tasks_from);
         let role = &instance.role;
         let Some(spec) = role.argument_specs.as_ref().and_then(|specs| specs.get(entry)) else {
             return;
@@ -64,9 +64,9 @@ impl PlayExpander<'_> {
         };
         let path = std::path::absolute(&role.path).unwrap_or_else(|_| role.path.clone());
         let name = role.name.rsplit('.').next().unwrap_or(&role.name);
-        let what =
+        let description =
             spec.get("short_description").map(|d| format!(" - {}", d.raw())).unwrap_or_default();
-        let title = format!("Validating arguments against arg spec '{entry}'{what}");
+        let title = format!("Validating arguments against arg spec '{entry}'{description}");
         let subject = Subject { kind: "role", name, entry, path: &path, place };
         self.check_arguments(&subject, options, &title, context, true);
     }
@@ -86,16 +86,16 @@ impl PlayExpander<'_> {
     /// validation step. Does nothing without `validate_argspec`.
     fn add_play_validation(&mut self, context: &Context) -> Result<()> {
         let play = self.play.play.clone();
-        let Some(asked) = &play.validate_argspec else { return Ok(()) };
+        let Some(keyword_node) = &play.validate_argspec else { return Ok(()) };
         let scope = self.scope(context);
-        let value = self.compiler.templates.value(asked, &scope)?;
+        let value = self.compiler.templates.value(keyword_node, &scope)?;
         let stem = play.path.with_extension("");
         let meta_files: Vec<PathBuf> = META_EXTENSIONS
             .iter()
-            .map(|ending| PathBuf::from(format!("{}.meta{ending}", stem.display())))
+            .map(|extension| PathBuf::from(format!("{}.meta{extension}", stem.display())))
             .collect();
         let file = meta_files.iter().find(|path| path.is_file());
-        let no_file =
+        let no_file_message =
             || format!("A playbook meta file is required. Considered:{}", listed(&meta_files));
         let entry = match (value.as_bool(), value.as_str()) {
             (Some(false), _) => return Ok(()),
@@ -114,12 +114,12 @@ impl PlayExpander<'_> {
                     "`validate_argspec: true` uses the play's name as the spec name, but the play has no name",
                 );
                 let error = error
-                    .at(asked.place())
+                    .at(keyword_node.place())
                     .hint("name the play, or write the name of a spec in place of `true`");
                 let message = if file.is_some() {
                     UNNAMED_PLAY_MESSAGE.to_owned()
                 } else {
-                    format!("{UNNAMED_PLAY_MESSAGE} {}", no_file())
+                    format!("{UNNAMED_PLAY_MESSAGE} {}", no_file_message())
                 };
                 let name = name
                     .filter(|name| !matches!(name.as_str(), Some("" | language::template::OMIT)));
@@ -130,14 +130,14 @@ impl PlayExpander<'_> {
             let error = Diagnostic::input(
                 "`validate_argspec` needs a file with `argument_specs` beside the playbook",
             )
-            .at(asked.place());
+            .at(keyword_node.place());
             let error = error.note(format!("looked for {}", language::files::listed(&meta_files)));
-            return Err(Box::new(error.with_ansible_message(no_file())));
+            return Err(Box::new(error.with_ansible_message(no_file_message())));
         };
         let document = self.compiler.loader.document(path)?;
         let specs = document.as_ref().and_then(|document| document.get("argument_specs"));
         let Some(spec) = specs.and_then(|specs| specs.get(&entry)) else {
-            let known: Vec<&str> = specs
+            let spec_names: Vec<&str> = specs
                 .and_then(Node::as_map)
                 .unwrap_or_default()
                 .iter()
@@ -145,31 +145,31 @@ impl PlayExpander<'_> {
                 .collect();
             let error =
                 Diagnostic::input(format!("`{}` has no argument spec `{entry}`", path.display()))
-                    .at(asked.place());
+                    .at(keyword_node.place());
             let error = error
                 .with_ansible_message(format!(
                     "No argument spec named '{entry}' in {}.",
                     absolute_text(path)
                 ))
-                .nearest(&entry, known);
+                .nearest(&entry, spec_names);
             return Err(Box::new(error.hint(format!(
                 "write at least `argument_specs: {{{entry}: {{options: {{}}}}}}`"
             ))));
         };
-        let none = Node::new(spec.place().clone(), Data::Map(Vec::new()));
+        let empty_options = Node::new(spec.place().clone(), Data::Map(Vec::new()));
         let path = std::path::absolute(path).unwrap_or_else(|_| path.clone());
         let subject = Subject {
             kind: "play",
             name: &entry,
             entry: &entry,
             path: &path,
-            place: asked.place(),
+            place: keyword_node.place(),
         };
         let title = format!("Validating arguments against arg spec {entry}");
         let is_tagged = !play.keywords.tags.is_empty();
         self.check_arguments(
             &subject,
-            spec.get("options").unwrap_or(&none),
+            spec.get("options").unwrap_or(&empty_options),
             &title,
             context,
             !is_tagged,
@@ -213,12 +213,12 @@ impl PlayExpander<'_> {
             title,
             args,
         );
-        let mut own = context.clone();
-        if always && !own.tags.iter().any(|t| t == "always") {
-            own.tags.push("always".into());
+        let mut step_context = context.clone();
+        if always && !step_context.tags.iter().any(|t| t == "always") {
+            step_context.tags.push("always".into());
         }
-        if self.compiler.selection.takes(&own.tags) {
-            self.push(StepKind::Task(Arc::new(task)), own, context);
+        if self.compiler.selection.takes(&step_context.tags) {
+            self.push(StepKind::Task(Arc::new(task)), step_context, context);
         }
     }
 }

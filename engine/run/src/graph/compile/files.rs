@@ -30,14 +30,14 @@ pub fn missing_file(
     play: &PlayInstance,
     place: &Place,
 ) -> Box<Diagnostic> {
-    if let Found::Open(why) = planned::first(candidates(name, context, play), true) {
-        return Box::new(Diagnostic::new(Kind::Unknown, why).at(place));
+    if let Found::Open(reason) = planned::first(candidates(name, context, play), true) {
+        return Box::new(Diagnostic::new(Kind::Unknown, reason).at(place));
     }
     let mut error = Diagnostic::input(format!("task file `{name}` does not exist")).at(place);
     let paths = candidates(name, context, play);
-    let near = paths.iter().find_map(|path| language::files::near(path));
+    let similar_name = paths.iter().find_map(|path| language::files::near(path));
     error = error.note(format!("looked for {}", language::files::listed(&paths)));
-    error.hints.extend(near.map(|near| format!("did you mean `{near}`?")));
+    error.hints.extend(similar_name.map(|similar_name| format!("did you mean `{similar_name}`?")));
     let last = paths.last().map(|path| {
         std::path::absolute(path).unwrap_or_else(|_| path.clone()).display().to_string()
     });

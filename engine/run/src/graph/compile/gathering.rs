@@ -12,11 +12,11 @@ impl PlayExpander<'_> {
     /// Adds the fact-gathering tasks, if the play enables them.
     pub(super) fn gather(&mut self, context: &Context) -> Result<()> {
         let play = &self.play.play;
-        let wanted = match &play.gather_facts {
+        let should_gather = match &play.gather_facts {
             Some(node) => self.compiler.templates.value(node, &self.scope(context))?.truthy(),
             None => self.fleet.options.gathering != Gathering::Explicit,
         };
-        if !wanted {
+        if !should_gather {
             return Ok(());
         }
         let place = play.gather_facts.as_ref().map_or(&play.place, Node::place).clone();
@@ -31,9 +31,9 @@ impl PlayExpander<'_> {
             .collect();
         let name = Node::new(place.clone(), Data::Str("Gathering Facts".into()));
         let modules = self.facts_modules(context)?;
-        let is_usual = |module: &&String| matches!(playbook::short_name(module), "smart" | "setup");
+        let is_setup = |module: &&String| matches!(playbook::short_name(module), "smart" | "setup");
         let mut tasks = Vec::new();
-        if modules.is_empty() || modules.iter().any(|module| is_usual(&module)) {
+        if modules.is_empty() || modules.iter().any(|module| is_setup(&module)) {
             tasks.push(implicit_task(
                 "ansible.builtin.setup",
                 place.clone(),
@@ -42,19 +42,19 @@ impl PlayExpander<'_> {
                 args,
             ));
         }
-        let others = modules.iter().filter(|module| !is_usual(module));
-        tasks.extend(others.map(|module| {
+        let other_modules = modules.iter().filter(|module| !is_setup(module));
+        tasks.extend(other_modules.map(|module| {
             implicit_task(module, place.clone(), &play.path, name.clone(), Vec::new())
         }));
-        let mut own = context.clone();
-        if !own.tags.iter().any(|t| t == "always") {
-            own.tags.push("always".into());
+        let mut step_context = context.clone();
+        if !step_context.tags.iter().any(|t| t == "always") {
+            step_context.tags.push("always".into());
         }
-        if self.compiler.selection.takes(&own.tags) {
+        if self.compiler.selection.takes(&step_context.tags) {
             // An import's condition applies to tasks, not to fact gathering.
-            tasks
-                .into_iter()
-                .for_each(|task| self.push(StepKind::Task(Arc::new(task)), own.clone(), context));
+            tasks.into_iter().for_each(|task| {
+                self.push(StepKind::Task(Arc::new(task)), step_context.clone(), context)
+            });
         }
         Ok(())
     }
@@ -68,8 +68,9 @@ impl PlayExpander<'_> {
             Some(Binding::Value(value)) => value,
             _ => return Ok(self.compiler.facts_modules.clone()),
         };
-        let several = value.as_list().map(|names| names.iter().map(ToString::to_string).collect());
-        Ok(several.unwrap_or_else(|| {
+        let listed_modules =
+            value.as_list().map(|names| names.iter().map(ToString::to_string).collect());
+        Ok(listed_modules.unwrap_or_else(|| {
             value.to_string().split(',').map(|name| name.trim().to_owned()).collect()
         }))
     }

@@ -95,9 +95,13 @@ impl PlayExpander<'_> {
         context: &Context,
         place: &Place,
     ) -> Result<Arc<Role>> {
-        let near = context.role.as_ref().and_then(|r| r.role.path.parent());
-        let role =
-            self.compiler.loader.role_among(name, &self.play.dir, near, &context.collections());
+        let sibling_roles_dir = context.role.as_ref().and_then(|r| r.role.path.parent());
+        let role = self.compiler.loader.role_among(
+            name,
+            &self.play.dir,
+            sibling_roles_dir,
+            &context.collections(),
+        );
         role.map_err(|e| e.at(place).into())
     }
 
@@ -111,8 +115,9 @@ impl PlayExpander<'_> {
         place: &Place,
     ) -> Result<Arc<Role>> {
         let collections = library::searched_collections(owner.collections.as_ref());
-        let near = owner.path.parent();
-        match self.compiler.loader.role_among(name, &self.play.dir, near, &collections) {
+        let sibling_roles_dir = owner.path.parent();
+        match self.compiler.loader.role_among(name, &self.play.dir, sibling_roles_dir, &collections)
+        {
             Ok(role) => Ok(role),
             Err(error) => self.load_role(name, context, place).map_err(|_| error.at(place).into()),
         }
@@ -126,12 +131,19 @@ impl PlayExpander<'_> {
             return Err(recursion_error(&call.name).at(&call.place).into());
         }
         let role = self.load_role(&call.name, context, &call.place)?;
-        let mut before = Vec::new();
+        let mut resolved_dependencies = Vec::new();
         for dependency in &role.dependencies {
-            self.resolve_role(dependency, context, context.role.clone(), Some(&role), &mut before)?;
+            self.resolve_role(
+                dependency,
+                context,
+                context.role.clone(),
+                Some(&role),
+                &mut resolved_dependencies,
+            )?;
         }
-        let before_roles = before.iter().map(|(instance, _)| instance.role.clone()).collect();
-        for (instance, context) in before {
+        let dependency_roles =
+            resolved_dependencies.iter().map(|(instance, _)| instance.role.clone()).collect();
+        for (instance, context) in resolved_dependencies {
             self.add_role_validation(&instance, "main", &context, &call.place);
             self.role_tasks(&instance, "main", &context)?;
         }
@@ -140,8 +152,9 @@ impl PlayExpander<'_> {
             None => Ok(main.clone()),
         };
         // Calls are distinguished from uses in `roles:`.
-        let same = |run: &&RoleRun| run.keywords.is_none() && run.instance.role.path == role.path;
-        let first = read(&self.play.used).iter().find(same).map(RoleRun::root);
+        let is_same_call =
+            |run: &&RoleRun| run.keywords.is_none() && run.instance.role.path == role.path;
+        let first = read(&self.play.used).iter().find(is_same_call).map(RoleRun::root);
         let instance = Arc::new(RoleInstance {
             name: call.name.clone(),
             defaults: variables("defaults", &call.defaults_from, &role.defaults)?,
@@ -151,7 +164,7 @@ impl PlayExpander<'_> {
             dependency: false,
             first,
             once: !call.repeats,
-            dependencies: RwLock::new(before_roles),
+            dependencies: RwLock::new(dependency_roles),
             role,
         });
         write(&self.play.used).push(RoleRun { instance: instance.clone(), keywords: None });
@@ -164,64 +177,66 @@ impl PlayExpander<'_> {
         if call.validates {
             self.add_role_validation(&instance, &call.tasks_from, &context, &call.place);
         }
-        let done = self.role_tasks(&instance, &call.tasks_from, &context);
+        let result = self.role_tasks(&instance, &call.tasks_from, &context);
         self.depth -= 1;
-        done
+        result
     }
 
-    /// Adds the handlers of a role's handler file `from` to those of the play.
+    /// Adds the handlers of a role's handler file `handlers_from` to those of the play.
     pub(super) fn role_handlers(
         &mut self,
         instance: &Arc<RoleInstance>,
-        from: &str,
+        handlers_from: &str,
         context: &Context,
     ) -> Result<()> {
         let context = in_dir(context, &instance.role.path.join("handlers/main.yml"));
-        for item in instance.role.handlers(from)? {
+        for item in instance.role.handlers(handlers_from)? {
             self.out.handlers.push((item, context.clone()));
         }
         Ok(())
     }
 
-    /// Expands a role's task file `from` into steps.
+    /// Expands a role's task file `tasks_from` into steps.
     pub(super) fn role_tasks(
         &mut self,
         instance: &Arc<RoleInstance>,
-        from: &str,
+        tasks_from: &str,
         context: &Context,
     ) -> Result<()> {
-        let items = instance.role.tasks(from)?;
+        let items = instance.role.tasks(tasks_from)?;
         self.items(&items, &in_dir(context, &instance.role.path.join("tasks/main.yml")))
     }
 
-    /// Loads a role listed in `roles:` or as a dependency, and appends it to `into` after its own
-    /// dependencies. Each role runs once, unless its parameters or keywords differ or it allows
+    /// Loads a role listed in `roles:` or as a dependency, and appends it to `resolved` after its
+    /// own dependencies. Each role runs once, unless its parameters or keywords differ or it allows
     /// duplicates. `owner` is the role that has it as a dependency.
     pub(super) fn resolve_role(
         &mut self,
-        used: &RoleUse,
+        role_use: &RoleUse,
         outer: &Context,
         parent: Option<Arc<RoleInstance>>,
         owner: Option<&Role>,
-        into: &mut Vec<(Arc<RoleInstance>, Context)>,
+        resolved: &mut Vec<(Arc<RoleInstance>, Context)>,
     ) -> Result<()> {
         self.depth += 1;
-        let name = self.static_text(&used.name, outer, "roles")?;
+        let name = self.static_text(&role_use.name, outer, "roles")?;
         if self.depth > MAX_NESTING_DEPTH {
-            return Err(recursion_error(&name).at(&used.place).into());
+            return Err(recursion_error(&name).at(&role_use.place).into());
         }
-        let near = Context { role: parent.clone(), ..outer.clone() };
+        let search_context = Context { role: parent.clone(), ..outer.clone() };
         let role = match owner {
-            Some(owner) => self.load_dependency(&name, owner, &near, used.name.place())?,
-            None => self.load_role(&name, &near, used.name.place())?,
+            Some(owner) => {
+                self.load_dependency(&name, owner, &search_context, role_use.name.place())?
+            }
+            None => self.load_role(&name, &search_context, role_use.name.place())?,
         };
         let dependency = owner.is_some();
-        let mut context = self.inherit(outer, &used.keywords)?;
+        let mut context = self.inherit(outer, &role_use.keywords)?;
         let mut instance = RoleInstance {
             name,
             defaults: role.defaults.clone(),
             vars: role.vars.clone(),
-            params: used.params.clone(),
+            params: role_use.params.clone(),
             parent,
             dependency,
             first: None,
@@ -232,13 +247,13 @@ impl PlayExpander<'_> {
         if !role.allow_duplicates {
             instance.first = read(&self.play.used)
                 .iter()
-                .find(|other| other.is_repeated_by(&instance, &used.keywords))
+                .find(|other| other.is_repeated_by(&instance, &role_use.keywords))
                 .map(RoleRun::root);
             instance.once = instance.first.is_some();
         }
         let instance = Arc::new(instance);
         for dependency in &role.dependencies {
-            self.resolve_role(dependency, &context, Some(instance.clone()), Some(&role), into)?;
+            self.resolve_role(dependency, &context, Some(instance.clone()), Some(&role), resolved)?;
         }
         if let Some(parent) = instance.parent.as_ref().filter(|_| dependency) {
             parent.depends_on(&role);
@@ -249,7 +264,7 @@ impl PlayExpander<'_> {
             // is an error and not a duplicate.
             write(&self.play.used).push(RoleRun {
                 instance: instance.clone(),
-                keywords: Some(used.keywords.clone()),
+                keywords: Some(role_use.keywords.clone()),
             });
             if self.compiler.private_roles != Some(true) {
                 write(&self.play.roles).push(instance.clone());
@@ -258,7 +273,7 @@ impl PlayExpander<'_> {
         // Do this for a repeated role too. As in Ansible, the last copy of a handler is the one
         // that runs.
         self.role_handlers(&instance, "main", &context)?;
-        into.push((instance, context));
+        resolved.push((instance, context));
         self.depth -= 1;
         Ok(())
     }

@@ -172,8 +172,11 @@ impl IncludeSearch<'_> {
     }
 
     fn role(&mut self, name: &str, tasks_from: &str, context: &Context, play: &PlayInstance) {
-        let near = context.role.as_ref().and_then(|instance| instance.role.path.parent());
-        let Ok(role) = self.loader.role_among(name, &play.dir, near, &context.collections()) else {
+        let sibling_roles_dir =
+            context.role.as_ref().and_then(|instance| instance.role.path.parent());
+        let Ok(role) =
+            self.loader.role_among(name, &play.dir, sibling_roles_dir, &context.collections())
+        else {
             self.is_complete = false;
             return;
         };

@@ -39,7 +39,7 @@ where
     let mut waiting = Waiting::default();
     let mut ready: Vec<NodeIndex> =
         dag.node_indices().filter(|node| waiting.count_predecessors(&dag, *node)).collect();
-    let (branches, mut branched) = unbounded_channel();
+    let (branches, mut branch_receiver) = unbounded_channel();
     let walk = Arc::new(Walk { graph: Mutex::new((dag, waiting)), run, branches });
     let mut chains = JoinSet::new();
     loop {
@@ -48,14 +48,14 @@ where
         }
         tokio::select! {
             biased;
-            Some(nodes) = branched.recv() => ready = nodes,
+            Some(nodes) = branch_receiver.recv() => ready = nodes,
             ended = chains.join_next() => match ended {
                 Some(Ok(())) => {}
                 // Chains are never aborted, so an error is a panic.
-                Some(Err(broken)) => std::panic::resume_unwind(broken.into_panic()),
+                Some(Err(join_error)) => std::panic::resume_unwind(join_error.into_panic()),
                 // `recv` may be pending although nodes are queued, once this task has used up its
                 // cooperative budget.
-                None => match branched.try_recv() {
+                None => match branch_receiver.try_recv() {
                     Ok(nodes) => ready = nodes,
                     Err(_) => return,
                 },
@@ -70,24 +70,27 @@ where
 {
     /// Runs a node and its successors, for as long as they become ready one at a time.
     async fn follow(self: Arc<Self>, first: NodeIndex) {
-        let (free, mut freed) = unbounded_channel();
+        let (release_sender, mut release_receiver) = unbounded_channel();
         let mut running = FuturesUnordered::new();
         let mut next = Some((first, lock(&self.graph).0[first].clone()));
         poll_fn(|context| {
             let started_at = Instant::now();
             while started_at.elapsed() < TIME_SLICE {
                 if let Some((node, weight)) = next.take() {
-                    let work = (self.run)(weight, Continuation { node, free: free.clone() });
+                    let work = (self.run)(
+                        weight,
+                        Continuation { node, release_sender: release_sender.clone() },
+                    );
                     running.push(async move { (node, work.await) });
                 }
                 // A node releases its successors while it is polled here, so this task needs no
                 // separate wake-up for that.
-                next = match freed.try_recv() {
+                next = match release_receiver.try_recv() {
                     Ok(node) => self.release(node, None),
                     Err(_) => match running.poll_next_unpin(context) {
-                        Poll::Ready(Some((node, growth))) => self.release(node, growth),
+                        Poll::Ready(Some((node, edit))) => self.release(node, edit),
                         Poll::Ready(None) => return Poll::Ready(()),
-                        Poll::Pending if freed.is_empty() => return Poll::Pending,
+                        Poll::Pending if release_receiver.is_empty() => return Poll::Pending,
                         Poll::Pending => None,
                     },
                 };
@@ -100,9 +103,9 @@ where
 
     /// Releases a node's successors. Returns the one that continues the chain, unless several are
     /// ready.
-    fn release(&self, node: NodeIndex, growth: GraphEdit<N, E>) -> Option<(NodeIndex, N)> {
+    fn release(&self, node: NodeIndex, edit: GraphEdit<N, E>) -> Option<(NodeIndex, N)> {
         let (dag, waiting) = &mut *lock(&self.graph);
-        let ready = waiting.release(dag, node, growth);
+        let ready = waiting.release(dag, node, edit);
         match ready[..] {
             [] => None,
             [only] => Some((only, dag[only].clone())),

@@ -54,8 +54,12 @@ pub struct Chain<'a> {
 
 impl<'a> Chain<'a> {
     /// Reads the configuration files.
-    pub fn new(around: &'a Environment, region: &str) -> Chain<'a> {
-        Chain { around, profiles: Profiles::read(around), region: region.to_owned() }
+    pub fn new(environment: &'a Environment, region: &str) -> Chain<'a> {
+        Chain {
+            around: environment,
+            profiles: Profiles::read(environment),
+            region: region.to_owned(),
+        }
     }
 
     /// Resolves credentials by the AWS provider chain, then assumes the chosen role if there is
@@ -63,18 +67,18 @@ impl<'a> Chain<'a> {
     ///
     /// # Errors
     /// No credentials are found, or their source fails.
-    pub fn find(&self, chosen: &Chosen) -> Result<Credentials> {
-        let found = self.base_credentials(chosen)?;
-        match &chosen.role {
-            Some(role) => self.assume_role(found, role, &[], self.profile(chosen)),
+    pub fn find(&self, options: &Chosen) -> Result<Credentials> {
+        let found = self.base_credentials(options)?;
+        match &options.role {
+            Some(role) => self.assume_role(found, role, &[], self.profile(options)),
             None => Ok(found),
         }
     }
 
     /// Returns the profile to use: the chosen one, else `AWS_PROFILE` or `AWS_DEFAULT_PROFILE`,
     /// else `default`.
-    pub fn profile<'b>(&'b self, chosen: &'b Chosen) -> &'b str {
-        chosen
+    pub fn profile<'b>(&'b self, options: &'b Chosen) -> &'b str {
+        options
             .profile
             .as_deref()
             .or_else(|| self.around.first(&["AWS_PROFILE", "AWS_DEFAULT_PROFILE"]))
@@ -83,8 +87,8 @@ impl<'a> Chain<'a> {
 
     /// Returns the first credentials found in the options, the environment's keys or web
     /// identity (unless a profile is chosen), the profile, or the container's or instance's role.
-    fn base_credentials(&self, chosen: &Chosen) -> Result<Credentials> {
-        if let Some((access_key, secret_key, token)) = &chosen.key {
+    fn base_credentials(&self, options: &Chosen) -> Result<Credentials> {
+        if let Some((access_key, secret_key, token)) = &options.key {
             let source = "the options".into();
             return Ok(Credentials {
                 access_key: access_key.clone(),
@@ -93,25 +97,25 @@ impl<'a> Chain<'a> {
                 source,
             });
         }
-        let profile = self.profile(chosen);
-        if (chosen.profile.is_some() || profile != "default") && !self.profiles.has(profile) {
-            let known = self.profiles.names().join(", ");
+        let profile = self.profile(options);
+        if (options.profile.is_some() || profile != "default") && !self.profiles.has(profile) {
+            let profile_names = self.profiles.names().join(", ");
             let failure = Failure::new(format!("the AWS profile `{profile}` is not configured"))
                 .hint("`aws configure list-profiles` lists them");
-            return Err(Box::new(if known.is_empty() {
+            return Err(Box::new(if profile_names.is_empty() {
                 failure
             } else {
-                failure.note(format!("there are: {known}"))
+                failure.note(format!("there are: {profile_names}"))
             }));
         }
         // An explicitly chosen profile takes precedence over environment variables.
         let environment_credentials =
-            || if chosen.profile.is_none() { self.environment_credentials() } else { None };
+            || if options.profile.is_none() { self.environment_credentials() } else { None };
         if let Some(found) = environment_credentials() {
             return Ok(found);
         }
         // A profile's role takes precedence over a web identity, but its keys do not.
-        if chosen.profile.is_none()
+        if options.profile.is_none()
             && self.profiles.get(profile, "role_arn").is_none()
             && let (Some(file), Some(role)) =
                 (self.around.get("AWS_WEB_IDENTITY_TOKEN_FILE"), self.around.get("AWS_ROLE_ARN"))
@@ -141,11 +145,13 @@ impl<'a> Chain<'a> {
     /// Returns the credentials in `AWS_ACCESS_KEY_ID` and its related environment variables, if
     /// they are set.
     fn environment_credentials(&self) -> Option<Credentials> {
-        let around = self.around;
+        let environment = self.around;
         Some(Credentials {
-            access_key: around.get("AWS_ACCESS_KEY_ID")?.to_owned(),
-            secret_key: around.get("AWS_SECRET_ACCESS_KEY")?.to_owned(),
-            token: around.first(&["AWS_SESSION_TOKEN", "AWS_SECURITY_TOKEN"]).map(str::to_owned),
+            access_key: environment.get("AWS_ACCESS_KEY_ID")?.to_owned(),
+            secret_key: environment.get("AWS_SECRET_ACCESS_KEY")?.to_owned(),
+            token: environment
+                .first(&["AWS_SESSION_TOKEN", "AWS_SECURITY_TOKEN"])
+                .map(str::to_owned),
             source: "AWS_ACCESS_KEY_ID".into(),
         })
     }
@@ -165,13 +171,13 @@ impl<'a> Chain<'a> {
                     .assume_role_with_web_identity(file, role, get("role_session_name"), profile)
                     .map(Some);
             }
-            let first = self.source_credentials(profile, depth)?;
-            let given =
+            let source_credentials = self.source_credentials(profile, depth)?;
+            let parameter =
                 |key: &str, name: &'static str| get(key).map(|value| (name, value.to_owned()));
             let extra: Vec<(&str, String)> = [
-                given("external_id", "ExternalId"),
-                given("role_session_name", "RoleSessionName"),
-                given("duration_seconds", "DurationSeconds"),
+                parameter("external_id", "ExternalId"),
+                parameter("role_session_name", "RoleSessionName"),
+                parameter("duration_seconds", "DurationSeconds"),
             ]
             .into_iter()
             .flatten()
@@ -180,7 +186,7 @@ impl<'a> Chain<'a> {
                 let failure = Failure::new(format!("the profile `{profile}` requires an MFA code"));
                 return Err(Box::new(failure.hint("assume the role first, and export its credentials as AWS_ACCESS_KEY_ID and the related variables")));
             }
-            return self.assume_role(first, role, &extra, profile).map(Some);
+            return self.assume_role(source_credentials, role, &extra, profile).map(Some);
         }
         if get("sso_account_id").is_some() {
             return single_sign_on::credentials(profile, &self.profiles, self.around).map(Some);
@@ -208,7 +214,7 @@ impl<'a> Chain<'a> {
     /// Returns the credentials with which a profile's role is assumed, by its `source_profile` or
     /// `credential_source`.
     fn source_credentials(&self, profile: &str, depth: usize) -> Result<Credentials> {
-        let none = |source_name: &str| {
+        let missing_error = |source_name: &str| {
             Box::new(Failure::new(format!(
                 "{source_name} has no credentials to assume the role of the profile `{profile}`"
             )))
@@ -219,7 +225,7 @@ impl<'a> Chain<'a> {
                 let key = |name: &str| self.profiles.get(profile, name).map(str::to_owned);
                 let (access_key, secret_key) = key("aws_access_key_id")
                     .zip(key("aws_secret_access_key"))
-                    .ok_or_else(|| none("it"))?;
+                    .ok_or_else(|| missing_error("it"))?;
                 let source = format!("the profile `{profile}`");
                 return Ok(Credentials {
                     access_key,
@@ -230,17 +236,17 @@ impl<'a> Chain<'a> {
             }
             return self
                 .profile_credentials(source, depth - 1)?
-                .ok_or_else(|| none(&format!("the profile `{source}`")));
+                .ok_or_else(|| missing_error(&format!("the profile `{source}`")));
         }
         match self.profiles.get(profile, "credential_source") {
             Some("Environment") => {
-                self.environment_credentials().ok_or_else(|| none("the environment"))
+                self.environment_credentials().ok_or_else(|| missing_error("the environment"))
             }
             Some("EcsContainer") => instance_metadata::container_role_credentials(self.around)?
-                .ok_or_else(|| none("the container")),
+                .ok_or_else(|| missing_error("the container")),
             Some("Ec2InstanceMetadata") => {
                 instance_metadata::instance_role_credentials(self.around)?
-                    .ok_or_else(|| none("the instance"))
+                    .ok_or_else(|| missing_error("the instance"))
             }
             _ => Err(Box::new(
                 Failure::new(format!(
@@ -253,7 +259,7 @@ impl<'a> Chain<'a> {
 
     /// Runs a profile's `credential_process` in a shell and parses the credentials from its stdout.
     fn run_credential_process(&self, line: &str, profile: &str) -> Result<Credentials> {
-        let failed = |why: String| {
+        let process_error = |why: String| {
             Box::new(
                 Failure::new(format!(
                     "the `credential_process` of the profile `{profile}` returned no credentials"
@@ -261,20 +267,24 @@ impl<'a> Chain<'a> {
                 .note(why),
             )
         };
-        let output =
-            Command::new("sh").args(["-c", line]).output().map_err(|e| failed(e.to_string()))?;
+        let output = Command::new("sh")
+            .args(["-c", line])
+            .output()
+            .map_err(|e| process_error(e.to_string()))?;
         if !output.status.success() {
-            return Err(failed(String::from_utf8_lossy(&output.stderr).trim().to_owned()));
+            return Err(process_error(String::from_utf8_lossy(&output.stderr).trim().to_owned()));
         }
         // The output may contain secrets, so keep it out of the error message.
         let process_json: Json = serde_json::from_slice(&output.stdout)
-            .map_err(|e| failed(format!("its output is not JSON: {e}")))?;
+            .map_err(|e| process_error(format!("its output is not JSON: {e}")))?;
         credentials_from_json(
             &process_json,
             ["AccessKeyId", "SecretAccessKey", "SessionToken"],
             &format!("the program of the profile `{profile}`"),
         )
-        .ok_or_else(|| failed("AccessKeyId and SecretAccessKey are not in its output".into()))
+        .ok_or_else(|| {
+            process_error("AccessKeyId and SecretAccessKey are not in its output".into())
+        })
     }
 
     fn security_token_service(&self, credentials: Credentials, profile: &str) -> Client<'_> {
@@ -288,16 +298,16 @@ impl<'a> Chain<'a> {
         }
     }
 
-    /// Calls STS `AssumeRole` with the credentials `first` and the extra parameters `extra`, and
-    /// returns the role's credentials.
+    /// Calls STS `AssumeRole` with the credentials `source_credentials` and the extra parameters
+    /// `extra`, and returns the role's credentials.
     fn assume_role(
         &self,
-        first: Credentials,
+        source_credentials: Credentials,
         role: &str,
         extra: &[(&str, String)],
         profile: &str,
     ) -> Result<Credentials> {
-        let client = self.security_token_service(first, profile);
+        let client = self.security_token_service(source_credentials, profile);
         let mut query = Query::new("AssumeRole", "2011-06-15").with("RoleArn", role);
         if !extra.iter().any(|(name, _)| *name == "RoleSessionName") {
             query = query.with("RoleSessionName", "engine");
@@ -323,13 +333,13 @@ impl<'a> Chain<'a> {
                     .note(e.to_string()),
             )
         })?;
-        let nobody = Credentials {
+        let anonymous = Credentials {
             access_key: String::new(),
             secret_key: String::new(),
             token: None,
             source: format!("{}", path.display()),
         };
-        let client = self.security_token_service(nobody, profile);
+        let client = self.security_token_service(anonymous, profile);
         let query = Query::new("AssumeRoleWithWebIdentity", "2011-06-15")
             .with("RoleArn", role)
             .with("WebIdentityToken", token.trim());

@@ -14,32 +14,32 @@ pub fn endpoint(
     region: &str,
     profile: &str,
     profiles: &Profiles,
-    around: &Environment,
+    environment: &Environment,
 ) -> String {
     let flag = |key: &str| {
         let variable = format!("AWS_{}", key.to_uppercase());
-        if around.get(&variable).is_some() {
-            return around.flag(&variable);
+        if environment.get(&variable).is_some() {
+            return environment.flag(&variable);
         }
         profiles.get(profile, key).is_some_and(|flag| flag.eq_ignore_ascii_case("true"))
     };
-    let ignored = flag("ignore_configured_endpoint_urls");
+    let ignore_configured = flag("ignore_configured_endpoint_urls");
     let configured = || {
         let (variable, key) =
             (service.to_uppercase().replace(' ', "_"), service.to_lowercase().replace(' ', "_"));
-        let of_service = || {
+        let from_services_section = || {
             profiles.of(
                 "services",
                 profiles.get(profile, "services")?,
                 &format!("{key}.endpoint_url"),
             )
         };
-        around
+        environment
             .first(&[&format!("AWS_ENDPOINT_URL_{variable}"), "AWS_ENDPOINT_URL"])
-            .or_else(of_service)
+            .or_else(from_services_section)
             .or_else(|| profiles.get(profile, "endpoint_url"))
     };
-    match configured().filter(|_| !ignored) {
+    match configured().filter(|_| !ignore_configured) {
         Some(url) => url.trim_end_matches('/').to_owned(),
         None => public_endpoint(
             &service.replace([' ', '_'], "").to_lowercase(),
@@ -51,7 +51,7 @@ pub fn endpoint(
 }
 
 /// Returns a service's public endpoint URL in a region, optionally the FIPS or dual-stack one.
-fn public_endpoint(service: &str, region: &str, fips: bool, dual: bool) -> String {
+fn public_endpoint(service: &str, region: &str, fips: bool, dualstack: bool) -> String {
     let service = match service {
         "sso" => "portal.sso",
         "ssooidc" => "oidc",
@@ -59,7 +59,7 @@ fn public_endpoint(service: &str, region: &str, fips: bool, dual: bool) -> Strin
     };
     let suffix = match region {
         region if region.starts_with("cn-") => {
-            if dual {
+            if dualstack {
                 "api.amazonwebservices.com.cn"
             } else {
                 "amazonaws.com.cn"
@@ -70,7 +70,7 @@ fn public_endpoint(service: &str, region: &str, fips: bool, dual: bool) -> Strin
         region if region.starts_with("us-isof-") => "csp.hci.ic.gov",
         region if region.starts_with("eu-isoe-") => "cloud.adc-e.uk",
         region if region.starts_with("eusc-") => "amazonaws.eu",
-        _ if dual => "api.aws",
+        _ if dualstack => "api.aws",
         _ => "amazonaws.com",
     };
     let fips = if fips { "-fips" } else { "" };

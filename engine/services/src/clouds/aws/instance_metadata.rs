@@ -12,38 +12,38 @@ const CREDENTIAL_FIELDS: [&str; 3] = ["AccessKeyId", "SecretAccessKey", "Token"]
 
 /// Returns the base URL of the EC2 instance metadata service; `None` if `AWS_EC2_METADATA_DISABLED`
 /// is set.
-fn instance_metadata_url(around: &Environment) -> Option<String> {
-    if around.flag("AWS_EC2_METADATA_DISABLED") {
+fn instance_metadata_url(environment: &Environment) -> Option<String> {
+    if environment.flag("AWS_EC2_METADATA_DISABLED") {
         return None;
     }
-    let usual = match around.get("AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE") {
+    let default_url = match environment.get("AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE") {
         Some(mode) if mode.eq_ignore_ascii_case("ipv6") => "http://[fd00:ec2::254]",
         _ => "http://169.254.169.254",
     };
     Some(
-        around
+        environment
             .get("AWS_EC2_METADATA_SERVICE_ENDPOINT")
-            .unwrap_or(usual)
+            .unwrap_or(default_url)
             .trim_end_matches('/')
             .to_owned(),
     )
 }
 
 /// Returns the URL of the container credentials endpoint; `None` if the environment names none.
-fn container_credentials_url(around: &Environment) -> Option<String> {
+fn container_credentials_url(environment: &Environment) -> Option<String> {
     let relative = || {
-        around
+        environment
             .get("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI")
             .map(|path| format!("http://169.254.170.2{path}"))
     };
-    relative().or_else(|| around.get("AWS_CONTAINER_CREDENTIALS_FULL_URI").map(str::to_owned))
+    relative().or_else(|| environment.get("AWS_CONTAINER_CREDENTIALS_FULL_URI").map(str::to_owned))
 }
 
 /// Builds a GET request to a metadata service, without proxy and with a short timeout, by default
 /// one second.
-fn request(url: &str, around: &Environment) -> Request {
+fn request(url: &str, environment: &Environment) -> Request {
     // Fail fast on machines that are not EC2 instances.
-    let seconds = around
+    let seconds = environment
         .get("AWS_METADATA_SERVICE_TIMEOUT")
         .and_then(|text| text.parse().ok())
         .unwrap_or(1.0);
@@ -53,17 +53,19 @@ fn request(url: &str, around: &Environment) -> Request {
 
 /// Returns the credentials of the instance's role; `None` if this machine is not an EC2 instance or
 /// has no role.
-pub(super) fn instance_role_credentials(around: &Environment) -> Result<Option<Credentials>> {
-    let Some(root) = instance_metadata_url(around) else { return Ok(None) };
-    let mut session = request(&format!("{root}/latest/api/token"), around);
-    session.method = "PUT".into();
-    session.headers.push(("X-aws-ec2-metadata-token-ttl-seconds".into(), "21600".into()));
-    let Ok(response) = http::ask(&session) else { return Ok(None) };
+pub(super) fn instance_role_credentials(environment: &Environment) -> Result<Option<Credentials>> {
+    let Some(root) = instance_metadata_url(environment) else { return Ok(None) };
+    let mut token_request = request(&format!("{root}/latest/api/token"), environment);
+    token_request.method = "PUT".into();
+    token_request.headers.push(("X-aws-ec2-metadata-token-ttl-seconds".into(), "21600".into()));
+    let Ok(response) = http::ask(&token_request) else { return Ok(None) };
     let token = (response.status == Some(200))
         .then(|| String::from_utf8_lossy(&response.body).trim().to_owned());
     let fetch = |path: &str| {
-        let mut request =
-            request(&format!("{root}/latest/meta-data/iam/security-credentials/{path}"), around);
+        let mut request = request(
+            &format!("{root}/latest/meta-data/iam/security-credentials/{path}"),
+            environment,
+        );
         request.headers.extend(
             token.iter().map(|token| ("X-aws-ec2-metadata-token".to_owned(), token.clone())),
         );
@@ -88,26 +90,26 @@ pub(super) fn instance_role_credentials(around: &Environment) -> Result<Option<C
 }
 
 /// Returns the credentials of the container's role; `None` if it has no role.
-pub(super) fn container_role_credentials(around: &Environment) -> Result<Option<Credentials>> {
-    let Some(url) = container_credentials_url(around) else { return Ok(None) };
-    let mut request = request(&url, around);
-    let of_file = || {
-        around
+pub(super) fn container_role_credentials(environment: &Environment) -> Result<Option<Credentials>> {
+    let Some(url) = container_credentials_url(environment) else { return Ok(None) };
+    let mut request = request(&url, environment);
+    let token_from_file = || {
+        environment
             .get("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE")
-            .and_then(|path| std::fs::read_to_string(around.path(path)).ok())
+            .and_then(|path| std::fs::read_to_string(environment.path(path)).ok())
     };
-    if let Some(token) =
-        of_file().or_else(|| around.get("AWS_CONTAINER_AUTHORIZATION_TOKEN").map(str::to_owned))
+    if let Some(token) = token_from_file()
+        .or_else(|| environment.get("AWS_CONTAINER_AUTHORIZATION_TOKEN").map(str::to_owned))
     {
         request.headers.push(("Authorization".into(), token.trim().to_owned()));
     }
-    let failed = || {
+    let missing_error = || {
         Failure::new("this container's role returned no credentials").note(format!("asked {url}"))
     };
     let response =
-        http::ask(&request).map_err(|trouble| Box::new(failed().note(trouble.to_string())))?;
+        http::ask(&request).map_err(|error| Box::new(missing_error().note(error.to_string())))?;
     if response.status != Some(200) {
-        return Err(Box::new(failed().note(format!(
+        return Err(Box::new(missing_error().note(format!(
             "{} {}",
             response.status.unwrap_or_default(),
             response.reason
@@ -115,7 +117,7 @@ pub(super) fn container_role_credentials(around: &Environment) -> Result<Option<
     }
     credentials_from_json(&crate::json(&response)?, CREDENTIAL_FIELDS, "this container's role")
         .map(Some)
-        .ok_or_else(|| Box::new(failed()))
+        .ok_or_else(|| Box::new(missing_error()))
 }
 
 #[cfg(test)]

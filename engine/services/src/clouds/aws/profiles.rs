@@ -15,9 +15,9 @@ pub struct Profiles {
 
 impl Profiles {
     /// Reads the AWS config and credentials files; a missing one counts as empty.
-    pub fn read(around: &Environment) -> Profiles {
-        let text = |variable: &str, usual: &str| {
-            let path = around.path(around.get(variable).unwrap_or(usual));
+    pub fn read(environment: &Environment) -> Profiles {
+        let text = |variable: &str, default_path: &str| {
+            let path = environment.path(environment.get(variable).unwrap_or(default_path));
             std::fs::read(path)
                 .map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
                 .unwrap_or_default()
@@ -29,20 +29,22 @@ impl Profiles {
         profiles
     }
 
-    /// Parses an INI text into the sections, overriding earlier keys. `credentials` is true for the
-    /// credentials file, whose sections have no `profile` prefix.
-    fn add(&mut self, text: &str, credentials: bool) {
-        let (mut section, mut around) = (None, None);
+    /// Parses an INI text into the sections, overriding earlier keys. `is_credentials_file` is true
+    /// for the credentials file, whose sections have no `profile` prefix.
+    fn add(&mut self, text: &str, is_credentials_file: bool) {
+        let (mut section, mut parent_key) = (None, None);
         for line in ini::lines(text.trim_start_matches('\u{feff}')) {
             // A header without its closing bracket still starts a section.
             if let Some(name) = line.section().or(line.text.strip_prefix('[')) {
                 let words: Vec<&str> = name.split_whitespace().collect();
                 section = match words[..] {
-                    [name] if credentials || name == "default" => Some(format!("profile {name}")),
+                    [name] if is_credentials_file || name == "default" => {
+                        Some(format!("profile {name}"))
+                    }
                     [kind, name] => Some(format!("{kind} {}", name.trim_matches(['"', '\'']))),
                     _ => None,
                 };
-                around = None;
+                parent_key = None;
                 continue;
             }
             let entry = line.entry(&['='], &[" #", " ;"]);
@@ -50,10 +52,10 @@ impl Profiles {
                 continue;
             };
             let key = key.to_ascii_lowercase();
-            let key = match &around {
+            let key = match &parent_key {
                 Some(outer) if line.is_indented => format!("{outer}.{key}"),
                 _ => {
-                    around = value.is_empty().then(|| key.clone());
+                    parent_key = value.is_empty().then(|| key.clone());
                     key
                 }
             };

@@ -90,8 +90,8 @@ impl Client<'_> {
         Err(Box::new(self.error_response_failure(&code, &error_field("Message"), status)))
     }
 
-    /// Sends a paginated query. `read` handles each page and returns the next page's token, which
-    /// is sent as the parameter `token`, or `None` after the last page.
+    /// Sends a paginated query. `read_page` handles each page and returns the next page's token,
+    /// which is sent as the parameter `token_parameter`, or `None` after the last page.
     ///
     /// # Errors
     /// Same as [`Client::ask`]. Also fails if the service returns the same page token twice in a
@@ -99,25 +99,25 @@ impl Client<'_> {
     pub fn pages(
         &self,
         query: &Query,
-        token: &str,
-        mut read: impl FnMut(&Answer) -> Option<String>,
+        token_parameter: &str,
+        mut read_page: impl FnMut(&Answer) -> Option<String>,
     ) -> Result<()> {
         let mut next: Option<String> = None;
         loop {
             let page_query = match &next {
-                Some(value) => query.clone().with(token, value),
+                Some(value) => query.clone().with(token_parameter, value),
                 None => query.clone(),
             };
-            let after = read(&self.ask(&page_query)?);
-            match after {
+            let next_token = read_page(&self.ask(&page_query)?);
+            match next_token {
                 None => return Ok(()),
-                Some(after) if next.as_ref() == Some(&after) => {
+                Some(next_token) if next.as_ref() == Some(&next_token) => {
                     return Err(Box::new(Failure::new(format!(
                         "{} keeps returning the same page",
                         self.display_name()
                     ))));
                 }
-                Some(after) => next = Some(after),
+                Some(next_token) => next = Some(next_token),
             }
         }
     }

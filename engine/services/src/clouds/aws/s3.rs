@@ -7,13 +7,13 @@ use crate::Result;
 use host::clients::http::Request;
 
 impl Client<'_> {
-    /// Downloads an S3 object; `None` if the key does not exist. `by_path` selects path-style
+    /// Downloads an S3 object; `None` if the key does not exist. `path_style` selects path-style
     /// addressing, with the bucket in the path instead of the host name.
     ///
     /// # Errors
     /// The service is unreachable or returns an error.
-    pub fn object(&self, bucket: &str, key: &str, by_path: bool) -> Result<Option<Vec<u8>>> {
-        let url = object_url(&self.endpoint, bucket, key, by_path);
+    pub fn object(&self, bucket: &str, key: &str, path_style: bool) -> Result<Option<Vec<u8>>> {
+        let url = object_url(&self.endpoint, bucket, key, path_style);
         let response = self.send(Request::get(&url))?;
         match response.status.unwrap_or_default() {
             200 => Ok(Some(response.body.into_vec())),
@@ -43,11 +43,11 @@ impl Client<'_> {
     }
 }
 
-fn object_url(endpoint: &str, bucket: &str, key: &str, by_path: bool) -> String {
+fn object_url(endpoint: &str, bucket: &str, key: &str, path_style: bool) -> String {
     let key = key.trim_start_matches('/').split('/').map(encoded).collect::<Vec<_>>().join("/");
     match endpoint.split_once("://") {
         // The wildcard certificate does not cover bucket names that contain dots.
-        Some((scheme, host)) if !by_path && !bucket.contains('.') => {
+        Some((scheme, host)) if !path_style && !bucket.contains('.') => {
             format!("{scheme}://{bucket}.{host}/{key}")
         }
         _ => format!("{endpoint}/{}/{key}", encoded(bucket)),

@@ -20,7 +20,7 @@ static TABLES: LazyLock<HashMap<&'static str, HashMap<&'static str, Member>>> =
                         let member = Member {
                             name: Value::str(name),
                             kind: kind.trim_end_matches('*'),
-                            many: kind.ends_with('*'),
+                            is_list: kind.ends_with('*'),
                         };
                         tables.entry(structure).or_default().insert(element, member);
                     }
@@ -34,7 +34,7 @@ static TABLES: LazyLock<HashMap<&'static str, HashMap<&'static str, Member>>> =
 struct Member {
     name: Value,
     kind: &'static str,
-    many: bool,
+    is_list: bool,
 }
 
 /// A structure in the shape tables, identified by its name in the service documentation.
@@ -44,12 +44,12 @@ pub struct Shape(pub &'static str);
 impl Shape {
     /// Converts an XML element of this shape to a dictionary with Ansible's key names. Elements
     /// that are not in the tables are left out.
-    pub fn read(self, response: &Answer, of: Id) -> Map {
+    pub fn read(self, response: &Answer, parent: Id) -> Map {
         let Some(members) = TABLES.get(self.0) else { return Map::default() };
         let mut data = Map::default();
-        for (element, id) in response.children(of) {
+        for (element, id) in response.children(parent) {
             if let Some(member) = members.get(element) {
-                let value = match member.many {
+                let value = match member.is_list {
                     true => Value::list(
                         response
                             .children(id)
@@ -79,13 +79,13 @@ fn typed_value(response: &Answer, id: Id, kind: &'static str) -> Value {
 
 /// Converts `2026-01-02T03:04:05.000Z` to Ansible's format, `2026-01-02T03:04:05+00:00`.
 fn format_timestamp(text: &str) -> String {
-    let Some(bare) = text.strip_suffix('Z') else { return text.to_owned() };
-    match bare.split_once('.') {
+    let Some(without_zone) = text.strip_suffix('Z') else { return text.to_owned() };
+    match without_zone.split_once('.') {
         Some((seconds, fraction)) if fraction.trim_matches('0').is_empty() => {
             format!("{seconds}+00:00")
         }
         Some((seconds, fraction)) => format!("{seconds}.{fraction:0<6}+00:00"),
-        None => format!("{bare}+00:00"),
+        None => format!("{without_zone}+00:00"),
     }
 }
 

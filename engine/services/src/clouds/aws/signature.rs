@@ -50,8 +50,8 @@ pub(super) fn sign_request(
     let time = instant.strftime("%Y%m%dT%H%M%SZ").to_string();
     let rest = request.url.split_once("://").map_or(request.url.as_str(), |(_, rest)| rest);
     let (authority, target) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
-    let usual = if request.url.starts_with("https:") { ":443" } else { ":80" };
-    let host = authority.strip_suffix(usual).unwrap_or(authority).to_owned();
+    let default_port = if request.url.starts_with("https:") { ":443" } else { ":80" };
+    let host = authority.strip_suffix(default_port).unwrap_or(authority).to_owned();
     let (path, query) = target.split_once('?').unwrap_or((target, ""));
     let path = if path.is_empty() { "/" } else { path }.to_owned();
     // Every service except S3 expects the path to be encoded twice in the canonical request.
@@ -66,11 +66,11 @@ pub(super) fn sign_request(
         .map(|p| if p.contains('=') { p.to_owned() } else { format!("{p}=") })
         .collect();
     parameters.sort();
-    let content = sha256(request.body.as_deref().unwrap_or_default());
+    let payload_hash = sha256(request.body.as_deref().unwrap_or_default());
 
     request.headers.push(("X-Amz-Date".into(), time.clone()));
     if client.service == "s3" {
-        request.headers.push(("X-Amz-Content-Sha256".into(), content.clone()));
+        request.headers.push(("X-Amz-Content-Sha256".into(), payload_hash.clone()));
     }
     if let Some(token) = &client.credentials.token {
         request.headers.push(("X-Amz-Security-Token".into(), token.clone()));
@@ -85,25 +85,25 @@ pub(super) fn sign_request(
     let names = headers.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>().join(";");
     let lines: String = headers.iter().map(|(name, value)| format!("{name}:{value}\n")).collect();
     let canonical = format!(
-        "{}\n{path}\n{}\n{lines}\n{names}\n{content}",
+        "{}\n{path}\n{}\n{lines}\n{names}\n{payload_hash}",
         request.method,
         parameters.join("&")
     );
 
     let scope = format!("{date}/{}/{}/aws4_request", client.region, client.service);
     let to_sign = format!("AWS4-HMAC-SHA256\n{time}\n{scope}\n{}", sha256(canonical.as_bytes()));
-    let first = format!("AWS4{}", client.credentials.secret_key).into_bytes();
+    let initial_key = format!("AWS4{}", client.credentials.secret_key).into_bytes();
     let key = [date.as_str(), &client.region, client.service, "aws4_request", &to_sign]
         .into_iter()
-        .fold(first, |key, text| {
+        .fold(initial_key, |key, text| {
             hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &key), text.as_bytes()).as_ref().to_vec()
         });
-    let proof = format!(
+    let authorization = format!(
         "AWS4-HMAC-SHA256 Credential={}/{scope}, SignedHeaders={names}, Signature={}",
         client.credentials.access_key,
         hex(&key)
     );
-    request.headers.push(("Authorization".into(), proof));
+    request.headers.push(("Authorization".into(), authorization));
     request
 }
 

@@ -19,10 +19,10 @@ const REFRESH_WINDOW_SECONDS: i64 = 15 * 60;
 pub(super) fn credentials(
     profile: &str,
     profiles: &Profiles,
-    around: &Environment,
+    environment: &Environment,
 ) -> Result<Credentials> {
     let session = profiles.get(profile, "sso_session");
-    let of_both = |key: &str| {
+    let sso_setting = |key: &str| {
         session
             .and_then(|name| profiles.of("sso-session", name, key))
             .or_else(|| profiles.get(profile, key))
@@ -33,8 +33,8 @@ pub(super) fn credentials(
                 .hint("run `aws configure sso`"),
         )
     };
-    let start = of_both("sso_start_url").ok_or_else(|| missing_error("sso_start_url"))?;
-    let region = of_both("sso_region").ok_or_else(|| missing_error("sso_region"))?;
+    let start_url = sso_setting("sso_start_url").ok_or_else(|| missing_error("sso_start_url"))?;
+    let region = sso_setting("sso_region").ok_or_else(|| missing_error("sso_region"))?;
     let account =
         profiles.get(profile, "sso_account_id").ok_or_else(|| missing_error("sso_account_id"))?;
     let role =
@@ -46,41 +46,46 @@ pub(super) fn credentials(
                 .hint(format!("run `aws sso login --profile {profile}`")),
         )
     };
-    let name = digest::hex("sha1", session.unwrap_or(start).as_bytes()).unwrap_or_default();
-    let path = around.path(&format!("~/.aws/sso/cache/{name}.json"));
+    let name = digest::hex("sha1", session.unwrap_or(start_url).as_bytes()).unwrap_or_default();
+    let path = environment.path(&format!("~/.aws/sso/cache/{name}.json"));
     let text =
         std::fs::read_to_string(&path).map_err(|_| login_required("you are not signed in"))?;
     let mut login: Json =
         serde_json::from_str(&text).map_err(|_| login_required("the cached token is damaged"))?;
-    let mut expired = login_required("the login has expired");
+    let mut expired_error = login_required("the login has expired");
     if session.is_some() && seconds_until(&login, "expiresAt") < REFRESH_WINDOW_SECONDS {
-        match refresh(&login, &endpoint("sso oidc", region, profile, profiles, around), around) {
+        match refresh(
+            &login,
+            &endpoint("sso oidc", region, profile, profiles, environment),
+            environment,
+        ) {
             Ok(refreshed) => {
                 // With a read-only home directory, the new token still serves this run.
                 let _ = save(&path, &refreshed);
                 login = refreshed;
             }
             // The old token may be valid for a few more minutes.
-            Err(failure) => expired.notes.push(failure.to_string()),
+            Err(failure) => expired_error.notes.push(failure.to_string()),
         }
     }
     let Some(token) = login["accessToken"]
         .as_str()
         .filter(|token| !token.is_empty() && seconds_until(&login, "expiresAt") > 0)
     else {
-        return Err(expired);
+        return Err(expired_error);
     };
-    let portal = endpoint("sso", region, profile, profiles, around);
+    let portal = endpoint("sso", region, profile, profiles, environment);
     let url = format!(
         "{portal}/federation/credentials?account_id={}&role_name={}",
         signature::encoded(account),
         signature::encoded(role)
     );
     let headers = vec![("x-amz-sso_bearer_token".to_owned(), token.to_owned())];
-    let response = retry::ask(&Request { headers, ..request(&url, around) }, around, |_| false)?;
+    let response =
+        retry::ask(&Request { headers, ..request(&url, environment) }, environment, |_| false)?;
     match response.status {
         Some(200) => {}
-        Some(401) => return Err(expired),
+        Some(401) => return Err(expired_error),
         status => {
             let failure = Failure::new(format!(
                 "the single sign-on returned no credentials for the role `{role}` in the account {account}"
@@ -106,9 +111,9 @@ pub(super) fn credentials(
 }
 
 /// Builds a GET request that trusts `AWS_CA_BUNDLE`.
-fn request(url: &str, around: &Environment) -> Request {
+fn request(url: &str, environment: &Environment) -> Request {
     Request {
-        ca_path: around.get("AWS_CA_BUNDLE").map(|path| around.path(path)),
+        ca_path: environment.get("AWS_CA_BUNDLE").map(|path| environment.path(path)),
         ..Request::get(url)
     }
 }
@@ -121,10 +126,11 @@ fn seconds_until(login: &Json, field: &str) -> i64 {
 }
 
 /// Returns the login with a new access token, from `CreateToken` at the SSO OIDC endpoint `root`.
-fn refresh(login: &Json, root: &str, around: &Environment) -> Result<Json> {
-    let failed = |why: &str| Box::new(Failure::new("the token cannot be refreshed").note(why));
+fn refresh(login: &Json, root: &str, environment: &Environment) -> Result<Json> {
+    let refresh_error =
+        |why: &str| Box::new(Failure::new("the token cannot be refreshed").note(why));
     if !login["refreshToken"].is_string() || seconds_until(login, "registrationExpiresAt") <= 0 {
-        return Err(failed("the login has no valid refresh token"));
+        return Err(refresh_error("the login has no valid refresh token"));
     }
     let body = json!({
         "grantType": "refresh_token",
@@ -136,16 +142,16 @@ fn refresh(login: &Json, root: &str, around: &Environment) -> Result<Json> {
         method: "POST".into(),
         headers: vec![("Content-Type".into(), "application/json".into())],
         body: Some(body.to_string().into_bytes()),
-        ..request(&format!("{root}/token"), around)
+        ..request(&format!("{root}/token"), environment)
     };
-    let response = retry::ask(&create_token, around, |_| false)?;
+    let response = retry::ask(&create_token, environment, |_| false)?;
     // The body may contain tokens, so a parse error must not quote it.
     let created: Json = serde_json::from_slice(&response.body).unwrap_or_default();
     let expires_at = created["expiresIn"].as_i64().and_then(|seconds| {
         Timestamp::from_second(Timestamp::now().as_second().saturating_add(seconds)).ok()
     });
     let (Some(token), Some(expires_at)) = (created["accessToken"].as_str(), expires_at) else {
-        return Err(failed(created["error"].as_str().unwrap_or(&response.reason)));
+        return Err(refresh_error(created["error"].as_str().unwrap_or(&response.reason)));
     };
     let mut refreshed = login.clone();
     refreshed["accessToken"] = token.into();

@@ -9,8 +9,8 @@ use host::clients::http::Request;
 use serde_json::{Value as Json, json};
 
 /// Reads the external identity's token from the file or URL in a `credential_source`.
-pub(super) fn subject_token(source: &Json, around: &Environment) -> Result<String> {
-    let failed = |why: String| {
+pub(super) fn subject_token(source: &Json, environment: &Environment) -> Result<String> {
+    let token_error = |why: String| {
         Box::new(
             Failure::new("cannot get the token for Google's workload identity federation")
                 .note(why),
@@ -27,7 +27,8 @@ pub(super) fn subject_token(source: &Json, around: &Environment) -> Result<Strin
         )));
     }
     let text = if let Some(file) = source["file"].as_str() {
-        std::fs::read_to_string(around.path(file)).map_err(|e| failed(format!("{file}: {e}")))?
+        std::fs::read_to_string(environment.path(file))
+            .map_err(|e| token_error(format!("{file}: {e}")))?
     } else if let Some(url) = source["url"].as_str() {
         let headers = source["headers"]
             .as_object()
@@ -35,14 +36,15 @@ pub(super) fn subject_token(source: &Json, around: &Environment) -> Result<Strin
             .flatten()
             .filter_map(|(name, value)| Some((name.clone(), value.as_str()?.to_owned())))
             .collect();
-        let response = retry::ask(&Request { headers, ..Request::get(url) }, around, |_| false)?;
+        let response =
+            retry::ask(&Request { headers, ..Request::get(url) }, environment, |_| false)?;
         if response.status != Some(200) {
             let status = response.status.unwrap_or_default();
-            return Err(failed(format!("its `url` returned {status} {}", response.reason)));
+            return Err(token_error(format!("its `url` returned {status} {}", response.reason)));
         }
         String::from_utf8_lossy(&response.body).into_owned()
     } else {
-        return Err(failed("`credential_source` has neither `file` nor `url`".into()));
+        return Err(token_error("`credential_source` has neither `file` nor `url`".into()));
     };
     if source["format"]["type"] != "json" {
         return Ok(text.trim().to_owned());
@@ -53,7 +55,7 @@ pub(super) fn subject_token(source: &Json, around: &Environment) -> Result<Strin
     document[name]
         .as_str()
         .map(str::to_owned)
-        .ok_or_else(|| failed(format!("its source returned no JSON with `{name}`")))
+        .ok_or_else(|| token_error(format!("its source returned no JSON with `{name}`")))
 }
 
 /// Exchanges `token` for a token of the service account whose `generateAccessToken` URL is `url`.
@@ -62,7 +64,7 @@ pub(super) fn impersonate(
     token: &str,
     credentials: &Json,
     scopes: &str,
-    around: &Environment,
+    environment: &Environment,
 ) -> Result<String> {
     let lifetime_seconds = credentials["service_account_impersonation"]["token_lifetime_seconds"]
         .as_u64()
@@ -70,7 +72,7 @@ pub(super) fn impersonate(
     let scopes: Vec<&str> = scopes.split(' ').collect();
     let body = json!({"scope": scopes, "lifetime": format!("{lifetime_seconds}s"), "delegates": credentials["delegates"]});
     let root = url.rsplit_once('/').map_or(url, |(root, _)| root);
-    let api = Api::new("Google's IAM service", root, around).with_bearer_token(token);
+    let api = Api::new("Google's IAM service", root, environment).with_bearer_token(token);
     let response = api.ask("POST", url, Some(("application/json", body.to_string())))?;
     let generated = crate::json(&response)?;
     generated["accessToken"]

@@ -30,28 +30,28 @@ static TYPES: LazyLock<HashMap<&'static str, Members>> = LazyLock::new(|| {
 });
 
 /// Returns a type's members, inherited members first.
-fn members(of: &str) -> Vec<(&'static str, &'static str)> {
-    let Some((base, own_members)) = TYPES.get(of) else { return Vec::new() };
+fn members(type_name: &str) -> Vec<(&'static str, &'static str)> {
+    let Some((base, own_members)) = TYPES.get(type_name) else { return Vec::new() };
     let mut all = base.map(members).unwrap_or_default();
     all.extend(own_members);
     all
 }
 
 /// Reads a property's value, using the type stated on its element.
-pub(super) fn property(response: &Answer, of: Id) -> Value {
-    let kind = response.stated_type(of).unwrap_or("string");
+pub(super) fn property(response: &Answer, element: Id) -> Value {
+    let kind = response.stated_type(element).unwrap_or("string");
     match kind.strip_prefix("ArrayOf") {
         Some(kind) => {
-            Value::list(response.children(of).map(|(_, item)| value(response, item, kind)))
+            Value::list(response.children(element).map(|(_, item)| value(response, item, kind)))
         }
-        None => value(response, of, kind),
+        None => value(response, element, kind),
     }
 }
 
-/// Reads a value of the `declared` type, unless its element states a subtype.
-fn value(response: &Answer, of: Id, declared: &str) -> Value {
-    let kind = response.stated_type(of).unwrap_or(declared);
-    let text = || response.content(of);
+/// Reads a value of the `declared_type` type, unless its element states a subtype.
+fn value(response: &Answer, element: Id, declared_type: &str) -> Value {
+    let kind = response.stated_type(element).unwrap_or(declared_type);
+    let text = || response.content(element);
     match kind {
         "integer" | "int" | "Int" | "long" | "Long" | "short" | "Short" | "byte" | "Byte" => {
             text().trim().parse().map_or_else(|_| Value::from(text()), Value::Int)
@@ -63,13 +63,15 @@ fn value(response: &Answer, of: Id, declared: &str) -> Value {
         "time" | "dateTime" => Value::from(truncate_fraction(text().trim())),
         "object" | "ManagedObjectReference" => Value::from(format!(
             "vim.{}:{}",
-            response.attribute(of, "type").unwrap_or("ManagedObject"),
+            response.attribute(element, "type").unwrap_or("ManagedObject"),
             text()
         )),
-        kind if TYPES.contains_key(kind) => Value::from(structure(response, of, kind)),
+        kind if TYPES.contains_key(kind) => Value::from(structure(response, element, kind)),
         // A type from a newer API version: read its members as strings.
-        _ if response.children(of).next().is_some() => Value::map(
-            response.children(of).map(|(name, id)| (name.to_owned(), value(response, id, "text"))),
+        _ if response.children(element).next().is_some() => Value::map(
+            response
+                .children(element)
+                .map(|(name, id)| (name.to_owned(), value(response, id, "text"))),
         ),
         _ => Value::from(text()),
     }
@@ -77,16 +79,19 @@ fn value(response: &Answer, of: Id, declared: &str) -> Value {
 
 /// Converts a data object to a dictionary with every member of its type; absent ones are null or an
 /// empty list.
-fn structure(response: &Answer, of: Id, kind: &str) -> Map {
+fn structure(response: &Answer, element: Id, kind: &str) -> Map {
     let mut data = Map::default();
     let mut kinds = HashMap::new();
     for (name, kind) in members(kind) {
-        let single = kind.strip_suffix('*');
-        data.insert(Value::str(name), if single.is_some() { Value::list([]) } else { Value::Null });
-        kinds.insert(name, (single.unwrap_or(kind), single.is_some()));
+        let item_kind = kind.strip_suffix('*');
+        data.insert(
+            Value::str(name),
+            if item_kind.is_some() { Value::list([]) } else { Value::Null },
+        );
+        kinds.insert(name, (item_kind.unwrap_or(kind), item_kind.is_some()));
     }
     let mut lists: HashMap<&str, Vec<Value>> = HashMap::new();
-    for (name, id) in response.children(of) {
+    for (name, id) in response.children(element) {
         match kinds.get(name) {
             Some((kind, true)) => lists.entry(name).or_default().push(value(response, id, kind)),
             Some((kind, false)) => drop(data.insert(Value::str(name), value(response, id, kind))),

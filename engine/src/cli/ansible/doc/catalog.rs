@@ -78,25 +78,25 @@ impl Catalog {
     /// Returns all plugins of a type by their fully qualified names.
     pub(super) fn all(&self, kind: &str) -> BTreeMap<String, Entry> {
         let mut all = BTreeMap::new();
-        let mut take = |prefix: &str, folder: &Path| {
+        let mut add_directory = |prefix: &str, folder: &Path| {
             for (name, files) in plugin_files(folder, MAX_DEPTH) {
-                let full = format!("{prefix}.{name}");
-                all.entry(full.clone()).or_insert(Entry::Files(full, files));
+                let full_name = format!("{prefix}.{name}");
+                all.entry(full_name.clone()).or_insert(Entry::Files(full_name, files));
             }
         };
         self.playbook_plugin_directories(kind)
             .iter()
-            .for_each(|folder| take("ansible.legacy", folder));
+            .for_each(|folder| add_directory("ansible.legacy", folder));
         for root in collections(&self.base.join("site.yml")) {
             for collection in all_installed(Kind::Collection, &root.join("ansible_collections")) {
-                take(
+                add_directory(
                     &collection.name,
                     &collection.path.join("plugins").join(plugin_subdirectory(kind)),
                 );
             }
         }
         if let Some(ansible) = installed() {
-            take("ansible.builtin", &builtin_directory(&ansible.package, kind));
+            add_directory("ansible.builtin", &builtin_directory(&ansible.package, kind));
         }
         if kind == "module" {
             // Built-in modules take precedence over installed ones.
@@ -123,16 +123,16 @@ impl Catalog {
                 return BuiltinModule::named(name).map(Entry::Builtin);
             }
             // `library::find` follows redirects.
-            let near = self.base.join("site.yml");
-            if let Some(path) = library::find(name, &self.modules, &near) {
-                let full = collection_name(&path).unwrap_or_else(|| name.to_owned());
-                return Some(Entry::Files(full, with_sidecar_files(&path)));
+            let playbook_path = self.base.join("site.yml");
+            if let Some(path) = library::find(name, &self.modules, &playbook_path) {
+                let full_name = collection_name(&path).unwrap_or_else(|| name.to_owned());
+                return Some(Entry::Files(full_name, with_sidecar_files(&path)));
             }
         }
         let mut all = self.all(kind);
-        let full =
+        let full_name =
             if name.contains('.') { name.to_owned() } else { format!("ansible.builtin.{name}") };
-        all.remove(&full)
+        all.remove(&full_name)
     }
 
     /// Returns a plugin's `short_description`. If it has none, returns `UNDOCUMENTED`, or `None`
@@ -155,10 +155,11 @@ impl Catalog {
             let indent = text[..at].rsplit('\n').next().unwrap_or_default().len();
             let mut lines = text[at..].split_inclusive('\n');
             let first = lines.next().unwrap_or_default();
-            let more = lines.take_while(|line| {
+            let continuation_lines = lines.take_while(|line| {
                 line.trim().is_empty() || line.len() - line.trim_start().len() > indent
             });
-            let value = parse_yaml(path, &format!("{first}{}", more.collect::<String>()))?;
+            let value =
+                parse_yaml(path, &format!("{first}{}", continuation_lines.collect::<String>()))?;
             Some(value["short_description"].as_str().unwrap_or("UNDOCUMENTED").trim().to_owned())
         });
         short_description
@@ -168,9 +169,9 @@ impl Catalog {
     /// Returns a plugin's documentation, examples and return values in the form of
     /// `ansible-doc --json`.
     pub(super) fn documentation(&self, kind: &str, entry: &Entry) -> Json {
-        let (full, files) = match entry {
-            Entry::Builtin(known) => return own::documentation(*known),
-            Entry::Files(full, files) => (full, files),
+        let (full_name, files) = match entry {
+            Entry::Builtin(builtin) => return own::documentation(*builtin),
+            Entry::Files(full_name, files) => (full_name, files),
         };
         let read = files.iter().find_map(|path| Some((path, read_doc_sections(path)?)));
         let (path, [doc, examples, returns]) = match read {
@@ -184,12 +185,12 @@ impl Catalog {
             _ => Map::from_iter([("short_description".to_owned(), json!("UNDOCUMENTED"))]),
         };
         fragments::merge_fragments(&mut doc, &path);
-        let collection = full.splitn(3, '.').take(2).collect::<Vec<_>>().join(".");
-        let collection = if full.contains('.') { collection.as_str() } else { "" };
-        let short = full.rsplit('.').next().unwrap_or(full);
+        let collection = full_name.splitn(3, '.').take(2).collect::<Vec<_>>().join(".");
+        let collection = if full_name.contains('.') { collection.as_str() } else { "" };
+        let short = full_name.rsplit('.').next().unwrap_or(full_name);
         doc.insert("collection".into(), collection.into());
         doc.insert("filename".into(), path.display().to_string().into());
-        doc.insert("plugin_name".into(), full.as_str().into());
+        doc.insert("plugin_name".into(), full_name.as_str().into());
         doc.entry("options").or_insert_with(|| json!({}));
         doc.insert(if kind == "module" { "module" } else { "name" }.into(), short.into());
         if kind == "module" {
@@ -223,19 +224,19 @@ fn builtin_directory(package: &Path, kind: &str) -> PathBuf {
 /// Returns the fully qualified name of a module file, if the file is in a collection.
 fn collection_name(path: &Path) -> Option<String> {
     let (namespace, collection) = library::collection_of(path)?;
-    let inside = path.to_str()?.rsplit_once("/plugins/modules/")?.1;
+    let relative_path = path.to_str()?.rsplit_once("/plugins/modules/")?.1;
     Some(format!(
         "{namespace}.{collection}.{}",
-        inside.rsplit_once('.').map_or(inside, |(name, _)| name).replace('/', ".")
+        relative_path.rsplit_once('.').map_or(relative_path, |(name, _)| name).replace('/', ".")
     ))
 }
 
 /// Returns a file and the sibling files that may document it. Windows modules keep their
 /// documentation in a separate file.
 fn with_sidecar_files(path: &Path) -> Vec<PathBuf> {
-    let others = ["py", "yml", "yaml"].map(|extension_name| path.with_extension(extension_name));
+    let sidecars = ["py", "yml", "yaml"].map(|extension_name| path.with_extension(extension_name));
     std::iter::once(path.to_path_buf())
-        .chain(others.into_iter().filter(|other| other != path && other.is_file()))
+        .chain(sidecars.into_iter().filter(|other| other != path && other.is_file()))
         .collect()
 }
 

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 /// Merges the fragments named in `extends_documentation_fragment` into `doc`. Adds a note for each
 /// fragment that is not installed.
-pub(super) fn merge_fragments(doc: &mut Map<String, Json>, near: &Path) {
+pub(super) fn merge_fragments(doc: &mut Map<String, Json>, base_path: &Path) {
     let named = match doc.remove("extends_documentation_fragment") {
         Some(Json::String(text)) => text.split(',').map(|name| name.trim().to_owned()).collect(),
         Some(Json::Array(names)) => {
@@ -18,7 +18,7 @@ pub(super) fn merge_fragments(doc: &mut Map<String, Json>, near: &Path) {
         _ => Vec::new(),
     };
     for name in named {
-        match read_fragment(&name, near) {
+        match read_fragment(&name, base_path) {
             Some(Json::Object(fragment)) => merge(doc, fragment),
             _ => {
                 let note =
@@ -31,19 +31,20 @@ pub(super) fn merge_fragments(doc: &mut Map<String, Json>, near: &Path) {
 
 /// Reads a fragment named like `files` or `namespace.collection.name`, optionally followed by a
 /// section.
-fn read_fragment(name: &str, near: &Path) -> Option<Json> {
+fn read_fragment(name: &str, base_path: &Path) -> Option<Json> {
     let parts: Vec<&str> = name.split('.').collect();
     let (file, section) = match parts[..] {
         [namespace, collection, file, ref section @ ..] => {
-            let below: PathBuf = ["plugins", "doc_fragments"].iter().collect();
-            let own = collection_folders(&format!("{namespace}.{collection}"), near).into_iter();
+            let relative_path: PathBuf = ["plugins", "doc_fragments"].iter().collect();
+            let collection_dirs =
+                collection_folders(&format!("{namespace}.{collection}"), base_path).into_iter();
             // This includes the collections next to an installed ansible-core.
-            let others = collections(near)
+            let fallback_dirs = collections(base_path)
                 .into_iter()
                 .map(|root| root.join("ansible_collections").join(namespace).join(collection));
-            let file = own
-                .chain(others)
-                .map(|folder| folder.join(&below).join(format!("{file}.py")))
+            let file = collection_dirs
+                .chain(fallback_dirs)
+                .map(|folder| folder.join(&relative_path).join(format!("{file}.py")))
                 .find(|path| path.is_file())?;
             (file, section.first().copied())
         }
@@ -62,21 +63,23 @@ fn read_fragment(name: &str, near: &Path) -> Option<Json> {
 
 /// Merges a fragment into `doc`. Values already in `doc` take precedence.
 fn merge(doc: &mut Map<String, Json>, fragment: Map<String, Json>) {
-    for (name, more) in fragment {
-        let Some(own) = doc.get_mut(&name) else {
-            doc.insert(name, more);
+    for (name, fragment_value) in fragment {
+        let Some(doc_value) = doc.get_mut(&name) else {
+            doc.insert(name, fragment_value);
             continue;
         };
-        match (own, more) {
-            (Json::Object(own), Json::Object(more)) => merge(own, more),
-            (own, Json::Array(more))
+        match (doc_value, fragment_value) {
+            (Json::Object(doc_value), Json::Object(fragment_value)) => {
+                merge(doc_value, fragment_value)
+            }
+            (doc_value, Json::Array(fragment_value))
                 if matches!(name.as_str(), "notes" | "requirements" | "seealso") =>
             {
-                let before = match own.take() {
+                let before = match doc_value.take() {
                     Json::Array(items) => items,
                     one => vec![one],
                 };
-                *own = before.into_iter().chain(more).collect();
+                *doc_value = before.into_iter().chain(fragment_value).collect();
             }
             _ => {}
         }

@@ -9,22 +9,22 @@ static MARKUP_PATTERN: LazyLock<Option<Regex>> =
 
 /// Returns `text` without markup.
 pub(super) fn strip_markup(text: &str) -> String {
-    let Some(marked) = MARKUP_PATTERN.as_ref() else { return text.to_owned() };
-    let shown = marked.replace_all(text, |found: &Captures<'_, str>| {
+    let Some(markup_pattern) = MARKUP_PATTERN.as_ref() else { return text.to_owned() };
+    let shown = markup_pattern.replace_all(text, |found: &Captures<'_, str>| {
         let part = |number: usize| found.get(number).map_or("", |part| part.as_str());
-        let inside = part(2).replace("\\)", ")").replace("\\,", ",").replace("\\\\", "\\");
+        let content = part(2).replace("\\)", ")").replace("\\,", ",").replace("\\\\", "\\");
         // Links have the form `text,target`.
-        let (first, second) = inside
+        let (first, second) = content
             .rsplit_once(',')
-            .map_or((inside.as_str(), ""), |(first, second)| (first, second.trim()));
+            .map_or((content.as_str(), ""), |(first, second)| (first, second.trim()));
         match part(1) {
-            "U" => inside,
+            "U" => content,
             "L" => format!("{first} <{second}>"),
             "R" => first.to_owned(),
-            "B" => format!("*{inside}*"),
-            "M" => format!("[{inside}]"),
-            "P" => format!("[{}]", inside.split('#').next().unwrap_or_default()),
-            _ => format!("`{inside}'"),
+            "B" => format!("*{content}*"),
+            "M" => format!("[{content}]"),
+            "P" => format!("[{}]", content.split('#').next().unwrap_or_default()),
+            _ => format!("`{content}'"),
         }
     });
     shown.replace("HORIZONTALLINE", "-------------")

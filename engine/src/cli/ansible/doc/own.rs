@@ -4,22 +4,23 @@ use crate::cli::modules::BuiltinModule;
 use serde_json::{Map, Value as Json, json};
 
 /// Returns a built-in module's documentation in the form of `ansible-doc --json`.
-pub(super) fn documentation(known: BuiltinModule) -> Json {
-    let about = known.json();
-    let text = |name: &str| about[name].as_str().unwrap_or_default();
-    let full = full_name(known);
-    let options: Map<String, Json> = about["arguments"]
+pub(super) fn documentation(builtin: BuiltinModule) -> Json {
+    let spec = builtin.json();
+    let text = |name: &str| spec[name].as_str().unwrap_or_default();
+    let qualified_name = full_name(builtin);
+    let options: Map<String, Json> = spec["arguments"]
         .as_array()
         .into_iter()
         .flatten()
         .filter_map(|argument| Some((argument["name"].as_str()?.to_owned(), option(argument))))
         .collect();
-    let examples: String = about["examples"]
+    let examples: String = spec["examples"]
         .as_array()
         .into_iter()
         .flatten()
         .map(|arguments| {
-            serde_yaml::to_string(&json!([{ full.as_str(): arguments }])).unwrap_or_default()
+            serde_yaml::to_string(&json!([{ qualified_name.as_str(): arguments }]))
+                .unwrap_or_default()
         })
         .collect::<Vec<_>>()
         .join("\n");
@@ -28,11 +29,11 @@ pub(super) fn documentation(known: BuiltinModule) -> Json {
             "collection": text("collection"),
             "description": text("description").lines().map(str::trim).filter(|line| !line.is_empty()).collect::<Vec<_>>(),
             "filename": executable_path(),
-            "has_action": matches!(known, BuiltinModule::Action(_)),
+            "has_action": matches!(builtin, BuiltinModule::Action(_)),
             "module": text("name"),
             "options": options,
-            "plugin_name": full,
-            "short_description": summary(known),
+            "plugin_name": qualified_name,
+            "short_description": summary(builtin),
         },
         "examples": if examples.is_empty() { Json::Null } else { examples.into() },
         "metadata": null,
@@ -41,16 +42,16 @@ pub(super) fn documentation(known: BuiltinModule) -> Json {
 }
 
 /// Returns a built-in module's fully qualified name.
-pub(super) fn full_name(known: BuiltinModule) -> String {
-    match known {
+pub(super) fn full_name(builtin: BuiltinModule) -> String {
+    match builtin {
         BuiltinModule::Module(module) => format!("{}.{}", module.collection, module.name),
         BuiltinModule::Action(action) => format!("ansible.builtin.{}", action.name),
     }
 }
 
 /// Returns the first sentence of a built-in module's description, without the full stop.
-pub(super) fn summary(known: BuiltinModule) -> String {
-    crate::cli::modules::first_sentence(known.doc()).trim_end_matches('.').to_owned()
+pub(super) fn summary(builtin: BuiltinModule) -> String {
+    crate::cli::modules::first_sentence(builtin.doc()).trim_end_matches('.').to_owned()
 }
 
 /// Returns the path of this executable, which `ansible-doc` shows as the file of built-in modules.
@@ -135,8 +136,8 @@ mod tests {
         let apt = documentation(BuiltinModule::named("apt").expect("it is there"));
         let name = &apt["doc"]["options"]["name"];
         assert_eq!((&name["type"], &name["elements"]), (&json!("list"), &json!("str")));
-        for known in BuiltinModule::all() {
-            let documented = documentation(known);
+        for builtin in BuiltinModule::all() {
+            let documented = documentation(builtin);
             assert!(
                 documented["doc"]["short_description"]
                     .as_str()

@@ -36,11 +36,11 @@ pub(super) fn render_plugin(kind: &str, documented: &Json) -> String {
             all.iter().for_each(|part| write_wrapped(&format!("* {part}"), 2, &mut out));
         }
     }
-    let others: Vec<String> =
+    let see_also: Vec<String> =
         doc["seealso"].as_array().into_iter().flatten().map(format_see_also).collect();
-    if !others.is_empty() {
+    if !see_also.is_empty() {
         let _ = writeln!(out, "\nSEE ALSO:");
-        others.iter().for_each(|part| write_wrapped(&format!("* {part}"), 2, &mut out));
+        see_also.iter().for_each(|part| write_wrapped(&format!("* {part}"), 2, &mut out));
     }
     let authors = paragraphs(&doc["author"]);
     if !authors.is_empty() {
@@ -72,11 +72,11 @@ pub(super) fn render_role(name: &str, documented: &Json) -> String {
         line(name),
         line(documented["path"].as_str().unwrap_or_default())
     );
-    for (point, spec) in documented["entry_points"].as_object().into_iter().flatten() {
+    for (entry_point, spec) in documented["entry_points"].as_object().into_iter().flatten() {
         let _ = writeln!(
             out,
             "\nENTRY POINT: {} - {}\n",
-            line(point),
+            line(entry_point),
             one_line(&spec["short_description"])
         );
         paragraphs(&spec["description"]).iter().for_each(|part| write_wrapped(part, 2, &mut out));
@@ -91,14 +91,15 @@ pub(super) fn render_role(name: &str, documented: &Json) -> String {
 
 /// Appends options or return values to the page `out`, recursing into their suboptions.
 fn write_options(all: &Json, indent: usize, out: &mut String) {
-    for (name, about) in all.as_object().into_iter().flatten() {
-        let mark = if about["required"] == Json::Bool(true) { '=' } else { '-' };
-        let _ = writeln!(out, "{:indent$}{mark} {}", "", line(name));
+    for (name, spec) in all.as_object().into_iter().flatten() {
+        let marker = if spec["required"] == Json::Bool(true) { '=' } else { '-' };
+        let _ = writeln!(out, "{:indent$}{marker} {}", "", line(name));
         let inner = indent + 6;
-        paragraphs(&about["description"]).iter().for_each(|part| write_wrapped(part, inner, out));
-        let mut facts: Vec<(&String, &Json)> = about.as_object().into_iter().flatten().collect();
-        facts.sort_by_key(|(name, _)| name.as_str());
-        for (name, value) in facts {
+        paragraphs(&spec["description"]).iter().for_each(|part| write_wrapped(part, inner, out));
+        let mut properties: Vec<(&String, &Json)> =
+            spec.as_object().into_iter().flatten().collect();
+        properties.sort_by_key(|(name, _)| name.as_str());
+        for (name, value) in properties {
             if !matches!(
                 name.as_str(),
                 "description"
@@ -112,10 +113,10 @@ fn write_options(all: &Json, indent: usize, out: &mut String) {
             }
         }
         for deeper in
-            ["options", "suboptions", "contains"].iter().filter(|name| about[**name].is_object())
+            ["options", "suboptions", "contains"].iter().filter(|name| spec[**name].is_object())
         {
             let _ = writeln!(out, "{:inner$}{deeper}:\n", "");
-            write_options(&about[*deeper], inner + 2, out);
+            write_options(&spec[*deeper], inner + 2, out);
         }
         out.push('\n');
     }

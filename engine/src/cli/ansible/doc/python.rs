@@ -17,30 +17,30 @@ pub(in crate::cli::ansible) fn string_constant(source: &str, name: &str) -> Opti
 /// Python reference).
 fn parse_literal(text: &str) -> Option<String> {
     let (prefix, quoted) = text.split_at(text.find(['"', '\''])?);
-    if prefix.len() > 2 || !prefix.chars().all(|letter| letter.is_ascii_alphabetic()) {
+    if prefix.len() > 2 || !prefix.chars().all(|character| character.is_ascii_alphabetic()) {
         return None;
     }
     let is_raw = prefix.contains(['r', 'R']);
     let quote = ["\"\"\"", "'''", "\"", "'"].into_iter().find(|quote| quoted.starts_with(quote))?;
-    let mark = quote.chars().next()?;
+    let quote_char = quote.chars().next()?;
     let (mut out, mut rest) = (String::new(), &quoted[quote.len()..]);
     loop {
-        let (plain, special) = rest.split_at(rest.find(['\\', mark])?);
+        let (plain, special) = rest.split_at(rest.find(['\\', quote_char])?);
         out.push_str(plain);
         if special.starts_with(quote) {
             return Some(out);
         }
-        let mut letters = special.chars();
-        match letters.next()? {
+        let mut chars = special.chars();
+        match chars.next()? {
             '\\' if is_raw => {
                 out.push('\\');
-                out.extend(letters.next());
-                rest = letters.as_str();
+                out.extend(chars.next());
+                rest = chars.as_str();
             }
-            '\\' => rest = decode_escape(letters.as_str(), &mut out),
+            '\\' => rest = decode_escape(chars.as_str(), &mut out),
             other => {
                 out.push(other);
-                rest = letters.as_str();
+                rest = chars.as_str();
             }
         }
     }
@@ -49,29 +49,29 @@ fn parse_literal(text: &str) -> Option<String> {
 /// Decodes the Python escape sequence at the start of `text`, which follows a backslash, into
 /// `out`. Returns the rest of the text.
 fn decode_escape<'a>(text: &'a str, out: &mut String) -> &'a str {
-    let mut letters = text.chars();
-    let digits = match letters.next() {
-        Some('\n') | None => return letters.as_str(),
+    let mut chars = text.chars();
+    let digits = match chars.next() {
+        Some('\n') | None => return chars.as_str(),
         Some('x') => 2,
         Some('u') => 4,
         Some('U') => 8,
-        Some(letter) => {
-            match letter {
+        Some(character) => {
+            match character {
                 'n' => out.push('\n'),
                 't' => out.push('\t'),
                 'r' => out.push('\r'),
-                '\\' | '\'' | '"' => out.push(letter),
+                '\\' | '\'' | '"' => out.push(character),
                 other => out.extend(['\\', other]),
             }
-            return letters.as_str();
+            return chars.as_str();
         }
     };
     let number =
-        letters.as_str().get(..digits).and_then(|number| u32::from_str_radix(number, 16).ok());
+        chars.as_str().get(..digits).and_then(|number| u32::from_str_radix(number, 16).ok());
     match number.and_then(char::from_u32) {
-        Some(letter) => {
-            out.push(letter);
-            &letters.as_str()[digits..]
+        Some(character) => {
+            out.push(character);
+            &chars.as_str()[digits..]
         }
         None => {
             out.push('\\');

@@ -22,9 +22,9 @@ pub(super) struct Roles(BTreeMap<String, PathBuf>);
 impl Roles {
     /// Finds the roles in the given directories, in `roles` below `base`, in the configured
     /// directories and in collections. The first role found with a given name wins.
-    pub(super) fn discover(config: &Config, given: &[PathBuf], base: &Path) -> Roles {
+    pub(super) fn discover(config: &Config, roles_paths: &[PathBuf], base: &Path) -> Roles {
         let mut all = BTreeMap::new();
-        let folders = given
+        let folders = roles_paths
             .iter()
             .cloned()
             .chain([base.join("roles")])
@@ -49,10 +49,10 @@ impl Roles {
     /// Returns as JSON the roles whose names contain all of `names`, each with its collection,
     /// description and entry points.
     pub(super) fn summaries(&self, names: &[String]) -> Json {
-        let wanted = |name: &str| names.iter().all(|word| name.contains(word.as_str()));
-        let listed = self.0.iter().filter(|(name, _)| wanted(name)).map(|(name, folder)| {
-            let of = |(name, spec): (String, Json)| (name, spec["short_description"].as_str().unwrap_or("UNDOCUMENTED").into());
-            let entry_points: Map<String, Json> = argument_specs(folder).into_iter().map(of).collect();
+        let matches_filter = |name: &str| names.iter().all(|word| name.contains(word.as_str()));
+        let listed = self.0.iter().filter(|(name, _)| matches_filter(name)).map(|(name, folder)| {
+            let summarize_entry_point = |(name, spec): (String, Json)| (name, spec["short_description"].as_str().unwrap_or("UNDOCUMENTED").into());
+            let entry_points: Map<String, Json> = argument_specs(folder).into_iter().map(summarize_entry_point).collect();
             (
                 name.clone(),
                 json!({"collection": collection_of(name).unwrap_or_default(), "description": description(folder), "entry_points": entry_points}),
@@ -66,7 +66,7 @@ impl Roles {
     pub(super) fn documentation(&self, name: &str, entry_point: Option<&str>) -> Option<Json> {
         let folder = self.0.get(name)?;
         let mut all = argument_specs(folder);
-        all.retain(|name, _| entry_point.is_none_or(|wanted| wanted == name));
+        all.retain(|name, _| entry_point.is_none_or(|requested| requested == name));
         let path = std::path::absolute(folder).unwrap_or_else(|_| folder.clone());
         (!all.is_empty())
             .then(|| json!({"collection": collection_of(name), "entry_points": all, "path": path}))
@@ -108,9 +108,9 @@ fn argument_specs(folder: &Path) -> Map<String, Json> {
 
 /// Returns a role's `galaxy_info.description`, or `UNDOCUMENTED`.
 fn description(folder: &Path) -> String {
-    let about = SPEC_FILES[2..].iter().find_map(|file| read_role_yaml(folder, file));
-    let text = about.and_then(|about| {
-        Some(about.get("galaxy_info")?.get("description")?.as_str()?.trim().to_owned())
+    let meta = SPEC_FILES[2..].iter().find_map(|file| read_role_yaml(folder, file));
+    let text = meta.and_then(|meta| {
+        Some(meta.get("galaxy_info")?.get("description")?.as_str()?.trim().to_owned())
     });
     text.filter(|text| !text.is_empty()).unwrap_or_else(|| "UNDOCUMENTED".to_owned())
 }
@@ -119,14 +119,19 @@ fn description(folder: &Path) -> String {
 pub(super) fn format_list(all: &Json) -> String {
     let mut out = String::new();
     for (name, role) in all.as_object().into_iter().flatten() {
-        let points = role["entry_points"].as_object().filter(|points| !points.is_empty());
-        let _ =
-            writeln!(out, "{}{}", line(name), if points.is_some() { ":\n  specs:" } else { "" });
-        for (point, text) in points.into_iter().flatten() {
+        let entry_points =
+            role["entry_points"].as_object().filter(|entry_points| !entry_points.is_empty());
+        let _ = writeln!(
+            out,
+            "{}{}",
+            line(name),
+            if entry_points.is_some() { ":\n  specs:" } else { "" }
+        );
+        for (entry_point, text) in entry_points.into_iter().flatten() {
             let _ = writeln!(
                 out,
                 "    {:19} : {}",
-                line(point),
+                line(entry_point),
                 line(&super::markup::strip_markup(text.as_str().unwrap_or_default()))
             );
         }

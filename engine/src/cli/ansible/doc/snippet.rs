@@ -23,7 +23,7 @@ pub(super) fn render(kind: &str, name: &str, documented: &Json) -> String {
             .collect();
         return format!("lookup('{name}', 'term'{options})\n");
     }
-    let (head, indent) = match kind {
+    let (header, indent) = match kind {
         "module" => (
             format!(
                 "- name: {}\n  {name}:\n",
@@ -33,12 +33,12 @@ pub(super) fn render(kind: &str, name: &str, documented: &Json) -> String {
         ),
         _ => (format!("plugin: {}\n", doc["plugin_name"].as_str().unwrap_or(name)), 0),
     };
-    let mut out = head;
-    for (option, about) in
+    let mut out = header;
+    for (option, spec) in
         all.into_iter().flatten().filter(|(option, _)| *option != "plugin" || kind == "module")
     {
-        let required = if about["required"] == Json::Bool(true) { "(required) " } else { "" };
-        let text = format!("{required}{}", paragraphs(&about["description"]).join(" "));
+        let required = if spec["required"] == Json::Bool(true) { "(required) " } else { "" };
+        let text = format!("{required}{}", paragraphs(&spec["description"]).join(" "));
         let key = format!("{:indent$}{option}:", "");
         for (number, part) in page::word_wrap(&text, COMMENT_WIDTH).iter().enumerate() {
             let _ = writeln!(

@@ -20,8 +20,8 @@ pub(super) async fn gather(
     session: &Session,
     hosts: &[String],
 ) -> Result<HostFacts, Vec<Diagnostic>> {
-    let listed: Vec<&str> = hosts.iter().map(String::as_str).collect();
-    eprint(&format!("Gathering facts from {}; `--facts never` skips this\n", names(&listed)));
+    let host_names: Vec<&str> = hosts.iter().map(String::as_str).collect();
+    eprint(&format!("Gathering facts from {}; `--facts never` skips this\n", names(&host_names)));
     let collector = Arc::new(Collector::default());
     let run = session.plan(collector.clone())?;
     // The variables next to the playbook may be needed to connect.

@@ -30,8 +30,11 @@ pub(super) fn render(explanation: &Explanation, paint: Paint) -> String {
         page.paragraph();
         page.line(0, &paint.bold("Some tasks see another definition or value:"));
         let is_defined = |answer: &Answer<Variable>| !answer.result.definitions.is_empty();
-        let in_full = !explanation.values.iter().any(is_defined);
-        explanation.task_values.iter().for_each(|answer| page.answer(1, answer, in_full));
+        let shows_all_definitions = !explanation.values.iter().any(is_defined);
+        explanation
+            .task_values
+            .iter()
+            .for_each(|answer| page.answer(1, answer, shows_all_definitions));
     }
     explanation.tasks.iter().for_each(|answer| page.task(answer));
     if !explanation.notes.is_empty() {
@@ -59,9 +62,9 @@ impl Page {
         }
     }
 
-    /// Prints the variable that was asked for. Unless `in_full`, only its winning definition is
-    /// included.
-    fn answer(&mut self, depth: usize, answer: &Answer<Variable>, in_full: bool) {
+    /// Prints the variable that was asked for. Unless `shows_all_definitions`, only its winning
+    /// definition is included.
+    fn answer(&mut self, depth: usize, answer: &Answer<Variable>, shows_all_definitions: bool) {
         self.paragraph();
         let variable = &answer.result;
         self.value(depth, variable, true);
@@ -77,7 +80,7 @@ impl Page {
             let more = format!("and in {} more", answer.seen_by.len() - MAX_VIEWPOINTS);
             self.line(depth + 1, &self.paint.dim(&more));
         }
-        if in_full {
+        if shows_all_definitions {
             self.details(depth + 1, variable);
         } else {
             let is_used = |one: &&Definition| one.status != DefinitionStatus::Overridden;
@@ -93,7 +96,7 @@ impl Page {
             if variable.repeated { self.paint.dim("  (see above)") } else { String::new() };
         match &variable.evaluation {
             Evaluation::Known { value } | Evaluation::Unknown { value, .. } => {
-                let shown = if is_subject { in_full(value) } else { in_brief(value) };
+                let shown = if is_subject { format_full(value) } else { format_brief(value) };
                 let indented = shown.replace('\n', &format!("\n{}", "  ".repeat(depth)));
                 self.line(depth, &format!("{name} = {indented}{repeated}"));
             }
@@ -160,7 +163,7 @@ impl Page {
                 DefinitionStatus::Overridden => self.paint.dim("overridden"),
             };
             let written = match &definition.written {
-                Some(written) => in_brief(written),
+                Some(written) => format_brief(written),
                 None if definition.precedence.is_some() => "(does not have this key)".to_owned(),
                 None => String::new(),
             };
@@ -201,10 +204,10 @@ impl Page {
         self.line(1, &format!("{}:", line(&task.module)));
         match &task.arguments {
             Json::Object(arguments) => arguments.iter().for_each(|(name, value)| {
-                self.line(2, &format!("{}: {}", line(name), in_brief(value)));
+                self.line(2, &format!("{}: {}", line(name), format_brief(value)));
             }),
             Json::Null => {}
-            hidden => self.line(2, &in_brief(hidden)),
+            hidden => self.line(2, &format_brief(hidden)),
         }
         if let Some(error) = &task.error {
             self.line(1, &format!("{}: {}", self.paint.red("error"), line(error)));
@@ -251,7 +254,7 @@ fn level(definition: &Definition) -> String {
 
 /// Formats a value as JSON on one line, so that `"80"` differs from `80`. Placeholders are not
 /// quoted.
-fn on_one_line(value: &Json) -> String {
+fn format_one_line(value: &Json) -> String {
     match value.as_str() {
         Some(placeholder) if [SECRET_PLACEHOLDER, GAP].contains(&placeholder) => {
             placeholder.to_owned()
@@ -260,12 +263,12 @@ fn on_one_line(value: &Json) -> String {
     }
 }
 
-fn in_brief(value: &Json) -> String {
-    shorten(&on_one_line(value))
+fn format_brief(value: &Json) -> String {
+    shorten(&format_one_line(value))
 }
 
-fn in_full(value: &Json) -> String {
-    let text = on_one_line(value);
+fn format_full(value: &Json) -> String {
+    let text = format_one_line(value);
     if text.chars().count() > MAX_INLINE_CHARS {
         json(&format!("{value:#}")).into_owned()
     } else {

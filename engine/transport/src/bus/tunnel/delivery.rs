@@ -111,10 +111,10 @@ impl Delivery {
     pub(super) fn receive(&mut self, number: u64, message: &[u8], now: Instant) -> Received {
         (self.last_received, self.no_responders_since) = (now, None);
         if number >= FIRST_ACK_NUMBER {
-            let Ok(below) = message.try_into().map(u64::from_le_bytes) else {
+            let Ok(acknowledged_below) = message.try_into().map(u64::from_le_bytes) else {
                 return Received::Nothing;
             };
-            return Received::Acknowledged(self.release_packets_below(below, now));
+            return Received::Acknowledged(self.release_packets_below(acknowledged_below, now));
         }
         self.unacknowledged += 1;
         self.ack_deadline.get_or_insert(now + ACK_DELAY);

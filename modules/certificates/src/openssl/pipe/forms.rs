@@ -49,16 +49,16 @@ impl KeyProperties {
 
     fn parse(text: &str) -> KeyProperties {
         let head = text.lines().next().unwrap_or_default();
-        let has = |word: &str| text.lines().any(|l| l.trim_start().starts_with(word));
+        let has_line = |word: &str| text.lines().any(|l| l.trim_start().starts_with(word));
         let kind = match head.split_whitespace().next().unwrap_or_default().to_uppercase().as_str()
         {
             "ED25519" => Some(Kind::Ed25519),
             "ED448" => Some(Kind::Ed448),
             "X25519" => Some(Kind::X25519),
             "X448" => Some(Kind::X448),
-            _ if has("modulus:") => Some(Kind::Rsa),
-            _ if has("ASN1 OID:") => Some(Kind::Ecc),
-            _ if has("P:") && has("Q:") => Some(Kind::Dsa),
+            _ if has_line("modulus:") => Some(Kind::Rsa),
+            _ if has_line("ASN1 OID:") => Some(Kind::Ecc),
+            _ if has_line("P:") && has_line("Q:") => Some(Kind::Dsa),
             _ => None,
         };
         let number = |text: &str| {
@@ -118,13 +118,13 @@ impl<'a> KeyFormat<'a> {
         let traditional =
             text.contains("BEGIN RSA") || text.contains("BEGIN EC") || text.contains("BEGIN DSA");
         // Only raw keys lack PEM delimiters.
-        let framed = text.contains("-----BEGIN");
+        let is_pem = text.contains("-----BEGIN");
         match self.format {
             Format::AutoIgnore => true,
-            Format::Raw => !framed,
-            Format::Auto => framed && traditional == has_traditional_format(self.kind),
+            Format::Raw => !is_pem,
+            Format::Auto => is_pem && traditional == has_traditional_format(self.kind),
             Format::Pkcs1 => traditional,
-            Format::Pkcs8 => framed && !traditional,
+            Format::Pkcs8 => is_pem && !traditional,
         }
     }
 
@@ -143,15 +143,15 @@ impl<'a> KeyFormat<'a> {
         if self.passphrase.is_some() {
             openssl_args.extend(["-aes256", "-passout", "env:ENGINE_PASSPHRASE"]);
         }
-        let mut written = host
+        let mut encoded_key = host
             .query(&openssl(&openssl_args, self.passphrase, Some(key)))?
             .require("openssl cannot write the key")?
             .stdout;
         if let Some((_, length)) = raw {
             // The raw key is the tail of the DER encoding.
-            written.drain(..written.len().saturating_sub(length));
+            encoded_key.drain(..encoded_key.len().saturating_sub(length));
         }
-        Ok(written)
+        Ok(encoded_key)
     }
 }
 

@@ -1,6 +1,6 @@
 //! The `openssl_privatekey_pipe` module: returns a private key instead of writing a file.
 
-use super::super::key::{self, KeyAction, base_outcome, check, fingerprints, step};
+use super::super::key::{self, KeyAction, base_outcome, check, choose_action, fingerprints};
 use super::piped;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -46,9 +46,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         text => text.as_ref().map(|text| text.as_bytes().to_vec()),
     };
-    let step = step(key_args, existing.as_deref(), host)?;
-    let stays = matches!(step, KeyAction::Stay);
-    if !stays {
+    let key_action = choose_action(key_args, existing.as_deref(), host)?;
+    let keep_existing = matches!(key_action, KeyAction::Keep);
+    if !keep_existing {
         let action = if existing.is_some() { Action::Update } else { Action::Create };
         host.record(Change::new(action, "private key", key_args.kind.word()));
         if !host.is_live() {
@@ -57,10 +57,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .with_unknown("fingerprint"));
         }
     }
-    let key = step.key(key_args, &existing.unwrap_or_default(), host)?;
+    let key = key_action.produce_key(key_args, &existing.unwrap_or_default(), host)?;
     let outcome =
         base_outcome(key_args).with("fingerprint", fingerprints(key_args, key.clone(), host)?);
-    if stays && !args.own.return_current_key {
+    if keep_existing && !args.own.return_current_key {
         return Ok(outcome);
     }
     // Raw keys are binary.

@@ -44,12 +44,12 @@ use piped;
 /// Returns the arguments of a `_pipe` module: those of the file-writing module `M` without
 /// `EXCLUDED_ARGUMENTS`, followed by its own, `O`.
 fn declared<M: Arguments, O: Arguments>() -> Vec<Argument> {
-    let own = O::declared();
+    let pipe_arguments = O::declared();
     let is_shared = |a: &&Argument| {
         !EXCLUDED_ARGUMENTS.split_whitespace().any(|name| name == a.name)
-            && !own.iter().any(|own| own.name == a.name)
+            && !pipe_arguments.iter().any(|argument| argument.name == a.name)
     };
-    M::declared().iter().filter(is_shared).chain(own).copied().collect()
+    M::declared().iter().filter(is_shared).chain(pipe_arguments).copied().collect()
 }
 
 /// Parses a `_pipe` task's arguments into those of the file-writing module `M`, with a dummy
@@ -61,7 +61,7 @@ fn parse<M: Arguments, O: Arguments>(
 ) -> Result<(M, O), ArgumentError> {
     refuse_unknown(module, given, declared)?;
     refuse_missing(module, given, declared)?;
-    let those_of = |declared: &[Argument]| -> Map {
+    let select_arguments = |declared: &[Argument]| -> Map {
         let is_known = |key: &Value| {
             declared
                 .iter()
@@ -73,7 +73,7 @@ fn parse<M: Arguments, O: Arguments>(
             .map(|(key, value)| (key.clone(), value.clone()))
             .collect()
     };
-    let mut file_args = those_of(M::declared());
+    let mut file_args = select_arguments(M::declared());
     file_args.insert(Value::str("path"), Value::str("(none)"));
-    Ok((M::parse(module, &file_args)?, O::parse(module, &those_of(O::declared()))?))
+    Ok((M::parse(module, &file_args)?, O::parse(module, &select_arguments(O::declared()))?))
 }

@@ -81,9 +81,9 @@ impl<'a> Iterator for DerReader<'a> {
 impl<'a> DerReader<'a> {
     /// Consumes and returns the next element if it has this tag; otherwise consumes nothing.
     pub(crate) fn take_if(&mut self, tag: u8) -> Option<Element<'a>> {
-        let mut ahead = self.clone();
-        let element = ahead.next().filter(|element| element.tag == tag)?;
-        *self = ahead;
+        let mut lookahead = self.clone();
+        let element = lookahead.next().filter(|element| element.tag == tag)?;
+        *self = lookahead;
         Some(element)
     }
 }
@@ -91,7 +91,7 @@ impl<'a> DerReader<'a> {
 /// Returns the DER of the first PEM block with one of these labels, or the input itself if it is
 /// DER. Either may also be wrapped in Base64.
 pub fn decoded(given: &[u8], labels: &[&str]) -> Option<Vec<u8>> {
-    let packed = || {
+    let decode_base64 = || {
         STANDARD
             .decode(
                 given
@@ -102,7 +102,7 @@ pub fn decoded(given: &[u8], labels: &[&str]) -> Option<Vec<u8>> {
             )
             .ok()
     };
-    der_of_pem_or_der(given, labels).or_else(|| der_of_pem_or_der(&packed()?, labels))
+    der_of_pem_or_der(given, labels).or_else(|| der_of_pem_or_der(&decode_base64()?, labels))
 }
 
 /// Returns the DER of the first PEM block with one of these labels, or the input itself if it is

@@ -44,9 +44,10 @@ pub(crate) fn object_identifier(text: &str) -> Option<Vec<u8>> {
     let numbers =
         text.split('.').map(|number| number.parse::<u64>().ok()).collect::<Option<Vec<_>>>()?;
     let [first @ 0..=2, second, rest @ ..] = &numbers[..] else { return None };
-    let both = (*first == 2 || *second < 40).then(|| second.checked_add(first * 40)).flatten()?;
+    let first_subidentifier =
+        (*first == 2 || *second < 40).then(|| second.checked_add(first * 40)).flatten()?;
     let mut content = Vec::new();
-    for number in std::iter::once(both).chain(rest.iter().copied()) {
+    for number in std::iter::once(first_subidentifier).chain(rest.iter().copied()) {
         let groups = (u64::BITS - number.leading_zeros()).div_ceil(7).max(1);
         content.extend(
             (0..groups)

@@ -180,8 +180,8 @@ impl<'a> Extensions<'a> {
         let all = self.value("1.3.6.1.5.5.7.1.1").0;
         let address = all.into_iter().flat_map(|all| all.children()).find_map(|description| {
             let mut row = description.children();
-            let is_meant = row.take_if(OID).is_some_and(|oid| oid.oid() == method);
-            row.take_if(0x86).filter(|_| is_meant)
+            let matches_method = row.take_if(OID).is_some_and(|oid| oid.oid() == method);
+            row.take_if(0x86).filter(|_| matches_method)
         });
         address.map(|address| String::from_utf8_lossy(address.content).into_owned()).into()
     }

@@ -188,11 +188,11 @@ pub(crate) fn fingerprints(der: &[u8]) -> Value {
             .collect::<Vec<_>>()
             .join(":")
     };
-    let usual =
+    let fixed_length_digests =
         NAMES.iter().filter_map(|name| Some((*name, Value::from(pairs(digest::hex(name, der)?)))));
     let mut short = [[0; 32]; 2];
     Shake128::default().chain(der).finalize_xof_into(&mut short[0]);
     Shake256::default().chain(der).finalize_xof_into(&mut short[1]);
     let [shake_128, shake_256] = short.map(|digest| Value::from(colon_hex(&digest)));
-    Value::map(usual.chain([("shake_128", shake_128), ("shake_256", shake_256)]))
+    Value::map(fixed_length_digests.chain([("shake_128", shake_128), ("shake_256", shake_256)]))
 }

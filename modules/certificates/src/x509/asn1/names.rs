@@ -92,8 +92,9 @@ fn rfc4514_string(name: &Element<'_>) -> String {
     let escaped = |text: &str| {
         let mut out = String::new();
         for (at, c) in text.char_indices() {
-            let edge = at == 0 && matches!(c, ' ' | '#') || c == ' ' && at + 1 == text.len();
-            if edge || matches!(c, ',' | '+' | '"' | '\\' | '<' | '>' | ';') {
+            let needs_edge_escape =
+                at == 0 && matches!(c, ' ' | '#') || c == ' ' && at + 1 == text.len();
+            if needs_edge_escape || matches!(c, ',' | '+' | '"' | '\\' | '<' | '>' | ';') {
                 out.push('\\');
             }
             out.push(c);
@@ -185,9 +186,9 @@ impl Encoding {
                 }
                 out.into()
             }
-            Value::List(all) => Value::list(all.iter().cloned().map(|one| self.apply(one))),
+            Value::List(all) => Value::list(all.iter().cloned().map(|item| self.apply(item))),
             Value::Map(all) => Value::map(
-                all.iter().map(|(name, one)| (name.to_string(), self.apply(one.clone()))),
+                all.iter().map(|(name, item)| (name.to_string(), self.apply(item.clone()))),
             ),
             _ => value,
         }
@@ -197,7 +198,7 @@ impl Encoding {
     /// if that is not needed or fails.
     fn convert_label(self, label: &str) -> String {
         let other = match (self, label.strip_prefix("xn--")) {
-            (Encoding::Unicode, Some(packed)) => punycode::decode(packed).ok(),
+            (Encoding::Unicode, Some(encoded_label)) => punycode::decode(encoded_label).ok(),
             (Encoding::Idna, None) if !label.is_ascii() => {
                 punycode::encode(label).ok().map(|label| format!("xn--{label}"))
             }

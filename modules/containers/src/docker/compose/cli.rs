@@ -206,11 +206,11 @@ pub(super) fn subcommands(args: &Args, is_dry_run: bool) -> Vec<Vec<String>> {
             let words = std::iter::once(name).chain(flags).map(str::to_owned);
             words.chain(options).chain(args.services.iter().cloned()).collect()
         };
-    let up = |starts: bool| {
-        let waits = starts && args.wait && !is_dry_run;
+    let up = |should_start: bool| {
+        let should_wait = should_start && args.wait && !is_dry_run;
         let flags = [
-            (starts, "--detach"),
-            (!starts, "--no-start"),
+            (should_start, "--detach"),
+            (!should_start, "--no-start"),
             (true, "--quiet-pull"),
             (args.remove_orphans, "--remove-orphans"),
             (args.recreate == Recreate::Always, "--force-recreate"),
@@ -220,7 +220,7 @@ pub(super) fn subcommands(args: &Args, is_dry_run: bool) -> Vec<Vec<String>> {
             (args.build == Build::Always && !is_dry_run, "--build"),
             (args.build == Build::Never, "--no-build"),
             (args.assume_yes, "--yes"),
-            (waits, "--wait"),
+            (should_wait, "--wait"),
         ];
         let pull = match args.pull {
             Pull::Always if is_dry_run => Some(Pull::Missing),
@@ -232,7 +232,9 @@ pub(super) fn subcommands(args: &Args, is_dry_run: bool) -> Vec<Vec<String>> {
         options
             .extend(args.scale.iter().map(|(service, count)| format!("--scale={service}={count}")));
         options.extend(
-            args.wait_timeout.filter(|_| waits).map(|seconds| format!("--wait-timeout={seconds}")),
+            args.wait_timeout
+                .filter(|_| should_wait)
+                .map(|seconds| format!("--wait-timeout={seconds}")),
         );
         subcommand("up", &flags, options)
     };

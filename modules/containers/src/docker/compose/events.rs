@@ -37,7 +37,8 @@ pub(super) fn parse(log: &str, running: Option<&[String]>) -> Vec<Event> {
         let [kind, name, status] = words[..] else { continue };
         let name = without_temporary_prefix(name.trim_matches('"'));
         let was_stopped = matches!(status, "Stopping" | "Stopped")
-            && running.is_some_and(|running| !running.iter().any(|own| own == name));
+            && running
+                .is_some_and(|running| !running.iter().any(|running_name| running_name == name));
         let event =
             Event { kind: kind.to_lowercase(), name: name.to_owned(), status: status.to_owned() };
         if KINDS.contains(&kind) && !was_stopped && !events.contains(&event) {
@@ -77,11 +78,11 @@ pub(super) fn changes(events: &[Event], is_dry_run: bool) -> Vec<Change> {
     resources.sort_unstable();
     resources.dedup();
     // In a dry run, the containers that it pretends to remove keep their networks in use.
-    let frees_networks = is_dry_run
+    let plans_container_removal = is_dry_run
         && events.iter().any(|event| event.kind == "container" && event.status == "Removed");
     let mut changes = Vec::new();
     for (kind, name) in resources {
-        let has = |status: &str| {
+        let has_status = |status: &str| {
             events
                 .iter()
                 .any(|event| event.kind == kind && event.name == name && event.status == status)
@@ -91,20 +92,21 @@ pub(super) fn changes(events: &[Event], is_dry_run: bool) -> Vec<Change> {
         };
         let update =
             |before: &str, after: &str| change(Action::Update, before.into(), after.into());
-        let is_removed = has("Removed") || kind == "network" && frees_networks && has("Removing");
+        let is_removed = has_status("Removed")
+            || kind == "network" && plans_container_removal && has_status("Removing");
         if is_removed {
             changes.push(change(Action::Delete, "present".into(), Value::Null));
         }
-        if has("Created") && !has("Recreated") {
-            let state = if has("Started") { "started" } else { "present" };
+        if has_status("Created") && !has_status("Recreated") {
+            let state = if has_status("Started") { "started" } else { "present" };
             changes.push(change(Action::Create, Value::Null, state.into()));
-        } else if has("Recreated") {
+        } else if has_status("Recreated") {
             changes.push(update("present", "recreated"));
-        } else if has("Restarting") || has("Stopped") && has("Started") {
+        } else if has_status("Restarting") || has_status("Stopped") && has_status("Started") {
             changes.push(update("present", "restarted"));
-        } else if has("Started") {
+        } else if has_status("Started") {
             changes.push(update("stopped", "started"));
-        } else if has("Stopped") && !is_removed {
+        } else if has_status("Stopped") && !is_removed {
             changes.push(update("started", "stopped"));
         }
     }

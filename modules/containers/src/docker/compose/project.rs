@@ -53,10 +53,11 @@ impl Project {
                 ));
             }
         };
-        let inside = |files: &[PathBuf]| -> Vec<PathBuf> {
+        let join_to_directory = |files: &[PathBuf]| -> Vec<PathBuf> {
             files.iter().map(|file| directory.join(file)).collect()
         };
-        let (files, env_files) = (inside(&args.files), inside(&args.env_files));
+        let (files, env_files) =
+            (join_to_directory(&args.files), join_to_directory(&args.env_files));
         let project = Project {
             directory,
             name: args.project_name.clone(),
@@ -88,7 +89,7 @@ impl Project {
         let names = host.files().names(&self.directory)?.unwrap_or_default();
         let mut has_default_file = false;
         for name in DEFAULT_FILES.into_iter().chain([".env"]) {
-            if names.iter().any(|own| Path::new(own) == Path::new(name)) {
+            if names.iter().any(|entry_name| Path::new(entry_name) == Path::new(name)) {
                 host.files().read(&self.directory.join(name))?;
                 has_default_file |= name != ".env";
             }
@@ -116,14 +117,14 @@ impl Project {
         if inputs.iter().all(|file| stage.place(file) == *file) {
             return self.model(args, host);
         }
-        let placed = |files: &[PathBuf]| -> Vec<PathBuf> {
+        let staged_paths = |files: &[PathBuf]| -> Vec<PathBuf> {
             files.iter().map(|file| stage.place(file)).collect()
         };
         let mut staged = Project {
             directory: stage.place(&inputs[0]).parent().unwrap_or(&self.directory).to_path_buf(),
             name: self.name.clone(),
-            files: placed(&self.files),
-            env_files: placed(&self.env_files),
+            files: staged_paths(&self.files),
+            env_files: staged_paths(&self.env_files),
             _scratch: None,
         };
         let mut model = staged.model(args, host)?;

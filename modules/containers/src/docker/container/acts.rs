@@ -25,7 +25,7 @@ const API_MINOR_MAC_ON_CONNECT: u32 = 54;
 /// The inputs for creating a container.
 pub(super) struct CreationInputs<'a> {
     pub(super) desired: &'a [Setting],
-    pub(super) kept: &'a CarriedOver,
+    pub(super) carried_over: &'a CarriedOver,
     /// `network_mode`, resolved.
     pub(super) mode: Option<&'a str>,
     pub(super) image: Option<&'a Json>,
@@ -47,7 +47,7 @@ impl ContainerTask<'_> {
         for setting in creation.desired {
             set_at_path(&mut body, setting.path, setting.sent.clone());
         }
-        creation.kept.add_mounts_to(&mut body);
+        creation.carried_over.add_mounts_to(&mut body);
         let name = match &args.image {
             Some(name) if is_image_id(name) => {
                 creation.image.and_then(|i| i["Id"].as_str()).unwrap_or(name).to_string()
@@ -68,11 +68,11 @@ impl ContainerTask<'_> {
                 body["StdinOnce"] = json!(true);
             }
         }
-        if let Some(mode) = &creation.kept.mode {
+        if let Some(mode) = &creation.carried_over.mode {
             body["HostConfig"]["NetworkMode"] = json!(mode);
         }
-        let mode = creation.mode.or(creation.kept.mode.as_deref());
-        let networks = &creation.kept.networks;
+        let mode = creation.mode.or(creation.carried_over.mode.as_deref());
+        let networks = &creation.carried_over.networks;
         let minor = api_minor(&self.engine, host)?;
         // Older Docker versions accept only one network when creating a container.
         let mut endpoints = serde_json::Map::new();
@@ -116,16 +116,16 @@ impl ContainerTask<'_> {
             host.warn(format!("Docker warning: {warning}"));
         }
         let id = created["Id"].as_str().unwrap_or_default().to_string();
-        let joined =
+        let inspection =
             host.docker_get(&self.engine, &format!("/containers/{id}/json"))?.unwrap_or_default();
         let strict = args.networks.is_some()
             && self.comparisons.of("networks", Shape::Set) == Strictness::Strict;
-        let mut steps = NetworkChanges::to(networks, &joined, strict);
+        let mut network_changes = NetworkChanges::compute(networks, &inspection, strict);
         // Networks connected at creation already have their settings, although Docker reports them
         // only once the container runs.
-        steps.leave.retain(|name| !endpoints.contains_key(name));
-        steps.join.retain(|network| !endpoints.contains_key(&network.name));
-        steps.take(&id, &self.engine, host)?;
+        network_changes.leave.retain(|name| !endpoints.contains_key(name));
+        network_changes.join.retain(|network| !endpoints.contains_key(&network.name));
+        network_changes.apply(&id, &self.engine, host)?;
         Ok(id)
     }
 
@@ -170,12 +170,12 @@ impl ContainerTask<'_> {
         Ok(())
     }
 
-    /// Starts, stops, pauses or unpauses a container to take it from `now` to `after`, or only
-    /// restarts it if `restart`. Returns true if it was started; a restart does not count.
-    pub(super) fn run(
+    /// Starts, stops, pauses or unpauses a container to take it from `current_status` to `after`,
+    /// or only restarts it if `restart`. Returns true if it was started; a restart does not count.
+    pub(super) fn transition(
         &self,
         id: &str,
-        now: Status,
+        current_status: Status,
         after: Status,
         restart: bool,
         host: &mut Host,
@@ -188,26 +188,26 @@ impl ContainerTask<'_> {
                 .map(|_| ())
         };
         if restart {
-            let stop =
+            let stop_query =
                 self.args.stop_timeout.map_or(String::new(), |seconds| format!("?t={seconds}"));
             let call = Call {
                 patience: self.stop_request_timeout(),
-                ..Call::new("POST", format!("/containers/{id}/restart{stop}"))
+                ..Call::new("POST", format!("/containers/{id}/restart{stop_query}"))
             };
             host.docker_modify(&self.engine, &call)?
                 .map(|a| a.require("Error restarting container"))
                 .transpose()?;
             return Ok(false);
         }
-        if after == Status::Stopped && now.is_running_or_paused() {
-            self.stop(id, now, host)?;
+        if after == Status::Stopped && current_status.is_running_or_paused() {
+            self.stop(id, current_status, host)?;
         }
-        let start =
-            matches!(after, Status::Running | Status::Paused) && !now.is_running_or_paused();
+        let start = matches!(after, Status::Running | Status::Paused)
+            && !current_status.is_running_or_paused();
         if start {
             post_action(host, "start", "Error starting container")?;
         }
-        match (now == Status::Paused, after) {
+        match (current_status == Status::Paused, after) {
             (false, Status::Paused) => post_action(host, "pause", "Error pausing container")?,
             (true, Status::Running) => post_action(host, "unpause", "Error unpausing container")?,
             _ => {}
@@ -222,7 +222,7 @@ impl ContainerTask<'_> {
             patience: Some(Duration::ZERO),
             ..Call::new("POST", format!("/containers/{id}/wait"))
         };
-        let ended = host
+        let wait_result = host
             .docker_modify(&self.engine, &call)?
             .unwrap_or_default()
             .require("Error waiting for container")?
@@ -233,7 +233,7 @@ impl ContainerTask<'_> {
         if self.args.cleanup {
             self.remove(&container, host)?;
         }
-        Ok((ended["StatusCode"].as_i64().unwrap_or(0), output))
+        Ok((wait_result["StatusCode"].as_i64().unwrap_or(0), output))
     }
 
     /// Returns a container's logs, stdout before stderr, or a note on why they cannot be read.

@@ -9,7 +9,7 @@ use protocol::outcome::ModuleError;
 #[derive(Debug, Default)]
 pub(super) struct Comparisons {
     all: Option<Strictness>,
-    each: Vec<(&'static str, Strictness)>,
+    per_option: Vec<(&'static str, Strictness)>,
 }
 
 impl Comparisons {
@@ -49,13 +49,13 @@ impl Comparisons {
                 );
                 return Err(ModuleError::failed(message));
             }
-            read.each.push((name, strictness));
+            read.per_option.push((name, strictness));
         }
         if args.ignore_image {
-            read.each.push(("image", Strictness::Ignore));
+            read.per_option.push(("image", Strictness::Ignore));
         }
         if args.purge_networks {
-            read.each.push(("networks", Strictness::Strict));
+            read.per_option.push(("networks", Strictness::Strict));
         }
         Ok(read)
     }
@@ -63,12 +63,15 @@ impl Comparisons {
     /// Returns how strictly an option is compared: by its own entry, else by `*`, else by its
     /// default.
     pub(super) fn of(&self, option: &str, shape: Shape) -> Strictness {
-        let own =
-            self.each.iter().find(|(name, _)| *name == option).map(|(_, strictness)| *strictness);
+        let option_strictness = self
+            .per_option
+            .iter()
+            .find(|(name, _)| *name == option)
+            .map(|(_, strictness)| *strictness);
         // A different stop timeout alone does not justify recreating the container.
         let default_strictness =
             if option == "stop_timeout" { Strictness::Ignore } else { shape.default_strictness() };
-        own.or(self.all).unwrap_or(default_strictness)
+        option_strictness.or(self.all).unwrap_or(default_strictness)
     }
 }
 

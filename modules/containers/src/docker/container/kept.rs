@@ -38,18 +38,18 @@ impl CarriedOver {
         engine: &Engine,
         host: &mut Host,
     ) -> Result<CarriedOver, ModuleError> {
-        let mut kept = CarriedOver { networks: wanted.to_vec(), ..CarriedOver::default() };
+        let mut carried_over = CarriedOver { networks: wanted.to_vec(), ..CarriedOver::default() };
         if old.is_null() {
-            return Ok(kept);
+            return Ok(carried_over);
         }
-        let taken = task_mount_targets(args, engine, host)?;
-        kept.mount(args, old, &taken, comparisons);
-        kept.carry_over_networks(
+        let task_targets = task_mount_targets(args, engine, host)?;
+        carried_over.mount(args, old, &task_targets, comparisons);
+        carried_over.carry_over_networks(
             old,
             mode,
             comparisons.of("networks", Shape::Set) == Strictness::Strict,
         );
-        for network in kept.networks.split_off(wanted.len()) {
+        for network in carried_over.networks.split_off(wanted.len()) {
             let name = network.name.as_str();
             let exists = match host.remembered("network", name) {
                 Some(known) => !matches!(known, Value::Null),
@@ -57,18 +57,24 @@ impl CarriedOver {
             };
             // Skip networks that no longer exist.
             if exists {
-                kept.networks.push(network);
+                carried_over.networks.push(network);
             } else {
-                kept.mode.take_if(|mode| mode == name);
+                carried_over.mode.take_if(|mode| mode == name);
             }
         }
-        Ok(kept)
+        Ok(carried_over)
     }
 
-    /// Sorts the old container's mounts at paths not in `taken` into those carried over and those
-    /// left behind. Anonymous volumes and mounts at the image's volume paths are carried over by
-    /// default, as Compose does.
-    fn mount(&mut self, args: &Args, old: &Json, taken: &[String], comparisons: &Comparisons) {
+    /// Sorts the old container's mounts at paths not in `task_targets` into those carried over and
+    /// those left behind. Anonymous volumes and mounts at the image's volume paths are carried over
+    /// by default, as Compose does.
+    fn mount(
+        &mut self,
+        args: &Args,
+        old: &Json,
+        task_targets: &[String],
+        comparisons: &Comparisons,
+    ) {
         let strict = |option: &str, given: bool| {
             given && comparisons.of(option, Shape::Set) == Strictness::Strict
         };
@@ -78,22 +84,22 @@ impl CarriedOver {
             let is_volume = mount["Type"] == "volume";
             let source =
                 mount[if is_volume { "Name" } else { "Source" }].as_str().unwrap_or_default();
-            let Some(place) = mount["Destination"]
+            let Some(destination) = mount["Destination"]
                 .as_str()
-                .filter(|place| !taken.iter().any(|other| other == place))
+                .filter(|destination| !task_targets.iter().any(|other| other == destination))
             else {
                 continue;
             };
             if source.is_empty() || !is_volume && mount["Type"] != "bind" {
                 continue;
             }
-            let unnamed = is_volume && is_anonymous_volume(source);
-            let of_image = json_at(old, "Config.Volumes").get(place).is_some();
-            if if unnamed { args.keep_volumes } else { of_image && !exact } {
+            let is_anonymous = is_volume && is_anonymous_volume(source);
+            let is_image_volume = json_at(old, "Config.Volumes").get(destination).is_some();
+            if if is_anonymous { args.keep_volumes } else { is_image_volume && !exact } {
                 let read_only = mount["RW"] == false;
-                self.mounts.push(json!({"Type": mount["Type"], "Source": source, "Target": place, "ReadOnly": read_only}));
+                self.mounts.push(json!({"Type": mount["Type"], "Source": source, "Target": destination, "ReadOnly": read_only}));
             } else {
-                self.dropped_mounts.push(format!("{source}:{place}"));
+                self.dropped_mounts.push(format!("{source}:{destination}"));
             }
         }
     }
@@ -117,13 +123,14 @@ impl CarriedOver {
                 network.endpoint = merged;
             }
         }
-        let own = |mode: &str| !matches!(mode, "host" | "none") && !mode.starts_with("container:");
-        if mode.is_some_and(|mode| !own(mode)) {
+        let has_own_network_stack =
+            |mode: &str| !matches!(mode, "host" | "none") && !mode.starts_with("container:");
+        if mode.is_some_and(|mode| !has_own_network_stack(mode)) {
             return;
         }
         let first = json_at(old, "HostConfig.NetworkMode")
             .as_str()
-            .filter(|mode| own(mode))
+            .filter(|mode| has_own_network_stack(mode))
             .unwrap_or_default();
         let is_first = |name: &str| {
             name == first
@@ -179,15 +186,15 @@ fn task_mount_targets(
     let volumes = args.volumes.iter().flatten().filter_map(|volume| volume.split(':').nth(1));
     let tmpfs =
         args.tmpfs.iter().flatten().map(|tmpfs| tmpfs.split(':').next().unwrap_or_default());
-    let mut places: Vec<String> =
-        volumes.chain(tmpfs).map(|place| without_trailing_slash(place).to_string()).collect();
+    let mut targets: Vec<String> =
+        volumes.chain(tmpfs).map(|target| without_trailing_slash(target).to_string()).collect();
     for mount in args.mounts.iter().flatten() {
-        let named = suboption(mount, "source").is_some()
+        let has_explicit_source = suboption(mount, "source").is_some()
             || suboption(mount, "type").is_some_and(|kind| text(kind) != "volume");
-        places.extend(
+        targets.extend(
             suboption(mount, "target")
-                .filter(|_| named)
-                .map(|place| without_trailing_slash(&text(place)).to_string()),
+                .filter(|_| has_explicit_source)
+                .map(|target| without_trailing_slash(&text(target)).to_string()),
         );
     }
     for other in args.volumes_from.iter().flatten() {
@@ -195,12 +202,12 @@ fn task_mount_targets(
             others::find(other.split(':').next().unwrap_or_default(), engine, host)?
         {
             let mounts = json_at(&other, "Mounts").as_array().cloned().unwrap_or_default();
-            places.extend(
+            targets.extend(
                 mounts.iter().filter_map(|mount| mount["Destination"].as_str().map(str::to_string)),
             );
         }
     }
-    Ok(places)
+    Ok(targets)
 }
 
 /// Strips trailing slashes from a path other than `/`.
@@ -218,13 +225,13 @@ pub(crate) fn endpoint_settings(endpoint: &Json, id: &str) -> Json {
         }
     }
     // Docker adds the container's short ID as an alias.
-    let is_own = |alias: &str| alias.len() == 12 && id.starts_with(alias);
+    let is_short_id_alias = |alias: &str| alias.len() == 12 && id.starts_with(alias);
     let aliases: Vec<&str> = endpoint["Aliases"]
         .as_array()
         .into_iter()
         .flatten()
         .filter_map(Json::as_str)
-        .filter(|alias| !is_own(alias))
+        .filter(|alias| !is_short_id_alias(alias))
         .collect();
     if !aliases.is_empty() {
         out["Aliases"] = json!(aliases);

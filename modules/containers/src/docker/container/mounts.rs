@@ -18,7 +18,7 @@ pub(super) fn mount(given: &Map) -> Result<Json, ModuleError> {
         )));
     }
     let mut out = json!({"Type": kind, "Target": target});
-    for (name, path, needs) in [
+    for (name, path, required_type) in [
         ("source", "Source", ""),
         ("consistency", "Consistency", ""),
         ("propagation", "BindOptions.Propagation", "bind"),
@@ -29,11 +29,11 @@ pub(super) fn mount(given: &Map) -> Result<Json, ModuleError> {
             "volume image",
         ),
     ] {
-        if let Some(value) = option_for_type(given, name, needs, &kind)? {
+        if let Some(value) = option_for_type(given, name, required_type, &kind)? {
             super::set_at_path(&mut out, path, json!(text(value)));
         }
     }
-    for (name, path, needs) in [
+    for (name, path, required_type) in [
         ("read_only", "ReadOnly", ""),
         ("create_mountpoint", "BindOptions.CreateMountpoint", "bind"),
         ("non_recursive", "BindOptions.NonRecursive", "bind"),
@@ -41,7 +41,7 @@ pub(super) fn mount(given: &Map) -> Result<Json, ModuleError> {
         ("read_only_non_recursive", "BindOptions.ReadOnlyNonRecursive", "bind"),
         ("no_copy", "VolumeOptions.NoCopy", "volume"),
     ] {
-        if let Some(value) = option_for_type(given, name, needs, &kind)? {
+        if let Some(value) = option_for_type(given, name, required_type, &kind)? {
             let enabled = bool::from_value(value)
                 .map_err(|why| ModuleError::failed(format!("mounts: {name} {why}")))?;
             super::set_at_path(&mut out, path, json!(enabled));

@@ -58,7 +58,7 @@ pub(super) struct NetworkChanges {
     /// Networks to connect to.
     pub(super) join: Vec<Wanted>,
     /// The network names before and after, for the diff.
-    pub(super) shown: (Vec<String>, Vec<String>),
+    pub(super) diff: (Vec<String>, Vec<String>),
 }
 
 impl NetworkChanges {
@@ -80,7 +80,7 @@ impl NetworkChanges {
         {
             return NetworkChanges::default();
         }
-        NetworkChanges::to(
+        NetworkChanges::compute(
             wanted,
             container,
             strictness == Strictness::Strict && args.networks.is_some(),
@@ -88,39 +88,43 @@ impl NetworkChanges {
     }
 
     /// Returns the steps that connect a container to the `wanted` networks, reconnecting where
-    /// settings differ; `only` also disconnects it from all others.
-    pub(super) fn to(wanted: &[Wanted], container: &Json, only: bool) -> NetworkChanges {
-        let mut steps = NetworkChanges::default();
+    /// settings differ; `is_exclusive` also disconnects it from all others.
+    pub(super) fn compute(
+        wanted: &[Wanted],
+        container: &Json,
+        is_exclusive: bool,
+    ) -> NetworkChanges {
+        let mut changes = NetworkChanges::default();
         // A container that shares the network stack of another container or the host has no
         // networks of its own.
         let existing =
             json_at(container, "NetworkSettings.Networks").as_object().cloned().unwrap_or_default();
-        steps.shown.0 = existing.keys().cloned().collect();
-        steps.shown.1 = steps.shown.0.clone();
+        changes.diff.0 = existing.keys().cloned().collect();
+        changes.diff.1 = changes.diff.0.clone();
         for network in wanted {
             match existing.get(&network.name) {
                 Some(endpoint) if endpoint_matches(&network.endpoint, endpoint) => {}
                 Some(_) => {
-                    steps.leave.push(network.name.clone());
-                    steps.join.push(network.clone());
+                    changes.leave.push(network.name.clone());
+                    changes.join.push(network.clone());
                 }
                 None => {
-                    steps.join.push(network.clone());
-                    steps.shown.1.push(network.name.clone());
+                    changes.join.push(network.clone());
+                    changes.diff.1.push(network.name.clone());
                 }
             }
         }
-        if only {
+        if is_exclusive {
             let others =
                 existing.keys().filter(|name| !wanted.iter().any(|w| w.name == **name)).cloned();
-            steps.leave.extend(others);
-            steps.shown.1.retain(|name| wanted.iter().any(|w| w.name == *name));
+            changes.leave.extend(others);
+            changes.diff.1.retain(|name| wanted.iter().any(|w| w.name == *name));
         }
-        steps
+        changes
     }
 
     /// Carries out the steps: disconnects the container from `leave`, then connects it to `join`.
-    pub(super) fn take(
+    pub(super) fn apply(
         &self,
         id: &str,
         engine: &Engine,
@@ -154,14 +158,14 @@ fn endpoint_matches(wanted: &Json, existing: &Json) -> bool {
             .map(str::to_string)
             .collect::<Vec<_>>()
     };
-    let holds =
+    let contains_all =
         |key: &str| names(&wanted[key]).iter().all(|name| names(&existing[key]).contains(name));
     let mac =
         |json: &Json| json["MacAddress"].as_str().map(|mac| mac.to_lowercase().replace('-', ":"));
     address("IPAMConfig.IPv4Address", "IPAddress")
         && address("IPAMConfig.IPv6Address", "GlobalIPv6Address")
-        && holds("Aliases")
-        && holds("Links")
+        && contains_all("Aliases")
+        && contains_all("Links")
         && (wanted["MacAddress"].is_null() || mac(wanted) == mac(existing))
 }
 
@@ -237,10 +241,10 @@ pub(super) fn mode(args: &Args) -> Option<String> {
 
 /// Predicts, for a plan, the container's map from network name to endpoint settings.
 pub(super) fn predict_endpoints(wanted: &[Wanted], mode: Option<&str>) -> Value {
-    let plain = mode
+    let mode_network = mode
         .filter(|m| !m.starts_with("container:"))
         .map(|m| if m == "default" { "bridge" } else { m });
-    let first = plain
+    let first = mode_network
         .or(wanted.is_empty().then_some("bridge"))
         .map(|name| (name.to_string(), Value::map::<&str>([])));
     let others = wanted.iter().map(|w| (w.name.clone(), Value::from_json(&w.endpoint)));

@@ -138,7 +138,11 @@ impl SettingsBuilder<'_> {
         self.add(option, path, Shape::Value, json!(namespace.mode));
         self.modify_last(|setting| {
             setting.pending_container = namespace.pending_container.clone();
-            if setting.existing.as_str().is_some_and(|shown| namespace.is(shown)) {
+            if setting
+                .existing
+                .as_str()
+                .is_some_and(|reported_mode| namespace.matches(reported_mode))
+            {
                 setting.existing = setting.wanted.clone();
             }
         });
@@ -177,7 +181,7 @@ pub(super) fn desired(
 
 /// Adds the options for the container's process: command, user, health check and so on.
 fn add_process_options(args: &Args, desired: &mut SettingsBuilder<'_>) -> Result<(), ModuleError> {
-    let handled = |words: Vec<String>| match args.command_handling {
+    let apply_command_handling = |words: Vec<String>| match args.command_handling {
         // Docker treats an empty list as a request for the image's default.
         _ if words.is_empty() => Ok(None),
         CommandHandling::Correct => Ok(Some(words)),
@@ -187,14 +191,14 @@ fn add_process_options(args: &Args, desired: &mut SettingsBuilder<'_>) -> Result
     };
     let command = match args.command.as_ref().map(Value::reveal) {
         None | Some(Value::Null) => None,
-        Some(Value::List(items)) => handled(items.iter().map(text).collect())?,
+        Some(Value::List(items)) => apply_command_handling(items.iter().map(text).collect())?,
         Some(line) => Some(
             host::processes::command::words(&text(line))
                 .map_err(|why| ModuleError::failed(format!("command: {why}")))?,
         ),
     };
     desired.list("command", "Cmd", Shape::List, command.as_ref());
-    let entrypoint = args.entrypoint.clone().map(handled).transpose()?.flatten();
+    let entrypoint = args.entrypoint.clone().map(apply_command_handling).transpose()?.flatten();
     desired.list("entrypoint", "Entrypoint", Shape::List, entrypoint.as_ref());
     desired.value("user", "User", args.user.clone());
     desired.value("working_dir", "WorkingDir", args.working_dir.clone());
@@ -214,13 +218,13 @@ fn add_process_options(args: &Args, desired: &mut SettingsBuilder<'_>) -> Result
 /// Converts the option `healthcheck` to the form of Docker's API.
 fn healthcheck(given: &Map) -> Result<Json, ModuleError> {
     let mut out = serde_json::Map::new();
-    let compatible = suboption(given, "test_cli_compatible")
+    let is_cli_compatible = suboption(given, "test_cli_compatible")
         .map(bool::from_value)
         .transpose()
         .map_err(ModuleError::failed)?
         .unwrap_or(false);
     match suboption(given, "test").map(Value::reveal) {
-        None if compatible => {}
+        None if is_cli_compatible => {}
         None => return Ok(json!({"Test": ["NONE"]})),
         Some(Value::List(words)) => {
             let words: Vec<String> = words.iter().map(text).collect();
@@ -312,12 +316,12 @@ fn limits(args: &Args, desired: &mut SettingsBuilder<'_>) -> Result<(), ModuleEr
 }
 
 fn ulimit(text: &str) -> Result<Json, ModuleError> {
-    let wrong =
+    let invalid_ulimit =
         || ModuleError::failed(format!("ulimits: {text:?} is not NAME:SOFT or NAME:SOFT:HARD"));
     let mut parts = text.split(':');
-    let name = parts.next().filter(|n| !n.is_empty()).ok_or_else(wrong)?;
-    let soft: i64 = parts.next().and_then(|n| n.parse().ok()).ok_or_else(wrong)?;
-    let hard: i64 = parts.next().map_or(Ok(soft), |n| n.parse().map_err(|_| wrong()))?;
+    let name = parts.next().filter(|n| !n.is_empty()).ok_or_else(invalid_ulimit)?;
+    let soft: i64 = parts.next().and_then(|n| n.parse().ok()).ok_or_else(invalid_ulimit)?;
+    let hard: i64 = parts.next().map_or(Ok(soft), |n| n.parse().map_err(|_| invalid_ulimit()))?;
     Ok(json!({"Name": name, "Soft": soft, "Hard": hard}))
 }
 
@@ -418,9 +422,9 @@ fn devices(args: &Args, desired: &mut SettingsBuilder<'_>) -> Result<(), ModuleE
     if let Some(devices) = &args.devices {
         let wanted = devices.iter().map(|text| {
             let mut parts = text.split(':');
-            let outside = parts.next().unwrap_or_default();
-            let inside = parts.next().unwrap_or(outside);
-            json!({"PathOnHost": outside, "PathInContainer": inside, "CgroupPermissions": parts.next().unwrap_or("rwm")})
+            let host_path = parts.next().unwrap_or_default();
+            let container_path = parts.next().unwrap_or(host_path);
+            json!({"PathOnHost": host_path, "PathInContainer": container_path, "CgroupPermissions": parts.next().unwrap_or("rwm")})
         });
         desired.add("devices", "HostConfig.Devices", Shape::Set, wanted.collect());
     }
@@ -516,13 +520,14 @@ fn add_inherited_options(
     if args.env.is_some() || args.env_file.is_some() {
         let sent: Vec<String> =
             environment.iter().map(|(name, value)| format!("{name}={value}")).collect();
-        let own = json_at(config, "Env").as_array().into_iter().flatten().filter_map(Json::as_str);
-        let kept = own
+        let inherited_env =
+            json_at(config, "Env").as_array().into_iter().flatten().filter_map(Json::as_str);
+        let not_overridden = inherited_env
             .filter(|line| {
                 !environment.iter().any(|(name, _)| line.split('=').next() == Some(name))
             })
             .map(str::to_string);
-        let wanted: Vec<String> = kept.chain(sent.iter().cloned()).collect();
+        let wanted: Vec<String> = not_overridden.chain(sent.iter().cloned()).collect();
         desired.list("env", "Env", Shape::Set, Some(&wanted));
         desired.modify_last(|setting| setting.sent = json!(sent));
     }
@@ -534,10 +539,11 @@ fn add_inherited_options(
             setting.wanted = Json::Object(all);
         });
     }
-    let mut open = ports::exposed(args.exposed_ports.as_deref().unwrap_or_default())?;
+    let mut exposed_ports = ports::exposed(args.exposed_ports.as_deref().unwrap_or_default())?;
     if let Some(published) = &args.published_ports {
         let wanted = ports::bindings(published, &context.default_ip)?;
-        open.extend(wanted.as_object().into_iter().flatten().map(|(port, _)| port.clone()));
+        exposed_ports
+            .extend(wanted.as_object().into_iter().flatten().map(|(port, _)| port.clone()));
         desired.add("published_ports", "HostConfig.PortBindings", Shape::Dict, wanted);
         desired.modify_last(|setting| setting.existing = ports::sort_bindings(&setting.existing));
     }
@@ -545,14 +551,15 @@ fn add_inherited_options(
         let names = |json: &Json| {
             json.as_object().into_iter().flatten().map(|(port, _)| port.clone()).collect::<Vec<_>>()
         };
-        open.sort();
-        open.dedup();
+        exposed_ports.sort();
+        exposed_ports.dedup();
         let sent: serde_json::Map<String, Json> =
-            open.iter().map(|port| (port.clone(), json!({}))).collect();
+            exposed_ports.iter().map(|port| (port.clone(), json!({}))).collect();
         desired.add("exposed_ports", "ExposedPorts", Shape::Set, Json::Object(sent));
-        open.extend(names(json_at(config, "ExposedPorts")));
+        exposed_ports.extend(names(json_at(config, "ExposedPorts")));
         desired.modify_last(|setting| {
-            (setting.wanted, setting.existing) = (json!(open), json!(names(&setting.existing)))
+            (setting.wanted, setting.existing) =
+                (json!(exposed_ports), json!(names(&setting.existing)))
         });
     }
     Ok(())
@@ -570,7 +577,7 @@ fn add_storage_options(
         let binds: Vec<String> = binds.into_iter().map(|bind| expand_bind(bind, host)).collect();
         desired.list("volumes", "HostConfig.Binds", Shape::Set, Some(&binds));
         desired.modify_last(|setting| {
-            let plain = |json: &Json| {
+            let normalize_binds = |json: &Json| {
                 json.as_array()
                     .into_iter()
                     .flatten()
@@ -578,7 +585,8 @@ fn add_storage_options(
                     .map(normalize_bind)
                     .collect::<Json>()
             };
-            (setting.wanted, setting.existing) = (plain(&setting.wanted), plain(&setting.existing));
+            (setting.wanted, setting.existing) =
+                (normalize_binds(&setting.wanted), normalize_binds(&setting.existing));
         });
         let sent: serde_json::Map<String, Json> =
             anonymous.into_iter().map(|path| (path.clone(), json!({}))).collect();

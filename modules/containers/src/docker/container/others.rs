@@ -53,7 +53,7 @@ pub(super) struct Namespace {
     /// The mode for the Docker API: `container:ID`, or any other mode as written in the task.
     pub(super) mode: String,
     /// Other spellings that Docker may report for the same mode.
-    same: Vec<String>,
+    aliases: Vec<String>,
     /// The name of the container that owns the namespace, if its ID is known only after apply.
     pub(super) pending_container: Option<String>,
 }
@@ -66,28 +66,29 @@ impl Namespace {
         engine: &Engine,
         host: &mut Host,
     ) -> Result<Namespace, ModuleError> {
-        let plain = Namespace { mode: mode.to_string(), ..Namespace::default() };
-        let Some(name) = mode.strip_prefix("container:") else { return Ok(plain) };
+        let unresolved = Namespace { mode: mode.to_string(), ..Namespace::default() };
+        let Some(name) = mode.strip_prefix("container:") else { return Ok(unresolved) };
         Ok(match find(name, engine, host)? {
             ContainerLookup::Exists(existing) => {
                 let id = existing["Id"].as_str().unwrap_or(name);
                 // If another client created the container, Docker reports the name that the client
                 // used.
-                let same =
+                let aliases =
                     vec![mode.to_string(), format!("container:{}", container_name(&existing))];
-                Namespace { mode: format!("container:{id}"), same, pending_container: None }
+                Namespace { mode: format!("container:{id}"), aliases, pending_container: None }
             }
             ContainerLookup::Planned(_) => {
-                Namespace { pending_container: Some(name.to_string()), ..plain }
+                Namespace { pending_container: Some(name.to_string()), ..unresolved }
             }
-            ContainerLookup::Missing => plain,
+            ContainerLookup::Missing => unresolved,
         })
     }
 
-    /// Returns true if `shown`, the mode that Docker reports, means this namespace.
-    pub(super) fn is(&self, shown: &str) -> bool {
-        self.mode == shown
-            || self.pending_container.is_none() && self.same.iter().any(|same| same == shown)
+    /// Returns true if `reported_mode`, the mode that Docker reports, means this namespace.
+    pub(super) fn matches(&self, reported_mode: &str) -> bool {
+        self.mode == reported_mode
+            || self.pending_container.is_none()
+                && self.aliases.iter().any(|alias| alias == reported_mode)
     }
 }
 
@@ -97,13 +98,13 @@ pub(super) fn has_same_volumes(container: &Json, other: &Json) -> bool {
     let list = |path: &str| json_at(container, path).as_array().into_iter().flatten();
     // The container's own mounts override shared ones at the same path.
     let binds = list("HostConfig.Binds").filter_map(|bind| bind.as_str()?.split(':').nth(1));
-    let own: Vec<&str> = binds
+    let own_targets: Vec<&str> = binds
         .chain(list("HostConfig.Mounts").filter_map(|mount| mount["Target"].as_str()))
         .collect();
     let mounts = json_at(other, "Mounts").as_array().into_iter().flatten();
     let volumes = mounts.filter(|mount| {
         mount["Type"] == "volume"
-            && !own.contains(&mount["Destination"].as_str().unwrap_or_default())
+            && !own_targets.contains(&mount["Destination"].as_str().unwrap_or_default())
     });
     volumes.into_iter().all(|mount| {
         let own_mount =

@@ -54,13 +54,13 @@ fn invalid_port_error(text: &str) -> ModuleError {
     .into()
 }
 
-/// Parses `8000` or `8000-8002` into the first and last port. `whole` is only for the error
+/// Parses `8000` or `8000-8002` into the first and last port. `port_spec` is only for the error
 /// message.
-fn parse_port_range(range: &str, whole: &str) -> Result<(u16, u16), ModuleError> {
+fn parse_port_range(range: &str, port_spec: &str) -> Result<(u16, u16), ModuleError> {
     let (from, to) = range.split_once('-').unwrap_or((range, range));
     match (from.parse::<u16>(), to.parse::<u16>()) {
         (Ok(from), Ok(to)) if from <= to => Ok((from, to)),
-        _ => Err(invalid_port_error(whole)),
+        _ => Err(invalid_port_error(port_spec)),
     }
 }
 
@@ -68,29 +68,29 @@ fn parse_port_range(range: &str, whole: &str) -> Result<(u16, u16), ModuleError>
 /// host port (empty for any).
 fn expand(text: &str, default_ip: &str) -> Result<Vec<(String, String, String)>, ModuleError> {
     let (ports, protocol) = split_protocol(text);
-    let (front, container) = match ports.rsplit_once(':') {
+    let (host_part, container) = match ports.rsplit_once(':') {
         None => (None, ports),
-        Some((front, container)) => (Some(front), container),
+        Some((host_part, container)) => (Some(host_part), container),
     };
-    let (ip, host) = match front {
+    let (ip, host) = match host_part {
         None => (default_ip, ""),
         // IPv6 addresses are enclosed in brackets.
-        Some(front) => match front.rsplit_once(':') {
+        Some(host_part) => match host_part.rsplit_once(':') {
             Some((ip, host)) => (ip.trim_matches(['[', ']']), host),
-            None if front.starts_with('[') => (front.trim_matches(['[', ']']), ""),
-            None => (default_ip, front),
+            None if host_part.starts_with('[') => (host_part.trim_matches(['[', ']']), ""),
+            None => (default_ip, host_part),
         },
     };
-    if front.is_some() && ip != default_ip && ip.parse::<std::net::IpAddr>().is_err() {
+    if host_part.is_some() && ip != default_ip && ip.parse::<std::net::IpAddr>().is_err() {
         let message = format!(
             "Bind addresses for published ports must be IPv4 or IPv6 addresses, not hostnames. Use the dig lookup to resolve hostnames. (Found hostname: {ip})"
         );
         return Err(Failure::new(message).into());
     }
     let (from, to) = parse_port_range(container, text)?;
-    let inside = from..=to;
+    let container_ports = from..=to;
     if host.is_empty() {
-        return Ok(inside
+        return Ok(container_ports
             .map(|p| (format!("{p}/{protocol}"), ip.to_string(), String::new()))
             .collect());
     }
@@ -100,7 +100,7 @@ fn expand(text: &str, default_ip: &str) -> Result<Vec<(String, String, String)>,
         return Ok(vec![(format!("{from}/{protocol}"), ip.to_string(), host.to_string())]);
     }
     Ok((first..=last)
-        .zip(inside)
+        .zip(container_ports)
         .map(|(host, p)| (format!("{p}/{protocol}"), ip.to_string(), host.to_string()))
         .collect())
 }

@@ -63,10 +63,10 @@ impl ContainerTask<'_> {
         after: Status,
         host: &mut Host,
     ) -> Result<bool, ModuleError> {
-        let (name, status, former) =
+        let (name, status, old_id) =
             (self.args.name.as_str(), Status::of(old), old["Id"].as_str().unwrap_or_default());
         if status.is_running_or_paused() {
-            self.stop(former, status, host)?;
+            self.stop(old_id, status, host)?;
         }
         let backup_name = old_container_name(name);
         // An interrupted run may have left a container under either name.
@@ -75,10 +75,10 @@ impl ContainerTask<'_> {
             host,
         )?;
         if container_name(old) != backup_name {
-            self.rename(former, &backup_name, host)?;
+            self.rename(old_id, &backup_name, host)?;
         }
         self.rename(id, name, host)?;
-        let started = self.run(id, Status::Made, after, false, host)?;
+        let started = self.transition(id, Status::Created, after, false, host)?;
         if started && status.is_running_or_paused() && self.args.detach != Some(false) {
             self.watch_startup(id, host)?;
         }
@@ -224,22 +224,23 @@ impl ContainerTask<'_> {
         let (name, status) = (self.args.name.as_str(), Status::of(old));
         self.force_remove(&new_container_name(name), true, host)?;
         let id = old["Id"].as_str().unwrap_or_default();
-        let now = host.docker_get(&self.engine, &format!("/containers/{id}/json"))?;
-        if now.as_ref().is_none_or(|now| container_name(now) != name) {
+        let inspection = host.docker_get(&self.engine, &format!("/containers/{id}/json"))?;
+        if inspection.as_ref().is_none_or(|inspection| container_name(inspection) != name) {
             self.force_remove(name, true, host)?;
         }
-        let id = match &now {
+        let id = match &inspection {
             None => self.recreate_old(old, host)?,
-            Some(now) => {
-                if container_name(now) != name {
+            Some(inspection) => {
+                if container_name(inspection) != name {
                     self.rename(id, name, host)?;
                 }
                 id.to_string()
             }
         };
-        let runs = now.is_some_and(|now| Status::of(&now).is_running_or_paused());
-        if status.is_running_or_paused() && !runs {
-            self.run(&id, Status::Stopped, status, false, host)?;
+        let is_running =
+            inspection.is_some_and(|inspection| Status::of(&inspection).is_running_or_paused());
+        if status.is_running_or_paused() && !is_running {
+            self.transition(&id, Status::Stopped, status, false, host)?;
         }
         Ok(())
     }
@@ -251,10 +252,10 @@ impl ContainerTask<'_> {
         let mut body = old["Config"].clone();
         body["Image"] = old["Image"].clone();
         body["HostConfig"] = old["HostConfig"].clone();
-        let unnamed = |mount: &&Json| {
+        let is_anonymous = |mount: &&Json| {
             mount["Type"] == "volume" && mount["Name"].as_str().is_some_and(is_anonymous_volume)
         };
-        let mounts = json_at(old, "Mounts").as_array().into_iter().flatten().filter(unnamed);
+        let mounts = json_at(old, "Mounts").as_array().into_iter().flatten().filter(is_anonymous);
         let mounts =
             mounts.map(|m| json!({"Type": "volume", "Source": m["Name"], "Target": m["Destination"], "ReadOnly": m["RW"] == false}));
         CarriedOver { mounts: mounts.collect(), ..CarriedOver::default() }.add_mounts_to(&mut body);
@@ -281,7 +282,7 @@ impl ContainerTask<'_> {
             .require("Error creating container")?
             .json();
         let id = created["Id"].as_str().unwrap_or_default().to_string();
-        networks::NetworkChanges { join: networks, ..networks::NetworkChanges::default() }.take(
+        networks::NetworkChanges { join: networks, ..networks::NetworkChanges::default() }.apply(
             &id,
             &self.engine,
             host,

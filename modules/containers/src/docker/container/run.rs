@@ -60,11 +60,13 @@ pub(super) fn converge(given: &Args, host: &mut Host) -> Result<Outcome, ModuleE
     };
     let container = job.inspect(host)?;
     // The task may identify the container by its ID or an ID prefix.
-    let own = Some(container_name(&container))
-        .filter(|own| !own.is_empty() && *own != old_container_name(&args.name));
-    let named = Args { name: own.unwrap_or(&args.name).to_string(), ..args.clone() };
-    job.args = &named;
-    host.declare("container", named.name.as_str(), args.state == State::Absent);
+    let actual_name = Some(container_name(&container)).filter(|actual_name| {
+        !actual_name.is_empty() && *actual_name != old_container_name(&args.name)
+    });
+    let resolved_args =
+        Args { name: actual_name.unwrap_or(&args.name).to_string(), ..args.clone() };
+    job.args = &resolved_args;
+    host.declare("container", resolved_args.name.as_str(), args.state == State::Absent);
     if args.state == State::Absent {
         job.remove_with_leftovers(&container, host)?;
         return Ok(Outcome::new().with("container", Value::Null));
@@ -82,7 +84,7 @@ impl ContainerTask<'_> {
             ContainerLookup::Missing => Json::Null,
         };
         if host.remembered("container", name).is_none()
-            && matches!(Status::of(&existing), Status::Missing | Status::Made)
+            && matches!(Status::of(&existing), Status::Missing | Status::Created)
         {
             // An interrupted replacement leaves the old container under another name.
             let backup = host.docker_get(
@@ -107,7 +109,7 @@ impl ContainerTask<'_> {
             }
             _ => image.clone().unwrap_or_default(),
         };
-        let shared = |mode: &Option<String>, host: &mut Host| {
+        let find_namespace = |mode: &Option<String>, host: &mut Host| {
             mode.as_ref().map(|mode| Namespace::find(mode, &self.engine, host)).transpose()
         };
         let context = Context {
@@ -115,9 +117,9 @@ impl ContainerTask<'_> {
             image: &inherited,
             engine: &self.engine,
             default_ip: networks::default_ip(args, &wanted, &self.engine, host)?,
-            network_mode: shared(&networks::mode(args), host)?,
-            ipc_mode: shared(&args.ipc_mode, host)?,
-            pid_mode: shared(&args.pid_mode, host)?,
+            network_mode: find_namespace(&networks::mode(args), host)?,
+            ipc_mode: find_namespace(&args.ipc_mode, host)?,
+            pid_mode: find_namespace(&args.pid_mode, host)?,
         };
         self.check_image_labels(&inherited)?;
         let desired = desired(args, &context, host)?;
@@ -129,17 +131,17 @@ impl ContainerTask<'_> {
             && (args.recreate
                 || image_change.is_some()
                 || differing.iter().any(|setting| !setting.in_place));
-        let basis = if new || must_recreate { Json::Null } else { container.clone() };
-        let steps = if basis.is_null() {
+        let reused_container = if new || must_recreate { Json::Null } else { container.clone() };
+        let network_changes = if reused_container.is_null() {
             NetworkChanges::default()
         } else {
-            NetworkChanges::for_existing(args, &wanted, &basis, &self.comparisons)
+            NetworkChanges::for_existing(args, &wanted, &reused_container, &self.comparisons)
         };
         let status = Status::of(&container);
-        let after = self.target_status(&basis, status);
+        let after = self.target_status(&reused_container, status);
         let mode = context.network_mode.as_ref().map(|mode| mode.mode.as_str());
         let old = if must_recreate { &container } else { &Json::Null };
-        let kept =
+        let carried_over =
             CarriedOver::of(args, old, &wanted, mode, &self.comparisons, &self.engine, host)?;
         let mut change = Change::new(
             if new { Action::Create } else { Action::Update },
@@ -168,13 +170,17 @@ impl ContainerTask<'_> {
                 new_value,
             );
         }
-        if !kept.dropped_mounts.is_empty() {
+        if !carried_over.dropped_mounts.is_empty() {
             // The data is not deleted, but the new container cannot access it.
-            change = change.field("mounts left behind", kept.dropped_mounts.clone(), Value::Null);
+            change = change.field(
+                "mounts left behind",
+                carried_over.dropped_mounts.clone(),
+                Value::Null,
+            );
         }
         let backup_name = old_container_name(&args.name);
-        let misnamed = container_name(&container) == backup_name;
-        if misnamed {
+        let has_backup_name = container_name(&container) == backup_name;
+        if has_backup_name {
             change = change.field("name", backup_name, args.name.as_str());
         }
         if new && !wanted.is_empty() {
@@ -184,8 +190,12 @@ impl ContainerTask<'_> {
                 wanted.iter().map(|w| w.name.clone()).collect::<Vec<_>>(),
             );
         }
-        if !steps.is_empty() {
-            change = change.field("networks", steps.shown.0.clone(), steps.shown.1.clone());
+        if !network_changes.is_empty() {
+            change = change.field(
+                "networks",
+                network_changes.diff.0.clone(),
+                network_changes.diff.1.clone(),
+            );
         }
         if status != after {
             change = change.field(
@@ -202,40 +212,40 @@ impl ContainerTask<'_> {
         if restart {
             change = change.field("restarted", false, true);
         }
-        let mut ended = None;
+        let mut exit_result = None;
         if !change.fields.is_empty() {
             let creation = CreationInputs {
                 desired: &desired,
-                kept: &kept,
+                carried_over: &carried_over,
                 mode,
                 image: image.as_ref(),
                 old: &container,
             };
-            let planned = predict_inspection(&basis, &creation, &context, self, after);
+            let planned = predict_inspection(&reused_container, &creation, &context, self, after);
             host.perform_change(change, Value::from_json(&planned), |host| {
                 let (id, started) = if new {
                     let id = self.create(&args.name, &creation, host)?;
-                    let started = self.run(&id, status, after, false, host)?;
+                    let started = self.transition(&id, status, after, false, host)?;
                     (id, started)
                 } else if must_recreate {
                     self.replace(&container, &creation, after, host)?
                 } else {
                     let id = container["Id"].as_str().unwrap_or_default().to_string();
-                    if misnamed {
+                    if has_backup_name {
                         self.restore_old_name(&id, host)?;
                     }
                     self.update(&id, &differing, &container, host)?;
-                    steps.take(&id, &self.engine, host)?;
-                    let started = self.run(&id, status, after, restart, host)?;
+                    network_changes.apply(&id, &self.engine, host)?;
+                    let started = self.transition(&id, status, after, restart, host)?;
                     (id, started)
                 };
                 if started && args.detach == Some(false) {
-                    ended = Some(self.wait(&id, host)?);
+                    exit_result = Some(self.wait(&id, host)?);
                 }
                 Ok(())
             })?;
         }
-        self.finish(ended, host)
+        self.finish(exit_result, host)
     }
 
     /// Waits for the container to become healthy if `state: healthy`, then builds the return
@@ -358,8 +368,11 @@ impl ContainerTask<'_> {
         if is_same || full_name(&old) != full_name(&new) {
             return Ok(Some((Value::from(old), Value::from(new))));
         }
-        let numbered = |name: &str, id: &str| Value::from(format!("{name} ({})", short_id(id)));
-        Ok(Some((numbered(&old, old_id), numbered(&new, image["Id"].as_str().unwrap_or_default()))))
+        let name_with_id = |name: &str, id: &str| Value::from(format!("{name} ({})", short_id(id)));
+        Ok(Some((
+            name_with_id(&old, old_id),
+            name_with_id(&new, image["Id"].as_str().unwrap_or_default()),
+        )))
     }
 
     /// Returns the first tag of the image with this ID, or the ID if it has none.
@@ -392,26 +405,29 @@ impl ContainerTask<'_> {
         )))
     }
 
-    /// Returns the status that the container should have after the task. `basis` is the container,
-    /// or null if it is created or recreated; `status` is its status before the task.
-    fn target_status(&self, basis: &Json, status: Status) -> Status {
-        let now = Status::of(basis);
+    /// Returns the status that the container should have after the task. `reused_container` is the
+    /// container, or null if it is created or recreated; `status` is its status before the task.
+    fn target_status(&self, reused_container: &Json, status: Status) -> Status {
+        let current_status = Status::of(reused_container);
         match self.args.state {
             State::Started | State::Healthy if self.args.paused == Some(true) => Status::Paused,
             State::Started | State::Healthy
-                if now == Status::Paused && self.args.paused.is_none() =>
+                if current_status == Status::Paused && self.args.paused.is_none() =>
             {
                 Status::Paused
             }
             State::Started | State::Healthy => Status::Running,
-            State::Stopped if now.is_running_or_paused() => Status::Stopped,
+            State::Stopped if current_status.is_running_or_paused() => Status::Stopped,
             // Create without starting. A container that never ran is equivalent to one that has
             // exited.
-            _ if basis.is_null() && !status.is_running_or_paused() && status != Status::Missing => {
+            _ if reused_container.is_null()
+                && !status.is_running_or_paused()
+                && status != Status::Missing =>
+            {
                 status
             }
-            _ if basis.is_null() => Status::Made,
-            _ => now,
+            _ if reused_container.is_null() => Status::Created,
+            _ => current_status,
         }
     }
 }
@@ -419,8 +435,9 @@ impl ContainerTask<'_> {
 /// Returns true if the container was created from the image. With the containerd image store,
 /// Docker may report the platform-specific manifest instead of the multi-platform index.
 fn uses_image(container: &Json, image: &Json) -> bool {
-    let one = json_at(container, "ImageManifestDescriptor.digest");
-    container["Image"] == image["Id"] || !one.is_null() && *one == image["Id"]
+    let manifest_digest = json_at(container, "ImageManifestDescriptor.digest");
+    container["Image"] == image["Id"]
+        || !manifest_digest.is_null() && *manifest_digest == image["Id"]
 }
 
 fn tag_of(image: &Json) -> Option<&str> {
@@ -444,21 +461,22 @@ pub(super) fn full_name(name: &str) -> String {
 /// Predicts the container's inspection data after this task, for later tasks of the plan. A new
 /// container has no ID yet.
 fn predict_inspection(
-    basis: &Json,
+    reused_container: &Json,
     creation: &CreationInputs<'_>,
     context: &Context<'_>,
     job: &ContainerTask<'_>,
     after: Status,
 ) -> Json {
-    let mut container = if basis.is_null() { json!({}) } else { basis.clone() };
+    let mut container =
+        if reused_container.is_null() { json!({}) } else { reused_container.clone() };
     let mut planned = container["Planned"].take();
     for setting in creation.desired {
         if !planned.is_object() {
             planned = json!({});
         }
-        let kept = setting.is_satisfied(&job.comparisons) && !basis.is_null();
+        let is_unchanged = setting.is_satisfied(&job.comparisons) && !reused_container.is_null();
         planned[setting.path] =
-            if kept { setting.existing.clone() } else { setting.wanted.clone() };
+            if is_unchanged { setting.existing.clone() } else { setting.wanted.clone() };
     }
     container["Planned"] = if planned.is_null() { json!({}) } else { planned };
     if let Some(image) = creation.image {
@@ -467,18 +485,18 @@ fn predict_inspection(
     if let Some(name) = &job.args.image {
         set_at_path(&mut container, "Config.Image", json!(name));
     }
-    if basis.is_null() {
+    if reused_container.is_null() {
         container["Mounts"] = predict_mounts(creation, context.image);
-    } else if container_name(basis) != job.args.name {
+    } else if container_name(reused_container) != job.args.name {
         container["Name"] = json!(format!("/{}", job.args.name));
     }
-    let mode = creation.mode.or(creation.kept.mode.as_deref());
-    let wanted = &creation.kept.networks;
+    let mode = creation.mode.or(creation.carried_over.mode.as_deref());
+    let wanted = &creation.carried_over.networks;
     let mut networks =
         networks::predict_endpoints(wanted, mode.filter(|_| !wanted.is_empty() || mode.is_some()))
             .to_json();
     if let (Json::Object(own), Json::Object(all)) =
-        (json_at(basis, "NetworkSettings.Networks"), &mut networks)
+        (json_at(reused_container, "NetworkSettings.Networks"), &mut networks)
     {
         all.retain(|name, _| own.contains_key(name) || wanted.iter().any(|w| w.name == *name));
         all.extend(
@@ -495,15 +513,24 @@ fn predict_inspection(
 /// Predicts the `Mounts` of a container yet to be created, for those that share its volumes. New
 /// volumes have no name yet.
 fn predict_mounts(creation: &CreationInputs<'_>, image: &Json) -> Json {
-    let kept = creation
-        .kept
+    let carried_mounts = creation
+        .carried_over
         .mounts
         .iter()
         .map(|m| json!({"Type": m["Type"], "Name": m["Source"], "Destination": m["Target"]}));
-    let of_image =
-        json_at(image, "Config.Volumes").as_object().into_iter().flatten().map(|(place, _)| place);
-    let fresh =
-        of_image.filter(|place| !creation.kept.mounts.iter().any(|m| m["Target"] == **place));
-    kept.chain(fresh.map(|place| json!({"Type": "volume", "Name": null, "Destination": place})))
+    let image_volumes = json_at(image, "Config.Volumes")
+        .as_object()
+        .into_iter()
+        .flatten()
+        .map(|(destination, _)| destination);
+    let new_volumes = image_volumes.filter(|destination| {
+        !creation.carried_over.mounts.iter().any(|m| m["Target"] == **destination)
+    });
+    carried_mounts
+        .chain(
+            new_volumes.map(
+                |destination| json!({"Type": "volume", "Name": null, "Destination": destination}),
+            ),
+        )
         .collect()
 }

@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Status {
     Missing,
-    Made,
+    Created,
     Stopped,
     Running,
     Paused,
@@ -21,7 +21,7 @@ impl Status {
             (true, _) => Status::Missing,
             _ if state["Paused"] == true => Status::Paused,
             _ if state["Running"] == true => Status::Running,
-            (_, "created") => Status::Made,
+            (_, "created") => Status::Created,
             _ => Status::Stopped,
         }
     }
@@ -32,7 +32,7 @@ impl Status {
     pub(super) fn word(self) -> &'static str {
         match self {
             Status::Missing => "absent",
-            Status::Made => "created",
+            Status::Created => "created",
             Status::Stopped => "stopped",
             Status::Running => "running",
             Status::Paused => "paused",

@@ -66,13 +66,13 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let by_command = "run `docker buildx build` as a command";
-    let refused = [
-        ("secrets", args.secrets.is_some(), by_command),
-        ("outputs", args.outputs.is_some(), by_command),
+    let buildx_hint = "run `docker buildx build` as a command";
+    let unsupported_options = [
+        ("secrets", args.secrets.is_some(), buildx_hint),
+        ("outputs", args.outputs.is_some(), buildx_hint),
         ("cli_context", args.cli_context.is_some(), "give `docker_host`"),
     ];
-    if let Some((name, _, hint)) = refused.iter().find(|(_, given, _)| *given) {
+    if let Some((name, _, hint)) = unsupported_options.iter().find(|(_, given, _)| *given) {
         return Err(Failure::new(format!(
             "`{name}` requires the BuildKit client, which this module does not use"
         ))

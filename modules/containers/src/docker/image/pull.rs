@@ -105,7 +105,7 @@ pub(crate) fn ensure_pulled(
     host: &mut Host,
 ) -> Result<Option<Json>, ModuleError> {
     let existing = find(name, engine, host)?;
-    let never = policy == Policy::Never || is_image_id(name);
+    let never_pull = policy == Policy::Never || is_image_id(name);
     let missing = || {
         Failure::new(format!(
             "Cannot find image with name {name}, and `pull` does not allow pulling it"
@@ -114,12 +114,12 @@ pub(crate) fn ensure_pulled(
     match &existing {
         Some(image)
             if image.is_null()
-                || never
+                || never_pull
                 || policy == Policy::Missing && matches_platform(image, platform) =>
         {
             return Ok(existing.filter(|i| !i.is_null()));
         }
-        None if never => {
+        None if never_pull => {
             return Err(match host.pending_creator(HostObject::Other) {
                 Some(why) => ModuleError::Unknown(format!("the image {name} ({why})")),
                 None => missing().into(),
@@ -176,17 +176,17 @@ fn matches_platform(image: &Json, platform: Option<&str>) -> bool {
     };
     let mut parts = platform.split('/');
     let (first, second) = (parts.next().unwrap_or_default(), parts.next());
-    let is = |key: &str, wanted: &str| {
+    let field_matches = |key: &str, wanted: &str| {
         image[key].as_str().is_none_or(|existing| existing.is_empty() || existing == wanted)
     };
     match second {
         Some(arch) => {
-            is("Os", first)
-                && is("Architecture", &normalize_arch(arch))
-                && parts.next().is_none_or(|v| is("Variant", v))
+            field_matches("Os", first)
+                && field_matches("Architecture", &normalize_arch(arch))
+                && parts.next().is_none_or(|v| field_matches("Variant", v))
         }
-        None if ["linux", "windows"].contains(&first) => is("Os", first),
-        None => is("Architecture", &normalize_arch(first)),
+        None if ["linux", "windows"].contains(&first) => field_matches("Os", first),
+        None => field_matches("Architecture", &normalize_arch(first)),
     }
 }
 

@@ -33,10 +33,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     } else {
         image_name(repository, tag.unwrap_or(&args.tag))
     };
-    let gone = image::remove(&name, args.force, args.prune, &engine, host)?;
+    let removed = image::remove(&name, args.force, args.prune, &engine, host)?;
     Ok(Outcome::new()
-        .with("image", gone.image)
-        .with("actions", gone.actions)
-        .with("untagged", gone.untagged)
-        .with("deleted", gone.deleted))
+        .with("image", removed.image)
+        .with("actions", removed.actions)
+        .with("untagged", removed.untagged)
+        .with("deleted", removed.deleted))
 }

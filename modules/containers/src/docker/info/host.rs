@@ -47,8 +47,9 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
-    let refused = |halt: ModuleError| halt.with_return_value("can_talk_to_docker", false);
-    let info = host.docker_get(&engine, "/info").map_err(refused)?.unwrap_or_default();
+    let mark_unreachable =
+        |error: ModuleError| error.with_return_value("can_talk_to_docker", false);
+    let info = host.docker_get(&engine, "/info").map_err(mark_unreachable)?.unwrap_or_default();
     let mut outcome =
         Outcome::new().with("can_talk_to_docker", true).with("host_info", value(&info));
     if args.disk_usage {

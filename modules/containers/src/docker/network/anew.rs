@@ -86,10 +86,10 @@ pub(super) fn members(
             .as_object()
             .cloned()
             .unwrap_or_default();
-        let own = network["Name"].as_str().unwrap_or_default();
+        let network_name = network["Name"].as_str().unwrap_or_default();
         let endpoint = networks
             .iter()
-            .find(|(name, endpoint)| *name == own || endpoint["NetworkID"] == network_id);
+            .find(|(name, endpoint)| *name == network_name || endpoint["NetworkID"] == network_id);
         let name =
             container["Name"].as_str().unwrap_or_default().trim_start_matches('/').to_string();
         members.push(Member {
@@ -252,13 +252,14 @@ fn restore(
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     let name = old["Name"].as_str().unwrap_or_default();
-    let now = host.docker_get(engine, &format!("/networks/{}", escaped(name)))?.unwrap_or_default();
-    if now["Id"] != old["Id"] {
-        if !now.is_null() {
-            remove(name, &self::members(&now, engine, host)?, engine, host)?;
+    let current_network =
+        host.docker_get(engine, &format!("/networks/{}", escaped(name)))?.unwrap_or_default();
+    if current_network["Id"] != old["Id"] {
+        if !current_network.is_null() {
+            remove(name, &self::members(&current_network, engine, host)?, engine, host)?;
         }
         let mut body = json!({"CheckDuplicate": true});
-        let by_other =
+        let has_config_from =
             json_at(old, "ConfigFrom.Network").as_str().is_some_and(|from| !from.is_empty());
         let keys = [
             "Name",
@@ -272,7 +273,8 @@ fn restore(
             "ConfigOnly",
             "Labels",
         ];
-        let extra_keys: &[&str] = if by_other { &["ConfigFrom"] } else { &["IPAM", "Options"] };
+        let extra_keys: &[&str] =
+            if has_config_from { &["ConfigFrom"] } else { &["IPAM", "Options"] };
         for key in keys.iter().chain(extra_keys).filter(|key| !old[**key].is_null()) {
             body[*key] = old[*key].clone();
         }

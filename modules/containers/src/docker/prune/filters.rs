@@ -14,7 +14,7 @@ pub(super) struct Filters {
     until: Option<f64>,
     labels: Vec<String>,
     /// Keep objects that have any of these labels.
-    without: Vec<String>,
+    excluded_labels: Vec<String>,
     pub(super) dangling: Option<bool>,
     pub(super) all: bool,
 }
@@ -35,7 +35,7 @@ impl Filters {
                 || vec![super::super::text(value)],
                 |all| all.iter().map(super::super::text).collect(),
             );
-            let wrong = |text: &str| {
+            let invalid_value = |text: &str| {
                 ModuleError::from(Failure::new(format!(
                     "{option}: `{text}` is not a valid value for the filter {name}"
                 )))
@@ -43,7 +43,7 @@ impl Filters {
             let parse_bool = |text: &str| match text.to_lowercase().as_str() {
                 "true" | "1" => Ok(true),
                 "false" | "0" => Ok(false),
-                _ => Err(wrong(text)),
+                _ => Err(invalid_value(text)),
             };
             if !known.contains(&name.as_str()) {
                 return Err(Failure::new(format!("{option}: invalid filter '{name}'"))
@@ -53,11 +53,13 @@ impl Filters {
             for text in &texts {
                 match name.as_str() {
                     "until" => {
-                        filters.until =
-                            Some(parse_timestamp(text, minutes_east).ok_or_else(|| wrong(text))?)
+                        filters.until = Some(
+                            parse_timestamp(text, minutes_east)
+                                .ok_or_else(|| invalid_value(text))?,
+                        )
                     }
                     "label" => filters.labels.push(text.clone()),
-                    "label!" => filters.without.push(text.clone()),
+                    "label!" => filters.excluded_labels.push(text.clone()),
                     "dangling" => filters.dangling = Some(parse_bool(text)?),
                     _ => filters.all = parse_bool(text)?,
                 }
@@ -73,11 +75,13 @@ impl Filters {
             created.as_f64().or_else(|| created.as_str().and_then(|text| parse_timestamp(text, 0)));
         let old_enough =
             self.until.is_none_or(|until| created.is_some_and(|created| created < until));
-        let has = |label: &String| match label.split_once('=') {
+        let has_label = |label: &String| match label.split_once('=') {
             Some((name, value)) => labels[name] == value,
             None => labels.get(label).is_some(),
         };
-        old_enough && self.labels.iter().all(has) && !self.without.iter().any(has)
+        old_enough
+            && self.labels.iter().all(has_label)
+            && !self.excluded_labels.iter().any(has_label)
     }
 }
 
@@ -102,18 +106,18 @@ fn parse_timestamp(text: &str, minutes_east: i64) -> Option<f64> {
             + parts.next().unwrap_or(Some(0.0))?;
         rest = &time[end..];
     }
-    let east = match rest.split_at_checked(1) {
+    let offset_minutes = match rest.split_at_checked(1) {
         None => minutes_east,
         Some(("Z", "")) => 0,
         Some((sign @ ("+" | "-"), zone)) => {
             let (hours, minutes) = zone.split_once(':')?;
-            let east = hours.parse::<i64>().ok()? * 60 + minutes.parse::<i64>().ok()?;
-            if sign == "+" { east } else { -east }
+            let offset_minutes = hours.parse::<i64>().ok()? * 60 + minutes.parse::<i64>().ok()?;
+            if sign == "+" { offset_minutes } else { -offset_minutes }
         }
         Some(_) => return None,
     };
     let days = days_from_civil(year, month, day);
-    Some((days * 86400 - east * 60) as f64 + seconds)
+    Some((days * 86400 - offset_minutes * 60) as f64 + seconds)
 }
 
 /// Converts a task's filters to the JSON of Docker's `filters` parameter: a list of strings per

@@ -18,7 +18,7 @@ pub(super) struct Unused {
     /// The API paths to delete, in order. An image has one for each tag.
     pub(super) paths: Vec<String>,
     /// The object's entries in the task's return value.
-    pub(super) shown: Vec<Json>,
+    pub(super) result_entries: Vec<Json>,
     /// The number of bytes reclaimed, if known.
     pub(super) size: Option<i64>,
 }
@@ -50,7 +50,7 @@ impl Containers {
 
     /// Returns the containers to prune: those that are not running and pass the filters.
     pub(super) fn prunable(&self, filters: &Filters, sizes: &Sizes) -> Vec<Unused> {
-        let ended = |c: &&Json| {
+        let is_prunable = |c: &&Json| {
             matches!(c["State"].as_str(), Some("created" | "exited" | "dead"))
                 && filters.accepts(&c["Created"], &c["Labels"])
         };
@@ -59,11 +59,11 @@ impl Containers {
             Some(Unused {
                 name: name_of(c).to_string(),
                 paths: vec![format!("/containers/{id}")],
-                shown: vec![json!(id)],
+                result_entries: vec![json!(id)],
                 size: sizes.0.get(id).copied(),
             })
         };
-        self.0.iter().filter(ended).filter_map(to_unused).collect()
+        self.0.iter().filter(is_prunable).filter_map(to_unused).collect()
     }
 
     fn any_uses_image(&self, image: &Json) -> bool {
@@ -79,11 +79,15 @@ impl Containers {
 
     /// Returns true if any container is attached to the network.
     fn any_in_network(&self, network: &Json) -> bool {
-        let is = |(name, endpoint): (&String, &Json)| {
+        let is_this_network = |(name, endpoint): (&String, &Json)| {
             network["Name"] == **name || endpoint["NetworkID"] == network["Id"]
         };
         self.0.iter().any(|c| {
-            json_at(c, "NetworkSettings.Networks").as_object().into_iter().flatten().any(is)
+            json_at(c, "NetworkSettings.Networks")
+                .as_object()
+                .into_iter()
+                .flatten()
+                .any(is_this_network)
         })
     }
 }
@@ -179,7 +183,7 @@ pub(super) fn images(
 ) -> Result<Vec<Unused>, ModuleError> {
     let listed = host.docker_get(engine, "/images/json")?.unwrap_or_default();
     let planned_images = host.planned_resources("image");
-    let gone = |name: &str| {
+    let is_planned_removal = |name: &str| {
         planned_images.iter().any(|(known, state)| known == name && matches!(state, Value::Null))
     };
     let mut out = Vec::new();
@@ -196,8 +200,8 @@ pub(super) fn images(
         if !is_candidate
             || containers.any_uses_image(image)
             || !filters.accepts(&image["Created"], &image["Labels"])
-            || gone(id)
-            || tags.iter().any(|tag| gone(tag))
+            || is_planned_removal(id)
+            || tags.iter().any(|tag| is_planned_removal(tag))
         {
             continue;
         }
@@ -209,7 +213,7 @@ pub(super) fn images(
                 .iter()
                 .map(|name| format!("/images/{}", crate::docker::image::escape_image_name(name)))
                 .collect(),
-            shown: untagged.chain([json!({"Deleted": id})]).collect(),
+            result_entries: untagged.chain([json!({"Deleted": id})]).collect(),
             size: sizes.0.get(id).copied(),
         });
     }
@@ -232,10 +236,10 @@ pub(super) fn networks(
     let mut out = Vec::new();
     for network in listed.as_array().into_iter().flatten() {
         let name = network["Name"].as_str().unwrap_or_default();
-        let own = ["bridge", "host", "none"].contains(&name)
+        let is_protected = ["bridge", "host", "none"].contains(&name)
             || network["Ingress"] == true
             || network["ConfigOnly"] == true;
-        if own
+        if is_protected
             || containers.any_in_network(network)
             || !filters.accepts(&network["Created"], &network["Labels"])
             || planned_networks.iter().any(|(known, _)| known == name)
@@ -244,9 +248,9 @@ pub(super) fn networks(
         }
         let id = network["Id"].as_str().unwrap_or_default();
         let used = services.as_array().into_iter().flatten().any(|service| {
-            let joined =
+            let service_networks =
                 [json_at(service, "Spec.TaskTemplate.Networks"), json_at(service, "Spec.Networks")];
-            joined
+            service_networks
                 .into_iter()
                 .filter_map(Json::as_array)
                 .flatten()
@@ -260,7 +264,7 @@ pub(super) fn networks(
             out.push(Unused {
                 name: name.into(),
                 paths: vec![format!("/networks/{id}")],
-                shown: vec![json!(name)],
+                result_entries: vec![json!(name)],
                 size: None,
             });
         }
@@ -280,11 +284,11 @@ pub(super) fn volumes(
 ) -> Result<Vec<Unused>, ModuleError> {
     let listed = host.docker_get(engine, "/volumes")?.unwrap_or_default();
     let planned_volumes = host.planned_resources("volume");
-    let named = |volume: &Json| volume["Labels"].get("com.docker.volume.anonymous").is_none();
+    let is_named = |volume: &Json| volume["Labels"].get("com.docker.volume.anonymous").is_none();
     let mut out = Vec::new();
     for volume in listed["Volumes"].as_array().into_iter().flatten() {
         let name = volume["Name"].as_str().unwrap_or_default();
-        let is_protected = minor >= 42 && !filters.all && named(volume);
+        let is_protected = minor >= 42 && !filters.all && is_named(volume);
         if is_protected
             || containers.any_uses_volume(name)
             || !filters.accepts(&Json::Null, &volume["Labels"])
@@ -296,7 +300,7 @@ pub(super) fn volumes(
         out.push(Unused {
             name: name.into(),
             paths: vec![path],
-            shown: vec![json!(name)],
+            result_entries: vec![json!(name)],
             size: sizes.0.get(name).copied(),
         });
     }

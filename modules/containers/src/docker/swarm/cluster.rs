@@ -197,7 +197,7 @@ fn present(
     host: &mut Host,
 ) -> Result<Outcome, ModuleError> {
     let settings = wanted_settings(args);
-    let ended = |outcome: Outcome, host: &mut Host| facts(outcome, engine, host);
+    let with_facts = |outcome: Outcome, host: &mut Host| facts(outcome, engine, host);
     if state != "active" || args.force {
         let mut spec = json!({});
         for (_, path, value) in &settings {
@@ -231,24 +231,27 @@ fn present(
                 .transpose()
                 .map(|_| ())
         })?;
-        return ended(
+        return with_facts(
             Outcome::new().with("actions", vec!["New Swarm cluster created".to_string()]),
             host,
         );
     }
     if host.remembered("swarm", "swarm").is_some() {
-        return ended(Outcome::new(), host);
+        return with_facts(Outcome::new(), host);
     }
     let Some(existing) = swarm(engine, host)? else {
         // A worker cannot read the swarm's settings.
-        return ended(Outcome::new(), host);
+        return with_facts(Outcome::new(), host);
     };
     let differing: Vec<_> = settings
         .iter()
         .filter(|(_, path, value)| current_setting(&existing, path) != value)
         .collect();
     if differing.is_empty() && !args.rotate_manager_token && !args.rotate_worker_token {
-        return ended(Outcome::new().with("actions", vec!["No modification".to_string()]), host);
+        return with_facts(
+            Outcome::new().with("actions", vec!["No modification".to_string()]),
+            host,
+        );
     }
     let mut after = existing["Spec"].clone();
     let mut change = Change::new(Action::Update, "swarm", "swarm");
@@ -260,11 +263,11 @@ fn present(
         );
         set(args, &mut after, path, value);
     }
-    for (option, on) in [
+    for (option, is_requested) in [
         ("rotate_worker_token", args.rotate_worker_token),
         ("rotate_manager_token", args.rotate_manager_token),
     ] {
-        if on {
+        if is_requested {
             change = change.field(option, false, true);
         }
     }
@@ -280,7 +283,7 @@ fn present(
             .transpose()?;
         await_ca_rotation(engine, host)
     })?;
-    ended(Outcome::new().with("actions", vec!["Swarm cluster updated".to_string()]), host)
+    with_facts(Outcome::new().with("actions", vec!["Swarm cluster updated".to_string()]), host)
 }
 
 /// Waits for a root CA rotation to finish, before which the swarm reports the old CA. Only warns on

@@ -30,11 +30,12 @@ pub(super) struct Stack {
 impl Stack {
     /// Returns true if the stack `name` has no services, secrets, configs or networks of its own.
     pub(super) fn is_empty(&self, name: &str) -> bool {
-        let own = |network: &Json| network["Labels"]["com.docker.stack.namespace"] == name;
+        let belongs_to_stack =
+            |network: &Json| network["Labels"]["com.docker.stack.namespace"] == name;
         self.services.is_empty()
             && self.secrets.is_empty()
             && self.configs.is_empty()
-            && !self.networks.iter().any(own)
+            && !self.networks.iter().any(belongs_to_stack)
     }
 
     /// Returns the name and spec of each service.
@@ -78,8 +79,8 @@ impl Stack {
         };
         let existing = all
             .iter()
-            .find(|one| one["ID"] == id || one["Id"] == id)
-            .map_or(&Json::Null, |one| &one["Spec"]);
+            .find(|object| object["ID"] == id || object["Id"] == id)
+            .map_or(&Json::Null, |object| &object["Spec"]);
         let title = format!("{noun} {}", text(&existing["Name"]));
         if request.method == "DELETE" {
             return change.field(&title, "present", Value::Null);
@@ -184,20 +185,22 @@ fn env_differences(name: &str, before: &Json, after: &Json, change: Change) -> C
             .collect()
     };
     let (before, after) = (pairs(before), pairs(after));
-    let of = |all: &[(String, String)], name: &str| {
+    let lookup = |all: &[(String, String)], name: &str| {
         all.iter().find(|(n, _)| n == name).map(|(_, v)| v.clone())
     };
     let names = before
         .iter()
-        .chain(after.iter().filter(|(name, _)| of(&before, name).is_none()))
+        .chain(after.iter().filter(|(name, _)| lookup(&before, name).is_none()))
         .map(|(name, _)| name);
-    names.fold(change, |change, variable| match (of(&before, variable), of(&after, variable)) {
-        (is, wanted) if is == wanted => change,
-        (is, wanted) => change.field(
-            &format!("{name} {variable}"),
-            Value::from(is).into_secret(),
-            Value::from(wanted).into_secret(),
-        ),
+    names.fold(change, |change, variable| {
+        match (lookup(&before, variable), lookup(&after, variable)) {
+            (actual, wanted) if actual == wanted => change,
+            (actual, wanted) => change.field(
+                &format!("{name} {variable}"),
+                Value::from(actual).into_secret(),
+                Value::from(wanted).into_secret(),
+            ),
+        }
     })
 }
 

@@ -84,10 +84,10 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let facts = ["can_talk_to_docker", "docker_swarm_active", "docker_swarm_manager"];
-    let refused = |halt: ModuleError| {
-        facts.into_iter().fold(halt, |halt, fact| halt.with_return_value(fact, false))
+    let with_false_facts = |error: ModuleError| {
+        facts.into_iter().fold(error, |error, fact| error.with_return_value(fact, false))
     };
-    let info = host.docker_get(&engine, "/info").map_err(refused)?.unwrap_or_default();
+    let info = host.docker_get(&engine, "/info").map_err(with_false_facts)?.unwrap_or_default();
     let active = json_at(&info, "Swarm.LocalNodeState") == "active";
     let manager = active && json_at(&info, "Swarm.ControlAvailable") == true;
     let status_flags = [

@@ -40,9 +40,9 @@ module! {
 
 /// Returns the nodes with this hostname or ID.
 pub(super) fn find_nodes(hostname: &str, nodes: &[Json]) -> Vec<Json> {
-    let is =
+    let matches_hostname =
         |node: &&Json| node["ID"] == hostname || json_at(node, "Description.Hostname") == hostname;
-    nodes.iter().filter(is).cloned().collect()
+    nodes.iter().filter(matches_hostname).cloned().collect()
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
@@ -83,7 +83,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.labels_state == Labels::Replace {
         labels.clear();
     } else {
-        labels.retain(|name, _| !args.labels_to_remove.iter().flatten().any(|gone| gone == name));
+        labels.retain(|name, _| {
+            !args.labels_to_remove.iter().flatten().any(|removed_label| removed_label == name)
+        });
     }
     labels.extend(given.unwrap_or_default());
     if labels != old {

@@ -53,12 +53,12 @@ pub(super) fn converge(
     if let Some(known) = host.remembered(&memory, name) {
         // An earlier task in the plan handled it, so only different content is a change.
         let digest = content(wanted, host)?.map(|c| digest(&c));
-        let settled = if wanted.present {
+        let is_up_to_date = if wanted.present {
             known.to_string() == digest.clone().unwrap_or_default()
         } else {
             matches!(known, Value::Null)
         };
-        if !settled {
+        if !is_up_to_date {
             let change = Change::new(
                 if wanted.present { Action::Update } else { Action::Delete },
                 &memory,
@@ -77,13 +77,13 @@ pub(super) fn converge(
         });
     }
     let mut existing = list(wanted, engine, host)?;
-    let remove = |one: &Existing, host: &mut Host| {
+    let remove = |object: &Existing, host: &mut Host| {
         let answer = host.docker_modify(
             engine,
-            &Call::new("DELETE", format!("/{kind}s/{}", escaped(&one.id))),
+            &Call::new("DELETE", format!("/{kind}s/{}", escaped(&object.id))),
         )?;
         answer
-            .map(|a| a.require(&format!("Error removing {kind} {}", one.name)))
+            .map(|a| a.require(&format!("Error removing {kind} {}", object.name)))
             .transpose()
             .map(|_| ())
     };
@@ -92,7 +92,7 @@ pub(super) fn converge(
             let change =
                 Change::new(Action::Delete, &memory, *name).field("state", "present", Value::Null);
             host.perform_change(change, Value::Null, |host| {
-                existing.iter().try_for_each(|one| remove(one, host))
+                existing.iter().try_for_each(|object| remove(object, host))
             })?;
         }
         return Ok(Outcome::new());
@@ -106,25 +106,27 @@ pub(super) fn converge(
     let given =
         wanted.labels.map(to_string_map).and_then(|l| l.as_object().cloned()).unwrap_or_default();
     let newest = existing.last();
-    let same = newest.is_some_and(|one| {
-        let labelled = one.labels.get(DIGEST_LABEL).and_then(Json::as_str);
+    let same = newest.is_some_and(|object| {
+        let labelled = object.labels.get(DIGEST_LABEL).and_then(Json::as_str);
         labelled.is_none_or(|known| known == digest)
-            && given.iter().all(|(k, v)| one.labels.get(k) == Some(v))
+            && given.iter().all(|(k, v)| object.labels.get(k) == Some(v))
             && !wanted.force
     });
     let outcome = |id: &str, full: &str| {
         Outcome::new().with(&format!("{kind}_id"), id).with(&format!("{kind}_name"), full)
     };
-    if let Some(one) = newest.filter(|_| same) {
-        if !one.labels.contains_key(DIGEST_LABEL) && one.data != Some(STANDARD.encode(&content)) {
-            let name = &one.name;
+    if let Some(object) = newest.filter(|_| same) {
+        if !object.labels.contains_key(DIGEST_LABEL)
+            && object.data != Some(STANDARD.encode(&content))
+        {
+            let name = &object.name;
             host.warn(format!(
                 "the {kind} {name} was not created by this module and is kept, although its content may differ; set `force` to replace it"
             ));
         }
-        return Ok(outcome(&one.id, &one.name));
+        return Ok(outcome(&object.id, &object.name));
     }
-    let version = existing.iter().map(|one| one.version).max().unwrap_or(0) + 1;
+    let version = existing.iter().map(|object| object.version).max().unwrap_or(0) + 1;
     let full = if wanted.rolling { format!("{name}_v{version}") } else { name.to_string() };
     let mut labels = given;
     labels.insert(DIGEST_LABEL.into(), json!(digest));
@@ -135,7 +137,8 @@ pub(super) fn converge(
     if let Some(driver) = wanted.template {
         body["Templating"] = json!({"Name": driver});
     }
-    let before = newest.and_then(|one| one.labels.get(DIGEST_LABEL)).map_or(Value::Null, value);
+    let before =
+        newest.and_then(|object| object.labels.get(DIGEST_LABEL)).map_or(Value::Null, value);
     let change =
         Change::new(if newest.is_some() { Action::Update } else { Action::Create }, &memory, *name)
             .field("sha224", before, digest.as_str());
@@ -152,17 +155,17 @@ pub(super) fn converge(
             };
             remove(&trial, host)?;
         }
-        old.iter().try_for_each(|one| remove(one, host))?;
+        old.iter().try_for_each(|object| remove(object, host))?;
         id = create(kind, &body, engine, host)
             .map_err(|why| restore_old(why, kind, &old, engine, host))?;
         // Versions that a service still uses cannot be deleted and are kept.
         let excess_count =
             existing.len().saturating_sub(usize::try_from(wanted.keep.max(1) - 1).unwrap_or(0));
         if wanted.rolling && wanted.keep >= 0 {
-            for one in existing.iter().take(excess_count) {
+            for object in existing.iter().take(excess_count) {
                 host.docker_modify(
                     engine,
-                    &Call::new("DELETE", format!("/{kind}s/{}", escaped(&one.id))),
+                    &Call::new("DELETE", format!("/{kind}s/{}", escaped(&object.id))),
                 )?;
             }
         }
@@ -219,11 +222,11 @@ fn restore_old(
             .data
             .as_ref()
             .map(|data| json!({"Name": one.name, "Data": data, "Labels": one.labels}));
-        let back = body.is_some_and(|body| create(kind, &body, engine, host).is_ok());
+        let is_restored = body.is_some_and(|body| create(kind, &body, engine, host).is_ok());
         failure.message += &format!(
             "; the {kind} {} {}",
             one.name,
-            if back { "is as it was before" } else { "is gone" }
+            if is_restored { "is as it was before" } else { "is gone" }
         );
     }
     ModuleError::Failed(failure)

@@ -301,14 +301,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ));
     }
     let parts = spec::wanted_options(args, &engine, host)?;
-    let now = &existing["Spec"];
+    let current_spec = &existing["Spec"];
     let planned = &existing["Planned"];
-    let shown =
-        |part: &ServiceOption| planned.get(part.path).cloned().unwrap_or_else(|| part.read(now));
+    let shown = |part: &ServiceOption| {
+        planned.get(part.path).cloned().unwrap_or_else(|| part.read(current_spec))
+    };
     let differing = parts.iter().filter(|part| {
         existing.is_null() || !satisfies(part.shape, part.strictness(), &part.wanted, &shown(part))
     });
-    let mode = mode_of(now);
+    let mode = mode_of(current_spec);
     let must_recreate = !existing.is_null() && mode != args.mode.word();
     let mut change = Change::new(
         if existing.is_null() { Action::Create } else { Action::Update },
@@ -330,7 +331,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.force_update && !existing.is_null() {
         change = change.field("force_update", false, true);
     }
-    let replicas = match json_at(now, "Mode.Replicated.Replicas") {
+    let replicas = match json_at(current_spec, "Mode.Replicated.Replicas") {
         existing if args.replicas < 0 && !existing.is_null() && !must_recreate => existing.clone(),
         _ if args.mode == Mode::Global => Json::Null,
         _ => json!(if args.replicas < 0 { 1 } else { args.replicas }),
@@ -340,15 +341,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(answer(changes, false, service));
     }
     // An update resets the options that the task omits to their defaults.
-    for (name, is) in omitted_options(&parts, now) {
-        change = change.field(name, value(&is), Value::Null);
+    for (name, actual) in omitted_options(&parts, current_spec) {
+        change = change.field(name, value(&actual), Value::Null);
     }
     if must_recreate {
         change = change.field("recreated", false, true);
     }
     let mut wanted = json!({"Name": key, "TaskTemplate": {"ContainerSpec": {}}});
     wanted["Mode"] = match args.mode {
-        _ if !existing.is_null() && !must_recreate => now["Mode"].clone(),
+        _ if !existing.is_null() && !must_recreate => current_spec["Mode"].clone(),
         Mode::Replicated => json!({"Replicated": {"Replicas": replicas}}),
         Mode::Global => json!({"Global": {}}),
         Mode::ReplicatedJob => {
@@ -358,7 +359,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     for part in &parts {
         spec::set_at_path(&mut wanted, part.path, part.wanted.clone());
     }
-    let count = json_at(now, "TaskTemplate.ForceUpdate").as_i64().unwrap_or(0)
+    let count = json_at(current_spec, "TaskTemplate.ForceUpdate").as_i64().unwrap_or(0)
         + i64::from(args.force_update);
     spec::set_at_path(&mut wanted, "TaskTemplate.ForceUpdate", json!(count));
     let planned_state = json!({"ID": "", "Spec": wanted, "Planned": parts.iter().map(|p| (p.path.to_string(), p.wanted.clone())).collect::<serde_json::Map<_, _>>()});
@@ -390,8 +391,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Err(ModuleError::Failed(mut failure)) if must_recreate => {
                 // The old service was deleted because its mode is immutable and names are unique.
                 // Try to restore it.
-                let back = host.docker_modify(&engine, &Call::post("/services/create", now))?;
-                if back.is_some_and(|answer| answer.status < 400) {
+                let restore_response =
+                    host.docker_modify(&engine, &Call::post("/services/create", current_spec))?;
+                if restore_response.is_some_and(|answer| answer.status < 400) {
                     failure.message += &format!("; the service {key} is as it was before");
                 }
                 return Err(ModuleError::Failed(failure));

@@ -86,7 +86,8 @@ pub(super) fn omitted_options(given: &[ServiceOption], spec: &Json) -> Vec<(&'st
         .iter()
         .filter(|(name, ..)| *name != "replicas" && given.iter().all(|part| part.name != *name));
     let set = others.map(|(name, path, _)| (*name, json_at(spec, path).clone()));
-    set.filter(|(name, is)| !same(is, &Json::Null) && *is != default_value(name)).collect()
+    set.filter(|(name, actual)| !same(actual, &Json::Null) && *actual != default_value(name))
+        .collect()
 }
 
 /// Returns the default that Docker's CLI writes for a service option, or null.
@@ -128,17 +129,22 @@ pub(super) fn describe_service(parts: &[ServiceOption], mode: &str, replicas: &J
 
 /// Converts an option's value from the form of Docker's spec to that of a task.
 fn to_task_form(name: &str, wanted: &Json) -> Json {
-    let one = |from: &Json, names: &[(&str, &str)]| {
+    let pick_fields = |from: &Json, names: &[(&str, &str)]| {
         names.iter().map(|(name, path)| (name.to_string(), json_at(from, path).clone())).collect()
     };
     let each = |names: &[(&str, &str)]| {
-        wanted.as_array().into_iter().flatten().map(|item| one(item, names)).collect::<Json>()
+        wanted
+            .as_array()
+            .into_iter()
+            .flatten()
+            .map(|item| pick_fields(item, names))
+            .collect::<Json>()
     };
     let given = |mut all: Json| {
         all.as_object_mut().into_iter().for_each(|all| all.retain(|_, value| !value.is_null()));
         all
     };
-    let settings = |names: &[(&str, &str)]| given(one(wanted, names));
+    let settings = |names: &[(&str, &str)]| given(pick_fields(wanted, names));
     match name {
         "limit_cpu" | "reserve_cpu" => json!(wanted.as_f64().map(|share| share / 1e9)),
         "hosts" => {
@@ -162,7 +168,7 @@ fn to_task_form(name: &str, wanted: &Json) -> Json {
                 .as_array()
                 .into_iter()
                 .flatten()
-                .map(|network| given(one(network, &names)))
+                .map(|network| given(pick_fields(network, &names)))
                 .collect()
         }
         "configs" => each(&[
@@ -200,8 +206,10 @@ fn to_task_form(name: &str, wanted: &Json) -> Json {
                 .flatten()
                 .filter(|mount| mount["driver_config"].is_object())
             {
-                mount["driver_config"] =
-                    one(&mount["driver_config"], &[("name", "Name"), ("options", "Options")]);
+                mount["driver_config"] = pick_fields(
+                    &mount["driver_config"],
+                    &[("name", "Name"), ("options", "Options")],
+                );
             }
             all
         }

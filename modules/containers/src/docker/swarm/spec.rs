@@ -79,8 +79,8 @@ pub(super) fn wanted_options(
     host: &mut Host,
 ) -> Result<Vec<ServiceOption>, ModuleError> {
     let mut parts = ServiceOptions(Vec::new());
-    let text_of = |given: &Option<String>| given.as_ref().map(|t| json!(t));
-    let list_of = |given: &Option<Vec<String>>| given.as_ref().map(|t| json!(t));
+    let string_json = |given: &Option<String>| given.as_ref().map(|t| json!(t));
+    let list_json = |given: &Option<Vec<String>>| given.as_ref().map(|t| json!(t));
     let image = args
         .image
         .as_ref()
@@ -96,20 +96,20 @@ pub(super) fn wanted_options(
         ),
     };
     parts.add("command", command.map(|c| json!(c)));
-    parts.add("args", list_of(&args.args));
+    parts.add("args", list_json(&args.args));
     parts.add("env", merged_env(args, host)?);
-    parts.add("working_dir", text_of(&args.working_dir));
-    parts.add("user", text_of(&args.user));
-    parts.add("groups", list_of(&args.groups));
-    parts.add("hostname", text_of(&args.hostname));
+    parts.add("working_dir", string_json(&args.working_dir));
+    parts.add("user", string_json(&args.user));
+    parts.add("groups", list_json(&args.groups));
+    parts.add("hostname", string_json(&args.hostname));
     let hosts = args
         .hosts
         .as_ref()
         .map(|map| map.iter().map(|(name, ip)| format!("{} {name}", text(ip))).collect::<Vec<_>>());
     parts.add("hosts", hosts.map(|h| json!(h)));
-    parts.add("dns", list_of(&args.dns));
-    parts.add("dns_options", list_of(&args.dns_options));
-    parts.add("dns_search", list_of(&args.dns_search));
+    parts.add("dns", list_json(&args.dns));
+    parts.add("dns_options", list_json(&args.dns_options));
+    parts.add("dns_search", list_json(&args.dns_search));
     for (name, given) in [("tty", args.tty), ("read_only", args.read_only), ("init", args.init)] {
         parts.add(name, given.map(|g| json!(g)));
     }
@@ -123,7 +123,7 @@ pub(super) fn wanted_options(
     parts.add("cap_add", capabilities(&args.cap_add));
     parts.add("cap_drop", capabilities(&args.cap_drop));
     parts.add("sysctls", args.sysctls.as_ref().map(to_string_map));
-    parts.add("stop_signal", text_of(&args.stop_signal));
+    parts.add("stop_signal", string_json(&args.stop_signal));
     let grace = args
         .stop_grace_period
         .as_ref()
@@ -163,11 +163,11 @@ pub(super) fn wanted_options(
         ("reservations", "reserve_cpu", "reserve_memory", &args.reservations),
     ] {
         let Some(given) = given else { continue };
-        let share = suboption(given, "cpus")
+        let cpu_count = suboption(given, "cpus")
             .map(f64::from_value)
             .transpose()
             .map_err(|why| ModuleError::failed(format!("{option}.cpus {why}")))?;
-        parts.add(cpus, share.map(|s| json!((s * 1e9).round() as i64)));
+        parts.add(cpus, cpu_count.map(|s| json!((s * 1e9).round() as i64)));
         let size = suboption(given, "memory").map(|m| parse_bytes(memory, &text(m))).transpose()?;
         parts.add(memory, size.map(|s| json!(s)));
     }
@@ -302,15 +302,15 @@ fn healthcheck(given: &Map) -> Result<Json, ModuleError> {
     Ok(out)
 }
 
-/// Converts each entry of a list option with `one` into a JSON array; `None` if the option is not
-/// given.
+/// Converts each entry of a list option with `convert` into a JSON array; `None` if the option is
+/// not given.
 fn convert_each(
     given: &Option<Vec<Map>>,
-    one: impl Fn(&Map) -> Result<Json, ModuleError>,
+    convert: impl Fn(&Map) -> Result<Json, ModuleError>,
 ) -> Result<Option<Json>, ModuleError> {
     given
         .as_ref()
-        .map(|list| list.iter().map(one).collect::<Result<Vec<_>, _>>().map(Json::Array))
+        .map(|list| list.iter().map(convert).collect::<Result<Vec<_>, _>>().map(Json::Array))
         .transpose()
 }
 
@@ -386,14 +386,14 @@ fn mount(map: &Map) -> Result<Json, ModuleError> {
     } else if kind != "tmpfs" {
         return Err(Failure::new("mounts: `source` must be given if the type is not tmpfs").into());
     }
-    if let Some(on) = bool_option("readonly")? {
-        out["ReadOnly"] = json!(on);
+    if let Some(enabled) = bool_option("readonly")? {
+        out["ReadOnly"] = json!(enabled);
     }
     if let Some(propagation) = suboption(map, "propagation") {
         set_at_path(&mut out, "BindOptions.Propagation", json!(text(propagation)));
     }
-    if let Some(on) = bool_option("no_copy")? {
-        set_at_path(&mut out, "VolumeOptions.NoCopy", json!(on));
+    if let Some(enabled) = bool_option("no_copy")? {
+        set_at_path(&mut out, "VolumeOptions.NoCopy", json!(enabled));
     }
     if let Some(labels) = suboption(map, "labels").and_then(Value::as_map) {
         set_at_path(&mut out, "VolumeOptions.Labels", to_string_map(labels));
@@ -482,7 +482,7 @@ fn placement(given: &Map, parts: &mut ServiceOptions) -> Result<(), ModuleError>
         let pairs = list.iter().filter_map(Value::as_map).flatten();
         let spread: Vec<Json> = pairs
             .map(
-                |(kind, by)| json!({capitalize(&kind.to_string()): {"SpreadDescriptor": text(by)}}),
+                |(kind, descriptor)| json!({capitalize(&kind.to_string()): {"SpreadDescriptor": text(descriptor)}}),
             )
             .collect();
         parts.add("placement_preferences", Some(Json::Array(spread)));
@@ -515,11 +515,11 @@ fn rollback(given: &Map) -> Result<Json, ModuleError> {
 /// durations become nanoseconds.
 fn setting(option: &str, name: &str, given: &Map) -> Result<Option<Json>, ModuleError> {
     let Some(given) = suboption(given, name) else { return Ok(None) };
-    let wrong = |why: String| ModuleError::failed(format!("{option}.{name} {why}"));
+    let invalid_value = |why: String| ModuleError::failed(format!("{option}.{name} {why}"));
     Ok(Some(match name {
         "delay" | "window" | "monitor" => json!(parse_duration_nanos(name, &text(given))?),
-        "parallelism" | "max_attempts" => json!(i64::from_value(given).map_err(wrong)?),
-        "max_failure_ratio" => json!(f64::from_value(given).map_err(wrong)?),
+        "parallelism" | "max_attempts" => json!(i64::from_value(given).map_err(invalid_value)?),
+        "max_failure_ratio" => json!(f64::from_value(given).map_err(invalid_value)?),
         _ => json!(text(given)),
     }))
 }

@@ -81,8 +81,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "compose parameter must be a list containing at least one element",
         ));
     }
-    let private = PrivateFolder::new()?;
-    let files = files(args, private.path())?;
+    let private_dir = PrivateFolder::new()?;
+    let files = files(args, private_dir.path())?;
     let before = inspect_stack(&args.name, &engine, host)?;
     let requests = dry_run_deploy(args, &program, &files, &engine, host)?;
     let action = if before.services.is_empty() { Action::Create } else { Action::Update };
@@ -143,8 +143,8 @@ fn engine_for_context(
     if !output.success() {
         return Err(host.defer_failure(Failure::new(output.errors().trim())));
     }
-    let described: Json = serde_json::from_str(&output.text()).unwrap_or_default();
-    let (context, docker) = (&described[0], &described[0]["Endpoints"]["docker"]);
+    let inspection: Json = serde_json::from_str(&output.text()).unwrap_or_default();
+    let (context, docker) = (&inspection[0], &inspection[0]["Endpoints"]["docker"]);
     let folder =
         json_at(context, "Storage.TLSPath").as_str().map(|folder| Path::new(folder).join("docker"));
     let names: Vec<&str> = json_at(context, "TLSMaterial.docker")
@@ -156,11 +156,11 @@ fn engine_for_context(
     let file = |name: &str| {
         folder.as_ref().filter(|_| names.contains(&name)).map(|folder| folder.join(name))
     };
-    let unchecked = docker["SkipTLSVerify"] == true;
+    let skip_tls_verify = docker["SkipTLSVerify"] == true;
     Ok(Engine {
         address: docker["Host"].as_str().map_or(default_engine.address, str::to_string),
-        tls: unchecked || !names.is_empty(),
-        validate_certs: !unchecked && !names.is_empty(),
+        tls: skip_tls_verify || !names.is_empty(),
+        validate_certs: !skip_tls_verify && !names.is_empty(),
         ca_path: file("ca.pem"),
         client_certificate: file("cert.pem").map(|certificate| (certificate, file("key.pem"))),
         ..default_engine
@@ -179,9 +179,9 @@ fn daemon_flags(args: &Args, engine: &Engine) -> Vec<String> {
         ("--tlscert", certificate),
         ("--tlskey", key.flatten()),
     ];
-    let encrypted =
+    let tls_flag =
         if engine.validate_certs { Some("--tlsverify") } else { engine.tls.then_some("--tls") };
-    let words = ["--host", &engine.address].into_iter().chain(encrypted).map(str::to_string);
+    let words = ["--host", &engine.address].into_iter().chain(tls_flag).map(str::to_string);
     words
         .chain(files.into_iter().flat_map(|(word, file)| {
             file.into_iter().flat_map(|file| [word.into(), file.display().to_string()])
@@ -189,16 +189,16 @@ fn daemon_flags(args: &Args, engine: &Engine) -> Vec<String> {
         .collect()
 }
 
-/// Builds the `docker stack deploy` command; `place` holds the flags that select the daemon.
+/// Builds the `docker stack deploy` command; `daemon_args` holds the flags that select the daemon.
 fn deploy_command(
     args: &Args,
     program: &str,
-    place: &[String],
+    daemon_args: &[String],
     detach: bool,
     files: &[PathBuf],
 ) -> Command {
     let mut argv = vec![program.to_string()];
-    argv.extend_from_slice(place);
+    argv.extend_from_slice(daemon_args);
     argv.extend(["stack", "deploy"].map(String::from));
     argv.extend((!detach).then(|| "--detach=false".to_string()));
     argv.extend(args.prune.then(|| "--prune".to_string()));
@@ -225,9 +225,9 @@ fn dry_run_deploy(
     host: &mut Host,
 ) -> Result<Vec<InterceptedRequest>, ModuleError> {
     let stage = host.files().stage(files)?;
-    let places: Vec<PathBuf> = files.iter().map(|file| stage.place(file)).collect();
+    let staged_files: Vec<PathBuf> = files.iter().map(|file| stage.place(file)).collect();
     let (output, requests) = host.rehearse(engine, |address| {
-        deploy_command(args, program, &["--host".into(), address.into()], true, &places)
+        deploy_command(args, program, &["--host".into(), address.into()], true, &staged_files)
     })?;
     if !output.success() {
         let failure = Failure::new(format!(
@@ -238,12 +238,12 @@ fn dry_run_deploy(
             host.defer_failure(failure.with("rc", output.code).with("stderr", output.errors()))
         );
     }
-    let real = |request: InterceptedRequest| InterceptedRequest {
+    let unmask_request = |request: InterceptedRequest| InterceptedRequest {
         body: serde_json::from_str(&stage.unmasked(&request.body.to_string()))
             .unwrap_or(Json::Null),
         ..request
     };
-    Ok(requests.into_iter().map(real).collect())
+    Ok(requests.into_iter().map(unmask_request).collect())
 }
 
 /// Returns the stack's services, secrets and configs, and all networks; nothing if this plan

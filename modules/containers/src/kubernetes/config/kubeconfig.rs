@@ -147,13 +147,14 @@ impl Entry {
     }
 
     fn texts(&self, field: &str) -> Result<Vec<String>, ModuleError> {
-        let wrong = || self.invalid_field_error(field, "a list of strings");
+        let invalid_list = || self.invalid_field_error(field, "a list of strings");
         match &self.fields[field] {
             Json::Null => Ok(Vec::new()),
-            Json::Array(all) => {
-                all.iter().map(|one| one.as_str().map(str::to_string).ok_or_else(wrong)).collect()
-            }
-            _ => Err(wrong()),
+            Json::Array(all) => all
+                .iter()
+                .map(|item| item.as_str().map(str::to_string).ok_or_else(invalid_list))
+                .collect(),
+            _ => Err(invalid_list()),
         }
     }
 
@@ -335,50 +336,54 @@ pub(crate) fn standalone_kubeconfig(cluster: &Cluster) -> Json {
     let path = |path: &PathBuf| {
         std::path::absolute(path).unwrap_or_else(|_| path.clone()).display().to_string()
     };
-    let mut place = json!({"server": base.url});
+    let mut cluster_entry = json!({"server": base.url});
     let mut user = json!({});
-    let put = |whole: &mut Json, name: &str, value: Option<String>| {
+    let set_field = |object: &mut Json, name: &str, value: Option<String>| {
         if let Some(value) = value {
-            whole[name] = value.into();
+            object[name] = value.into();
         }
     };
     if base.validate_certs {
-        put(&mut place, "certificate-authority", base.ca_path.as_ref().map(path));
-        put(
-            &mut place,
+        set_field(&mut cluster_entry, "certificate-authority", base.ca_path.as_ref().map(path));
+        set_field(
+            &mut cluster_entry,
             "certificate-authority-data",
             base.pem.authorities.as_ref().map(|pem| STANDARD.encode(pem)),
         );
     } else {
-        place["insecure-skip-tls-verify"] = true.into();
+        cluster_entry["insecure-skip-tls-verify"] = true.into();
     }
-    put(&mut place, "tls-server-name", base.server_name.clone());
-    put(&mut place, "proxy-url", base.proxy.clone());
+    set_field(&mut cluster_entry, "tls-server-name", base.server_name.clone());
+    set_field(&mut cluster_entry, "proxy-url", base.proxy.clone());
     let token = base.headers.iter().find_map(|(name, value)| {
         value.strip_prefix("Bearer ").filter(|_| name == "Authorization")
     });
-    put(&mut user, "token", token.map(str::to_string));
-    put(&mut user, "username", base.login.as_ref().map(|(name, _)| name.clone()));
-    put(&mut user, "password", base.login.as_ref().map(|(_, password)| password.clone()));
+    set_field(&mut user, "token", token.map(str::to_string));
+    set_field(&mut user, "username", base.login.as_ref().map(|(name, _)| name.clone()));
+    set_field(&mut user, "password", base.login.as_ref().map(|(_, password)| password.clone()));
     let certificate = base.client_certificate.as_ref();
-    put(&mut user, "client-certificate", certificate.map(|(certificate, _)| path(certificate)));
-    put(
+    set_field(
+        &mut user,
+        "client-certificate",
+        certificate.map(|(certificate, _)| path(certificate)),
+    );
+    set_field(
         &mut user,
         "client-key",
         certificate.map(|(certificate, key)| path(key.as_ref().unwrap_or(certificate))),
     );
-    put(
+    set_field(
         &mut user,
         "client-certificate-data",
         base.pem.client.as_ref().map(|(certificate, _)| STANDARD.encode(certificate)),
     );
-    put(
+    set_field(
         &mut user,
         "client-key-data",
         base.pem.client.as_ref().map(|(_, key)| STANDARD.encode(key)),
     );
-    put(&mut user, "as", impersonation.user.clone());
-    put(&mut user, "as-uid", impersonation.uid.clone());
+    set_field(&mut user, "as", impersonation.user.clone());
+    set_field(&mut user, "as-uid", impersonation.uid.clone());
     if !impersonation.groups.is_empty() {
         user["as-groups"] = json!(impersonation.groups);
     }
@@ -390,6 +395,6 @@ pub(crate) fn standalone_kubeconfig(cluster: &Cluster) -> Json {
     let context = json!({"cluster": "engine", "user": "engine", "namespace": namespace});
     json!({
         "apiVersion": "v1", "kind": "Config", "current-context": "engine", "contexts": [{"name": "engine", "context": context}],
-        "clusters": [{"name": "engine", "cluster": place}], "users": [{"name": "engine", "user": user}],
+        "clusters": [{"name": "engine", "cluster": cluster_entry}], "users": [{"name": "engine", "user": user}],
     })
 }

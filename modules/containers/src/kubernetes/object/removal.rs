@@ -30,7 +30,7 @@ pub(super) fn remove_all(args: &Args, host: &mut Host) -> Result<Outcome, Module
         return Ok(Outcome::new().with("result", Value::map::<&str>([])));
     };
     let live_object = api.objects(&kind, &namespace, &args.label_selectors, &[], host)?;
-    let named = |object: &Json| Object {
+    let to_object = |object: &Json| Object {
         kind: kind.clone(),
         namespace: text(&object["metadata"]["namespace"]).unwrap_or_else(|| namespace.clone()),
         name: text(&object["metadata"]["name"]).unwrap_or_default(),
@@ -38,10 +38,10 @@ pub(super) fn remove_all(args: &Args, host: &mut Host) -> Result<Outcome, Module
     let all: Vec<(Object, &Json)> = live_object
         .iter()
         .filter(|object| !is_being_deleted(object))
-        .map(|live_object| (named(live_object), live_object))
+        .map(|live_object| (to_object(live_object), live_object))
         .collect();
     for (object, live_object) in &all {
-        if planned::lookup(object, &api, host).is_none_or(|known| !known.now.is_null()) {
+        if planned::lookup(object, &api, host).is_none_or(|known| !known.planned_state.is_null()) {
             remove(args, object, live_object, &api, host)?;
         }
     }
@@ -89,10 +89,10 @@ pub(super) fn wait_until_deleted(
     if !args.wait {
         return Ok(());
     }
-    let gone = wait(args, host, "whether it is gone", |host| {
+    let deleted = wait(args, host, "whether it is gone", |host| {
         Ok(api.object(object, host)?.is_none().then_some(()))
     })?;
-    if gone {
+    if deleted {
         return Ok(());
     }
     Err(deletion_timeout_error(args, object))
@@ -133,16 +133,16 @@ pub(super) fn prune(
     };
     let mut seen = Vec::new();
     for kind in kinds.into_iter().filter(|kind| !kind.is_planned) {
-        let spaces = declared
+        let namespaces = declared
             .iter()
             .map(|o| o.namespace.clone())
             .chain(args.namespace.clone())
             .filter(|n| !n.is_empty());
-        let mut spaces: Vec<String> =
-            if kind.namespaced { spaces.collect() } else { vec![String::new()] };
-        spaces.sort();
-        spaces.dedup();
-        for namespace in spaces {
+        let mut namespaces: Vec<String> =
+            if kind.namespaced { namespaces.collect() } else { vec![String::new()] };
+        namespaces.sort();
+        namespaces.dedup();
+        for namespace in namespaces {
             if seen.contains(&(kind.clone(), namespace.clone())) {
                 continue;
             }
@@ -150,12 +150,13 @@ pub(super) fn prune(
             for live_object in api.objects(&kind, &namespace, &args.label_selectors, &[], host)? {
                 let name = live_object["metadata"]["name"].as_str().unwrap_or_default().to_string();
                 let object = Object { kind: kind.clone(), namespace: namespace.clone(), name };
-                let mut ours =
+                let mut managers =
                     live_object["metadata"]["managedFields"].as_array().into_iter().flatten();
-                let ours = ours.any(|entry| {
+                let applied_by_task = managers.any(|entry| {
                     entry["manager"].as_str().is_some_and(is_ours) && entry["operation"] == "Apply"
                 });
-                if ours && !is_being_deleted(&live_object) && !declared.contains(&object) {
+                if applied_by_task && !is_being_deleted(&live_object) && !declared.contains(&object)
+                {
                     remove(args, &object, &live_object, api, host)?;
                     wait_until_deleted(args, &object, api, host)?;
                 }

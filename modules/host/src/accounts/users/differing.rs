@@ -22,7 +22,7 @@ pub(super) struct Difference {
     pub(super) name: &'static str,
     pub(super) before: Value,
     pub(super) after: Value,
-    pub(super) means: ChangeTool,
+    pub(super) tool: ChangeTool,
     pub(super) options: Vec<String>,
 }
 
@@ -33,9 +33,9 @@ impl Accounts<'_> {
         desired: &DesiredUser,
     ) -> Result<Vec<Difference>, ModuleError> {
         let mut found = Vec::new();
-        let mut differ = |name, before: Value, after: Value, options: &[&str]| {
+        let mut add_difference = |name, before: Value, after: Value, options: &[&str]| {
             let options = options.iter().map(|o| o.to_string()).collect();
-            found.push(Difference { name, before, after, means: ChangeTool::Account, options });
+            found.push(Difference { name, before, after, tool: ChangeTool::Account, options });
         };
         if let Some(uid) = desired.uid.filter(|u| *u != user.entry.uid || user.planned) {
             let uid_text = uid.to_string();
@@ -46,7 +46,7 @@ impl Accounts<'_> {
             } else {
                 user.entry.uid.into()
             };
-            differ("uid", before, uid.into(), options);
+            add_difference("uid", before, uid.into(), options);
         }
         if let Some(group) = &desired.group {
             let (group, gid) = self.group_argument(group)?;
@@ -61,7 +61,7 @@ impl Accounts<'_> {
                 // `lusermod` requires a numeric GID.
                 let number =
                     gid.filter(|_| desired.local && has_program("lusermod")).map(|g| g.to_string());
-                differ(
+                add_difference(
                     "group",
                     before,
                     group.as_str().into(),
@@ -72,12 +72,17 @@ impl Accounts<'_> {
         if let Some(groups) = &desired.groups {
             let wanted = self.wanted_groups(user, desired, groups)?;
             if wanted != user.groups {
-                let joined = wanted.join(",");
-                differ("groups", user.groups.clone().into(), wanted.into(), &["-G", &joined]);
+                let group_list = wanted.join(",");
+                add_difference(
+                    "groups",
+                    user.groups.clone().into(),
+                    wanted.into(),
+                    &["-G", &group_list],
+                );
             }
         }
         if let Some(comment) = desired.comment.as_ref().filter(|c| **c != user.entry.comment) {
-            differ(
+            add_difference(
                 "comment",
                 user.entry.comment.as_str().into(),
                 comment.as_str().into(),
@@ -87,10 +92,10 @@ impl Accounts<'_> {
         if let Some(home) = desired.home.as_ref().filter(|h| **h != user.entry.home) {
             let options: &[&str] =
                 if desired.move_home { &["-d", home, "-m"] } else { &["-d", home] };
-            differ("home", user.entry.home.as_str().into(), home.as_str().into(), options);
+            add_difference("home", user.entry.home.as_str().into(), home.as_str().into(), options);
         }
         if let Some(shell) = desired.shell.as_ref().filter(|s| **s != user.entry.shell) {
-            differ(
+            add_difference(
                 "shell",
                 user.entry.shell.as_str().into(),
                 shell.as_str().into(),
@@ -118,7 +123,7 @@ impl Accounts<'_> {
         {
             let text = days.map(date).unwrap_or_default();
             let before = shadow.expires.map(date).into();
-            let (means, options) = match local {
+            let (tool, options) = match local {
                 true => {
                     (ChangeTool::Ageing, vec!["-E".to_string(), days.unwrap_or(-1).to_string()])
                 }
@@ -128,7 +133,7 @@ impl Accounts<'_> {
                 name: "expires",
                 before,
                 after: text.as_str().into(),
-                means,
+                tool,
                 options,
             });
         }
@@ -136,7 +141,7 @@ impl Accounts<'_> {
             if local { ChangeTool::Ageing } else { ChangeTool::Account },
             if local { "-I" } else { "-f" },
         );
-        for (name, now, wanted, (means, flag)) in [
+        for (name, now, wanted, (tool, flag)) in [
             ("password_expire_min", shadow.least, desired.ageing.least, (ChangeTool::Ageing, "-m")),
             ("password_expire_max", shadow.most, desired.ageing.most, (ChangeTool::Ageing, "-M")),
             ("password_expire_warn", shadow.warn, desired.ageing.warn, (ChangeTool::Ageing, "-W")),
@@ -148,7 +153,7 @@ impl Accounts<'_> {
                     name,
                     before: now.into(),
                     after: days.into(),
-                    means,
+                    tool,
                     options,
                 });
             }
@@ -164,14 +169,14 @@ impl Accounts<'_> {
         let hash = user.shadow.as_ref().map_or("", |s| s.hash.as_str());
         // The lock is compared separately. An empty hash still differs from a bare lock, because it
         // allows login without a password.
-        let differ = |one: &str, other: &str| {
-            without_lock_prefix(one) != without_lock_prefix(other)
-                || one.is_empty() != other.is_empty()
+        let hashes_differ = |first: &str, second: &str| {
+            without_lock_prefix(first) != without_lock_prefix(second)
+                || first.is_empty() != second.is_empty()
         };
         let password = desired
             .password
             .as_deref()
-            .filter(|p| !desired.password_on_create_only && differ(p, hash));
+            .filter(|p| !desired.password_on_create_only && hashes_differ(p, hash));
         // An account without a password cannot be unlocked.
         let unlocks = hash.starts_with('!') && !without_lock_prefix(hash).is_empty();
         if let Some(password) = password {
@@ -181,7 +186,7 @@ impl Accounts<'_> {
                 name: "password",
                 before,
                 after,
-                means: ChangeTool::Password,
+                tool: ChangeTool::Password,
                 options: Vec::new(),
             });
         } else if let Some(locked) =
@@ -192,7 +197,7 @@ impl Accounts<'_> {
                 name: "password_lock",
                 before: (!locked).into(),
                 after: locked.into(),
-                means: ChangeTool::Account,
+                tool: ChangeTool::Account,
                 options,
             });
         }
@@ -221,7 +226,7 @@ impl Accounts<'_> {
 fn use_lgroupmod(groups: &mut Difference, now: &[String]) {
     let wanted: Vec<String> =
         groups.after.as_list().into_iter().flatten().map(Value::to_string).collect();
-    groups.means = ChangeTool::Groups;
+    groups.tool = ChangeTool::Groups;
     groups.options = wanted.iter().filter(|g| !now.contains(g)).map(|g| format!("+{g}")).collect();
     groups.options.extend(now.iter().filter(|g| !wanted.contains(g)).map(|g| format!("-{g}")));
 }

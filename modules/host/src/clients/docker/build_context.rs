@@ -57,35 +57,35 @@ impl Host {
     }
 }
 
-/// Recursively adds the directory `below`, relative to `root`, to the archive. Skips paths that the
-/// `.dockerignore` rules exclude.
+/// Recursively adds the directory `relative_dir`, relative to `root`, to the archive. Skips paths
+/// that the `.dockerignore` rules exclude.
 fn add_directory(
     root: &Path,
-    below: &str,
+    relative_dir: &str,
     rules: &[(Regex, bool)],
     dockerfile: &str,
     archive: &mut tar::Builder<Vec<u8>>,
 ) -> std::io::Result<()> {
-    let mut names: Vec<String> = fs::read_dir(root.join(below))?
+    let mut names: Vec<String> = fs::read_dir(root.join(relative_dir))?
         .map(|e| e.map(|e| e.file_name().to_string_lossy().into_owned()))
         .collect::<Result<_, _>>()?;
     names.sort();
     for name in names {
-        let path = if below.is_empty() { name } else { format!("{below}/{name}") };
-        let full = root.join(&path);
-        let kind = fs::symlink_metadata(&full)?.file_type();
-        let needed = path == dockerfile || path == ".dockerignore";
-        let left_out = is_ignored(&path, rules) && !needed;
+        let path = if relative_dir.is_empty() { name } else { format!("{relative_dir}/{name}") };
+        let full_path = root.join(&path);
+        let kind = fs::symlink_metadata(&full_path)?.file_type();
+        let is_required = path == dockerfile || path == ".dockerignore";
+        let is_excluded = is_ignored(&path, rules) && !is_required;
         if kind.is_dir() {
-            if !left_out {
-                archive.append_dir(&path, &full)?;
+            if !is_excluded {
+                archive.append_dir(&path, &full_path)?;
             }
             // A `!` rule may re-include entries of an excluded directory.
-            if !left_out || rules.iter().any(|(_, ignore)| !ignore) {
+            if !is_excluded || rules.iter().any(|(_, ignore)| !ignore) {
                 add_directory(root, &path, rules, dockerfile, archive)?;
             }
-        } else if !left_out && (kind.is_file() || kind.is_symlink()) {
-            archive.append_path_with_name(&full, &path)?;
+        } else if !is_excluded && (kind.is_file() || kind.is_symlink()) {
+            archive.append_path_with_name(&full_path, &path)?;
         }
     }
     Ok(())
@@ -96,12 +96,12 @@ fn add_directory(
 fn is_ignored(path: &str, rules: &[(Regex, bool)]) -> bool {
     let mut out = false;
     for (rule, ignore) in rules {
-        let fits = path
+        let is_match = path
             .match_indices('/')
             .map(|(at, _)| &path[..at])
             .chain([path])
             .any(|part| rule.is_match(part));
-        if fits {
+        if is_match {
             out = *ignore;
         }
     }

@@ -40,32 +40,32 @@ impl Connection for StreamOwned<ClientConnection, TcpStream> {
 struct Tunnel {
     stream: UnixStream,
     ssh: Child,
-    answered: bool,
+    has_responded: bool,
 }
 
 impl Tunnel {
-    /// Starts `docker system dial-stdio` over ssh on `place`, which is `[user@]host[:port]`.
-    fn open(place: &str) -> Done<Tunnel> {
-        let place = format!("ssh://{}", place.trim_end_matches('/'));
+    /// Starts `docker system dial-stdio` over ssh on `authority`, which is `[user@]host[:port]`.
+    fn open(authority: &str) -> Done<Tunnel> {
+        let authority = format!("ssh://{}", authority.trim_end_matches('/'));
         let (stream, child_end) = UnixStream::pair()?;
         let mut ssh = Command::new("ssh");
-        ssh.args(["-T", "-o", "BatchMode=yes", "--", &place, "docker", "system", "dial-stdio"]);
+        ssh.args(["-T", "-o", "BatchMode=yes", "--", &authority, "docker", "system", "dial-stdio"]);
         ssh.stdin(OwnedFd::from(child_end.try_clone()?))
             .stdout(OwnedFd::from(child_end))
             .stderr(Stdio::piped());
-        Ok(Tunnel { stream, ssh: ssh.spawn()?, answered: false })
+        Ok(Tunnel { stream, ssh: ssh.spawn()?, has_responded: false })
     }
 }
 
 impl Read for Tunnel {
     fn read(&mut self, into: &mut [u8]) -> Done<usize> {
         let count = self.stream.read(into)?;
-        if let (0, false, Some(errors)) = (count, self.answered, &mut self.ssh.stderr) {
+        if let (0, false, Some(errors)) = (count, self.has_responded, &mut self.ssh.stderr) {
             let mut stderr_text = String::new();
             errors.read_to_string(&mut stderr_text)?;
             return Err(Error::other(stderr_text.trim().to_owned()));
         }
-        self.answered = true;
+        self.has_responded = true;
         Ok(count)
     }
 }
@@ -109,8 +109,8 @@ pub(super) fn open(
             .map_err(words)?;
         return Ok(Box::new(stream));
     }
-    if let Some(place) = engine.address.strip_prefix("ssh://") {
-        let tunnel = Tunnel::open(place).map_err(|error| format!("ssh: {error}"))?;
+    if let Some(authority) = engine.address.strip_prefix("ssh://") {
+        let tunnel = Tunnel::open(authority).map_err(|error| format!("ssh: {error}"))?;
         tunnel
             .stream
             .set_read_timeout(timeout)
@@ -124,9 +124,9 @@ pub(super) fn open(
         "https" => true,
         other => return Err(format!("{other} connections are not supported")),
     };
-    let place = rest.trim_end_matches('/');
-    let (name, _) = place.rsplit_once(':').ok_or("the address has no port")?;
-    let stream = connect_tcp(place, timeout)?;
+    let authority = rest.trim_end_matches('/');
+    let (name, _) = authority.rsplit_once(':').ok_or("the address has no port")?;
+    let stream = connect_tcp(authority, timeout)?;
     stream
         .set_read_timeout(timeout)
         .and_then(|()| stream.set_write_timeout(timeout))
@@ -145,14 +145,14 @@ pub(super) fn open(
 
 /// Connects to the first reachable address of `host:port`, with `timeout` as the timeout for each
 /// attempt.
-fn connect_tcp(place: &str, timeout: Option<Duration>) -> Result<TcpStream, String> {
+fn connect_tcp(authority: &str, timeout: Option<Duration>) -> Result<TcpStream, String> {
     let mut last_error = "the host name is not known".to_string();
-    for address in place.to_socket_addrs().map_err(|e| e.to_string())? {
-        let reached = timeout.map_or_else(
+    for address in authority.to_socket_addrs().map_err(|e| e.to_string())? {
+        let connection = timeout.map_or_else(
             || TcpStream::connect(address),
             |timeout| TcpStream::connect_timeout(&address, timeout),
         );
-        match reached {
+        match connection {
             Ok(stream) => return Ok(stream),
             Err(error) => last_error = error.to_string(),
         }

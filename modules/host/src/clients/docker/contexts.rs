@@ -10,15 +10,15 @@ use serde_json::Value as Json;
 use std::path::{Path, PathBuf};
 
 impl Host {
-    /// Returns the engine of the Docker context that `DOCKER_CONTEXT` names, or `usual` if that is
-    /// unset or `default`.
+    /// Returns the engine of the Docker context that `DOCKER_CONTEXT` names, or `default_engine` if
+    /// that is unset or `default`.
     ///
     /// # Errors
     /// Fails if the context does not exist, because a fallback would target the wrong engine.
-    pub fn engine_of_context(&self, usual: Engine) -> Result<Engine, ModuleError> {
+    pub fn engine_of_context(&self, default_engine: Engine) -> Result<Engine, ModuleError> {
         let set = |name: &str| self.variable(name).filter(|value| !value.is_empty());
         let Some(name) = set("DOCKER_CONTEXT").filter(|name| name != "default") else {
-            return Ok(usual);
+            return Ok(default_engine);
         };
         let folder = set("DOCKER_CONFIG")
             .map_or_else(|| self.expand_home("~/.docker"), PathBuf::from)
@@ -39,19 +39,19 @@ impl Host {
                 .hint("`docker context ls` lists the available contexts; `docker_host` selects an engine by its address")
                 .into());
         };
-        let material = folder.join("tls").join(&id).join("docker");
-        let file = |name: &str| Some(material.join(name)).filter(|path| Path::exists(path));
+        let tls_directory = folder.join("tls").join(&id).join("docker");
+        let file = |name: &str| Some(tls_directory.join(name)).filter(|path| Path::exists(path));
         let unchecked = docker["SkipTLSVerify"] == true;
-        let is_secured = file("ca.pem").or_else(|| file("cert.pem")).is_some();
+        let uses_tls = file("ca.pem").or_else(|| file("cert.pem")).is_some();
         Ok(Engine {
             address: address.to_string(),
-            tls: usual.tls || unchecked || is_secured,
-            validate_certs: usual.validate_certs || !unchecked && is_secured,
-            ca_path: usual.ca_path.or_else(|| file("ca.pem")),
-            client_certificate: usual
+            tls: default_engine.tls || unchecked || uses_tls,
+            validate_certs: default_engine.validate_certs || !unchecked && uses_tls,
+            ca_path: default_engine.ca_path.or_else(|| file("ca.pem")),
+            client_certificate: default_engine
                 .client_certificate
                 .or_else(|| file("cert.pem").map(|certificate| (certificate, file("key.pem")))),
-            ..usual
+            ..default_engine
         })
     }
 }

@@ -156,12 +156,12 @@ impl Host {
         self.call(engine, call).map(Some)
     }
 
-    /// Records a change and carries it out with `work`. A plan stores `becomes` in the overlay as
+    /// Records a change and carries it out with `work`. A plan stores `new_state` in the overlay as
     /// the resource's state instead.
     pub fn perform_change(
         &mut self,
         change: Change,
-        becomes: Value,
+        new_state: Value,
         work: impl FnOnce(&mut Host) -> Result<(), ModuleError>,
     ) -> Result<(), ModuleError> {
         let (kind, name) = (change.kind.clone(), change.name.clone());
@@ -170,15 +170,15 @@ impl Host {
             self.require_approval()?;
             return work(self);
         }
-        self.overlay().set_state(&kind, &name, becomes);
+        self.overlay().set_state(&kind, &name, new_state);
         Ok(())
     }
 
-    /// Stores `becomes` in the overlay as the planned state of a resource. Does nothing in an
+    /// Stores `new_state` in the overlay as the planned state of a resource. Does nothing in an
     /// apply.
-    pub fn set_planned_state(&mut self, kind: &str, name: &str, becomes: Value) {
+    pub fn set_planned_state(&mut self, kind: &str, name: &str, new_state: Value) {
         if !self.is_live() {
-            self.overlay().set_state(kind, name, becomes);
+            self.overlay().set_state(kind, name, new_state);
         }
     }
 
@@ -223,10 +223,10 @@ impl Engine {
             Some(version) => format!("/v{version}{}", call.path),
             None => call.path.clone(),
         };
-        let own = call.patience.unwrap_or(self.timeout);
-        let timeout = match (own.is_zero(), time_left) {
+        let request_timeout = call.patience.unwrap_or(self.timeout);
+        let timeout = match (request_timeout.is_zero(), time_left) {
             (true, left) => left,
-            (false, left) => Some(left.map_or(own, |left| own.min(left))),
+            (false, left) => Some(left.map_or(request_timeout, |left| request_timeout.min(left))),
         };
         let shown = self.address.strip_prefix("unix://").unwrap_or(&self.address);
         connection::open(self, timeout)

@@ -18,12 +18,12 @@ impl Host {
         engine: &Engine,
         call: &Call,
     ) -> Option<Answer> {
-        let is_own = engine
+        let is_local_engine = engine
             .address
             .strip_prefix("unix://")
             .is_some_and(|socket| socket.ends_with("/run/docker.sock"));
         let is_new = !self.has_program("dockerd") && !Path::new(DATA_DIRECTORY).exists();
-        if self.is_live() || call.method != "GET" || !is_own || !is_new {
+        if self.is_live() || call.method != "GET" || !is_local_engine || !is_new {
             return None;
         }
         self.overlay().possible_creator_of(HostObject::Program("dockerd"))?;
@@ -34,8 +34,12 @@ impl Host {
 /// Returns a freshly installed engine's response to a `GET` of `path`, according to the Docker
 /// Engine API reference.
 fn empty_engine_response(path: &str) -> Answer {
-    let usual = |name: &str, driver: &str| json!({"Name": name, "Driver": driver, "Scope": "local", "Containers": {}});
-    let networks = [usual("bridge", "bridge"), usual("host", "host"), usual("none", "null")];
+    let default_network = |name: &str, driver: &str| json!({"Name": name, "Driver": driver, "Scope": "local", "Containers": {}});
+    let networks = [
+        default_network("bridge", "bridge"),
+        default_network("host", "host"),
+        default_network("none", "null"),
+    ];
     let response = match path {
         "/containers/json" | "/images/json" => json!([]),
         "/volumes" => json!({"Volumes": []}),

@@ -52,49 +52,51 @@ impl Host {
                 .map(|name| (name.to_string(), String::new())),
         );
         let engine = Engine { version: None, ..engine.clone() };
-        let to_be =
+        let is_swarm_planned =
             self.remembered("swarm", "swarm").is_some_and(|state| state.as_str() == Some("active"));
-        let over = AtomicBool::new(false);
+        let is_finished = AtomicBool::new(false);
         std::thread::scope(|scope| {
-            let stage = scope.spawn(|| serve_proxy(&listener, &engine, to_be, &over));
+            let proxy_thread =
+                scope.spawn(|| serve_proxy(&listener, &engine, is_swarm_planned, &is_finished));
             let output = self.query(&command);
-            over.store(true, Ordering::SeqCst);
+            is_finished.store(true, Ordering::SeqCst);
             // Wake the proxy thread, which is blocked waiting for the next connection.
             let _ = UnixStream::connect(&socket);
-            let wishes = stage.join().map_err(|_| {
+            let intercepted = proxy_thread.join().map_err(|_| {
                 ModuleError::failed("the dry-run proxy for the Docker Engine stopped unexpectedly")
             })?;
-            Ok((output?, wishes))
+            Ok((output?, intercepted))
         })
     }
 }
 
-/// Serves the proxy's connections until `over` is set, and returns the intercepted modifying
-/// requests. `to_be` means that the plan puts the engine into a swarm.
+/// Serves the proxy's connections until `is_finished` is set, and returns the intercepted modifying
+/// requests. `is_swarm_planned` means that the plan puts the engine into a swarm.
 fn serve_proxy(
     listener: &UnixListener,
     engine: &Engine,
-    to_be: bool,
-    over: &AtomicBool,
+    is_swarm_planned: bool,
+    is_finished: &AtomicBool,
 ) -> Vec<InterceptedRequest> {
-    let mut wishes = Vec::new();
+    let mut intercepted = Vec::new();
     for stream in listener.incoming() {
-        if over.load(Ordering::SeqCst) {
+        if is_finished.load(Ordering::SeqCst) {
             break;
         }
         // The CLI reports a broken connection itself.
-        let _ = stream.and_then(|stream| handle_request(stream, engine, to_be, &mut wishes));
+        let _ = stream
+            .and_then(|stream| handle_request(stream, engine, is_swarm_planned, &mut intercepted));
     }
-    wishes
+    intercepted
 }
 
 /// Handles one HTTP request: forwards `GET` and `HEAD` to the engine, and adds any other request to
-/// `wishes` and fakes its success.
+/// `intercepted` and fakes its success.
 fn handle_request(
     mut stream: UnixStream,
     engine: &Engine,
-    to_be: bool,
-    wishes: &mut Vec<InterceptedRequest>,
+    is_swarm_planned: bool,
+    intercepted: &mut Vec<InterceptedRequest>,
 ) -> std::io::Result<()> {
     stream.set_read_timeout(Some(READ_TIMEOUT))?;
     let mut reader = BufReader::new(stream.try_clone()?);
@@ -120,16 +122,16 @@ fn handle_request(
     let mut body = Vec::new();
     reader.take(length).read_to_end(&mut body)?;
     let answer = match method {
-        "GET" => forward_query(engine, to_be, "GET", path, wishes),
-        "HEAD" => forward_query(engine, to_be, "HEAD", path, wishes),
+        "GET" => forward_query(engine, is_swarm_planned, "GET", path, intercepted),
+        "HEAD" => forward_query(engine, is_swarm_planned, "HEAD", path, intercepted),
         _ => {
-            let wish = InterceptedRequest {
+            let write_request = InterceptedRequest {
                 method: method.into(),
                 path: strip_api_version(path).into(),
                 body: serde_json::from_slice(&body).unwrap_or_default(),
             };
-            let answer = fake_success(&wish);
-            wishes.push(wish);
+            let answer = fake_success(&write_request);
+            intercepted.push(write_request);
             answer
         }
     };
@@ -156,14 +158,15 @@ fn strip_api_version(path: &str) -> &str {
         .map_or(path, |(_, rest)| rest)
 }
 
-/// Forwards a read-only request to the engine, and adds the objects that `wishes` would have
-/// created to list responses. If `to_be` is true, responds as the manager of an empty swarm.
+/// Forwards a read-only request to the engine, and adds the objects that `intercepted` would have
+/// created to list responses. If `is_swarm_planned` is true, responds as the manager of an empty
+/// swarm.
 fn forward_query(
     engine: &Engine,
-    to_be: bool,
+    is_swarm_planned: bool,
     method: &'static str,
     path: &str,
-    wishes: &[InterceptedRequest],
+    intercepted: &[InterceptedRequest],
 ) -> Answer {
     let mut answer = match engine.send_request(&Call::new(method, path), None) {
         Ok(answer) => answer,
@@ -175,18 +178,18 @@ fn forward_query(
             };
         }
     };
-    let place = strip_api_version(path).split('?').next().unwrap_or_default();
-    let list = matches!(place, "/secrets" | "/configs" | "/networks" | "/services");
-    if to_be && answer.status == 503 {
+    let endpoint = strip_api_version(path).split('?').next().unwrap_or_default();
+    let list = matches!(endpoint, "/secrets" | "/configs" | "/networks" | "/services");
+    if is_swarm_planned && answer.status == 503 {
         answer.status = if list { 200 } else { 404 };
         answer.body = if list {
             b"[]".to_vec()
         } else {
-            json!({"message": format!("{place} not found")}).to_string().into_bytes()
+            json!({"message": format!("{endpoint} not found")}).to_string().into_bytes()
         };
     }
     let mut json = answer.json();
-    if to_be && place == "/info" {
+    if is_swarm_planned && endpoint == "/info" {
         json["Swarm"]["LocalNodeState"] = json!("active");
         json["Swarm"]["ControlAvailable"] = json!(true);
         answer.body = json.to_string().into_bytes();
@@ -194,9 +197,11 @@ fn forward_query(
     if let Json::Array(all) = &mut json
         && list
     {
-        let created = wishes.iter().filter(|wish| wish.path == format!("{place}/create"));
+        let created = intercepted
+            .iter()
+            .filter(|write_request| write_request.path == format!("{endpoint}/create"));
         all.extend(
-            created.map(|wish| json!({"ID": placeholder_id(wish), "Id": placeholder_id(wish), "Name": wish.body["Name"], "Spec": wish.body, "Scope": "swarm"})),
+            created.map(|write_request| json!({"ID": placeholder_id(write_request), "Id": placeholder_id(write_request), "Name": write_request.body["Name"], "Spec": write_request.body, "Scope": "swarm"})),
         );
         answer.body = json.to_string().into_bytes();
     }
@@ -204,10 +209,10 @@ fn forward_query(
 }
 
 /// Returns the response that the engine would give if it had carried out the intercepted request.
-fn fake_success(wish: &InterceptedRequest) -> Answer {
-    let is_create = wish.path.ends_with("/create");
+fn fake_success(write_request: &InterceptedRequest) -> Answer {
+    let is_create = write_request.path.ends_with("/create");
     let body = if is_create {
-        json!({"ID": placeholder_id(wish), "Id": placeholder_id(wish)})
+        json!({"ID": placeholder_id(write_request), "Id": placeholder_id(write_request)})
     } else {
         json!({})
     };
@@ -220,8 +225,8 @@ fn fake_success(wish: &InterceptedRequest) -> Answer {
 }
 
 /// Returns the placeholder ID `new-<name>` for an object whose creation was intercepted.
-fn placeholder_id(wish: &InterceptedRequest) -> String {
-    format!("new-{}", wish.body["Name"].as_str().unwrap_or_default())
+fn placeholder_id(write_request: &InterceptedRequest) -> String {
+    format!("new-{}", write_request.body["Name"].as_str().unwrap_or_default())
 }
 
 #[cfg(test)]

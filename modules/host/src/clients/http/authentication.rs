@@ -20,16 +20,17 @@ pub(super) fn answer_challenge(
     method: &str,
     target: &str,
 ) -> Option<String> {
-    let of = |scheme: &'static str| {
-        let begins = move |challenge: &&&str| {
-            challenge.get(..scheme.len()).is_some_and(|begin| begin.eq_ignore_ascii_case(scheme))
+    let challenges_for = |scheme: &'static str| {
+        let has_scheme = move |challenge: &&&str| {
+            challenge.get(..scheme.len()).is_some_and(|prefix| prefix.eq_ignore_ascii_case(scheme))
         };
-        challenges.iter().filter(begins).map(move |challenge| &challenge[scheme.len()..])
+        challenges.iter().filter(has_scheme).map(move |challenge| &challenge[scheme.len()..])
     };
-    let proof = of("Digest ").find_map(|parameters| {
+    let digest_header = challenges_for("Digest ").find_map(|parameters| {
         digest_authorization(&parse_challenge(parameters), login, method, target, &nonce())
     });
-    proof.or_else(|| of("Basic").next().map(|_| basic_authorization(login.0, login.1)))
+    digest_header
+        .or_else(|| challenges_for("Basic").next().map(|_| basic_authorization(login.0, login.1)))
 }
 
 /// Parses a challenge's comma-separated `name=value` and `name="value"` parameters, with names in
@@ -60,20 +61,20 @@ fn digest_authorization(
     target: &str,
     cnonce: &str,
 ) -> Option<String> {
-    let given =
+    let parameter =
         |name: &str| challenge.iter().find(|(n, _)| n == name).map(|(_, value)| value.as_str());
-    let (realm, nonce) = (given("realm").unwrap_or_default(), given("nonce")?);
-    let named = given("algorithm").unwrap_or("MD5");
-    let session = named.to_ascii_lowercase().ends_with("-sess");
-    let hash = match named.to_ascii_lowercase().trim_end_matches("-sess") {
+    let (realm, nonce) = (parameter("realm").unwrap_or_default(), parameter("nonce")?);
+    let algorithm_name = parameter("algorithm").unwrap_or("MD5");
+    let session = algorithm_name.to_ascii_lowercase().ends_with("-sess");
+    let hash = match algorithm_name.to_ascii_lowercase().trim_end_matches("-sess") {
         "md5" => "md5",
         "sha-256" => "sha256",
         _ => return None,
     };
     let digest = |text: String| digest::hex(hash, text.as_bytes());
     // `auth-int` (body integrity) is unsupported; no known server offers it as the only option.
-    let qop =
-        given("qop").map(|all| all.split(',').any(|one| one.trim().eq_ignore_ascii_case("auth")));
+    let qop = parameter("qop")
+        .map(|all| all.split(',').any(|option| option.trim().eq_ignore_ascii_case("auth")));
     if qop == Some(false) {
         return None;
     }
@@ -81,20 +82,20 @@ fn digest_authorization(
     if session {
         secret = digest(format!("{secret}:{nonce}:{cnonce}"))?;
     }
-    let asked = digest(format!("{method}:{target}"))?;
+    let request_digest = digest(format!("{method}:{target}"))?;
     let response = match qop {
-        Some(_) => digest(format!("{secret}:{nonce}:00000001:{cnonce}:auth:{asked}"))?,
-        None => digest(format!("{secret}:{nonce}:{asked}"))?,
+        Some(_) => digest(format!("{secret}:{nonce}:00000001:{cnonce}:auth:{request_digest}"))?,
+        None => digest(format!("{secret}:{nonce}:{request_digest}"))?,
     };
     let quoted = |text: &str| text.replace(['"', '\\', '\r', '\n'], "");
     let mut line = format!(
-        "Digest username=\"{}\", realm=\"{}\", nonce=\"{}\", uri=\"{}\", response=\"{response}\", algorithm={named}",
+        "Digest username=\"{}\", realm=\"{}\", nonce=\"{}\", uri=\"{}\", response=\"{response}\", algorithm={algorithm_name}",
         quoted(user),
         quoted(realm),
         quoted(nonce),
         quoted(target)
     );
-    if let Some(opaque) = given("opaque") {
+    if let Some(opaque) = parameter("opaque") {
         line += &format!(", opaque=\"{}\"", quoted(opaque));
     }
     if qop.is_some() || session {

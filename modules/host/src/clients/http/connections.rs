@@ -34,21 +34,21 @@ impl std::fmt::Debug for Connections {
 /// The pool key: a connection is reused only for a request with identical settings.
 #[derive(PartialEq)]
 pub(super) struct PoolKey {
-    place: (Option<String>, Option<String>),
+    origin: (Option<String>, Option<String>),
     proxy: Option<ureq::Proxy>,
     validate_certs: bool,
     ca_path: Option<PathBuf>,
     client_certificate: Option<(PathBuf, Option<PathBuf>)>,
     pem: Pem,
     server_name: Option<String>,
-    patience: Duration,
+    idle_timeout: Duration,
     agent: String,
 }
 
 impl PoolKey {
     pub(super) fn of(request: &Request, uri: &Uri, proxy: Option<&ureq::Proxy>) -> PoolKey {
         PoolKey {
-            place: (
+            origin: (
                 uri.scheme_str().map(str::to_owned),
                 uri.authority().map(|it| it.as_str().to_owned()),
             ),
@@ -58,7 +58,7 @@ impl PoolKey {
             client_certificate: request.client_certificate.clone(),
             pem: request.pem.clone(),
             server_name: request.server_name.clone(),
-            patience: request.patience,
+            idle_timeout: request.patience,
             agent: request.agent.clone(),
         }
     }
@@ -72,17 +72,17 @@ impl Connections {
 
     /// Removes and returns an idle connection with the same server and settings from the pool, if
     /// there is one.
-    pub(super) fn take(&self, purpose: &PoolKey) -> Option<PooledClient> {
+    pub(super) fn take(&self, pool_key: &PoolKey) -> Option<PooledClient> {
         let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
-        let place = idle.iter().rposition(|(known, _)| known == purpose)?;
-        Some(idle.swap_remove(place).1)
+        let index = idle.iter().rposition(|(known, _)| known == pool_key)?;
+        Some(idle.swap_remove(index).1)
     }
 
     /// Returns a connection to the pool for reuse, unless the pool is full.
-    pub(super) fn return_to_pool(&self, purpose: PoolKey, line: PooledClient) {
+    pub(super) fn return_to_pool(&self, pool_key: PoolKey, line: PooledClient) {
         let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
         if idle.len() < MAX_IDLE_CONNECTIONS && self.socket.is_none() {
-            idle.push((purpose, line));
+            idle.push((pool_key, line));
         }
     }
 }
@@ -95,12 +95,12 @@ pub(super) struct PooledClient {
 }
 
 impl PooledClient {
-    /// Creates an HTTP client with the request's TLS settings and the proxy. `whole` is the URL
-    /// prefix for the request line of plain HTTP through a proxy.
+    /// Creates an HTTP client with the request's TLS settings and the proxy. `target_connector` is
+    /// the URL prefix for the request line of plain HTTP through a proxy.
     pub(super) fn new(
         request: &Request,
         proxy: Option<ureq::Proxy>,
-        whole: AbsoluteTargetConnector,
+        target_connector: AbsoluteTargetConnector,
     ) -> PooledClient {
         let config = ureq::Agent::config_builder()
             .http_status_as_error(false)
@@ -116,7 +116,7 @@ impl PooledClient {
                 .chain(TcpConnector::default())
                 .chain(tls::TlsConnector::of(request));
         let phrase = ReasonPhraseRecorder::with_timeout(request.patience);
-        let connector = connector.chain(phrase.clone()).chain(whole);
+        let connector = connector.chain(phrase.clone()).chain(target_connector);
         let agent = match socket {
             Some(_) => ureq::Agent::with_parts(config, connector, NoResolver),
             None => ureq::Agent::with_parts(config, connector, DefaultResolver::default()),
@@ -124,22 +124,23 @@ impl PooledClient {
         PooledClient { agent, phrase }
     }
 
-    /// Sends `built` with the body and timeouts of `request`.
+    /// Sends `http_request` with the body and timeouts of `request`.
     fn send_once(
         &self,
         request: &Request,
-        built: HttpRequest<()>,
+        http_request: HttpRequest<()>,
     ) -> Result<Response<Body>, ureq::Error> {
         self.phrase.clear();
         let (all, connect) = (Some(request.timeout), Some(request.patience.min(request.timeout)));
         match &request.body {
             Some(body) => {
-                let built = self.agent.configure_request(built.map(|()| body.as_slice()));
-                self.agent.run(built.timeout_global(all).timeout_connect(connect).build())
+                let http_request =
+                    self.agent.configure_request(http_request.map(|()| body.as_slice()));
+                self.agent.run(http_request.timeout_global(all).timeout_connect(connect).build())
             }
             None => self.agent.run(
                 self.agent
-                    .configure_request(built)
+                    .configure_request(http_request)
                     .timeout_global(all)
                     .timeout_connect(connect)
                     .build(),
@@ -150,23 +151,23 @@ impl PooledClient {
 
 /// Sends a request over a pooled connection if there is one, and over a `new` one if there is none
 /// or it fails other than by timeout. Returns the connection with the response.
-pub(super) fn answer(
+pub(super) fn send_pooled(
     request: &Request,
-    built: &HttpRequest<()>,
-    kept: Option<&(&Connections, PoolKey)>,
+    http_request: &HttpRequest<()>,
+    pool: Option<&(&Connections, PoolKey)>,
     new: impl FnOnce() -> PooledClient,
 ) -> Result<(PooledClient, Response<Body>), ureq::Error> {
-    if let Some(line) = kept.and_then(|(kept, purpose)| kept.take(purpose)) {
-        match line.send_once(request, built.clone()) {
-            Ok(answer) => return Ok((line, answer)),
-            Err(late @ ureq::Error::Timeout(_)) => return Err(late),
+    if let Some(client) = pool.and_then(|(pool, pool_key)| pool.take(pool_key)) {
+        match client.send_once(request, http_request.clone()) {
+            Ok(answer) => return Ok((client, answer)),
+            Err(timeout_error @ ureq::Error::Timeout(_)) => return Err(timeout_error),
             // The server may have closed the connection while it was idle.
             Err(_) => {}
         }
     }
-    let line = new();
-    let answer = line.send_once(request, built.clone())?;
-    Ok((line, answer))
+    let client = new();
+    let answer = client.send_once(request, http_request.clone())?;
+    Ok((client, answer))
 }
 
 #[cfg(test)]

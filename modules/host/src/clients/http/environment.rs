@@ -7,9 +7,9 @@ use ureq::http::Uri;
 /// Returns an environment variable from the request, else from this process. An empty value gives
 /// `None`.
 fn variable(request: &Request, name: &str) -> Option<String> {
-    let given =
+    let task_value =
         request.environment.iter().rev().find(|(n, _)| n == name).map(|(_, value)| value.clone());
-    given.or_else(|| std::env::var(name).ok()).filter(|value| !value.is_empty())
+    task_value.or_else(|| std::env::var(name).ok()).filter(|value| !value.is_empty())
 }
 
 /// Returns the request's own proxy, or else the environment's if `use_proxy` is set.
@@ -17,42 +17,43 @@ fn variable(request: &Request, name: &str) -> Option<String> {
 /// # Errors
 /// Fails if the request's own proxy is invalid, because the request must not bypass it.
 pub(super) fn proxy(request: &Request, uri: &Uri) -> Result<Option<ureq::Proxy>, String> {
-    let Some(given) = &request.proxy else {
+    let Some(proxy_url) = &request.proxy else {
         return Ok(if request.use_proxy { proxy_from_environment(request, uri) } else { None });
     };
-    let proxy =
-        ureq::Proxy::new(given).ok().filter(|proxy| proxy.protocol() == ureq::ProxyProtocol::Http);
+    let proxy = ureq::Proxy::new(proxy_url)
+        .ok()
+        .filter(|proxy| proxy.protocol() == ureq::ProxyProtocol::Http);
     proxy.map(Some).ok_or_else(|| {
-        format!("{} is not the URL of an HTTP proxy", super::without_password(given))
+        format!("{} is not the URL of an HTTP proxy", super::without_password(proxy_url))
     })
 }
 
 /// Returns the environment's proxy for the URL's scheme, unless `no_proxy` matches its host.
 fn proxy_from_environment(request: &Request, uri: &Uri) -> Option<ureq::Proxy> {
-    let either = |name: &str| {
+    let variable_any_case = |name: &str| {
         variable(request, &name.to_lowercase()).or_else(|| variable(request, &name.to_uppercase()))
     };
-    let address =
-        either(&format!("{}_proxy", uri.scheme_str()?)).or_else(|| either("all_proxy"))?;
+    let address = variable_any_case(&format!("{}_proxy", uri.scheme_str()?))
+        .or_else(|| variable_any_case("all_proxy"))?;
     let port = uri.port_u16().unwrap_or(if uri.scheme_str() == Some("https") { 443 } else { 80 });
-    let is_spared = either("no_proxy")
+    let bypasses_proxy = variable_any_case("no_proxy")
         .is_some_and(|list| matches_no_proxy(&list, uri.host().unwrap_or_default(), port));
-    if is_spared { None } else { ureq::Proxy::new(&address).ok() }
+    if bypasses_proxy { None } else { ureq::Proxy::new(&address).ok() }
 }
 
 /// Returns true if a list in `no_proxy` format matches the host, or this port on the host.
 pub fn matches_no_proxy(list: &str, host: &str, port: u16) -> bool {
-    let bare = |host: &str| host.trim_matches(['[', ']']).to_ascii_lowercase();
-    let host = bare(host);
+    let normalize = |host: &str| host.trim_matches(['[', ']']).to_ascii_lowercase();
+    let host = normalize(host);
     let names = |entry: &str| {
         // `host:8080` and `[::1]:8080` match only that port. `::1` has no port.
         let parts =
             entry.rsplit_once(':').filter(|(name, _)| !name.contains(':') || name.ends_with(']'));
-        let (name, only) = parts
+        let (name, entry_port) = parts
             .and_then(|(name, port)| Some((name, Some(port.parse::<u16>().ok()?))))
             .unwrap_or((entry, None));
-        let name = bare(name.trim_start_matches('*').trim_start_matches('.'));
-        only.is_none_or(|only| only == port)
+        let name = normalize(name.trim_start_matches('*').trim_start_matches('.'));
+        entry_port.is_none_or(|entry_port| entry_port == port)
             && (name.is_empty() || host == name || host.ends_with(&format!(".{name}")))
     };
     list.split(',').map(str::trim).filter(|entry| !entry.is_empty()).any(names)

@@ -15,7 +15,7 @@ pub(super) struct ProxiedRequest {
     /// Additional headers to send.
     pub(super) headers: Vec<(&'static str, String)>,
     /// The scheme and authority that precede the path in the request line.
-    pub(super) whole: AbsoluteTargetConnector,
+    pub(super) target_connector: AbsoluteTargetConnector,
 }
 
 impl ProxiedRequest {
@@ -38,7 +38,7 @@ impl ProxiedRequest {
                 .into_iter()
                 .chain(login.map(|login| ("Proxy-Authorization", login)))
                 .collect(),
-            whole: AbsoluteTargetConnector(Some(format!("http://{authority}"))),
+            target_connector: AbsoluteTargetConnector(Some(format!("http://{authority}"))),
         })
     }
 }
@@ -101,7 +101,8 @@ impl<In: Transport> Transport for AbsoluteTargetTransport<In> {
 /// Inserts `start` before the path in the request line, turning `GET /x …` into
 /// `GET http://host/x …`.
 fn with_absolute_target(request: &[u8], start: &str) -> Vec<u8> {
-    let method = request.iter().position(|byte| *byte == b' ').map_or(0, |blank| blank + 1);
+    let method =
+        request.iter().position(|byte| *byte == b' ').map_or(0, |space_index| space_index + 1);
     [&request[..method], start.as_bytes(), &request[method..]].concat()
 }
 

@@ -60,12 +60,12 @@ impl<In: Transport> Transport for StatusLineTransport<In> {
 
     fn await_input(&mut self, timeout: NextTimeout) -> Result<bool, Error> {
         let after = (*timeout.after).min(self.phrase.timeout).into();
-        let more = self.inner.await_input(NextTimeout { after, ..timeout })?;
+        let has_input = self.inner.await_input(NextTimeout { after, ..timeout })?;
         let mut status_line = self.phrase.line.lock().unwrap_or_else(PoisonError::into_inner);
         if status_line.is_none() {
             *status_line = parse_reason_phrase(self.inner.buffers().input());
         }
-        Ok(more)
+        Ok(has_input)
     }
 
     fn is_open(&mut self) -> bool {

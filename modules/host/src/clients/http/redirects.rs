@@ -8,30 +8,31 @@ pub(super) const MAX_REDIRECTS: u32 = 10;
 /// Builds the next request for a redirect with this status and `Location`, dropping headers that
 /// must not be forwarded. Returns `None` if the redirect should not be followed.
 pub(super) fn next_request(
-    asked: &Request,
+    original: &Request,
     status: u16,
     location: Option<&str>,
 ) -> Option<Request> {
-    let (location, asks) = (location?, matches!(asked.method.as_str(), "GET" | "HEAD"));
-    let becomes_get = match (asked.redirects, status) {
-        (Redirects::All, 301) => asked.method == "POST",
-        (Redirects::All, 302 | 303) => asked.method != "HEAD",
+    let (location, is_get_or_head) =
+        (location?, matches!(original.method.as_str(), "GET" | "HEAD"));
+    let becomes_get = match (original.redirects, status) {
+        (Redirects::All, 301) => original.method == "POST",
+        (Redirects::All, 302 | 303) => original.method != "HEAD",
         (Redirects::All, 307 | 308) => false,
         // As in Python's `urllib`, a followed redirect always uses `GET`.
-        (Redirects::Plain, 301..=303) => asks || asked.method == "POST",
-        (Redirects::Plain, 307 | 308) if asks => true,
+        (Redirects::Plain, 301..=303) => is_get_or_head || original.method == "POST",
+        (Redirects::Plain, 307 | 308) if is_get_or_head => true,
         _ => return None,
     };
-    let mut next = Request { url: joined(&asked.url, location), ..asked.clone() };
+    let mut next = Request { url: joined(&original.url, location), ..original.clone() };
     if becomes_get && next.method != "GET" {
         next.method = "GET".into();
         next.body = None;
         drop_headers(&mut next, |name| name.starts_with("content-"));
     }
     drop_headers(&mut next, |name| {
-        asked.unredirected.iter().any(|listed| listed.eq_ignore_ascii_case(name))
+        original.unredirected.iter().any(|listed| listed.eq_ignore_ascii_case(name))
     });
-    if !same_place(&asked.url, &next.url) {
+    if !same_place(&original.url, &next.url) {
         drop_headers(&mut next, |name| !is_safe_to_forward(name));
     }
     Some(next)
@@ -75,22 +76,28 @@ pub fn joined(base: &str, reference: &str) -> String {
         return format!("{scheme}:{reference}");
     }
     let end = reference.find(['?', '#']).unwrap_or(reference.len());
-    let (to, more) = reference.split_at(end);
-    let full = match to {
+    let (reference_path, query_and_fragment) = reference.split_at(end);
+    let merged_path = match reference_path {
         "" => path.to_string(),
-        to if to.starts_with('/') => to.to_string(),
-        to => format!("{}/{to}", path.rsplit_once('/').map_or("", |(dir, _)| dir)),
+        reference_path if reference_path.starts_with('/') => reference_path.to_string(),
+        reference_path => {
+            format!("{}/{reference_path}", path.rsplit_once('/').map_or("", |(dir, _)| dir))
+        }
     };
     let mut parts: Vec<&str> = Vec::new();
-    for part in full.split('/').skip(1) {
+    for part in merged_path.split('/').skip(1) {
         match part {
             "." => {}
             ".." => drop(parts.pop()),
             part => parts.push(part),
         }
     }
-    let open = matches!(full.rsplit('/').next(), Some("." | "..")) && !parts.is_empty();
-    format!("{scheme}://{authority}/{}{}{more}", parts.join("/"), if open { "/" } else { "" })
+    let open = matches!(merged_path.rsplit('/').next(), Some("." | "..")) && !parts.is_empty();
+    format!(
+        "{scheme}://{authority}/{}{}{query_and_fragment}",
+        parts.join("/"),
+        if open { "/" } else { "" }
+    )
 }
 
 #[cfg(test)]

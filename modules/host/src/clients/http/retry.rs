@@ -22,11 +22,11 @@ pub fn pause(method: &str, answer: &Response, tries: u32) -> Option<Duration> {
         .map(Duration::from_secs);
     // A `POST` may already have taken effect, unless the service asks for a retry with
     // `Retry-After`.
-    let may_be_done = method == "POST" && wanted.is_none();
+    let may_have_taken_effect = method == "POST" && wanted.is_none();
     let max_retries = match answer.status? {
         429 | 503 => MAX_RETRIES,
-        500 if !may_be_done => MAX_RETRIES_AFTER_ERROR,
-        502 | 504 if !may_be_done => MAX_RETRIES,
+        500 if !may_have_taken_effect => MAX_RETRIES_AFTER_ERROR,
+        502 | 504 if !may_have_taken_effect => MAX_RETRIES,
         _ => return None,
     };
     let pause = wanted.unwrap_or_else(|| Duration::from_millis(200) * 2_u32.saturating_pow(tries));

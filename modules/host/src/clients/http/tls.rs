@@ -116,9 +116,9 @@ impl TlsConnector {
         server: &str,
         mut sock: S,
     ) -> Result<StreamOwned<ClientConnection, S>, Error> {
-        let bare = server.trim_start_matches('[').trim_end_matches(']').to_owned();
-        let name = ServerName::try_from(bare.clone())
-            .map_err(|_| Error::Other(TlsSetupError::Name(bare).into()))?;
+        let hostname = server.trim_start_matches('[').trim_end_matches(']').to_owned();
+        let name = ServerName::try_from(hostname.clone())
+            .map_err(|_| Error::Other(TlsSetupError::Name(hostname).into()))?;
         let mut conn = ClientConnection::new(self.settings()?, name).map_err(tls_error)?;
         conn.complete_io(&mut sock)?;
         Ok(StreamOwned { conn, sock })
@@ -153,13 +153,13 @@ pub fn verify_certificate_chain(
         .map_err(|_| TlsSetupError::Name(server.to_owned()).to_string())?;
     let chain: Vec<CertificateDer<'_>> =
         chain.iter().map(|der| CertificateDer::from(der.as_slice())).collect();
-    let (own, intermediates) = chain.split_first().ok_or("the server sent no certificate")?;
+    let (leaf, intermediates) = chain.split_first().ok_or("the server sent no certificate")?;
     let TlsConnector { validate, ca_path, pem, .. } = TlsConnector::of(request);
     let provider = Arc::new(ring::default_provider());
     let trust = CertificateVerifier::new(validate, ca_path.as_deref(), pem.authorities, &provider)
         .map_err(super::error_message)?;
     trust
-        .verify_server_cert(own, intermediates, &name, &[], UnixTime::now())
+        .verify_server_cert(leaf, intermediates, &name, &[], UnixTime::now())
         .map(drop)
         .map_err(|error| error.to_string())
 }
@@ -250,7 +250,7 @@ impl Transport for TlsTransport {
 struct CertificateVerifier {
     provider: Arc<CryptoProvider>,
     /// The certificate chain verifier, or `None` if verification is disabled.
-    chains: Option<Arc<WebPkiServerVerifier>>,
+    chain_verifier: Option<Arc<WebPkiServerVerifier>>,
     /// The trusted certificates.
     roots: Vec<CertificateDer<'static>>,
 }
@@ -264,7 +264,7 @@ impl CertificateVerifier {
     ) -> Result<CertificateVerifier, Error> {
         let provider = provider.clone();
         if !validate {
-            return Ok(CertificateVerifier { provider, chains: None, roots: Vec::new() });
+            return Ok(CertificateVerifier { provider, chain_verifier: None, roots: Vec::new() });
         }
         let bundle = match (pem, ca_path) {
             (Some(pem), _) => Some(pem),
@@ -278,11 +278,12 @@ impl CertificateVerifier {
             // Fall back to Mozilla's root certificates, embedded at build time.
             store.extend(webpki_roots::TLS_SERVER_ROOTS.iter().cloned());
         }
-        let unusable = |e| file_error(ca_path.unwrap_or(Path::new(CA_BUNDLE_PATHS[0])), &e);
-        let chains = WebPkiServerVerifier::builder_with_provider(Arc::new(store), provider.clone())
-            .build()
-            .map_err(unusable)?;
-        Ok(CertificateVerifier { provider, chains: Some(chains), roots })
+        let bundle_error = |e| file_error(ca_path.unwrap_or(Path::new(CA_BUNDLE_PATHS[0])), &e);
+        let chain_verifier =
+            WebPkiServerVerifier::builder_with_provider(Arc::new(store), provider.clone())
+                .build()
+                .map_err(bundle_error)?;
+        Ok(CertificateVerifier { provider, chain_verifier: Some(chain_verifier), roots })
     }
 }
 
@@ -304,9 +305,16 @@ impl ServerCertVerifier for CertificateVerifier {
         ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
-        let Some(chains) = &self.chains else { return Ok(ServerCertVerified::assertion()) };
-        match chains.verify_server_cert(end_entity, intermediates, server_name, ocsp_response, now)
-        {
+        let Some(chain_verifier) = &self.chain_verifier else {
+            return Ok(ServerCertVerified::assertion());
+        };
+        match chain_verifier.verify_server_cert(
+            end_entity,
+            intermediates,
+            server_name,
+            ocsp_response,
+            now,
+        ) {
             // `openssl req -x509` creates a CA certificate. A user who trusts it means to trust the
             // server that presents it.
             Err(error)
@@ -319,7 +327,7 @@ impl ServerCertVerifier for CertificateVerifier {
                 )?;
                 Ok(ServerCertVerified::assertion())
             }
-            verdict => verdict,
+            result => result,
         }
     }
 

@@ -34,8 +34,10 @@ impl Host {
         let owner = self.user_name(stat.uid)?.unwrap_or_else(|| stat.uid.to_string());
         let group = self.group_name(stat.gid)?.unwrap_or_else(|| stat.gid.to_string());
         // The size of a new directory depends on the file system.
-        let is_to_come = stat.kind == FileKind::Directory && stat.inode == 0 && !self.is_live();
-        let size = if is_to_come { Value::unknown("size") } else { Value::from(stat.size) };
+        let is_planned_directory =
+            stat.kind == FileKind::Directory && stat.inode == 0 && !self.is_live();
+        let size =
+            if is_planned_directory { Value::unknown("size") } else { Value::from(stat.size) };
         let mut outcome = outcome
             .with("uid", stat.uid)
             .with("gid", stat.gid)
@@ -52,22 +54,22 @@ impl Host {
     /// on) as unknown. A value is uncertain if something else may have created the path and no task
     /// has declared it.
     pub fn mark_uncertain_values(&mut self, path: &Path, result: &mut Map) {
-        let (assumed, is_open) = self.files().uncertain_attributes(path);
-        let of_mode = [
+        let (assumed, is_content_unknown) = self.files().uncertain_attributes(path);
+        let mode_keys = [
             "mode", "wusr", "rusr", "xusr", "wgrp", "rgrp", "xgrp", "woth", "roth", "xoth",
             "isuid", "isgid",
         ];
-        let of_access = ["readable", "writeable", "executable"];
-        let of_content = ["size", "blocks", "checksum", "md5", "md5sum", "mimetype", "charset"];
+        let access_keys = ["readable", "writeable", "executable"];
+        let content_keys = ["size", "blocks", "checksum", "md5", "md5sum", "mimetype", "charset"];
         // Only entries that the plan creates have no inode.
         let is_planned = !self.is_live() && result.get("inode") == Some(&Value::Int(0));
         let groups: [(bool, &[&str]); 6] = [
             (is_planned, &["atime", "mtime", "ctime", "inode"]),
-            (assumed.mode, &of_mode),
-            (assumed.mode || assumed.owner, &of_access),
+            (assumed.mode, &mode_keys),
+            (assumed.mode || assumed.owner, &access_keys),
             (assumed.owner, &["uid", "owner", "pw_name"]),
             (assumed.group, &["gid", "group", "gr_name"]),
-            (is_open, &of_content),
+            (is_content_unknown, &content_keys),
         ];
         for name in
             groups.iter().filter(|(is_uncertain, _)| *is_uncertain).flat_map(|(_, names)| *names)

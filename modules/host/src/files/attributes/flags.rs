@@ -78,17 +78,18 @@ impl FromValue for Flags {
 }
 
 impl Flags {
-    /// Returns the attribute bits that result from applying these flags to the current bits `now`.
-    pub fn apply(self, now: u32) -> u32 {
+    /// Returns the attribute bits that result from applying these flags to the current bits
+    /// `current`.
+    pub fn apply(self, current: u32) -> u32 {
         match self.sign {
-            '+' => now | self.bits,
-            '-' => now & !self.bits,
+            '+' => current | self.bits,
+            '-' => current & !self.bits,
             _ => {
-                let kept = LETTERS
+                let preserved_bits = LETTERS
                     .iter()
                     .filter(|(letter, ..)| READ_ONLY_LETTERS.contains(*letter))
                     .fold(EXTENTS, |all, (_, bit, _)| all | bit);
-                now & kept | self.bits
+                current & preserved_bits | self.bits
             }
         }
     }
@@ -97,10 +98,10 @@ impl Flags {
     /// symlinks included.
     pub fn set(self, path: &Path) -> io::Result<()> {
         let file = open(path)?;
-        let now = calls::flags(&file)?;
-        let then = self.apply(now);
-        if then != now {
-            calls::set_flags(&file, then)?;
+        let current = calls::flags(&file)?;
+        let new_flags = self.apply(current);
+        if new_flags != current {
+            calls::set_flags(&file, new_flags)?;
         }
         Ok(())
     }
@@ -162,7 +163,7 @@ impl Files<'_> {
             return None;
         }
         if !self.host.live
-            && let OverlayEntry::There(node) = self.host.overlay.lookup(at)
+            && let OverlayEntry::Present(node) = self.host.overlay.lookup(at)
             && (node.flags.is_some() || stat.inode == 0)
         {
             return node.flags;
@@ -178,18 +179,19 @@ impl Files<'_> {
         before: Option<&Stat>,
         wanted: Flags,
     ) -> Result<Change, ModuleError> {
-        let was = before.and_then(|before| self.flags(at, before));
-        if before.is_some_and(|before| before.inode != 0) && was.is_none() {
+        let previous = before.and_then(|before| self.flags(at, before));
+        if before.is_some_and(|before| before.inode != 0) && previous.is_none() {
             return Err(ModuleError::failed(format!(
                 "cannot set attributes of {}: its file system does not support them",
                 at.display()
             )));
         }
-        let (now, then) = (was.unwrap_or_default(), wanted.apply(was.unwrap_or_default()));
-        Ok(if then == now {
+        let (old_flags, new_flags) =
+            (previous.unwrap_or_default(), wanted.apply(previous.unwrap_or_default()));
+        Ok(if new_flags == old_flags {
             change
         } else {
-            change.field("attributes", was.map(letters), letters(then))
+            change.field("attributes", previous.map(letters), letters(new_flags))
         })
     }
 }

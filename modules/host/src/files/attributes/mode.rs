@@ -88,7 +88,7 @@ fn clauses(text: &str) -> Option<Vec<Clause<'_>>> {
 impl Clause<'_> {
     fn apply(&self, mode: u32, is_directory: bool, umask: u32) -> u32 {
         // As with `chmod`, omitting the class means all classes, subject to the umask.
-        let (who, within) =
+        let (who, mask) =
             if self.who.is_empty() { ("a", 0o7777 & !umask) } else { (self.who, 0o7777) };
         let who = if who.contains('a') { "ugo" } else { who };
         who.chars().fold(mode, |now, user| {
@@ -97,7 +97,7 @@ impl Clause<'_> {
                 'g' => (3, 0o2000),
                 _ => (0, 0o1000),
             };
-            let bits = self.bits(mode, shift, special, is_directory) & within;
+            let bits = self.bits(mode, shift, special, is_directory) & mask;
             match self.operator {
                 '+' => now | bits,
                 '-' => now & !bits,

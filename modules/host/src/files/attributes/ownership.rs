@@ -25,14 +25,14 @@ impl Files<'_> {
                     Some(id) => self.host.group_name(id).is_ok_and(|name| name.is_none()),
                     None => matches!(found, Some(Err(ModuleError::Failed(_)))),
                 };
-                let by = if numeric.is_some() {
+                let description = if numeric.is_some() {
                     format!("{word} with {number}")
                 } else {
                     word.to_string()
                 };
                 if missing {
                     self.host.warn(format!(
-                        "failed to look up {by} {name}. Create {word} up to this point in real play"
+                        "failed to look up {description} {name}. Create {word} up to this point in real play"
                     ));
                 }
             }

@@ -29,35 +29,35 @@ impl RedactedText {
             return None;
         }
         let (before, after) = (readable(before)?, readable(after)?);
-        let (lines, covered): (Vec<&str>, Vec<&str>) =
+        let (lines, redacted): (Vec<&str>, Vec<&str>) =
             (after.split('\n').collect(), self.0.split('\n').collect());
-        if lines.len() != covered.len()
-            || !lines.iter().zip(&covered).all(|(line, covered)| matches_redacted(line, covered))
+        if lines.len() != redacted.len()
+            || !lines.iter().zip(&redacted).all(|(line, redacted)| matches_redacted(line, redacted))
         {
             return None;
         }
         let mut shown: HashMap<&str, &str> = HashMap::new();
-        for (line, covered) in lines.into_iter().zip(covered) {
-            let known = shown.entry(line).or_insert(covered);
+        for (line, redacted) in lines.into_iter().zip(redacted) {
+            let known = shown.entry(line).or_insert(redacted);
             // The same line may be a secret in one place but not in another. Redact it everywhere.
-            if covered.contains(SECRET_PLACEHOLDER) {
-                *known = covered;
+            if redacted.contains(SECRET_PLACEHOLDER) {
+                *known = redacted;
             }
         }
-        let cover = |line: &str| {
+        let redact = |line: &str| {
             shown
                 .get(line)
                 .copied()
                 .unwrap_or(if line.is_empty() { line } else { SECRET_PLACEHOLDER })
                 .to_owned()
         };
-        Some((before.split('\n').map(cover).collect::<Vec<_>>().join("\n"), self.0.clone()))
+        Some((before.split('\n').map(redact).collect::<Vec<_>>().join("\n"), self.0.clone()))
     }
 }
 
-/// Returns true if `line` matches `covered`, in which each redaction marker is a wildcard.
-fn matches_redacted(line: &str, covered: &str) -> bool {
-    let mut parts = covered.split(SECRET_PLACEHOLDER);
+/// Returns true if `line` matches `redacted`, in which each redaction marker is a wildcard.
+fn matches_redacted(line: &str, redacted: &str) -> bool {
+    let mut parts = redacted.split(SECRET_PLACEHOLDER);
     let Some(mut rest) = parts.next().and_then(|first| line.strip_prefix(first)) else {
         return false;
     };
@@ -81,39 +81,40 @@ mod tests {
 
     #[test]
     fn secrets_are_redacted_and_the_rest_is_shown() {
-        let covered = RedactedText("colour = red\ntoken = (sensitive)\n\nsize = 3\n".to_owned());
+        let redacted = RedactedText("colour = red\ntoken = (sensitive)\n\nsize = 3\n".to_owned());
         let after = b"colour = red\ntoken = new\n\nsize = 3\n";
-        let (before, now) =
-            covered.redacted_versions(b"colour = green\ntoken = old\n\nsize = 3\n", after).unwrap();
+        let (before, now) = redacted
+            .redacted_versions(b"colour = green\ntoken = old\n\nsize = 3\n", after)
+            .unwrap();
         assert_eq!(
             (before.as_str(), now),
-            ("(sensitive)\n(sensitive)\n\nsize = 3\n", covered.0.clone())
+            ("(sensitive)\n(sensitive)\n\nsize = 3\n", redacted.0.clone())
         );
         assert_eq!(
-            covered.redacted_versions(after, after).unwrap().0,
-            covered.0,
+            redacted.redacted_versions(after, after).unwrap().0,
+            redacted.0,
             "what stays is shown as it will be"
         );
         assert_eq!(
-            covered.redacted_versions(b"", b"colour = red\ntoken = a\nb\n\nsize = 3\n"),
+            redacted.redacted_versions(b"", b"colour = red\ntoken = a\nb\n\nsize = 3\n"),
             None,
             "a secret with a line's end"
         );
-        assert_eq!(covered.redacted_versions(b"", b"another text\n"), None);
+        assert_eq!(redacted.redacted_versions(b"", b"another text\n"), None);
     }
 
     #[test]
     fn known_secret_is_redacted_everywhere() {
-        let covered = RedactedText("green\n(sensitive)\n".to_owned());
+        let redacted = RedactedText("green\n(sensitive)\n".to_owned());
         assert_eq!(
-            covered.redacted_versions(b"green\n", b"green\ngreen\n").unwrap().0,
+            redacted.redacted_versions(b"green\n", b"green\ngreen\n").unwrap().0,
             "(sensitive)\n"
         );
     }
 
     #[test]
     fn placeholders_match_any_text() {
-        for (line, covered, is) in [
+        for (line, redacted, is) in [
             ("a b c", "a (sensitive) c", true),
             ("a", "(sensitive)", true),
             ("a", "a", true),
@@ -121,7 +122,7 @@ mod tests {
             ("x=1,y=2", "x=(sensitive),y=(sensitive)", true),
             ("x=1", "x=(sensitive),y=(sensitive)", false),
         ] {
-            assert_eq!(matches_redacted(line, covered), is, "{line} {covered}");
+            assert_eq!(matches_redacted(line, redacted), is, "{line} {redacted}");
         }
     }
 }

@@ -23,8 +23,8 @@ pub struct Stamp {
 
 impl Stamp {
     /// Returns the stamp of an open file (opening revalidates it on network file systems). Returns
-    /// `None` if a further change might go undetected: the file changed within `TIMESTAMP_GRANULARITY_SECS` seconds,
-    /// occupies no blocks, or is not a regular file.
+    /// `None` if a further change might go undetected: the file changed within
+    /// `TIMESTAMP_GRANULARITY_SECS` seconds, occupies no blocks, or is not a regular file.
     ///
     /// # Errors
     /// See [`File::metadata`].
@@ -32,10 +32,10 @@ impl Stamp {
         let file = file.metadata()?;
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as i64;
         // Files that the kernel generates on each read occupy no blocks.
-        let rests =
+        let is_stable =
             file.is_file() && file.blocks() > 0 && file.ctime() + TIMESTAMP_GRANULARITY_SECS < now;
         let changed = (file.ctime(), file.ctime_nsec());
-        Ok(rests.then(|| Stamp { place: (file.dev(), file.ino()), size: file.size(), changed }))
+        Ok(is_stable.then(|| Stamp { place: (file.dev(), file.ino()), size: file.size(), changed }))
     }
 
     /// Like `of`, but takes a path, and also returns `None` if it is not a readable regular file. A

@@ -19,7 +19,7 @@ const MAX_CACHED_FILES: usize = 4096;
 pub(crate) struct ReadCache {
     /// Keyed by device and inode.
     files: HashMap<(u64, u64), CacheEntry>,
-    held: usize,
+    cached_bytes: usize,
 }
 
 #[derive(Debug)]
@@ -47,8 +47,8 @@ impl ReadCache {
         Ok(content)
     }
 
-    /// Returns at most the first `max_bytes` bytes of a file. A file that is no longer than that is read
-    /// whole and cached.
+    /// Returns at most the first `max_bytes` bytes of a file. A file that is no longer than that is
+    /// read whole and cached.
     pub(super) fn read_prefix(&mut self, path: &Path, max_bytes: u64) -> io::Result<Vec<u8>> {
         let file = open(path)?;
         let stamp = Stamp::of(&file)?;
@@ -72,7 +72,11 @@ impl ReadCache {
         let Some(stamp) = Stamp::of(&file)? else { return digest::side_by_side(file, algorithms) };
         let found = |known: &mut CacheEntry| {
             let digest = |name: &&str| {
-                known.digests.iter().find(|(of, _)| of == name).map(|(_, digest)| digest.clone())
+                known
+                    .digests
+                    .iter()
+                    .find(|(cached_algorithm, _)| cached_algorithm == name)
+                    .map(|(_, digest)| digest.clone())
             };
             algorithms.iter().map(digest).collect::<Option<Vec<String>>>()
         };
@@ -102,7 +106,7 @@ impl ReadCache {
                 *self = ReadCache::default();
             }
             let old = self.files.remove(&stamp.place);
-            self.held -= old.and_then(|old| old.content).map_or(0, |content| content.len());
+            self.cached_bytes -= old.and_then(|old| old.content).map_or(0, |content| content.len());
         }
         self.files.entry(stamp.place).or_insert_with(|| CacheEntry {
             stamp,
@@ -118,12 +122,13 @@ impl ReadCache {
         if content.len() as u64 > MAX_CACHED_FILE_BYTES {
             return;
         }
-        if self.held + content.len() > MAX_CACHE_BYTES {
+        if self.cached_bytes + content.len() > MAX_CACHE_BYTES {
             self.files.values_mut().for_each(|known| known.content = None);
-            self.held = 0;
+            self.cached_bytes = 0;
         }
         let before = self.entry(stamp).content.replace(content.to_vec());
-        self.held = self.held + content.len() - before.map_or(0, |content| content.len());
+        self.cached_bytes =
+            self.cached_bytes + content.len() - before.map_or(0, |content| content.len());
     }
 }
 
@@ -170,11 +175,11 @@ mod tests {
         }
         let kept =
             |seen: &ReadCache| seen.files.values().filter(|known| known.content.is_some()).count();
-        assert_eq!((seen.held, kept(&seen)), (most.len(), 1));
+        assert_eq!((seen.cached_bytes, kept(&seen)), (most.len(), 1));
         seen.cache_content(stamp(5, 1), &most);
-        assert_eq!(seen.held, most.len());
+        assert_eq!(seen.cached_bytes, most.len());
         seen.entry(stamp(5, 2));
-        assert_eq!((seen.held, kept(&seen)), (0, 0));
+        assert_eq!((seen.cached_bytes, kept(&seen)), (0, 0));
     }
 
     #[test]

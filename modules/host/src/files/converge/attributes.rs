@@ -27,39 +27,41 @@ impl Files<'_> {
         let (own_user, own_group) =
             (rustix::process::geteuid().as_raw(), rustix::process::getegid().as_raw());
         let (owner, group) = self.accounts(desired);
-        let or_missing = |found: Result<u32, ModuleError>, instead| match found {
+        let id_or_fallback = |found: Result<u32, ModuleError>, fallback| match found {
             // In check mode, an earlier task that creates the account has not really run. A warning
             // was already issued.
             Err(ModuleError::Failed(_)) if before.is_none() && self.host.task.is_check_only => {
-                Ok(instead)
+                Ok(fallback)
             }
             found => found,
         };
         let uid = match (owner, before) {
-            (Some(owner), _) => or_missing(owner, own_user)?,
+            (Some(owner), _) => id_or_fallback(owner, own_user)?,
             (None, Some(stat)) => stat.uid,
             (None, None) => own_user,
         };
         let gid = match (group, before) {
-            (Some(group), _) => or_missing(group, own_group)?,
+            (Some(group), _) => id_or_fallback(group, own_group)?,
             (None, Some(stat)) => stat.gid,
             (None, None) => own_group,
         };
         let mode = desired.mode.as_ref().map_or(base, |mode| mode.apply(base, is_directory, umask));
         let flags = desired.flags.filter(|_| kind != FileKind::Link);
-        let usual = || {
+        let unsafe_writes_default = || {
             self.host
                 .variable("ANSIBLE_UNSAFE_WRITES")
                 .is_some_and(|setting| bool::from_value(&Value::from(setting)).unwrap_or(false))
         };
-        let in_place = desired.in_place.unwrap_or_else(usual);
+        let in_place = desired.in_place.unwrap_or_else(unsafe_writes_default);
         let mut attributes = Attributes { uid, gid, mode, times: desired.times, in_place, flags };
         // New entries in a setgid directory inherit its group.
         if before.is_none()
-            && let Some(above) = at.parent().and_then(|p| self.stat_resolved(p).ok().flatten())
-            && above.mode & 0o2000 != 0
+            && let Some(parent_stat) =
+                at.parent().and_then(|p| self.stat_resolved(p).ok().flatten())
+            && parent_stat.mode & 0o2000 != 0
         {
-            let inherited = inherit_setgid((above.gid, above.mode), attributes, desired);
+            let inherited =
+                inherit_setgid((parent_stat.gid, parent_stat.mode), attributes, desired);
             attributes.gid = inherited.0;
             attributes.mode = if is_directory { inherited.1 } else { attributes.mode };
         }
@@ -96,8 +98,8 @@ impl Files<'_> {
     /// Returns true if this user can create a file with group `gid`, through membership or a setgid
     /// parent directory.
     fn can_assign_group(&self, at: &Path, gid: u32) -> bool {
-        let above = at.parent().and_then(|above| self.stat_resolved(above).ok().flatten());
-        above.is_some_and(|above| above.mode & 0o2000 != 0 && above.gid == gid)
+        let parent = at.parent().and_then(|parent| self.stat_resolved(parent).ok().flatten());
+        parent.is_some_and(|parent| parent.mode & 0o2000 != 0 && parent.gid == gid)
             || rustix::process::getgroups()
                 .is_ok_and(|all| all.iter().any(|group| group.as_raw() == gid))
     }
@@ -115,15 +117,15 @@ impl Files<'_> {
         let mut change = change;
         // If an attribute's current value is only assumed, show it whenever the task declares it.
         let assumed = before.and_then(|_| self.assumed_attributes(at)).unwrap_or_default();
-        let was = |is_supposed: bool, value: Value| {
-            if is_supposed {
+        let old_value = |is_assumed: bool, value: Value| {
+            if is_assumed {
                 Value::unknown(format!("{} may be made by {}", at.display(), assumed.by))
             } else {
                 value
             }
         };
-        let differs = |is_supposed: bool, is_declared: bool, is_other: bool| {
-            if is_supposed { is_declared } else { is_other }
+        let differs = |is_assumed: bool, is_declared: bool, is_different: bool| {
+            if is_assumed { is_declared } else { is_different }
         };
         if differs(
             assumed.mode,
@@ -131,14 +133,14 @@ impl Files<'_> {
             before.is_none_or(|b| b.mode != after.mode),
         ) && kind != FileKind::Link
         {
-            let will = match &desired.mode {
-                Some(Mode::Symbolic(_)) if assumed.mode => was(true, Value::Null),
+            let new_value = match &desired.mode {
+                Some(Mode::Symbolic(_)) if assumed.mode => old_value(true, Value::Null),
                 _ => mode_text(after.mode).into(),
             };
             change = change.field(
                 "mode",
-                was(assumed.mode, before.map(|b| mode_text(b.mode)).into()),
-                will,
+                old_value(assumed.mode, before.map(|b| mode_text(b.mode)).into()),
+                new_value,
             );
         }
         if differs(
@@ -147,8 +149,8 @@ impl Files<'_> {
             before.is_none_or(|b| b.uid != after.uid),
         ) {
             let found = before.map(|b| self.host.names().user_name(b.uid)).transpose()?;
-            let will = self.host.names().user_name(after.uid)?;
-            change = change.field("owner", was(assumed.owner, found.into()), will);
+            let new_value = self.host.names().user_name(after.uid)?;
+            change = change.field("owner", old_value(assumed.owner, found.into()), new_value);
         }
         if differs(
             assumed.group,
@@ -156,8 +158,8 @@ impl Files<'_> {
             before.is_none_or(|b| b.gid != after.gid),
         ) {
             let found = before.map(|b| self.host.names().group_name(b.gid)).transpose()?;
-            let will = self.host.names().group_name(after.gid)?;
-            change = change.field("group", was(assumed.group, found.into()), will);
+            let new_value = self.host.names().group_name(after.gid)?;
+            change = change.field("group", old_value(assumed.group, found.into()), new_value);
         }
         if before.is_none() && self.may_inherit_group(at) {
             let inherits_mode = kind == FileKind::Directory && desired.mode.is_none();
@@ -189,9 +191,9 @@ impl Files<'_> {
 /// subdirectory also inherits the setgid bit.
 pub(super) fn inherit_setgid(
     (gid, mode): (u32, u32),
-    own: Attributes,
+    child: Attributes,
     desired: &Desired,
 ) -> (u32, u32) {
-    let gid = if desired.group.is_some() { own.gid } else { gid };
-    (gid, if desired.mode.is_some() { own.mode } else { own.mode | (mode & 0o2000) })
+    let gid = if desired.group.is_some() { child.gid } else { gid };
+    (gid, if desired.mode.is_some() { child.mode } else { child.mode | (mode & 0o2000) })
 }

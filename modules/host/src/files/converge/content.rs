@@ -48,7 +48,7 @@ impl Files<'_> {
         if old.is_none() {
             change = change.field("state", state_name(before.as_ref()), "file");
         }
-        let mut act = StepAction::SetAttributes { is_link: false };
+        let mut operation = StepAction::SetAttributes { is_link: false };
         if old.is_none_or(|stat| !self.has_same_content(&at, stat, content)) {
             let written = match content {
                 Content::Bytes(bytes) => Written::Here(bytes.clone()),
@@ -110,7 +110,7 @@ impl Files<'_> {
             if lines.is_some() {
                 change.fields.iter_mut().for_each(|field| field.partial = Some(Partial::Lines));
             }
-            act = StepAction::Write(written);
+            operation = StepAction::Write(written);
             self.adjust_for_unprivileged_user(&at, &mut attributes, desired);
         }
         let change =
@@ -118,12 +118,12 @@ impl Files<'_> {
         Ok(if change.fields.is_empty() {
             Vec::new()
         } else {
-            vec![Step { at, change, act, attributes }]
+            vec![Step { at, change, operation, attributes }]
         })
     }
 
-    /// Attaches the redacted texts from `set_redacted_content` to a secret file's before and after values,
-    /// if they match the content being written.
+    /// Attaches the redacted texts from `set_redacted_content` to a secret file's before and after
+    /// values, if they match the content being written.
     fn with_redacted_texts(
         &mut self,
         at: &Path,
@@ -140,15 +140,18 @@ impl Files<'_> {
             return Ok((before, after));
         }
         let existing = if old.is_some() { self.read(at)? } else { None };
-        let covered = self.host.memory.module_run.get::<RedactedText>();
+        let redacted = self.host.memory.module_run.get::<RedactedText>();
         Ok(
-            match covered.and_then(|covered| {
-                covered.redacted_versions(existing.as_deref().unwrap_or_default(), bytes)
+            match redacted.and_then(|redacted| {
+                redacted.redacted_versions(existing.as_deref().unwrap_or_default(), bytes)
             }) {
-                Some((_, now)) if old.is_none() => (before, after.into_secret_shown_as(now)),
-                Some((then, now)) => {
-                    (before.into_secret_shown_as(then), after.into_secret_shown_as(now))
+                Some((_, shown_after)) if old.is_none() => {
+                    (before, after.into_secret_shown_as(shown_after))
                 }
+                Some((shown_before, shown_after)) => (
+                    before.into_secret_shown_as(shown_before),
+                    after.into_secret_shown_as(shown_after),
+                ),
                 None => (before, after),
             },
         )
@@ -194,9 +197,9 @@ impl Files<'_> {
         at: &Path,
         stat: &Stat,
         secret: bool,
-        briefly: bool,
+        is_brief: bool,
     ) -> Result<Value, ModuleError> {
-        if stat.size <= MAX_DISPLAYED_BYTES && !briefly {
+        if stat.size <= MAX_DISPLAYED_BYTES && !is_brief {
             return Ok(self.read(at)?.map_or(Value::Null, |bytes| shown_bytes(&bytes, secret)));
         }
         Ok(shown_digest(&self.digest(at, digest::CONTENT)?.unwrap_or_default(), stat.size, secret))

@@ -43,11 +43,11 @@ impl Files<'_> {
         let change = Change::new(Action::Update, change_kind(before.kind), shown_path(path));
         let change =
             self.with_attributes(change, &at, Some(&before), &attributes, before.kind, desired)?;
-        let act = StepAction::SetAttributes { is_link: before.kind == FileKind::Link };
+        let operation = StepAction::SetAttributes { is_link: before.kind == FileKind::Link };
         Ok(if change.fields.is_empty() {
             Vec::new()
         } else {
-            vec![Step { at, change, act, attributes }]
+            vec![Step { at, change, operation, attributes }]
         })
     }
 
@@ -80,16 +80,16 @@ impl Files<'_> {
             None => {}
         }
         let mut missing = vec![at.clone()];
-        for above in at.ancestors().skip(1) {
-            match self.stat_resolved_or_unknown(above)? {
-                None => missing.push(above.to_path_buf()),
+        for ancestor in at.ancestors().skip(1) {
+            match self.stat_resolved_or_unknown(ancestor)? {
+                None => missing.push(ancestor.to_path_buf()),
                 // The apply creates it, unless an earlier task has.
-                Some(_) if self.is_assumed(above)? && !self.has_planned_entries(above) => {
-                    missing.push(above.to_path_buf())
+                Some(_) if self.is_assumed(ancestor)? && !self.has_planned_entries(ancestor) => {
+                    missing.push(ancestor.to_path_buf())
                 }
                 Some(stat) if stat.kind == FileKind::Directory => break,
                 Some(other) => {
-                    let why = format!("{} is a {}", above.display(), other.kind.word());
+                    let why = format!("{} is a {}", ancestor.display(), other.kind.word());
                     return Err(ModuleError::failed(format!(
                         "cannot make the directory {}: {why}",
                         path.display()
@@ -98,14 +98,14 @@ impl Files<'_> {
             }
         }
         let mut steps = Vec::new();
-        let mut above: Option<Attributes> = None;
+        let mut ancestor: Option<Attributes> = None;
         for at in missing.into_iter().rev() {
             let mut attributes = self.attributes(&at, desired, None, FileKind::Directory)?;
-            if let Some(above) = above.filter(|a| a.mode & 0o2000 != 0) {
+            if let Some(ancestor) = ancestor.filter(|a| a.mode & 0o2000 != 0) {
                 (attributes.gid, attributes.mode) =
-                    inherit_setgid((above.gid, above.mode), attributes, desired);
+                    inherit_setgid((ancestor.gid, ancestor.mode), attributes, desired);
             }
-            above = Some(attributes);
+            ancestor = Some(attributes);
             let change = Change::new(Action::Create, "directory", shown_path(&at)).field(
                 "state",
                 "absent",
@@ -113,7 +113,7 @@ impl Files<'_> {
             );
             let change =
                 self.with_attributes(change, &at, None, &attributes, FileKind::Directory, desired)?;
-            steps.push(Step { at, change, act: StepAction::MakeDirectory, attributes });
+            steps.push(Step { at, change, operation: StepAction::MakeDirectory, attributes });
         }
         Ok(steps)
     }
@@ -130,11 +130,11 @@ impl Files<'_> {
         let old = before.as_ref().filter(|stat| stat.kind == FileKind::Link);
         let mut steps = Vec::new();
         if old.and_then(|stat| stat.target.as_deref()) != Some(target) {
-            let own =
+            let without_attributes =
                 Desired { owner: None, group: None, mode: None, flags: None, ..desired.clone() };
             let attributes = self.attributes(
                 &at,
-                if desired.follow { &own } else { desired },
+                if desired.follow { &without_attributes } else { desired },
                 old,
                 FileKind::Link,
             )?;
@@ -143,19 +143,20 @@ impl Files<'_> {
             if old.is_none() {
                 change = change.field("state", state_name(before.as_ref()), "link");
             }
-            let was = old.and_then(|stat| stat.target.as_ref()).map(|t| t.display().to_string());
-            let change = change.field("target", was, target.display().to_string());
+            let old_target =
+                old.and_then(|stat| stat.target.as_ref()).map(|t| t.display().to_string());
+            let change = change.field("target", old_target, target.display().to_string());
             steps.push(Step {
                 at: at.clone(),
                 change,
-                act: StepAction::MakeLink(target.to_path_buf()),
+                operation: StepAction::MakeLink(target.to_path_buf()),
                 attributes,
             });
         }
         if desired.follow {
-            let leads_to = at.parent().unwrap_or(Path::new("/")).join(target);
-            if has_attributes(desired) && self.stat_followed(&leads_to)?.is_some() {
-                steps.extend(self.attribute_steps(&leads_to, desired)?);
+            let target_path = at.parent().unwrap_or(Path::new("/")).join(target);
+            if has_attributes(desired) && self.stat_followed(&target_path)?.is_some() {
+                steps.extend(self.attribute_steps(&target_path, desired)?);
             }
         } else if steps.is_empty() {
             steps.extend(self.attribute_steps(path, desired)?);
@@ -203,7 +204,7 @@ impl Files<'_> {
         } else {
             change
         };
-        Ok(vec![Step { at, change, act: StepAction::MakeHardLink(from), attributes }])
+        Ok(vec![Step { at, change, operation: StepAction::MakeHardLink(from), attributes }])
     }
 
     fn absent_steps(&mut self, path: &Path) -> Result<Vec<Step>, ModuleError> {
@@ -226,7 +227,7 @@ impl Files<'_> {
             in_place: false,
             flags: None,
         };
-        Ok(vec![Step { at, change, act: StepAction::Remove, attributes }])
+        Ok(vec![Step { at, change, operation: StepAction::Remove, attributes }])
     }
 
     /// Fails unless the parent of `at` is a directory; `path` is the name for messages.

@@ -35,8 +35,8 @@ impl Crontab {
 impl Host {
     /// Returns the text of a crontab, decoded with [`encoding::lossless`]. Returns an empty string
     /// if the crontab does not exist.
-    pub fn crontab(&mut self, of: &Crontab) -> Result<String, ModuleError> {
-        match of {
+    pub fn crontab(&mut self, table: &Crontab) -> Result<String, ModuleError> {
+        match table {
             Crontab::File(path) => {
                 let bytes = self.files().read(path)?.unwrap_or_default();
                 Ok(encoding::lossless(&bytes))
@@ -55,9 +55,9 @@ impl Host {
                         .require("cannot read the crontab")
                         .err()
                         .unwrap_or_else(|| ModuleError::failed("no crontab"))),
-                    Err(halt) => match self.pending_creator(HostObject::Program("crontab")) {
+                    Err(error) => match self.pending_creator(HostObject::Program("crontab")) {
                         Some(why) => Err(ModuleError::Unknown(format!("the crontab ({why})"))),
-                        None => Err(halt),
+                        None => Err(error),
                     },
                 }
             }
@@ -68,16 +68,16 @@ impl Host {
     /// removed if the text is blank. Returns the backup's path, if one was made.
     pub fn converge_crontab(
         &mut self,
-        of: &Crontab,
+        table: &Crontab,
         text: &str,
         backup: bool,
     ) -> Result<Option<PathBuf>, ModuleError> {
-        let before = self.crontab(of)?;
+        let before = self.crontab(table)?;
         if before == text {
             return Ok(None);
         }
-        let kept = if backup { self.back_up_crontab(&before)? } else { None };
-        match of {
+        let backup_path = if backup { self.back_up_crontab(&before)? } else { None };
+        match table {
             Crontab::File(path) => {
                 let entry = match text.trim().is_empty() {
                     true => Entry::Absent,
@@ -92,13 +92,13 @@ impl Host {
             }
             Crontab::User(user) => self.install_crontab(user.as_deref(), &before, text)?,
         }
-        Ok(kept)
+        Ok(backup_path)
     }
 
     /// Removes a user's empty crontab. This does not affect what cron runs, so no change is
     /// recorded.
-    pub(crate) fn remove_empty_crontab(&mut self, of: &Crontab) -> Result<(), ModuleError> {
-        let Crontab::User(user) = of else { return Ok(()) };
+    pub(crate) fn remove_empty_crontab(&mut self, table: &Crontab) -> Result<(), ModuleError> {
+        let Crontab::User(user) = table else { return Ok(()) };
         // The command fails if there is no crontab, which is harmless.
         self.unrestricted(|host| host.perform(&Crontab::command(user.as_deref(), "-r"))).map(drop)
     }

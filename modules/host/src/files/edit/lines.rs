@@ -65,12 +65,12 @@ impl Lines {
     /// # Errors
     /// Fails if `text` is more than one line.
     pub fn set(&mut self, at: usize, text: &str) -> Result<(), ModuleError> {
-        let (text, usual, strict) = (one(text)?, self.end, self.strict);
+        let (text, default_ending, strict) = (one(text)?, self.end, self.strict);
         if let Some(old) =
             self.all.get_mut(at).filter(|old| bare(old) != text || strict && old.ends_with("\r\n"))
         {
             let end = &old[bare(old).len()..];
-            *old = format!("{text}{}", if end.is_empty() || strict { usual } else { end });
+            *old = format!("{text}{}", if end.is_empty() || strict { default_ending } else { end });
         }
         Ok(())
     }
@@ -105,9 +105,9 @@ impl Lines {
         }
     }
 
-    /// Keeps only the lines for which `keeps` returns true.
-    pub fn retain(&mut self, mut keeps: impl FnMut(&str) -> bool) {
-        self.all.retain(|line| keeps(bare(line)));
+    /// Keeps only the lines for which `predicate` returns true.
+    pub fn retain(&mut self, mut predicate: impl FnMut(&str) -> bool) {
+        self.all.retain(|line| predicate(bare(line)));
     }
 
     /// Joins the lines, with their endings, into one text in the form of `encoding::lossless`.
@@ -146,8 +146,8 @@ pub fn refuse_utf16(path: &Path, bytes: &[u8]) -> Result<(), ModuleError> {
 
 /// Returns the most common line ending in a text.
 pub fn end_of(text: &str) -> &'static str {
-    let (all, marked) = (text.matches('\n').count(), text.matches("\r\n").count());
-    if marked * 2 > all { "\r\n" } else { "\n" }
+    let (newline_count, crlf_count) = (text.matches('\n').count(), text.matches("\r\n").count());
+    if crlf_count * 2 > newline_count { "\r\n" } else { "\n" }
 }
 
 /// Strips the line ending from a line.
@@ -171,14 +171,14 @@ pub fn one(text: &str) -> Result<&str, ModuleError> {
     }
 }
 
-/// Checks that a value is a single line without any character that `separates` accepts, and returns
-/// it without its final line break.
+/// Checks that a value is a single line without any character that `is_separator` accepts, and
+/// returns it without its final line break.
 ///
 /// # Errors
 /// Fails if it contains a field separator or more than one line.
-pub fn field(text: &str, separates: impl Fn(char) -> bool) -> Result<&str, ModuleError> {
+pub fn field(text: &str, is_separator: impl Fn(char) -> bool) -> Result<&str, ModuleError> {
     let line = one(text)?;
-    match line.chars().find(|c| separates(*c)) {
+    match line.chars().find(|c| is_separator(*c)) {
         Some(c) => Err(refused(
             text,
             &format!("must not contain {c:?}, which separates the fields of a line"),
@@ -200,8 +200,8 @@ pub fn word(text: &str) -> Result<&str, ModuleError> {
     }
 }
 
-/// Returns the failure `a value <why>` for text that cannot be written. `with_argument_name` later replaces
-/// `a value` with the argument's name.
+/// Returns the failure `a value <why>` for text that cannot be written. `with_argument_name` later
+/// replaces `a value` with the argument's name.
 pub fn refused(text: &str, why: &str) -> ModuleError {
     Failure {
         refused: Some(Box::new(Refused(text.to_string()))),
@@ -212,10 +212,10 @@ pub fn refused(text: &str, why: &str) -> ModuleError {
 
 /// Rewrites a failure from `refused` to name the module's argument that held the value. Returns
 /// other errors unchanged.
-pub fn with_argument_name(halt: ModuleError, module: &str, given: &Map) -> ModuleError {
-    let ModuleError::Failed(mut failure) = halt else { return halt };
+pub fn with_argument_name(error: ModuleError, module: &str, arguments: &Map) -> ModuleError {
+    let ModuleError::Failed(mut failure) = error else { return error };
     if let Some(Refused(text)) = failure.refused.take().map(|refused| *refused)
-        && let Some(name) = source_argument(&text, given)
+        && let Some(name) = source_argument(&text, arguments)
     {
         failure.message =
             failure.message.replacen("a value", &format!("argument `{name}` of `{module}`"), 1);
@@ -225,33 +225,36 @@ pub fn with_argument_name(halt: ModuleError, module: &str, given: &Map) -> Modul
 
 /// Finds the argument that a rejected text came from: one that equals the text, or that contributed
 /// its line break.
-fn source_argument(text: &str, given: &Map) -> Option<String> {
-    let breaks = |part: &str| bare(part).contains(['\n', '\r', '\0']);
-    let named = |is: &dyn Fn(&str) -> bool| {
-        given.iter().find(|(_, value)| any_string(value, is)).map(|(name, _)| name.to_string())
+fn source_argument(text: &str, arguments: &Map) -> Option<String> {
+    let has_line_break = |part: &str| bare(part).contains(['\n', '\r', '\0']);
+    let find_argument = |predicate: &dyn Fn(&str) -> bool| {
+        arguments
+            .iter()
+            .find(|(_, value)| any_string(value, predicate))
+            .map(|(name, _)| name.to_string())
     };
-    named(&|part| bare(part) == bare(text))
-        .or_else(|| named(&|part| breaks(part) && text.contains(bare(part))))
-        .or_else(|| named(&|part| breaks(part)))
-        .or_else(|| named(&|part| part.len() > 1 && text.contains(bare(part))))
+    find_argument(&|part| bare(part) == bare(text))
+        .or_else(|| find_argument(&|part| has_line_break(part) && text.contains(bare(part))))
+        .or_else(|| find_argument(&|part| has_line_break(part)))
+        .or_else(|| find_argument(&|part| part.len() > 1 && text.contains(bare(part))))
 }
 
-/// Returns true if any string in a value, at any depth and keys included, satisfies `is`.
-fn any_string(value: &Value, is: &dyn Fn(&str) -> bool) -> bool {
+/// Returns true if any string in a value, at any depth and keys included, satisfies `predicate`.
+fn any_string(value: &Value, predicate: &dyn Fn(&str) -> bool) -> bool {
     match value.reveal() {
-        Value::Str(text) => is(text),
-        Value::List(items) => items.iter().any(|item| any_string(item, is)),
-        Value::Map(pairs) => {
-            pairs.iter().any(|(key, value)| any_string(key, is) || any_string(value, is))
-        }
+        Value::Str(text) => predicate(text),
+        Value::List(items) => items.iter().any(|item| any_string(item, predicate)),
+        Value::Map(pairs) => pairs
+            .iter()
+            .any(|(key, value)| any_string(key, predicate) || any_string(value, predicate)),
         _ => false,
     }
 }
 
 /// Returns a module's arguments with one final line break, as left by YAML's `>` and `|`, removed
 /// from every string. Intended for modules whose values are lines or parts of a line.
-pub fn without_final_newlines(given: &Map) -> Map {
-    given.iter().map(|(name, value)| (name.clone(), without_line_ending(value))).collect()
+pub fn without_final_newlines(arguments: &Map) -> Map {
+    arguments.iter().map(|(name, value)| (name.clone(), without_line_ending(value))).collect()
 }
 
 fn without_line_ending(value: &Value) -> Value {
@@ -268,8 +271,8 @@ fn without_line_ending(value: &Value) -> Value {
 mod tests {
     use super::*;
 
-    fn why(halt: Result<&str, ModuleError>) -> String {
-        match halt {
+    fn why(error: Result<&str, ModuleError>) -> String {
+        match error {
             Err(ModuleError::Failed(failure)) => failure.message,
             other => panic!("{other:?}"),
         }
@@ -314,12 +317,12 @@ mod tests {
 
     #[test]
     fn failures_name_the_argument() {
-        let given = Value::from_json(
+        let arguments = Value::from_json(
             &serde_json::json!({"key": "k", "options": ["x", "a\nb"], "name": "n"}),
         );
         for (text, name) in [("a\nb", "options"), ("a\nb k", "options"), ("k", "key")] {
             let ModuleError::Failed(failure) =
-                with_argument_name(refused(text, "is wrong"), "m", given.as_map().unwrap())
+                with_argument_name(refused(text, "is wrong"), "m", arguments.as_map().unwrap())
             else {
                 panic!()
             };

@@ -17,12 +17,12 @@ impl Host {
     /// not known yet.
     pub fn temporary(
         &mut self,
-        within: &Path,
+        parent: &Path,
         prefix: &str,
         suffix: &str,
         directory: bool,
     ) -> Result<Option<PathBuf>, ModuleError> {
-        let pattern = within.join(format!("{prefix}XXXXXXXX{suffix}"));
+        let pattern = parent.join(format!("{prefix}XXXXXXXX{suffix}"));
         let kind = if directory { "directory" } else { "file" };
         self.record(Change::new(Action::Create, kind, pattern.display().to_string()));
         if !self.is_live() {
@@ -32,7 +32,7 @@ impl Host {
         for _ in 0..MAX_NAME_ATTEMPTS {
             // Each `RandomState` has its own random keys.
             let random = RandomState::new().build_hasher().finish() as u32;
-            let path = within.join(format!("{prefix}{random:08x}{suffix}"));
+            let path = parent.join(format!("{prefix}{random:08x}{suffix}"));
             let created = match directory {
                 true => DirBuilder::new().mode(0o700).create(&path),
                 false => OpenOptions::new()
@@ -56,14 +56,17 @@ impl Host {
                 }
             }
         }
-        Err(ModuleError::failed(format!("every name tried in {} is taken", within.display())))
+        Err(ModuleError::failed(format!(
+            "cannot find an unused temporary file name in {}",
+            parent.display()
+        )))
     }
 }
 
 /// Returns a shell script that pipes the output of the program `"$@"` through the filter `pack`
 /// into the file `$0`. The file is replaced atomically, and keeps its owner and mode.
 pub fn into_file(pack: &str) -> String {
-    let keep = r#"[ ! -f "$0" ] || { chown "$(stat -c %u:%g -- "$0")" "$new"; chmod "$(stat -c %a -- "$0")" "$new"; } 2>/dev/null"#;
+    let copy_attributes = r#"[ ! -f "$0" ] || { chown "$(stat -c %u:%g -- "$0")" "$new"; chmod "$(stat -c %a -- "$0")" "$new"; } 2>/dev/null"#;
     // Write to a device directly instead of replacing it. Use `mktemp`, because a predictable name
     // could be replaced by a symlink.
     let new =
@@ -75,7 +78,7 @@ pub fn into_file(pack: &str) -> String {
     );
     let failed = r#"for s in $s; do [ "$s" = 0 ] || { [ "$new" = "$0" ] || rm -f -- "$new"; exit "$s"; }; done"#;
     format!(
-        r#"umask 077; {new}; {run}; {failed}; [ "$new" = "$0" ] || {{ {keep}; mv -f -- "$new" "$0"; }}"#
+        r#"umask 077; {new}; {run}; {failed}; [ "$new" = "$0" ] || {{ {copy_attributes}; mv -f -- "$new" "$0"; }}"#
     )
 }
 

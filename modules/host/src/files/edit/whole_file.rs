@@ -35,35 +35,35 @@ impl Host {
         backup: bool,
         validate: Option<&str>,
     ) -> Result<Option<PathBuf>, ModuleError> {
-        let kept = match (backup || validate.is_some()) && self.differs(path, &content)? {
+        let backup_path = match (backup || validate.is_some()) && self.differs(path, &content)? {
             true => self.validate_and_back_up(path, &content, backup, validate)?,
             false => None,
         };
         self.files().converge(path, &Desired { entry: Some(Entry::File(content)), ..desired })?;
-        Ok(kept)
+        Ok(backup_path)
     }
 
-    /// Writes a file whose content `make` generates with the program `by`, and hides that content
-    /// in the recorded change. A plan uses a placeholder instead of calling `make`. Returns the
-    /// backup's path, if one was made.
+    /// Writes a file whose content `generate` generates with the program `generator`, and hides
+    /// that content in the recorded change. A plan uses a placeholder instead of calling
+    /// `generate`. Returns the backup's path, if one was made.
     pub fn write_generated(
         &mut self,
         path: &Path,
         desired: Desired,
         backup: bool,
-        by: &str,
-        make: impl FnOnce(&mut Host) -> Result<Vec<u8>, ModuleError>,
+        generator: &str,
+        generate: impl FnOnce(&mut Host) -> Result<Vec<u8>, ModuleError>,
     ) -> Result<Option<PathBuf>, ModuleError> {
         let mut content = LargeContent::default();
-        let live = self.attempt(|host| {
-            content = make(host)?.into();
+        let has_run = self.attempt(|host| {
+            content = generate(host)?.into();
             Ok(())
         })?;
-        if !live {
+        if !has_run {
             content = "(known after apply)\n".into();
             self.set_planned_state("made file", &path.display().to_string(), Value::Bool(true));
         }
-        self.with_hidden_content(&format!("(made by {by})"), |host| {
+        self.with_hidden_content(&format!("(made by {generator})"), |host| {
             host.edit(path, Content::of(content), desired, backup, None)
         })
     }

@@ -22,36 +22,36 @@ pub(in crate::files) struct Origin {
     by: String,
     /// True if the plan knows that the file exists, and only part of its content comes from that
     /// task.
-    is_rest: bool,
+    is_partly_known: bool,
 }
 
 impl Files<'_> {
-    /// In a plan, returns the assumed stat of a missing path that the earlier task `by` may create.
-    /// It is a directory if it is an ancestor of other paths. Otherwise it is an empty file or
-    /// `None`, depending on this run's `Assumption`.
+    /// In a plan, returns the assumed stat of a missing path that the earlier task `creator` may
+    /// create. It is a directory if it is an ancestor of other paths. Otherwise it is an empty file
+    /// or `None`, depending on this run's `Assumption`.
     ///
     /// # Errors
     /// Returns `ModuleError::Unknown` if the module is not running under `Host::assumed_stat`.
     pub(in crate::files) fn assumed_stat(
         &mut self,
         at: &Path,
-        by: &str,
+        creator: &str,
     ) -> Result<Option<Stat>, ModuleError> {
-        let is_above = self.must_be_directory(at);
+        let is_ancestor = self.must_be_directory(at);
         let Some(guesses) = &mut self.host.guesses else {
-            return Err(ModuleError::Unknown(format!("{} may be made by {by}", at.display())));
+            return Err(ModuleError::Unknown(format!("{} may be made by {creator}", at.display())));
         };
-        guesses.taken += 1;
-        let kind = match guesses.how {
-            _ if is_above => FileKind::Directory,
+        guesses.assumption_count += 1;
+        let kind = match guesses.assumption {
+            _ if is_ancestor => FileKind::Directory,
             Assumption::There => FileKind::File,
             Assumption::Missing => {
-                guesses.paths.insert(at.to_path_buf(), by.to_owned());
+                guesses.paths.insert(at.to_path_buf(), creator.to_owned());
                 return Ok(None);
             }
         };
-        guesses.paths.insert(at.to_path_buf(), by.to_owned());
-        let mode = if is_above { 0o755 } else { 0o644 };
+        guesses.paths.insert(at.to_path_buf(), creator.to_owned());
+        let mode = if is_ancestor { 0o755 } else { 0o644 };
         let (inode, device, device_type, blocks, links, times) =
             (0, 0, 0, (0, 4096), 1, (0.0, 0.0, 0.0));
         Ok(Some(Stat {
@@ -88,7 +88,7 @@ impl Files<'_> {
             && at
                 .parent()
                 .and_then(|parent| self.assumed_attributes(parent))
-                .is_some_and(|supposed| supposed.mode)
+                .is_some_and(|assumed_attributes| assumed_attributes.mode)
     }
 
     /// Returns true if a path must be a directory, because the plan has or assumes something below
@@ -97,7 +97,7 @@ impl Files<'_> {
         let Some(guesses) = &self.host.guesses else { return false };
         guesses.directories.contains(at)
             || guesses
-                .asked
+                .missing_lookups
                 .range(at.to_path_buf()..)
                 .take_while(|other| other.starts_with(at))
                 .any(|other| other != at)
@@ -128,9 +128,9 @@ impl Files<'_> {
         if self.host.live {
             return Ok(None);
         }
-        let open = self.host.overlay.open.get(at).cloned();
+        let unknown_cause = self.host.overlay.open.get(at).cloned();
         let Some(guesses) = &mut self.host.guesses else {
-            return match open {
+            return match unknown_cause {
                 Some(why) => Err(ModuleError::Unknown(format!(
                     "what {} holds depends on {why}",
                     at.display()
@@ -138,20 +138,20 @@ impl Files<'_> {
                 None => Ok(None),
             };
         };
-        let Some(by) = open.or_else(|| {
+        let Some(creator) = unknown_cause.or_else(|| {
             guesses.paths.get(at).cloned().filter(|_| {
                 matches!(
                     self.host.overlay.lookup(at),
-                    OverlayEntry::Nothing | OverlayEntry::Missing
+                    OverlayEntry::Untracked | OverlayEntry::Missing
                 )
             })
         }) else {
             return Ok(None);
         };
-        guesses.taken += 1;
-        guesses.parts.insert(at.to_path_buf(), by);
+        guesses.assumption_count += 1;
+        guesses.parts.insert(at.to_path_buf(), creator);
         Ok(Some(match self.host.overlay.lookup(at) {
-            OverlayEntry::There(node) => match &node.kind {
+            OverlayEntry::Present(node) => match &node.kind {
                 NodeKind::File(bytes) => bytes.clone(),
                 _ => LargeContent::default(),
             },
@@ -168,15 +168,15 @@ impl Files<'_> {
         after: &[u8],
     ) -> Option<PartialContentDiff> {
         let guesses = self.host.guesses.as_ref()?;
-        let by = guesses.parts.get(at)?;
-        let before = Value::unknown(format!("what {} holds depends on {by}", at.display()));
+        let creator = guesses.parts.get(at)?;
+        let before = Value::unknown(format!("what {} holds depends on {creator}", at.display()));
         let shown = || match (new_lines(known, after), &guesses.edit_description) {
             (new, _) if !new.is_empty() => new,
             // If lines are only removed, show the module's description of the edit.
             (_, Some(description)) => description.clone().into_bytes(),
             _ => after.to_vec(),
         };
-        Some((before, (guesses.how == Assumption::There).then(shown)))
+        Some((before, (guesses.assumption == Assumption::There).then(shown)))
     }
 
     /// In a plan, returns which of a path's mode, owner and group are only assumed, and what may
@@ -185,16 +185,16 @@ impl Files<'_> {
         if self.host.live {
             return None;
         }
-        if let OverlayEntry::There(node) = self.host.overlay.lookup(at) {
+        if let OverlayEntry::Present(node) = self.host.overlay.lookup(at) {
             return node.supposed.clone();
         }
         let guesses = self.host.guesses.as_ref()?;
-        let by = guesses
+        let creator = guesses
             .paths
             .get(at)
-            .filter(|_| guesses.how == Assumption::There || self.must_be_directory(at))?
+            .filter(|_| guesses.assumption == Assumption::There || self.must_be_directory(at))?
             .clone();
-        Some(Supposed { by, mode: true, owner: true, group: true })
+        Some(Supposed { by: creator, mode: true, owner: true, group: true })
     }
 
     /// In a plan, returns the earlier task that may have created the step's path, or the rest of
@@ -206,15 +206,15 @@ impl Files<'_> {
         let guesses = self.host.guesses.as_ref();
         // The file exists in the plan or on the host, but an earlier task may change its content.
         let exists = |guesses: &Guesses| match self.host.overlay.lookup(&step.at) {
-            OverlayEntry::There(_) => true,
+            OverlayEntry::Present(_) => true,
             OverlayEntry::Missing => false,
             _ => !guesses.paths.contains_key(&step.at),
         };
-        if let Some(by) = guesses
+        if let Some(creator) = guesses
             .filter(|guesses| exists(guesses))
             .and_then(|guesses| guesses.parts.get(&step.at))
         {
-            return Some(Origin { by: by.clone(), is_rest: true });
+            return Some(Origin { by: creator.clone(), is_partly_known: true });
         }
         let guessed = guesses.and_then(|guesses| guesses.paths.get(&step.at)).map(String::as_str);
         // A directory that the plan assumed to be new may already exist and contain this entry.
@@ -224,7 +224,9 @@ impl Files<'_> {
                 && step.at.ancestors().any(|above| overlay.presumed.contains(above));
             if is_new { overlay.plausible_creator_since(0, &step.at) } else { None }
         };
-        guessed.or_else(presumed).map(|by| Origin { by: by.to_owned(), is_rest: false })
+        guessed
+            .or_else(presumed)
+            .map(|creator| Origin { by: creator.to_owned(), is_partly_known: false })
     }
 
     /// Returns the step's change with its old values marked unknown if `by` may have created the
@@ -233,12 +235,15 @@ impl Files<'_> {
     pub(in crate::files) fn with_unknown_old_values(
         &mut self,
         step: &Step,
-        Origin { by, is_rest }: Origin,
+        Origin { by, is_partly_known }: Origin,
     ) -> Change {
         let mut change = step.change.clone();
-        let is_part =
-            self.host.guesses.as_ref().is_some_and(|guesses| guesses.how == Assumption::There);
-        for field in change.fields.iter_mut().filter(|_| !is_rest) {
+        let is_partial_edit = self
+            .host
+            .guesses
+            .as_ref()
+            .is_some_and(|guesses| guesses.assumption == Assumption::There);
+        for field in change.fields.iter_mut().filter(|_| !is_partly_known) {
             if matches!(field.before, Value::Null)
                 || matches!(change.action, Action::Create | Action::Delete)
             {
@@ -246,18 +251,18 @@ impl Files<'_> {
             }
         }
         if let Some(Some(node)) = self.host.overlay.nodes.get_mut(&step.at) {
-            if is_part && matches!(node.kind, NodeKind::Kept) {
+            if is_partial_edit && matches!(node.kind, NodeKind::Kept) {
                 node.kind = NodeKind::File(LargeContent::default());
             }
-            if !is_rest {
+            if !is_partly_known {
                 node.supposed =
                     Some(Supposed { by: by.clone(), mode: true, owner: true, group: true });
             }
-            if is_part && matches!(node.kind, NodeKind::File(_)) {
+            if is_partial_edit && matches!(node.kind, NodeKind::File(_)) {
                 self.host.overlay.open.insert(step.at.clone(), by.clone());
             }
         }
-        change.brought_by = Some(by).filter(|_| !is_rest);
+        change.brought_by = Some(by).filter(|_| !is_partly_known);
         change
     }
 
@@ -265,12 +270,12 @@ impl Files<'_> {
     /// sets.
     pub(in crate::files) fn declare_attributes(&mut self, at: &Path, desired: &Desired) {
         if let Some(Some(node)) = self.host.overlay.nodes.get_mut(at)
-            && let Some(supposed) = &mut node.supposed
+            && let Some(assumed_attributes) = &mut node.supposed
         {
-            supposed.mode &= desired.mode.is_none();
-            supposed.owner &= desired.owner.is_none();
-            supposed.group &= desired.group.is_none();
-            if !supposed.mode && !supposed.owner && !supposed.group {
+            assumed_attributes.mode &= desired.mode.is_none();
+            assumed_attributes.owner &= desired.owner.is_none();
+            assumed_attributes.group &= desired.group.is_none();
+            if !assumed_attributes.mode && !assumed_attributes.owner && !assumed_attributes.group {
                 node.supposed = None;
             }
         }
@@ -296,16 +301,17 @@ impl Files<'_> {
     ) -> Result<Option<Change>, ModuleError> {
         let at = self.resolve(path, desired.follow)?;
         let Some(guesses) =
-            self.host.guesses.as_ref().filter(|guesses| guesses.how == Assumption::There)
+            self.host.guesses.as_ref().filter(|guesses| guesses.assumption == Assumption::There)
         else {
             return Ok(None);
         };
-        let (Some(by), Some(Entry::File(_))) = (guesses.parts.get(&at).cloned(), &desired.entry)
+        let (Some(creator), Some(Entry::File(_))) =
+            (guesses.parts.get(&at).cloned(), &desired.entry)
         else {
             return Ok(None);
         };
-        let is_known = matches!(self.host.overlay.lookup(&at), OverlayEntry::There(node) if matches!(&node.kind, NodeKind::File(bytes) if !bytes.is_empty()));
-        let unknown = Value::unknown(format!("what {} holds depends on {by}", at.display()));
+        let is_known = matches!(self.host.overlay.lookup(&at), OverlayEntry::Present(node) if matches!(&node.kind, NodeKind::File(bytes) if !bytes.is_empty()));
+        let unknown = Value::unknown(format!("what {} holds depends on {creator}", at.display()));
         let after = match &guesses.edit_description {
             Some(description) => Value::str(description),
             // A line that the plan has already written is certain to be present.
@@ -315,8 +321,8 @@ impl Files<'_> {
         let mut change = Change::new(Action::Update, "file", crate::files::shown_path(path))
             .field("content", unknown, after);
         change.fields.iter_mut().for_each(|field| field.partial = Some(Partial::Lines));
-        change.brought_by =
-            Some(by).filter(|_| !matches!(self.host.overlay.lookup(&at), OverlayEntry::There(_)));
+        change.brought_by = Some(creator)
+            .filter(|_| !matches!(self.host.overlay.lookup(&at), OverlayEntry::Present(_)));
         Ok(Some(change))
     }
 }
@@ -358,7 +364,7 @@ impl Host {
     /// Returns the text that the plan has written to a resolved path.
     fn planned_text(&self, at: &Path) -> Option<String> {
         match self.overlay.lookup(at) {
-            OverlayEntry::There(Node { kind: NodeKind::File(bytes), .. }) => {
+            OverlayEntry::Present(Node { kind: NodeKind::File(bytes), .. }) => {
                 String::from_utf8(bytes.to_vec()).ok()
             }
             _ => None,

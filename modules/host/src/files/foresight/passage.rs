@@ -40,10 +40,10 @@ impl Host {
             let name = Path::new(&change.name).file_name().unwrap_or_default();
             change.kind == "file" && !ACCOUNT_DATABASE_FILES.iter().any(|other| name == *other)
         };
-        if let Some(passage) =
+        if let Some(cache) =
             self.memory.module_run.get_mut::<TraversalCache>().filter(|_| !is_plain(change))
         {
-            *passage = TraversalCache::default();
+            *cache = TraversalCache::default();
         }
     }
 
@@ -54,8 +54,8 @@ impl Host {
 
     /// Caches the name of a user or group ID while `pass_through` runs.
     pub(crate) fn cache_account_name(&mut self, database: &'static str, id: u32, name: &str) {
-        if let Some(passage) = self.memory.module_run.get_mut::<TraversalCache>() {
-            passage.names.insert((database, id), name.to_owned());
+        if let Some(cache) = self.memory.module_run.get_mut::<TraversalCache>() {
+            cache.names.insert((database, id), name.to_owned());
         }
     }
 }
@@ -75,13 +75,13 @@ impl Files<'_> {
     /// Caches the parent of `at` as the resolved parent of the absolute `path` while `pass_through`
     /// runs.
     pub(in crate::files) fn cache_parent(&self, path: &Path, at: &Path) {
-        let Some(passage) =
+        let Some(cache) =
             self.host.memory.module_run.get::<TraversalCache>().filter(|_| path.is_absolute())
         else {
             return;
         };
         if let (Some(folder), Some(at), Some(_)) = (path.parent(), at.parent(), path.file_name()) {
-            *passage.folder.borrow_mut() = Some((folder.to_owned(), at.to_owned()));
+            *cache.folder.borrow_mut() = Some((folder.to_owned(), at.to_owned()));
         }
     }
 }

@@ -29,25 +29,25 @@ impl Files<'_> {
         if self.host.overlay.possible_creator_of(HostObject::Path(&step.at)).is_some() {
             return Ok(());
         }
-        let is_tree = matches!(step.act, StepAction::Remove)
+        let is_tree = matches!(step.operation, StepAction::Remove)
             && before.is_some_and(|stat| stat.inode != 0 && stat.kind == FileKind::Directory);
         // The plan may have changed the attributes.
-        let as_found =
-            |path: &PathBuf| matches!(self.host.overlay.lookup(path), OverlayEntry::Nothing);
-        if let Some(fixed) = Some(&step.at)
+        let is_untouched =
+            |path: &PathBuf| matches!(self.host.overlay.lookup(path), OverlayEntry::Untracked);
+        if let Some(immutable_path) = Some(&step.at)
             .filter(|_| is_tree)
             .and_then(|at| remove::first_immutable_path(at))
-            .filter(as_found)
+            .filter(is_untouched)
         {
             return Err(failed(
-                step.act.description(),
+                step.operation.description(),
                 &step.at,
-                &remove::contains_mounts_error(&fixed),
+                &remove::contains_mounts_error(&immutable_path),
             ));
         }
         match self.predicted_errno(step, before) {
             Some(why) => Err(failed(
-                step.act.description(),
+                step.operation.description(),
                 &step.at,
                 &io::Error::from_raw_os_error(why.raw_os_error()),
             )),
@@ -58,44 +58,48 @@ impl Files<'_> {
     /// Returns the errno with which the system would reject the step (`EROFS`, `EPERM`, `EBUSY`,
     /// `EACCES`), or `None` if no obstacle is found.
     fn predicted_errno(&self, step: &Step, before: Option<&Stat>) -> Option<Errno> {
-        let Step { at, change, act, attributes } = step;
-        let dresses = matches!(act, StepAction::SetAttributes { .. });
-        let above =
-            at.parent().filter(|above| !dresses && above.is_dir() && self.is_preexisting(above));
+        let Step { at, change, operation, attributes } = step;
+        let sets_attributes = matches!(operation, StepAction::SetAttributes { .. });
+        let parent = at
+            .parent()
+            .filter(|parent| !sets_attributes && parent.is_dir() && self.is_preexisting(parent));
         // Only existing entries can block the step, although the plan may have changed their
         // attributes. Entries that the plan created are modifiable.
         let existing = before.filter(|stat| stat.inode != 0);
         let mounts = self.host.overlay.states_of("mount").next().is_some();
         if !mounts
-            && [above, existing.map(|_| at.as_path())].into_iter().flatten().any(is_read_only)
+            && [parent, existing.map(|_| at.as_path())].into_iter().flatten().any(is_read_only)
         {
             return Some(Errno::ROFS);
         }
-        let is_fixed = |path: &Path, stat: &Stat| {
+        let is_immutable = |path: &Path, stat: &Stat| {
             self.flags(path, stat).is_some_and(|flags| flags & IMMUTABLE_OR_APPEND_ONLY != 0)
         };
         // The attributes themselves can always be changed.
-        let only_flags = dresses && change.fields.iter().all(|field| field.name == "attributes");
-        if existing.is_some_and(|stat| !only_flags && is_fixed(at, stat)) {
+        let only_flags =
+            sets_attributes && change.fields.iter().all(|field| field.name == "attributes");
+        if existing.is_some_and(|stat| !only_flags && is_immutable(at, stat)) {
             return Some(Errno::PERM);
         }
         let folder =
-            above.and_then(|above| Some((above, self.stat_resolved(above).ok().flatten()?)));
-        if folder.as_ref().is_some_and(|(above, stat)| is_fixed(above, stat)) {
+            parent.and_then(|parent| Some((parent, self.stat_resolved(parent).ok().flatten()?)));
+        if folder.as_ref().is_some_and(|(parent, stat)| is_immutable(parent, stat)) {
             return Some(Errno::PERM);
         }
         let replaces = matches!(
-            act,
+            operation,
             StepAction::Write(_) | StepAction::MakeLink(_) | StepAction::MakeHardLink(_)
         );
         let user = rustix::process::geteuid();
         if !user.is_root() {
             // Only root can change a file's owner, or modify another user's file.
             let owner = existing.map_or(user.as_raw(), |stat| stat.uid);
-            let others = dresses
+            let changes_foreign_file = sets_attributes
                 && owner != user.as_raw()
                 && change.fields.iter().any(|field| field.name == "mode" || field.name == "group");
-            if others || attributes.uid != if dresses { owner } else { user.as_raw() } {
+            if changes_foreign_file
+                || attributes.uid != if sets_attributes { owner } else { user.as_raw() }
+            {
                 return Some(Errno::PERM);
             }
         }
@@ -105,21 +109,23 @@ impl Files<'_> {
         if replaces && !mounts && existing.is_some() && is_mounted(at) {
             return Some(Errno::BUSY);
         }
-        let refused = |above: &Path| {
-            rustix::fs::accessat(CWD, above, Access::WRITE_OK | Access::EXEC_OK, AtFlags::EACCESS)
+        let is_write_denied = |parent: &Path| {
+            rustix::fs::accessat(CWD, parent, Access::WRITE_OK | Access::EXEC_OK, AtFlags::EACCESS)
                 == Err(Errno::ACCESS)
         };
         // The plan may have changed the directory's owner or mode.
-        let as_found =
-            |above: &Path| matches!(self.host.overlay.lookup(above), OverlayEntry::Nothing);
-        folder.filter(|(above, _)| as_found(above) && refused(above)).map(|_| Errno::ACCESS)
+        let is_untouched =
+            |parent: &Path| matches!(self.host.overlay.lookup(parent), OverlayEntry::Untracked);
+        folder
+            .filter(|(parent, _)| is_untouched(parent) && is_write_denied(parent))
+            .map(|_| Errno::ACCESS)
     }
 
     /// Returns true unless the plan has created, replaced or removed the directory.
     fn is_preexisting(&self, directory: &Path) -> bool {
         match self.host.overlay.lookup(directory) {
-            OverlayEntry::Nothing => true,
-            OverlayEntry::There(node) => matches!(node.kind, NodeKind::Kept),
+            OverlayEntry::Untracked => true,
+            OverlayEntry::Present(node) => matches!(node.kind, NodeKind::Kept),
             OverlayEntry::Missing => false,
         }
     }

@@ -62,7 +62,7 @@ impl Host {
     /// Fails on an I/O error.
     pub fn plan_recursive_change(&mut self, path: &Path, what: &str) -> Result<(), ModuleError> {
         let at = self.files().followed(path)?;
-        let Some(by) = self
+        let Some(creator) = self
             .overlay
             .possible_creator_of(HostObject::Path(&at.join("*")))
             .map(str::to_owned)
@@ -71,7 +71,7 @@ impl Host {
             return Ok(());
         };
         let change = Change::new(Action::Update, "directory", shown_path(path));
-        self.record(change.field(BELOW, Value::unknown(format!("what {by} brings")), what));
+        self.record(change.field(BELOW, Value::unknown(format!("what {creator} brings")), what));
         Ok(())
     }
 
@@ -88,8 +88,8 @@ impl Host {
             Some(stat) => (stat.mode, stat.uid, stat.gid, (stat.times.0, stat.times.1)),
             None => (0o755, 0, 0, (0.0, 0.0)),
         };
-        let supposed = filled_by.map(|by| Supposed {
-            by: by.to_owned(),
+        let assumed = filled_by.map(|creator| Supposed {
+            by: creator.to_owned(),
             mode: true,
             owner: true,
             group: true,
@@ -97,34 +97,44 @@ impl Host {
         self.overlay.remove(&at);
         self.overlay.put(
             at.clone(),
-            Node { kind: NodeKind::Directory, mode, uid, gid, times, flags: None, supposed },
+            Node {
+                kind: NodeKind::Directory,
+                mode,
+                uid,
+                gid,
+                times,
+                flags: None,
+                supposed: assumed,
+            },
         );
-        if let Some(by) = filled_by {
-            self.overlay.add_possible_creator(by, PossibleEffects::Within(at));
+        if let Some(creator) = filled_by {
+            self.overlay.add_possible_creator(creator, PossibleEffects::Within(at));
         }
         Ok(())
     }
 
     /// In a plan, runs `work` with an assumption about paths that earlier tasks may create, instead
-    /// of failing as unknown. `how` selects whether they are assumed to exist. Discards previously
-    /// recorded changes, and rolls the overlay back if `work` fails.
+    /// of failing as unknown. `assumption` selects whether they are assumed to exist. Discards
+    /// previously recorded changes, and rolls the overlay back if `work` fails.
     pub fn guess<T>(
         &mut self,
-        how: Assumption,
+        assumption: Assumption,
         work: impl FnOnce(&mut Host) -> Result<T, ModuleError>,
     ) -> Result<T, ModuleError> {
         let before = self.overlay.clone();
         self.drop_changes();
-        self.guesses = Some(Guesses::new(how));
+        self.guesses = Some(Guesses::new(assumption));
         let done = work(self);
         let guesses = self.guesses.take();
         match &done {
             Ok(_) => {
                 self.overlay.presume_new_since(&before.certain);
                 // Partly known content may have been copied to another file.
-                if let Some(by) = guesses.and_then(|guesses| guesses.parts.into_values().next()) {
+                if let Some(creator) =
+                    guesses.and_then(|guesses| guesses.parts.into_values().next())
+                {
                     let mut changes = std::mem::take(&mut self.changes.pending);
-                    self.mark_partial_fields(&mut changes, &by);
+                    self.mark_partial_fields(&mut changes, &creator);
                     self.changes.pending = changes;
                 }
             }
@@ -145,24 +155,24 @@ impl Host {
     /// Under `guess`, treats everything that the module queries from now on as missing. The program
     /// or server that would answer is not installed yet, and may come with resources of its own.
     pub fn assume_nothing_exists(&mut self) {
-        let by = self.awaited().unwrap_or_else(|| "what comes before".to_owned());
+        let creator = self.pending_prerequisite().unwrap_or_else(|| "what comes before".to_owned());
         if let Some(guesses) = &mut self.guesses {
-            guesses.blank = Some(by);
+            guesses.prerequisite = Some(creator);
         }
     }
 
     /// In a plan, marks the old values of a `Create` change as unknown if a package installed
-    /// earlier may already provide `thing`.
+    /// earlier may already provide `object`.
     pub(crate) fn unknown_if_package_provides(
         &self,
         mut change: Change,
-        thing: HostObject<'_>,
+        object: HostObject<'_>,
     ) -> Change {
-        if let Some(by) = self.overlay.package_providing(thing).filter(|_| !self.live) {
+        if let Some(creator) = self.overlay.package_providing(object).filter(|_| !self.live) {
             for field in &mut change.fields {
-                field.before = Value::unknown(format!("{by} comes first"));
+                field.before = Value::unknown(format!("{creator} comes first"));
             }
-            change.brought_by = Some(by.to_owned());
+            change.brought_by = Some(creator.to_owned());
         }
         change
     }
@@ -170,12 +180,12 @@ impl Host {
     /// Returns how many assumptions this module run has made about uncertain things, or `None` if
     /// it does not run under `guess`.
     pub fn taken(&self) -> Option<usize> {
-        self.guesses.as_ref().map(|guesses| guesses.taken)
+        self.guesses.as_ref().map(|guesses| guesses.assumption_count)
     }
 
     /// In a plan, returns a noun phrase for an earlier task that may create things that the plan
     /// cannot track, such as a server. Returns `None` if there is none.
-    pub(crate) fn awaited(&self) -> Option<String> {
+    pub(crate) fn pending_prerequisite(&self) -> Option<String> {
         self.overlay
             .possible_creator_of(HostObject::Other)
             .map(str::to_owned)
@@ -186,7 +196,7 @@ impl Host {
     /// with partly known content.
     pub fn assume_file_exists(&mut self) {
         if let Some(guesses) = &mut self.guesses {
-            guesses.how = Assumption::There;
+            guesses.assumption = Assumption::There;
         }
     }
 
@@ -228,10 +238,10 @@ impl Host {
         }
     }
 
-    /// In a plan, returns `<task> comes first` if an earlier task may create the missing `thing`,
+    /// In a plan, returns `<task> comes first` if an earlier task may create the missing `object`,
     /// else `None`.
-    pub fn pending_creator(&mut self, thing: HostObject<'_>) -> Option<String> {
-        let maker = if self.live { None } else { self.overlay.provider_of(thing) };
-        maker.map(|what| format!("{what} comes first"))
+    pub fn pending_creator(&mut self, object: HostObject<'_>) -> Option<String> {
+        let creator = if self.live { None } else { self.overlay.provider_of(object) };
+        creator.map(|what| format!("{what} comes first"))
     }
 }

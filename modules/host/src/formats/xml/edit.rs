@@ -28,8 +28,9 @@ impl Editor<'_> {
 
     /// Evaluates an XPath expression with `from` as the context node.
     fn evaluate_at(&self, expression: &Expression, from: Id) -> Result<Found, String> {
-        let wrong = |why| format!("Syntax error in xpath expression: {} ({why})", self.shown);
-        evaluate(&self.tree, self.spaces, expression, from).map_err(wrong)
+        let syntax_error =
+            |why| format!("Syntax error in xpath expression: {} ({why})", self.shown);
+        evaluate(&self.tree, self.spaces, expression, from).map_err(syntax_error)
     }
 
     /// Returns the elements that an XPath expression selects. Fails if it selects anything else.
@@ -137,7 +138,7 @@ impl Editor<'_> {
         };
         for Item { node, attribute } in targets {
             match attribute.and_then(|at| self.tree.attributes_mut(node)?.get_mut(at)) {
-                Some((_, own)) => *own = value.to_string(),
+                Some((_, current_value)) => *current_value = value.to_string(),
                 None => self.tree.set_text(node, value),
             }
         }
@@ -153,19 +154,19 @@ impl Editor<'_> {
         {
             return Ok(items);
         }
-        let mut above = path.clone();
-        let Some(step) = above.steps.pop() else { return Err(self.cannot_create_message()) };
+        let mut parent_path = path.clone();
+        let Some(step) = parent_path.steps.pop() else { return Err(self.cannot_create_message()) };
         let Test::Name(_, local) = &step.test else { return Err(self.cannot_create_message()) };
         // `//name` does not identify a parent.
-        let homeless = above.steps.last().map_or(above.absolute, |last| {
+        let has_no_parent = parent_path.steps.last().map_or(parent_path.absolute, |last| {
             last.axis == Axis::DescendantOrSelf && last.test == Test::Node
         });
-        if local == "*" || homeless || !matches!(step.axis, Axis::Child | Axis::Attribute) {
+        if local == "*" || has_no_parent || !matches!(step.axis, Axis::Child | Axis::Attribute) {
             return Err(self.cannot_create_message());
         }
-        let parents = match above.steps.is_empty() {
+        let parents = match parent_path.steps.is_empty() {
             true => vec![Item { node: at, attribute: None }],
-            false => self.find_or_create(&above, at)?,
+            false => self.find_or_create(&parent_path, at)?,
         };
         for parent in parents.iter().filter(|item| item.attribute.is_none()).map(|item| item.node) {
             if step.axis == Axis::Attribute {
@@ -185,8 +186,8 @@ impl Editor<'_> {
         let Test::Name(prefix, local) = &step.test else {
             return Err(self.cannot_create_message());
         };
-        let space = namespace_of(self.spaces, prefix)?.map(str::to_string);
-        Ok(Name { prefix: prefix.clone(), local: local.clone(), space })
+        let namespace = namespace_of(self.spaces, prefix)?.map(str::to_string);
+        Ok(Name { prefix: prefix.clone(), local: local.clone(), space: namespace })
     }
 
     /// Appends the element that a step names to `parent`, makes it satisfy the step's predicates,
@@ -200,12 +201,12 @@ impl Editor<'_> {
     }
 
     /// Returns unattached deep copies of `children`, in which elements without a namespace take the
-    /// default namespace of `place`.
-    fn deep_copies(&mut self, children: &[Id], place: Id) -> Vec<Id> {
+    /// default namespace of `destination`.
+    fn deep_copies(&mut self, children: &[Id], destination: Id) -> Vec<Id> {
         let source = self.tree.clone();
         let copies: Vec<Id> =
             children.iter().map(|child| self.tree.import_node(&source, *child)).collect();
-        copies.iter().for_each(|copy| self.tree.inherit_default_namespace(*copy, place));
+        copies.iter().for_each(|copy| self.tree.inherit_default_namespace(*copy, destination));
         copies
     }
 
@@ -253,10 +254,10 @@ impl Editor<'_> {
     /// equal already.
     pub fn set(&mut self, expression: &Expression, children: &[Id]) -> Result<(), String> {
         for target in self.elements(expression)? {
-            let inside =
+            let is_markup =
                 |id: &Id| !matches!(self.tree.nodes[*id].kind, Kind::Text(_) | Kind::Cdata(_));
             let old: Vec<Id> =
-                self.tree.nodes[target].children.iter().copied().filter(inside).collect();
+                self.tree.nodes[target].children.iter().copied().filter(is_markup).collect();
             let children = self.deep_copies(children, target);
             if old.len() == children.len()
                 && old.iter().zip(&children).all(|(one, other)| self.elements_equal(*one, *other))
@@ -283,24 +284,30 @@ impl Editor<'_> {
         let (Some(name), Some(wanted)) = (self.tree.name(one), self.tree.name(other)) else {
             return false;
         };
-        let (have, want) = (self.tree.attributes(one), self.tree.attributes(other));
-        let (inner, wished) = (elements(one), elements(other));
+        let (actual_attributes, wanted_attributes) =
+            (self.tree.attributes(one), self.tree.attributes(other));
+        let (actual_children, wanted_children) = (elements(one), elements(other));
         let text = |id: Id| self.tree.text(id).unwrap_or_default();
         name.same(wanted)
-            && have.len() == want.len()
-            && want
-                .iter()
-                .all(|(name, value)| have.iter().any(|(own, is)| own.same(name) && is == value))
+            && actual_attributes.len() == wanted_attributes.len()
+            && wanted_attributes.iter().all(|(name, value)| {
+                actual_attributes.iter().any(|(actual_name, actual_value)| {
+                    actual_name.same(name) && actual_value == value
+                })
+            })
             && (text(one) == text(other)
-                || !inner.is_empty() && text(one).trim() == text(other).trim())
-            && inner.len() == wished.len()
-            && inner.iter().zip(&wished).all(|(one, other)| self.elements_equal(*one, *other))
+                || !actual_children.is_empty() && text(one).trim() == text(other).trim())
+            && actual_children.len() == wanted_children.len()
+            && actual_children
+                .iter()
+                .zip(&wanted_children)
+                .all(|(one, other)| self.elements_equal(*one, *other))
     }
 
     /// Builds an unattached element from a task's value: a name, `{name: text}` or
     /// `{name: attributes}`. Among the attributes, `_` lists the children and `+value` is the text.
-    pub fn child(&mut self, given: &Value) -> Result<Id, String> {
-        match given.reveal() {
+    pub fn child(&mut self, spec: &Value) -> Result<Id, String> {
+        match spec.reveal() {
             Value::Str(name) => {
                 let name = self.named(name)?;
                 Ok(self.tree.add_element(name))
@@ -363,7 +370,7 @@ impl Editor<'_> {
             return Err(format!("Invalid name '{word}'"));
         }
         let (prefix, local) = word.split_once(':').unwrap_or(("", word));
-        let space = namespace_of(self.spaces, prefix)?.map(str::to_string);
-        Ok(Name { prefix: prefix.to_string(), local: local.to_string(), space })
+        let namespace = namespace_of(self.spaces, prefix)?.map(str::to_string);
+        Ok(Name { prefix: prefix.to_string(), local: local.to_string(), space: namespace })
     }
 }

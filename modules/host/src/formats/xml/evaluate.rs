@@ -42,13 +42,13 @@ pub(crate) type Namespaces = [(String, String)];
 /// set is not.
 pub fn evaluate(
     tree: &Tree,
-    spaces: &Namespaces,
+    namespaces: &Namespaces,
     expression: &Expression,
     from: Id,
 ) -> Result<Found, String> {
     let mut order = vec![0; tree.nodes.len()];
     number(tree, 0, &mut 0, &mut order);
-    Evaluator { tree, spaces, order }
+    Evaluator { tree, spaces: namespaces, order }
         .value(expression, &Context { item: Item::of(from), position: 1, size: 1 })
 }
 
@@ -62,16 +62,16 @@ fn number(tree: &Tree, id: Id, next: &mut usize, order: &mut [usize]) {
 
 /// Resolves a prefix to its namespace URI.
 pub(crate) fn namespace_of<'a>(
-    spaces: &'a Namespaces,
+    namespaces: &'a Namespaces,
     prefix: &str,
 ) -> Result<Option<&'a str>, String> {
     match prefix {
         "" => Ok(None),
         "xml" => Ok(Some("http://www.w3.org/XML/1998/namespace")),
-        prefix => spaces
+        prefix => namespaces
             .iter()
             .find(|(known, _)| known == prefix)
-            .map(|(_, space)| Some(space.as_str()))
+            .map(|(_, namespace)| Some(namespace.as_str()))
             .ok_or_else(|| format!("Undefined namespace prefix {prefix}")),
     }
 }
@@ -100,14 +100,14 @@ impl Evaluator<'_> {
                 let start = if path.absolute { Item::of(0) } else { context.item };
                 Found::Items(self.walk(path, vec![start])?)
             }
-            Expression::Filter(inner, predicates, way) => {
+            Expression::Filter(inner, predicates, relative_path) => {
                 let mut items = self.items(inner, context)?;
                 for predicate in predicates {
                     items = self.filtered(items, predicate)?;
                 }
-                Found::Items(self.walk(way, items)?)
+                Found::Items(self.walk(relative_path, items)?)
             }
-            Expression::Call(name, given) => self.call(name, given, context)?,
+            Expression::Call(name, arguments) => self.call(name, arguments, context)?,
             Expression::Binary("or", left, right) => Found::Bool(
                 to_boolean(&self.value(left, context)?) || to_boolean(&self.value(right, context)?),
             ),
@@ -185,11 +185,12 @@ impl Evaluator<'_> {
     fn filtered(&self, items: Vec<Item>, predicate: &Expression) -> Result<Vec<Item>, String> {
         let (size, mut kept) = (items.len(), Vec::new());
         for (at, item) in items.into_iter().enumerate() {
-            let keeps = match self.value(predicate, &Context { item, position: at + 1, size })? {
-                Found::Number(number) => number == (at + 1) as f64,
-                other => to_boolean(&other),
-            };
-            kept.extend(keeps.then_some(item));
+            let is_selected =
+                match self.value(predicate, &Context { item, position: at + 1, size })? {
+                    Found::Number(number) => number == (at + 1) as f64,
+                    other => to_boolean(&other),
+                };
+            kept.extend(is_selected.then_some(item));
         }
         Ok(kept)
     }
@@ -211,17 +212,17 @@ impl Evaluator<'_> {
         };
         let ancestors = || std::iter::successors(parent, |id| self.tree.nodes[*id].parent);
         let all = || self.descendants(0);
-        let inside = from.attribute.is_some();
+        let is_attribute = from.attribute.is_some();
         let ids: Vec<Id> = match axis {
             Axis::Own => return vec![from],
-            Axis::Attribute if !inside => {
+            Axis::Attribute if !is_attribute => {
                 return (0..self.tree.attributes(node).len())
                     .map(|at| Item { node, attribute: Some(at) })
                     .collect();
             }
             Axis::Attribute => Vec::new(),
             Axis::Child => {
-                if inside {
+                if is_attribute {
                     Vec::new()
                 } else {
                     children(node)
@@ -233,29 +234,29 @@ impl Evaluator<'_> {
                 return std::iter::once(from).chain(ancestors().map(Item::of)).collect();
             }
             Axis::Descendant => {
-                if inside {
+                if is_attribute {
                     Vec::new()
                 } else {
                     self.descendants(node)
                 }
             }
-            Axis::DescendantOrSelf if inside => return vec![from],
+            Axis::DescendantOrSelf if is_attribute => return vec![from],
             Axis::DescendantOrSelf => std::iter::once(node).chain(self.descendants(node)).collect(),
             Axis::FollowingSibling => siblings(true),
             Axis::PrecedingSibling => siblings(false),
             Axis::Following => {
-                let own = self.descendants(node);
+                let descendant_ids = self.descendants(node);
                 all()
                     .into_iter()
-                    .filter(|id| self.order[*id] > self.order[node] && !own.contains(id))
+                    .filter(|id| self.order[*id] > self.order[node] && !descendant_ids.contains(id))
                     .collect()
             }
             Axis::Preceding => {
-                let above: Vec<Id> = ancestors().collect();
+                let ancestor_ids: Vec<Id> = ancestors().collect();
                 all()
                     .into_iter()
                     .rev()
-                    .filter(|id| self.order[*id] < self.order[node] && !above.contains(id))
+                    .filter(|id| self.order[*id] < self.order[node] && !ancestor_ids.contains(id))
                     .collect()
             }
         };
@@ -275,21 +276,22 @@ impl Evaluator<'_> {
     /// Returns true if a node or attribute passes an XPath node test.
     fn passes_node_test(&self, test: &Test, item: Item) -> Result<bool, String> {
         let kind = &self.tree.nodes[item.node].kind;
-        let whole = item.attribute.is_none();
+        let is_node = item.attribute.is_none();
         Ok(match test {
             Test::Node => true,
-            Test::Text => whole && matches!(kind, Kind::Text(_) | Kind::Cdata(_)),
-            Test::Comment => whole && matches!(kind, Kind::Comment(_)),
+            Test::Text => is_node && matches!(kind, Kind::Text(_) | Kind::Cdata(_)),
+            Test::Comment => is_node && matches!(kind, Kind::Comment(_)),
             Test::Instruction(target) => match kind {
-                Kind::Instruction(text) if whole => {
+                Kind::Instruction(text) if is_node => {
                     target.as_ref().is_none_or(|t| text.split_whitespace().next() == Some(t))
                 }
                 _ => false,
             },
             Test::Name(prefix, local) => {
                 let Some(name) = self.name(item) else { return Ok(false) };
-                let space = if prefix == "*" { None } else { namespace_of(self.spaces, prefix)? };
-                (prefix == "*" || name.space.as_deref() == space)
+                let namespace =
+                    if prefix == "*" { None } else { namespace_of(self.spaces, prefix)? };
+                (prefix == "*" || name.space.as_deref() == namespace)
                     && (local == "*" || name.local == *local)
             }
         })
@@ -379,14 +381,21 @@ impl Evaluator<'_> {
         }
     }
 
-    /// Calls the built-in XPath function `name` with the arguments `given`.
-    fn call(&self, name: &str, given: &[Expression], context: &Context) -> Result<Found, String> {
-        let values =
-            given.iter().map(|one| self.value(one, context)).collect::<Result<Vec<_>, _>>()?;
-        let own = Found::Items(vec![context.item]);
-        let text = |at: usize| self.text(values.get(at).unwrap_or(&own));
-        let first = || values.first().unwrap_or(&own);
-        let named = || match first() {
+    /// Calls the built-in XPath function `name` with `arguments`.
+    fn call(
+        &self,
+        name: &str,
+        arguments: &[Expression],
+        context: &Context,
+    ) -> Result<Found, String> {
+        let values = arguments
+            .iter()
+            .map(|argument| self.value(argument, context))
+            .collect::<Result<Vec<_>, _>>()?;
+        let context_node = Found::Items(vec![context.item]);
+        let text = |at: usize| self.text(values.get(at).unwrap_or(&context_node));
+        let first = || values.first().unwrap_or(&context_node);
+        let first_node_name = || match first() {
             Found::Items(items) => Ok(items.first().and_then(|item| self.name(*item))),
             _ => Err("Invalid type".to_string()),
         };
@@ -413,13 +422,13 @@ impl Evaluator<'_> {
                 items.iter().map(|item| self.number(&Found::Text(self.string_of(*item)))).sum(),
             ),
             ("count" | "sum", _) => return Err("Invalid type".to_string()),
-            ("name", _) => Found::Text(named()?.map(Name::written).unwrap_or_default()),
+            ("name", _) => Found::Text(first_node_name()?.map(Name::written).unwrap_or_default()),
             ("local-name", _) => {
-                Found::Text(named()?.map(|name| name.local.clone()).unwrap_or_default())
+                Found::Text(first_node_name()?.map(|name| name.local.clone()).unwrap_or_default())
             }
-            ("namespace-uri", _) => {
-                Found::Text(named()?.and_then(|name| name.space.clone()).unwrap_or_default())
-            }
+            ("namespace-uri", _) => Found::Text(
+                first_node_name()?.and_then(|name| name.space.clone()).unwrap_or_default(),
+            ),
             ("string", found) => Found::Text(self.text(found)),
             ("concat", _) => Found::Text(values.iter().map(|value| self.text(value)).collect()),
             ("starts-with", _) => Found::Bool(text(0).starts_with(&text(1))),
@@ -435,12 +444,12 @@ impl Evaluator<'_> {
                 let to = values
                     .get(2)
                     .map_or(f64::INFINITY, |length| from + (self.number(length) + 0.5).floor());
-                let within = |at: usize| ((at + 1) as f64) >= from && ((at + 1) as f64) < to;
+                let is_in_range = |at: usize| ((at + 1) as f64) >= from && ((at + 1) as f64) < to;
                 Found::Text(
                     text(0)
                         .chars()
                         .enumerate()
-                        .filter(|(at, _)| within(*at))
+                        .filter(|(at, _)| is_in_range(*at))
                         .map(|(_, c)| c)
                         .collect(),
                 )
@@ -452,12 +461,12 @@ impl Evaluator<'_> {
             ("translate", _) => {
                 let (from, to): (Vec<char>, Vec<char>) =
                     (text(1).chars().collect(), text(2).chars().collect());
-                let turned = |c: char| {
+                let translate = |c: char| {
                     from.iter()
                         .position(|known| *known == c)
                         .map_or(Some(c), |at| to.get(at).copied())
                 };
-                Found::Text(text(0).chars().filter_map(turned).collect())
+                Found::Text(text(0).chars().filter_map(translate).collect())
             }
             ("boolean" | "not", found) => Found::Bool(to_boolean(found) == (name == "boolean")),
             ("floor", found) => Found::Number(self.number(found).floor()),

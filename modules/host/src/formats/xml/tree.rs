@@ -42,9 +42,10 @@ impl Name {
     }
     /// Returns the name in Clark notation: `{namespace}local`, or `local` without a namespace.
     pub fn full(&self) -> String {
-        self.space
-            .as_ref()
-            .map_or_else(|| self.local.clone(), |space| format!("{{{space}}}{}", self.local))
+        self.space.as_ref().map_or_else(
+            || self.local.clone(),
+            |namespace| format!("{{{namespace}}}{}", self.local),
+        )
     }
     /// Returns true if both names have the same local part and namespace, regardless of prefix.
     pub(crate) fn same(&self, other: &Name) -> bool {
@@ -109,11 +110,11 @@ impl Tree {
     ///
     /// # Errors
     /// Returns a description of the syntax error, with its line number.
-    pub fn parse(text: &str, reading: ParseOptions) -> Result<Tree, String> {
-        Tree::parse_with(text, reading, Entities::default())
+    pub fn parse(text: &str, options: ParseOptions) -> Result<Tree, String> {
+        Tree::parse_with(text, options, Entities::default())
     }
 
-    fn parse_with(text: &str, reading: ParseOptions, entities: Entities) -> Result<Tree, String> {
+    fn parse_with(text: &str, options: ParseOptions, entities: Entities) -> Result<Tree, String> {
         let text =
             text.strip_prefix('\u{feff}').unwrap_or(text).replace("\r\n", "\n").replace('\r', "\n");
         let nodes = vec![Node { kind: Kind::Document, parent: None, children: Vec::new() }];
@@ -125,7 +126,7 @@ impl Tree {
             gaps: HashMap::new(),
             tail: String::new(),
         };
-        let mut reader = Reader::of(&text, tree, reading, entities);
+        let mut reader = Reader::of(&text, tree, options, entities);
         reader.document().map_err(|why| {
             let line = 1 + text[..reader.at.min(text.len())].matches('\n').count();
             format!("{why}, line {line}")
@@ -182,7 +183,7 @@ impl Tree {
 
     /// Returns an element's leading text, which precedes its other children.
     pub fn text(&self, id: Id) -> Option<String> {
-        let own: Vec<&str> = self.nodes[id]
+        let leading_texts: Vec<&str> = self.nodes[id]
             .children
             .iter()
             .map_while(|child| match &self.nodes[*child].kind {
@@ -190,7 +191,7 @@ impl Tree {
                 _ => None,
             })
             .collect();
-        (!own.is_empty()).then(|| own.concat())
+        (!leading_texts.is_empty()).then(|| leading_texts.concat())
     }
 
     /// Sets an element's leading text, keeping its other children.
@@ -210,13 +211,13 @@ impl Tree {
                 text.split_once(char::is_whitespace).map_or("", |(_, rest)| rest).to_string()
             }
             Kind::Document | Kind::Element { .. } => {
-                let below = |child: &&Id| {
+                let has_text = |child: &&Id| {
                     !matches!(self.nodes[**child].kind, Kind::Comment(_) | Kind::Instruction(_))
                 };
                 self.nodes[id]
                     .children
                     .iter()
-                    .filter(below)
+                    .filter(has_text)
                     .map(|child| self.string(*child))
                     .collect()
             }
@@ -240,8 +241,8 @@ impl Tree {
         self.nodes[parent].children.insert(at, child);
         if let Some(mut name) = self.name(child).cloned() {
             self.bind_prefix(child, &mut name, false);
-            if let Kind::Element { name: own, .. } = &mut self.nodes[child].kind {
-                *own = name;
+            if let Kind::Element { name: child_name, .. } = &mut self.nodes[child].kind {
+                *child_name = name;
             }
         }
     }
@@ -272,22 +273,22 @@ impl Tree {
         self.nodes[parent].children.drain(at..=at + tail);
     }
 
-    /// Gives an element and its descendants the default namespace in scope at `place`, if they have
+    /// Gives an element and its descendants the default namespace in scope at `scope`, if they have
     /// no namespace, prefix or declaration of their own.
-    pub(crate) fn inherit_default_namespace(&mut self, id: Id, place: Id) {
-        let own = self.resolve_prefix(place, "");
+    pub(crate) fn inherit_default_namespace(&mut self, id: Id, scope: Id) {
+        let default_namespace = self.resolve_prefix(scope, "");
         if let Kind::Element { name, spaces, .. } = &mut self.nodes[id].kind
             && name.prefix.is_empty()
             && name.space.is_none()
             && spaces.is_empty()
         {
-            name.space = own;
+            name.space = default_namespace;
         }
         self.nodes[id]
             .children
             .clone()
             .into_iter()
-            .for_each(|child| self.inherit_default_namespace(child, place));
+            .for_each(|child| self.inherit_default_namespace(child, scope));
     }
 
     /// Resolves a prefix to its namespace in the scope of an element.
@@ -298,9 +299,9 @@ impl Tree {
         let mut at = Some(id);
         while let Some(id) = at {
             if let Kind::Element { spaces, .. } = &self.nodes[id].kind
-                && let Some((_, space)) = spaces.iter().find(|(known, _)| known == prefix)
+                && let Some((_, namespace)) = spaces.iter().find(|(known, _)| known == prefix)
             {
-                return Some(space.clone()).filter(|space| !space.is_empty());
+                return Some(namespace.clone()).filter(|namespace| !namespace.is_empty());
             }
             at = self.nodes[id].parent;
         }
@@ -310,11 +311,11 @@ impl Tree {
     /// Gives `name` a prefix that is bound to its namespace at the element `id`. If none is in
     /// scope, declares one (`ns0`, `ns1` …) there.
     fn bind_prefix(&mut self, id: Id, name: &mut Name, attribute: bool) {
-        let fits = |tree: &Tree, prefix: &str| {
+        let is_bound = |tree: &Tree, prefix: &str| {
             tree.resolve_prefix(id, prefix) == name.space && (!attribute || !prefix.is_empty())
         };
         let plain = attribute && name.space.is_none();
-        if plain || fits(self, &name.prefix) {
+        if plain || is_bound(self, &name.prefix) {
             return;
         }
         let mut known = Vec::new();
@@ -325,7 +326,7 @@ impl Tree {
             }
             at = self.nodes[id].parent;
         }
-        if let Some(prefix) = known.iter().find(|prefix| fits(self, prefix)) {
+        if let Some(prefix) = known.iter().find(|prefix| is_bound(self, prefix)) {
             name.prefix.clone_from(prefix);
             return;
         }
@@ -354,19 +355,21 @@ impl Tree {
             Kind::Instruction(_) => "processing-instruction()".to_string(),
             _ => "text()".to_string(),
         };
-        let own = word(id);
-        let alike: Vec<Id> = self.nodes[parent]
+        let step_name = word(id);
+        let same_name_siblings: Vec<Id> = self.nodes[parent]
             .children
             .iter()
             .copied()
-            .filter(|child| own == "*" && self.name(*child).is_some() || word(*child) == own)
+            .filter(|child| {
+                step_name == "*" && self.name(*child).is_some() || word(*child) == step_name
+            })
             .collect();
-        let number = alike
+        let number = same_name_siblings
             .iter()
             .position(|child| *child == id)
-            .filter(|_| alike.len() > 1)
+            .filter(|_| same_name_siblings.len() > 1)
             .map(|at| format!("[{}]", at + 1));
-        format!("{}/{own}{}", self.place(parent), number.unwrap_or_default())
+        format!("{}/{step_name}{}", self.place(parent), number.unwrap_or_default())
     }
 
     /// Serialises the document, with an XML declaration. If `pretty` is true, elements without
@@ -376,7 +379,7 @@ impl Tree {
             "{}\n",
             self.declaration.as_deref().unwrap_or("<?xml version='1.0' encoding='UTF-8'?>")
         );
-        let ends = if pretty { "\n" } else { "" };
+        let newline = if pretty { "\n" } else { "" };
         if let Some(doctype) = &self.doctype {
             let _ = writeln!(out, "{doctype}");
         }
@@ -389,21 +392,23 @@ impl Tree {
             }
             let after = self.nodes[0].children[..at].contains(&root);
             if after {
-                out.push_str(ends);
+                out.push_str(newline);
             }
             self.write_node(*child, pretty.then_some(0), &mut out);
             if !after && *child != root {
-                out.push_str(ends);
+                out.push_str(newline);
             }
         }
-        out + if pretty { ends } else { &self.tail }
+        out + if pretty { newline } else { &self.tail }
     }
 
     /// Returns the XML for a text node (`attribute` is empty) or an attribute value: the source
     /// spelling with its entity references if the value is unchanged, else `text` escaped.
     fn as_written(&self, id: Id, attribute: &str, text: &str) -> String {
-        let was = self.written.get(&(id, attribute.to_string())).filter(|(was, _)| was == text);
-        was.map_or_else(|| escaped(text, !attribute.is_empty()), |(_, written)| written.clone())
+        let original =
+            self.written.get(&(id, attribute.to_string())).filter(|(original, _)| original == text);
+        original
+            .map_or_else(|| escaped(text, !attribute.is_empty()), |(_, written)| written.clone())
     }
 
     fn write_node(&self, id: Id, indent: Option<usize>, out: &mut String) {
@@ -423,9 +428,9 @@ impl Tree {
             Kind::Element { name, spaces, attributes } => {
                 let name = name.written();
                 let _ = write!(out, "<{name}");
-                for (prefix, space) in spaces {
+                for (prefix, namespace) in spaces {
                     let colon = if prefix.is_empty() { "" } else { ":" };
-                    let _ = write!(out, " xmlns{colon}{prefix}=\"{}\"", escaped(space, true));
+                    let _ = write!(out, " xmlns{colon}{prefix}=\"{}\"", escaped(namespace, true));
                 }
                 for (name, value) in attributes {
                     let name = name.written();

@@ -111,7 +111,7 @@ const SYMBOLS: [&str; 22] = [
 
 #[derive(Debug, Clone, PartialEq)]
 enum Token {
-    Sign(&'static str),
+    Symbol(&'static str),
     Word(String),
     Text(String),
     Number(f64),
@@ -151,12 +151,12 @@ fn tokens(text: &str) -> Result<Vec<Token>, String> {
             out.push(Token::Word(rest[..end].to_string()));
             end
         } else {
-            let sign = SYMBOLS
+            let symbol = SYMBOLS
                 .into_iter()
-                .find(|sign| rest.starts_with(sign))
+                .find(|symbol| rest.starts_with(symbol))
                 .ok_or_else(|| format!("unexpected character {first:?}"))?;
-            out.push(Token::Sign(sign));
-            sign.len()
+            out.push(Token::Symbol(symbol));
+            symbol.len()
         };
         rest = rest[length..].trim_start();
     }
@@ -187,20 +187,20 @@ impl Parser {
         self.tokens.get(self.at)
     }
 
-    /// Returns true if the next token is the symbol `sign`.
-    fn is(&self, sign: &str) -> bool {
-        matches!(self.peek(), Some(Token::Sign(found)) if *found == sign)
+    /// Returns true if the next token is `symbol`.
+    fn is(&self, symbol: &str) -> bool {
+        matches!(self.peek(), Some(Token::Symbol(found)) if *found == symbol)
     }
 
-    /// Consumes the next token if it is the symbol `sign`, and returns whether it did.
-    fn take(&mut self, sign: &str) -> bool {
-        let found = self.is(sign);
+    /// Consumes the next token if it is `symbol`, and returns whether it did.
+    fn take(&mut self, symbol: &str) -> bool {
+        let found = self.is(symbol);
         self.at += usize::from(found);
         found
     }
 
-    fn expect(&mut self, sign: &str) -> Result<(), String> {
-        if self.take(sign) { Ok(()) } else { Err("Invalid expression".to_string()) }
+    fn expect(&mut self, symbol: &str) -> Result<(), String> {
+        if self.take(symbol) { Ok(()) } else { Err("Invalid expression".to_string()) }
     }
 
     /// Parses an expression whose binary operators have at least the precedence `level`, an index
@@ -218,7 +218,7 @@ impl Parser {
         let mut left = self.binary(level + 1)?;
         loop {
             let found = match self.peek() {
-                Some(Token::Sign(sign)) => operators.iter().find(|o| *o == sign),
+                Some(Token::Symbol(symbol)) => operators.iter().find(|o| *o == symbol),
                 Some(Token::Word(word)) => operators.iter().find(|o| *o == word),
                 _ => None,
             };
@@ -235,7 +235,7 @@ impl Parser {
         let primary = match self.peek() {
             Some(Token::Text(text)) => Expression::Text(text.clone()),
             Some(Token::Number(number)) => Expression::Number(*number),
-            Some(Token::Sign("(")) => {
+            Some(Token::Symbol("(")) => {
                 self.at += 1;
                 let inner = self.binary(0)?;
                 if !self.is(")") {
@@ -243,30 +243,30 @@ impl Parser {
                 }
                 inner
             }
-            Some(Token::Sign("$")) => return Err("variables are not supported".into()),
-            Some(Token::Word(name)) if next == Some(&Token::Sign("(")) && !is_node_type(name) => {
+            Some(Token::Symbol("$")) => return Err("variables are not supported".into()),
+            Some(Token::Word(name)) if next == Some(&Token::Symbol("(")) && !is_node_type(name) => {
                 let name = name.clone();
                 self.at += 2;
-                let mut given = Vec::new();
+                let mut arguments = Vec::new();
                 while !self.is(")") {
-                    if !given.is_empty() {
+                    if !arguments.is_empty() {
                         self.expect(",")?;
                     }
-                    given.push(self.binary(0)?);
+                    arguments.push(self.binary(0)?);
                 }
-                Expression::Call(name, given)
+                Expression::Call(name, arguments)
             }
             _ => return Ok(Expression::Path(self.path()?)),
         };
         self.at += 1;
         let predicates = self.predicates()?;
-        let mut way = Path::default();
+        let mut relative_path = Path::default();
         if self.is("/") || self.is("//") {
-            self.steps(&mut way)?;
+            self.steps(&mut relative_path)?;
         }
-        Ok(match predicates.is_empty() && way.steps.is_empty() {
+        Ok(match predicates.is_empty() && relative_path.steps.is_empty() {
             true => primary,
-            false => Expression::Filter(Box::new(primary), predicates, way),
+            false => Expression::Filter(Box::new(primary), predicates, relative_path),
         })
     }
 
@@ -286,7 +286,7 @@ impl Parser {
     fn starts_step(&self, ahead: usize) -> bool {
         matches!(
             self.tokens.get(self.at + ahead),
-            Some(Token::Word(_) | Token::Sign("*" | "@" | "." | ".."))
+            Some(Token::Word(_) | Token::Symbol("*" | "@" | "." | ".."))
         )
     }
 
@@ -310,7 +310,7 @@ impl Parser {
             return Ok(Step::plain(Axis::Parent, Test::Node));
         }
         let mut axis = if self.take("@") { Axis::Attribute } else { Axis::Child };
-        if let (Some(Token::Word(word)), Some(Token::Sign("::"))) =
+        if let (Some(Token::Word(word)), Some(Token::Symbol("::"))) =
             (self.peek(), self.tokens.get(self.at + 1))
         {
             axis = AXES
@@ -329,7 +329,7 @@ impl Parser {
         let found = self.peek().cloned();
         self.at += 1;
         let word = match found {
-            Some(Token::Sign("*")) => return Ok(Test::Name("*".into(), "*".into())),
+            Some(Token::Symbol("*")) => return Ok(Test::Name("*".into(), "*".into())),
             Some(Token::Word(word)) => word,
             _ => return Err("Invalid expression".into()),
         };

@@ -9,7 +9,7 @@ use ring::rand::{SecureRandom, SystemRandom};
 /// be stored.
 pub fn own_key() -> Option<Vec<u8>> {
     let file = store::state_file_path("key")?;
-    let make = |key: &mut Vec<u8>| {
+    let generate_if_missing = |key: &mut Vec<u8>| {
         if key.len() != 32 {
             *key = vec![0; 32];
             // If no random numbers are available, the key stays empty and the next call tries
@@ -17,7 +17,7 @@ pub fn own_key() -> Option<Vec<u8>> {
             SystemRandom::new().fill(key).unwrap_or_else(|_| key.clear());
         }
     };
-    store::change(&file, make, Vec::is_empty).ok()?;
+    store::change(&file, generate_if_missing, Vec::is_empty).ok()?;
     store::read::<Vec<u8>>(&file).ok().filter(|key| key.len() == 32)
 }
 
@@ -41,8 +41,8 @@ pub(super) fn encrypt(bytes: &[u8], mut text: Vec<u8>) -> Option<Vec<u8>> {
 pub(super) fn decrypt(bytes: &[u8], sealed: Vec<u8>) -> Option<Vec<u8>> {
     let (nonce, text) = sealed.split_at_checked(NONCE_LEN)?;
     let mut text = text.to_vec();
-    let opened = key(bytes)?
+    let plaintext = key(bytes)?
         .open_in_place(Nonce::try_assume_unique_for_key(nonce).ok()?, Aad::empty(), &mut text)
         .ok()?;
-    Some(opened.to_vec())
+    Some(plaintext.to_vec())
 }

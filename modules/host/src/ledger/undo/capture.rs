@@ -57,7 +57,7 @@ struct Capture {
     /// The resources whose new state has yet to be recorded.
     watched: Vec<Watched>,
     /// The kind and name of a change that has been recorded in more detail.
-    covered: Option<(String, String)>,
+    detailed_change: Option<(String, String)>,
     failure: Option<String>,
     warnings: Vec<String>,
 }
@@ -93,7 +93,7 @@ impl Host {
                 owns_files: traits.owns_files,
                 manager: Some(ServiceManager::System),
                 watched: Vec::new(),
-                covered: None,
+                detailed_change: None,
                 failure: None,
                 warnings: Vec::new(),
             });
@@ -157,7 +157,7 @@ impl Host {
         self.with_recorder(&mut |recorder| {
             let watched = &mut recorder.capture.watched;
             let watched = watched.split_off(first.min(watched.len()));
-            watched.into_iter().for_each(|watched| recorder.settle(watched));
+            watched.into_iter().for_each(|watched| recorder.record_new_state(watched));
         });
     }
 
@@ -211,7 +211,7 @@ impl Host {
         zone: Option<&str>,
     ) {
         self.with_recorder(&mut |recorder| {
-            recorder.capture.covered = Some((change.kind.clone(), change.name.clone()));
+            recorder.capture.detailed_change = Some((change.kind.clone(), change.name.clone()));
             // Tasks of the `ufw` module change the same files.
             if backend == Backend::Ufw {
                 return recorder.watch_ufw();
@@ -230,7 +230,7 @@ impl Host {
         let commands = all.map(|command| command.argv);
         self.with_recorder(&mut |recorder| {
             let (kind, name) = (setting.kind.to_owned(), setting.name.to_owned());
-            recorder.capture.covered = Some((kind.clone(), name.clone()));
+            recorder.capture.detailed_change = Some((kind.clone(), name.clone()));
             let field = setting.field.to_owned();
             let flag = Resource::Flag { kind, name, field, commands: commands.clone() };
             recorder.add_flag(flag, "on", was_on);
@@ -339,8 +339,13 @@ impl Recorder<'_> {
     fn add_transition(&mut self, resource: Resource, before: State, after: State) {
         if self.is_public(&resource, &after) {
             let (is_secret, unsaved) = (false, None);
-            let own = resource.clone();
-            self.append(&Record::Before { resource: own, state: before, is_secret, unsaved });
+            let owned_resource = resource.clone();
+            self.append(&Record::Before {
+                resource: owned_resource,
+                state: before,
+                is_secret,
+                unsaved,
+            });
             self.append(&Record::After { resource, state: after });
         }
     }
@@ -359,11 +364,13 @@ impl Recorder<'_> {
     fn watch_path(&mut self, at: &Path, detail: Detail) {
         let resource = path_resource(at);
         if detail.content && at.symlink_metadata().is_ok_and(|metadata| metadata.is_dir()) {
-            let Some(below) = descendants(at, self.writer.bytes_left()) else {
+            let Some(descendant_paths) = descendants(at, self.writer.bytes_left()) else {
                 return self.add_irreversible(&resource.label(), OVER_LIMIT);
             };
             self.watch(resource, detail);
-            below.iter().for_each(|path| self.watch(path_resource(path), Detail::CONTENT));
+            descendant_paths
+                .iter()
+                .for_each(|path| self.watch(path_resource(path), Detail::CONTENT));
         } else {
             self.watch(resource, detail);
         }
@@ -424,7 +431,7 @@ impl Recorder<'_> {
     }
 
     /// Records the new state of a watched resource.
-    fn settle(&mut self, Watched { resource, detail, before, must_differ }: Watched) {
+    fn record_new_state(&mut self, Watched { resource, detail, before, must_differ }: Watched) {
         let label = resource.label();
         let Observation { mut state, content } = match observe(self.host, &resource, detail) {
             Ok(observation) => observation,
@@ -455,8 +462,8 @@ impl Recorder<'_> {
         self.append(&Record::After { resource: resource.clone(), state });
         if let (Resource::Path(path), true) = (&resource, is_new_directory) {
             // If the tree is too large, an undo finds the directory not empty and reports that.
-            let below = descendants(&to_path(path), MAX_FILE_BYTES).unwrap_or_default();
-            below.iter().for_each(|path| self.add_created(path));
+            let descendant_paths = descendants(&to_path(path), MAX_FILE_BYTES).unwrap_or_default();
+            descendant_paths.iter().for_each(|path| self.add_created(path));
         }
     }
 
@@ -476,9 +483,9 @@ impl Recorder<'_> {
         let Change { kind, name, .. } = change;
         if self
             .capture
-            .covered
+            .detailed_change
             .take()
-            .is_some_and(|covered| (&covered.0, &covered.1) == (kind, name))
+            .is_some_and(|detailed_change| (&detailed_change.0, &detailed_change.1) == (kind, name))
         {
             return;
         }
@@ -501,9 +508,10 @@ impl Recorder<'_> {
             "group" => self.watch_group(change),
             "crontab" => {
                 // Tasks may name the agent's user or leave it out.
-                let own = self.host.names().user_name(rustix::process::geteuid().as_raw());
-                let is_own = name.starts_with("uid ") || own.is_ok_and(|own| own == *name);
-                let user = (!is_own).then(|| name.clone());
+                let current_user = self.host.names().user_name(rustix::process::geteuid().as_raw());
+                let is_current_user = name.starts_with("uid ")
+                    || current_user.is_ok_and(|current_user| current_user == *name);
+                let user = (!is_current_user).then(|| name.clone());
                 self.watch(Resource::Crontab(user), Detail::CONTENT);
                 self.writer.has_secret_cron_entry |= self.host.secret;
             }
@@ -583,8 +591,8 @@ impl Recorder<'_> {
         if change.action == Action::Delete {
             // A group that is not in this file has no local members.
             let groups = parse_group(&std::fs::read_to_string("/etc/group").unwrap_or_default());
-            let own = groups.into_iter().filter(|group| group.name == change.name);
-            for member in own.flat_map(|group| group.members) {
+            let matching = groups.into_iter().filter(|group| group.name == change.name);
+            for member in matching.flat_map(|group| group.members) {
                 self.watch(Resource::User(member), Detail::CONTENT);
             }
         }

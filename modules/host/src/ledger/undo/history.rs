@@ -60,7 +60,7 @@ fn matches(state: &State, recorded: &State) -> bool {
 }
 
 /// Returns a state with the fields of a recorded one.
-fn overlaid(state: State, recorded: &State) -> State {
+fn merge_states(state: State, recorded: &State) -> State {
     let recorded = recorded.as_ref()?;
     let mut state =
         state.filter(|state| state.get("kind") == recorded.get("kind")).unwrap_or_default();
@@ -69,8 +69,8 @@ fn overlaid(state: State, recorded: &State) -> State {
 }
 
 impl History {
-    /// Reads the logs of these runs, which are in chronological order. Other users may have made all
-    /// changes of a run, and the controller reports expired runs, so both are skipped.
+    /// Reads the logs of these runs, which are in chronological order. Other users may have made
+    /// all changes of a run, and the controller reports expired runs, so both are skipped.
     pub(super) fn read(owner: &Name, runs: &[String]) -> History {
         let mut history = History::default();
         for (number, id) in runs.iter().enumerate() {
@@ -109,12 +109,12 @@ impl History {
     fn add(&mut self, run: usize, is_unfinished_undo: bool, record: Record) {
         match record {
             Record::Before { resource, state, is_secret, unsaved } => {
-                let own = self.resources.entry(resource).or_default();
-                own.is_secret |= is_secret;
-                own.unsaved = own.unsaved.take().or(unsaved);
-                match own.transitions.last_mut().filter(|last| last.run == run) {
+                let resource_history = self.resources.entry(resource).or_default();
+                resource_history.is_secret |= is_secret;
+                resource_history.unsaved = resource_history.unsaved.take().or(unsaved);
+                match resource_history.transitions.last_mut().filter(|last| last.run == run) {
                     Some(last) => last.add_earlier_fields(state),
-                    None => own.transitions.push(Transition {
+                    None => resource_history.transitions.push(Transition {
                         run,
                         was_absent: state.is_none(),
                         before: state,
@@ -124,10 +124,12 @@ impl History {
                 }
             }
             Record::After { resource, state } => {
-                let own = self.resources.get_mut(&resource);
-                if let Some(last) = own.and_then(|own| own.transitions.last_mut()) {
+                let resource_history = self.resources.get_mut(&resource);
+                if let Some(last) = resource_history
+                    .and_then(|resource_history| resource_history.transitions.last_mut())
+                {
                     last.was_absent |= state.is_none();
-                    last.after = Some(overlaid(last.after.take().flatten(), &state));
+                    last.after = Some(merge_states(last.after.take().flatten(), &state));
                 }
             }
             Record::Restart { resource, is_reload } => {
@@ -140,8 +142,8 @@ impl History {
     /// Treats a service that a run has stopped and started again as restarted.
     fn add_restarts_in_two_steps(&mut self) {
         let running = Some(fields([("running", true.to_string())]));
-        for (resource, own) in &self.resources {
-            if own.transitions.iter().any(|transition| {
+        for (resource, resource_history) in &self.resources {
+            if resource_history.transitions.iter().any(|transition| {
                 matches(&transition.before, &running)
                     && transition.after.as_ref().is_some_and(|after| matches(after, &running))
             }) {
@@ -151,13 +153,13 @@ impl History {
     }
 
     fn remove_unchanged(&mut self) {
-        self.resources.retain(|resource, own| {
+        self.resources.retain(|resource, resource_history| {
             if let Resource::Path(path) = resource
-                && own.original().is_none()
+                && resource_history.original().is_none()
             {
                 self.new_paths.insert(path.clone());
             }
-            own.transitions.retain_mut(|transition| {
+            resource_history.transitions.retain_mut(|transition| {
                 if let (Resource::User(_), Some(before), Some(Some(after))) =
                     (resource, &mut transition.before, &mut transition.after)
                 {
@@ -167,7 +169,7 @@ impl History {
                 }
                 transition.after.as_ref() != Some(&transition.before)
             });
-            !own.transitions.is_empty()
+            !resource_history.transitions.is_empty()
         });
     }
 }
@@ -200,7 +202,7 @@ impl ResourceHistory {
     /// Returns the recorded state before the oldest run.
     pub(super) fn original(&self) -> State {
         let newest_first = self.transitions.iter().rev();
-        newest_first.fold(None, |state, transition| overlaid(state, &transition.before))
+        newest_first.fold(None, |state, transition| merge_states(state, &transition.before))
     }
 
     /// Reverts one run after another, starting from the `current` state, until it finds a change
@@ -212,7 +214,7 @@ impl ResourceHistory {
         }
         for transition in self.transitions.iter().rev() {
             if transition.after.as_ref().is_some_and(|after| matches(&state, after)) {
-                state = overlaid(state, &transition.before);
+                state = merge_states(state, &transition.before);
             } else if !matches(&state, &transition.before) {
                 let obstacle = match transition.after {
                     None => "the run did not record how it left it",

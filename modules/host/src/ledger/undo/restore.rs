@@ -60,8 +60,8 @@ struct Attempt<'a> {
 }
 
 impl<'a> Restore<'a> {
-    /// Reads the undo data. This may plan modules, so it must be called before the step's module run
-    /// starts.
+    /// Reads the undo data. This may plan modules, so it must be called before the step's module
+    /// run starts.
     pub(in crate::ledger) fn prepare(
         host: &mut Host,
         modules: ModuleRegistry<'a>,
@@ -85,19 +85,19 @@ impl<'a> Restore<'a> {
             UndoStep::StopServices => {
                 attempt.note_rollback();
                 attempt.list_irreversible();
-                attempt.each(&mut Attempt::stop_service)?;
+                attempt.restore_each(&mut Attempt::stop_service)?;
             }
             UndoStep::RemovePaths => {
-                attempt.each(&mut Attempt::remove_crontab)?;
+                attempt.restore_each(&mut Attempt::remove_crontab)?;
                 attempt.remove_paths()?;
             }
             UndoStep::RestoreAccounts => {
-                attempt.each(&mut Attempt::restore_group)?;
-                attempt.each(&mut Attempt::restore_user)?;
+                attempt.restore_each(&mut Attempt::restore_group)?;
+                attempt.restore_each(&mut Attempt::restore_user)?;
             }
             UndoStep::RestorePaths => attempt.restore_paths()?,
             UndoStep::RestoreSettings => {
-                attempt.each(&mut |attempt, resource, history| match resource {
+                attempt.restore_each(&mut |attempt, resource, history| match resource {
                     // Mounts are restored before the paths in them.
                     Resource::Mount(_) => Ok(()),
                     _ => attempt.restore_setting(resource, history),
@@ -110,9 +110,9 @@ impl<'a> Restore<'a> {
             UndoStep::RestoreFirewall(reloads) => attempt.restore_firewall(*reloads)?,
             UndoStep::RemoveUser(name) => {
                 let result = attempt.remove_user(name);
-                attempt.note(&Resource::User(name.clone()).label(), result)?;
+                attempt.report_result(&Resource::User(name.clone()).label(), result)?;
             }
-            UndoStep::RemoveGroups => attempt.each(&mut Attempt::remove_group)?,
+            UndoStep::RemoveGroups => attempt.restore_each(&mut Attempt::remove_group)?,
         }
         attempt.error.map_or_else(|| Ok(Outcome::new()), Err)
     }
@@ -120,14 +120,14 @@ impl<'a> Restore<'a> {
 
 impl Attempt<'_> {
     /// Calls `restore` for each resource, from the last changed to the first.
-    fn each(
+    fn restore_each(
         &mut self,
         restore: &mut dyn FnMut(&mut Self, &Resource, &ResourceHistory) -> Restored,
     ) -> Result<(), ModuleError> {
         let history = self.history;
-        history.resources.iter().rev().try_for_each(|(resource, own)| {
-            let result = restore(self, resource, own);
-            self.note(&resource.label(), result)
+        history.resources.iter().rev().try_for_each(|(resource, resource_history)| {
+            let result = restore(self, resource, resource_history);
+            self.report_result(&resource.label(), result)
         })
     }
 
@@ -135,7 +135,7 @@ impl Attempt<'_> {
     ///
     /// # Errors
     /// A change was refused because the reviewed plan does not have it.
-    fn note(&mut self, label: &str, result: Restored) -> Result<(), ModuleError> {
+    fn report_result(&mut self, label: &str, result: Restored) -> Result<(), ModuleError> {
         self.host.require_not_refused()?;
         let reason = match result {
             Ok(()) => return Ok(()),
@@ -170,7 +170,7 @@ impl Attempt<'_> {
     }
 
     /// Returns a resource's current state, and the state to restore.
-    fn locate(
+    fn current_and_target(
         &mut self,
         resource: &Resource,
         history: &ResourceHistory,

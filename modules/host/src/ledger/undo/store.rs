@@ -68,8 +68,8 @@ fn cannot_write(path: &Path, error: &io::Error) -> String {
     format!("cannot write {}: {}", path.display(), io_error_message(error))
 }
 
-/// Reads the description of a run. If it is unreadable or from a later release, the run is described
-/// as expired, so that it is reported instead of skipped.
+/// Reads the description of a run. If it is unreadable or from a later release, the run is
+/// described as expired, so that it is reported instead of skipped.
 pub(super) fn description(directory: &Path) -> StoredRun {
     let id = directory.file_name().unwrap_or_default().to_string_lossy().into_owned();
     match store::read::<StoredRun>(&directory.join(DESCRIPTION)) {
@@ -109,11 +109,12 @@ fn expire(directory: &Path) -> Result<(), String> {
 /// Records the end of a run, and deletes the data of the runs beyond the limit. Does nothing if the
 /// run has neither changed nor reported anything.
 pub(in crate::ledger) fn finish_run(report: &RunReport) -> Result<(), String> {
-    let Some((recording, own)) = report.recording.as_ref().zip(report.run.hosts.first()) else {
+    let Some((recording, host_run)) = report.recording.as_ref().zip(report.run.hosts.first())
+    else {
         return Ok(());
     };
     let Some(directory) = run_directory(&recording.owner, &recording.run) else { return Ok(()) };
-    let has_reported = own.changed + own.failed > 0;
+    let has_reported = host_run.changed + host_run.failed > 0;
     if !has_reported && report.irreversible.is_empty() && !directory.exists() {
         return Ok(());
     }
@@ -131,7 +132,7 @@ pub(in crate::ledger) fn finish_run(report: &RunReport) -> Result<(), String> {
     let end = RunEnd {
         run: report.run.id.clone(),
         has_reported,
-        has_succeeded: own.failed == 0 && !report.is_interrupted,
+        has_succeeded: host_run.failed == 0 && !report.is_interrupted,
         irreversible: report.irreversible.clone(),
         unreported: report.unreported.clone(),
         users: report.users.clone(),
@@ -231,7 +232,7 @@ impl Writer {
     }
 
     /// Deletes the oldest runs until `size` more bytes fit within the limit.
-    fn make_room(&mut self, size: u64) -> Result<(), String> {
+    fn evict_to_fit(&mut self, size: u64) -> Result<(), String> {
         while self.total_bytes() + size > self.recording.limits.bytes {
             let Some((_, oldest)) = self.earlier.pop() else {
                 return Err("the undo data has reached its size limit".to_owned());
@@ -245,7 +246,7 @@ impl Writer {
         // The line break comes first, so that a write that was cut short damages only its own line.
         let mut line = vec![b'\n'];
         serde_json::to_writer(&mut line, record).map_err(|error| error.to_string())?;
-        self.make_room(line.len() as u64)?;
+        self.evict_to_fit(line.len() as u64)?;
         self.log.write_all(&line).map_err(|error| cannot_write(&self.directory, &error))?;
         self.own_bytes += line.len() as u64;
         Ok(())
@@ -265,7 +266,7 @@ impl Writer {
         if (total + size).min(self.recording.limits.bytes) > allowed {
             return Err(LOW_DISK_SPACE.to_owned());
         }
-        self.make_room(size)?;
+        self.evict_to_fit(size)?;
         let file =
             OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&path);
         if let Err(error) = file.and_then(|mut file| file.write_all(content)) {

@@ -29,7 +29,7 @@ pub(crate) struct BatchSimulation {
     not_upgraded: usize,
     /// The number of tasks that have used a share of this simulation; `None` if it includes no
     /// guessed packages.
-    served: Option<usize>,
+    use_count: Option<usize>,
     pub(super) joint: BatchTransaction,
 }
 
@@ -38,50 +38,52 @@ pub(crate) struct BatchSimulation {
 struct FailedSimulations(Vec<(Vec<String>, Output)>);
 
 impl Packages<'_> {
-    /// Returns the output of the simulation `command`, which ends with the packages `todo`, derived
-    /// from a cached simulation that also covers later tasks' packages; runs that first if needed.
-    /// Returns `None` if the task needs a simulation of its own.
+    /// Returns the output of the simulation `command`, which ends with the packages `pending`,
+    /// derived from a cached simulation that also covers later tasks' packages; runs that first if
+    /// needed. Returns `None` if the task needs a simulation of its own.
     pub(super) fn simulation_from_batch(
         &mut self,
         command: &Command,
-        todo: &[Spec],
+        pending: &[Spec],
     ) -> Result<Option<Output>, ModuleError> {
-        let Some((words, own)) = self.split_plain_install(command, todo)? else { return Ok(None) };
-        if let Some(refusal) = self.cached_failure(words, &own) {
-            return Ok(Some(refusal));
+        let Some((words, task_packages)) = self.split_plain_install(command, pending)? else {
+            return Ok(None);
+        };
+        if let Some(cached_error) = self.cached_failure(words, &task_packages) {
+            return Ok(Some(cached_error));
         }
         let (expected, lists) = (self.predicted_database()?, self.lists_fetched());
         let installed_versions = expected.with_unfinished();
-        let holds = |simulated: &BatchSimulation| {
-            let is_known = own.iter().all(|name| simulated.joint.includes_package(name));
-            let is_alike = simulated.command == words
+        let is_reusable = |simulated: &BatchSimulation| {
+            let is_known = task_packages.iter().all(|name| simulated.joint.includes_package(name));
+            let has_same_inputs = simulated.command == words
                 && simulated.lists == lists
                 && simulated.held == expected.held;
-            is_known && is_alike && simulated.joint.is_valid_for(&installed_versions)
+            is_known && has_same_inputs && simulated.joint.is_valid_for(&installed_versions)
         };
-        if !self.host.memory.agent.get::<BatchSimulation>().is_some_and(holds) {
-            if !self.simulate_with_later_tasks(command, words, &own)? {
+        if !self.host.memory.agent.get::<BatchSimulation>().is_some_and(is_reusable) {
+            if !self.simulate_with_later_tasks(command, words, &task_packages)? {
                 return Ok(None);
             }
-            if let Some(refusal) = self.cached_failure(words, &own) {
-                return Ok(Some(refusal));
+            if let Some(cached_error) = self.cached_failure(words, &task_packages) {
+                return Ok(Some(cached_error));
             }
         }
         let is_live = self.host.is_live();
-        let BatchSimulation { joint, not_upgraded, served, .. } =
+        let BatchSimulation { joint, not_upgraded, use_count, .. } =
             self.host.memory.agent.of::<BatchSimulation>();
         let is_done = |name: &str| installed_versions.get(name) != joint.version_before(name);
         let share = joint
-            .share_of(&own, is_done)
-            .filter(|share| is_live || joint.is_share_independent(&own, share, is_done));
+            .share_of(&task_packages, is_done)
+            .filter(|share| is_live || joint.is_share_independent(&task_packages, share, is_done));
         tracing::debug!(
-            packages = own.len(),
+            packages = task_packages.len(),
             is_usable = share.is_some(),
             "looked up the task in the batched apt simulation"
         );
-        served.iter_mut().for_each(|served| *served += usize::from(share.is_some()));
+        use_count.iter_mut().for_each(|use_count| *use_count += usize::from(share.is_some()));
         Ok(share.map(|share| Output {
-            stdout: joint.simulation_output(&share, &own, *not_upgraded).into_bytes(),
+            stdout: joint.simulation_output(&share, &task_packages, *not_upgraded).into_bytes(),
             ..Output::default()
         }))
     }
@@ -93,7 +95,7 @@ impl Packages<'_> {
             .memory
             .agent
             .get::<BatchSimulation>()
-            .filter(|simulated| simulated.served.is_some());
+            .filter(|simulated| simulated.use_count.is_some());
         simulated.is_some_and(|simulated| simulated.joint.includes_package(name))
     }
 
@@ -101,24 +103,25 @@ impl Packages<'_> {
     /// packages as missing, since a retry would fail the same way. An apply reports apt's output
     /// for the current task alone.
     fn cached_failure(&mut self, words: &[String], names: &[&str]) -> Option<Output> {
-        let refusals =
+        let failures =
             &self.host.memory.plan.get::<FailedSimulations>().filter(|_| !self.host.is_live())?.0;
-        let is_of_these = |(command, failed_output): &&(Vec<String>, Output)| {
+        let matches_request = |(command, failed_output): &&(Vec<String>, Output)| {
             command == words && names.iter().any(|name| is_missing(name, failed_output))
         };
-        refusals.iter().find(is_of_these).map(|(_, failed_output)| failed_output.clone())
+        failures.iter().find(matches_request).map(|(_, failed_output)| failed_output.clone())
     }
 
-    /// Splits a command that installs the new packages `todo` by bare name into its leading
+    /// Splits a command that installs the new packages `pending` by bare name into its leading
     /// arguments and those names. Returns `None` for any other command.
     pub(super) fn split_plain_install<'a>(
         &mut self,
         command: &'a Command,
-        todo: &'a [Spec],
+        pending: &'a [Spec],
     ) -> Result<Option<PlainInstall<'a>>, ModuleError> {
         let installed = self.predicted_database()?;
-        let own: Vec<&str> = todo.iter().map(|spec| spec.name.as_str()).collect();
-        let (words, names) = command.argv.split_at(command.argv.len().saturating_sub(own.len()));
+        let task_packages: Vec<&str> = pending.iter().map(|spec| spec.name.as_str()).collect();
+        let (words, names) =
+            command.argv.split_at(command.argv.len().saturating_sub(task_packages.len()));
         // A package that is unpacked and only needs configuring is not a transaction step. The task
         // that names it handles it.
         let is_new = |name: &&str| {
@@ -127,46 +130,47 @@ impl Packages<'_> {
                 && !installed.is_unfinished(name)
         };
         let is_plain_install = words.ends_with(&["install".into(), "--".into()])
-            && names == own
-            && own.iter().all(is_new);
-        Ok(is_plain_install.then_some((words, own)))
+            && names == task_packages
+            && task_packages.iter().all(is_new);
+        Ok(is_plain_install.then_some((words, task_packages)))
     }
 
-    /// Simulates and caches one transaction for `own` and the packages of later tasks. `words` is
-    /// `command` without packages. Returns false if no later task is known to need a new package.
+    /// Simulates and caches one transaction for `task_packages` and the packages of later tasks.
+    /// `words` is `command` without packages. Returns false if no later task is known to need a new
+    /// package.
     fn simulate_with_later_tasks(
         &mut self,
         command: &Command,
         words: &[String],
-        own: &[&str],
+        task_packages: &[&str],
     ) -> Result<bool, ModuleError> {
-        if let Some(served) =
-            self.host.memory.agent.take::<BatchSimulation>().and_then(|earlier| earlier.served)
+        if let Some(use_count) =
+            self.host.memory.agent.take::<BatchSimulation>().and_then(|earlier| earlier.use_count)
         {
-            self.note_served(served);
+            self.record_batch_usage(use_count);
         }
-        let (waiting, guessed) = (self.host.packages_later.clone(), self.guessed_packages());
-        let certain = self.add_later_packages(own, &waiting, words)?;
+        let (queued, guessed) = (self.host.packages_later.clone(), self.guessed_packages());
+        let certain = self.add_later_packages(task_packages, &queued, words)?;
         let all = self.add_later_packages(&certain, &guessed, words)?;
         if all.len() > certain.len() {
             let simulated = self.simulate_all(command, words, &all)?;
             if simulated.joint.len() > 0
                 || all.iter().all(|name| self.cached_failure(words, &[name]).is_some())
             {
-                self.host.memory.agent.set(BatchSimulation { served: Some(0), ..simulated });
+                self.host.memory.agent.set(BatchSimulation { use_count: Some(0), ..simulated });
                 return Ok(true);
             }
             self.stop_guessing();
         }
-        if certain.len() > own.len() {
+        if certain.len() > task_packages.len() {
             let simulated = self.simulate_all(command, words, &certain)?;
             self.host.memory.agent.set(simulated);
         }
-        Ok(certain.len() > own.len())
+        Ok(certain.len() > task_packages.len())
     }
 
-    /// Returns `names`, followed by up to `MAX_BATCH_PACKAGES` of `later` that are neither installed nor known to
-    /// be missing from the lists.
+    /// Returns `names`, followed by up to `MAX_BATCH_PACKAGES` of `later` that are neither
+    /// installed nor known to be missing from the lists.
     fn add_later_packages<'a>(
         &mut self,
         names: &[&'a str],
@@ -191,16 +195,19 @@ impl Packages<'_> {
             .collect())
     }
 
-    /// Simulates one transaction for the packages `asked`, except those that apt rejects. `words`
-    /// is `command` without packages.
+    /// Simulates one transaction for the packages `requested`, except those that apt rejects.
+    /// `words` is `command` without packages.
     fn simulate_all(
         &mut self,
         command: &Command,
         words: &[String],
-        asked: &[&str],
+        requested: &[&str],
     ) -> Result<BatchSimulation, ModuleError> {
-        tracing::debug!(packages = asked.len(), "simulating one apt transaction for several tasks");
-        let (mut left, mut stdout) = (asked.to_vec(), String::new());
+        tracing::debug!(
+            packages = requested.len(),
+            "simulating one apt transaction for several tasks"
+        );
+        let (mut left, mut stdout) = (requested.to_vec(), String::new());
         for _ in 0..MAX_ATTEMPTS {
             let argv = words.iter().cloned().chain(left.iter().map(ToString::to_string));
             let output = self.predict_apt(&Command { argv: argv.collect(), ..command.clone() })?;
@@ -216,9 +223,9 @@ impl Packages<'_> {
                 break;
             }
         }
-        let mut joint = self.joint(&stdout, asked, words)?;
+        let mut batch = self.joint(&stdout, requested, words)?;
         if !self.host.is_live() {
-            self.load_offers(&mut joint)?;
+            self.load_offers(&mut batch)?;
         }
         let (lists, held) = (self.lists_fetched(), self.predicted_database()?.held.clone());
         Ok(BatchSimulation {
@@ -226,8 +233,8 @@ impl Packages<'_> {
             lists,
             held,
             not_upgraded: not_upgraded(&stdout),
-            served: None,
-            joint,
+            use_count: None,
+            joint: batch,
         })
     }
 }

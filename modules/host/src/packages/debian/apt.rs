@@ -129,14 +129,14 @@ impl Packages<'_> {
 
     /// Installs, upgrades or removes packages with apt, and returns its output, or `None` if
     /// nothing ran. A name may include a version: `nginx=1.22.1-9`, `nginx=1.22.*`, or
-    /// `nginx>=1.22`. `lists_to_come` means that the package lists would be updated first, so a
-    /// plan accepts packages that apt cannot find yet.
+    /// `nginx>=1.22`. `is_list_update_planned` means that the package lists would be updated first,
+    /// so a plan accepts packages that apt cannot find yet.
     pub fn converge_apt(
         &mut self,
         names: &[String],
         wanted: Wanted,
         options: &AptOptions,
-        lists_to_come: bool,
+        is_list_update_planned: bool,
     ) -> Result<Option<Output>, ModuleError> {
         self.repair_dpkg(&options.dpkg_options, options.lock_timeout)?;
         let mut specs = self.specs(names, wanted)?;
@@ -144,11 +144,11 @@ impl Packages<'_> {
         specs
             .iter()
             .for_each(|spec| self.host.declare(KIND, &*spec.name, wanted == Wanted::Absent));
-        let todo = self.packages_to_change(&specs, wanted, options)?;
+        let pending = self.packages_to_change(&specs, wanted, options)?;
         if wanted != Wanted::Absent {
             self.mark_requested_as_manual(&specs)?;
         }
-        if todo.is_empty() {
+        if pending.is_empty() {
             return Ok(None);
         }
         let mut words =
@@ -162,18 +162,20 @@ impl Packages<'_> {
                 .then(|| "--only-upgrade".to_string()),
         );
         words.push("--".into());
-        words.extend(todo.iter().map(|s| s.argument()));
-        let output = self.transaction(&words, options, &todo, names, lists_to_come)?;
+        words.extend(pending.iter().map(|s| s.argument()));
+        let output = self.transaction(&words, options, &pending, names, is_list_update_planned)?;
         if output.is_some() && self.host.is_live() {
             let installed = self.dpkg()?;
-            let is_stood_for =
+            let is_satisfied_indirectly =
                 |s: &Spec| s.is_provided(&installed) || installed.foreign.contains(&s.name);
             let is_installed = |s: &Spec| {
-                s.installed(&installed).is_some() || wanted != Wanted::Absent && is_stood_for(s)
+                s.installed(&installed).is_some()
+                    || wanted != Wanted::Absent && is_satisfied_indirectly(s)
             };
             let held_back =
                 |s: &&Spec| is_installed(s) == (wanted == Wanted::Absent) && !options.only_upgrade;
-            let left: Vec<String> = todo.iter().filter(held_back).map(|s| s.name.clone()).collect();
+            let left: Vec<String> =
+                pending.iter().filter(held_back).map(|s| s.name.clone()).collect();
             if !left.is_empty() {
                 return Err(did_not_converge(&left, wanted));
             }
@@ -195,11 +197,11 @@ impl Packages<'_> {
                 Wanted::Absent => {
                     // A pattern matches foreign-architecture packages only if it includes an
                     // architecture.
-                    let is_meant = |name: &&String| {
+                    let is_candidate = |name: &&String| {
                         installed.name_of(name) == *name
                             && (spec.name.contains(':') || !name.contains(':'))
                     };
-                    installed.versions.keys().filter(is_meant).cloned().collect()
+                    installed.versions.keys().filter(is_candidate).cloned().collect()
                 }
                 _ => {
                     let argv = ["apt-cache".to_string()]
@@ -217,17 +219,19 @@ impl Packages<'_> {
                         .collect()
                 }
             };
-            let mut fitting: Vec<String> =
+            let mut matching: Vec<String> =
                 known.into_iter().filter(|n| protocol::wildcard::matches(&spec.name, n)).collect();
-            fitting.sort();
-            if fitting.is_empty() && wanted != Wanted::Absent {
+            matching.sort();
+            if matching.is_empty() && wanted != Wanted::Absent {
                 return Err(no_such_package(&spec.name).into());
             }
-            let more = fitting
+            let additional = matching
                 .into_iter()
                 .filter(|name| !specs.iter().any(|s| s.name == *name))
                 .collect::<Vec<_>>();
-            specs.extend(more.into_iter().map(|name| Spec { name, version: spec.version.clone() }));
+            specs.extend(
+                additional.into_iter().map(|name| Spec { name, version: spec.version.clone() }),
+            );
         }
         Ok(specs)
     }
@@ -241,61 +245,61 @@ impl Packages<'_> {
     ) -> Result<Vec<Spec>, ModuleError> {
         let installed = self.dpkg()?;
         // Earlier tasks of the plan may install a package that provides the name.
-        let is_open = |spec: &Spec| {
+        let is_unresolved = |spec: &Spec| {
             spec.installed(&installed).is_none() && self.planned(&spec.name).is_none()
         };
         let installed =
-            if specs.iter().any(is_open) { self.predicted_database()? } else { installed };
-        let mut todo: Vec<Spec> = Vec::new();
-        let mut asked = Vec::new();
+            if specs.iter().any(is_unresolved) { self.predicted_database()? } else { installed };
+        let mut pending: Vec<Spec> = Vec::new();
+        let mut to_check = Vec::new();
         let provided: Vec<&Spec> = specs
             .iter()
             .filter(|spec| wanted != Wanted::Absent && spec.is_provided(&installed))
             .collect();
-        let to_be_had =
+        let policies =
             if provided.is_empty() { HashMap::new() } else { self.policy(&provided, options)? };
         let is_virtual =
-            |spec: &Spec| to_be_had.get(&spec.name).is_none_or(|policy| policy.candidate.is_none());
+            |spec: &Spec| policies.get(&spec.name).is_none_or(|policy| policy.candidate.is_none());
         for spec in specs {
-            let has = match self.planned(&spec.name) {
+            let current_version = match self.planned(&spec.name) {
                 Some(planned) => planned,
                 None if provided.contains(&spec) && is_virtual(spec) => Some(String::new()),
                 None => spec.installed(&installed),
             };
             // An empty version is known only after apply: the package was just installed, or the
             // name is provided by another package.
-            match (wanted, &has) {
+            match (wanted, &current_version) {
                 (Wanted::Absent, None)
                     if !(options.purge && installed.configured.contains(&spec.name)) => {}
-                (Wanted::Absent, _) => todo.push(spec.clone()),
+                (Wanted::Absent, _) => pending.push(spec.clone()),
                 (_, None) if options.only_upgrade => {}
-                (_, None) if !spec.needs_version_lookup() => todo.push(spec.clone()),
-                (_, None) => asked.push((spec.clone(), None)),
+                (_, None) if !spec.needs_version_lookup() => pending.push(spec.clone()),
+                (_, None) => to_check.push((spec.clone(), None)),
                 (_, Some(version)) if version.is_empty() => {}
                 (Wanted::Present, Some(version)) if spec.accepts(version) => {}
                 (Wanted::Present, Some(_)) if !spec.needs_version_lookup() => {
-                    todo.push(spec.clone())
+                    pending.push(spec.clone())
                 }
-                (_, Some(version)) => asked.push((spec.clone(), Some(version.clone()))),
+                (_, Some(version)) => to_check.push((spec.clone(), Some(version.clone()))),
             }
         }
-        if !asked.is_empty() {
-            todo.extend(self.outdated_packages(asked, options)?);
+        if !to_check.is_empty() {
+            pending.extend(self.outdated_packages(to_check, options)?);
         }
-        Ok(todo)
+        Ok(pending)
     }
 
-    /// Returns the packages whose installed version, given in `asked`, differs from apt's best
+    /// Returns the packages whose installed version, given in `to_check`, differs from apt's best
     /// matching version. Fails if that version does not satisfy the spec.
     fn outdated_packages(
         &mut self,
-        asked: Vec<(Spec, Option<String>)>,
+        to_check: Vec<(Spec, Option<String>)>,
         options: &AptOptions,
     ) -> Result<Vec<Spec>, ModuleError> {
         let policy =
-            self.policy(&asked.iter().map(|(spec, _)| spec).collect::<Vec<_>>(), options)?;
+            self.policy(&to_check.iter().map(|(spec, _)| spec).collect::<Vec<_>>(), options)?;
         let mut newer = Vec::new();
-        for (spec, version) in asked {
+        for (spec, version) in to_check {
             let known = policy.get(&spec.name).cloned().unwrap_or_default();
             let candidate = match &spec.version {
                 // Use the highest matching version, regardless of apt's own candidate.

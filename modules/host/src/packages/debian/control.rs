@@ -28,7 +28,7 @@ pub(super) struct Dependency {
 pub(super) struct Control {
     pub(super) name: String,
     pub(super) version: String,
-    pub(super) needs: Vec<Dependency>,
+    pub(super) dependencies: Vec<Dependency>,
     pub(super) provides: Vec<Relation>,
     /// Its `Conflicts` and `Breaks` relations.
     excludes: Vec<Relation>,
@@ -100,11 +100,11 @@ impl Control {
         for (kind, recommended) in
             [("Pre-Depends", false), ("Depends", false), ("Recommends", true)]
         {
-            let need = |entry: &String| Dependency {
+            let to_dependency = |entry: &String| Dependency {
                 any: entry.split('|').map(Relation::parse).collect(),
                 recommended,
             };
-            control.needs.extend(entries(kind).iter().map(need));
+            control.dependencies.extend(entries(kind).iter().map(to_dependency));
         }
         control.provides = relations("Provides");
         control.excludes = [relations("Conflicts"), relations("Breaks")].concat();
@@ -120,19 +120,23 @@ impl Control {
     /// Returns true if this package is, or provides, the one that `relation` names. Only a
     /// versioned `Provides` can satisfy a version constraint.
     pub(super) fn satisfies(&self, relation: &Relation) -> bool {
-        let will_do = |own: &Relation| {
-            own.bound
+        let version_matches = |provided: &Relation| {
+            provided
+                .bound
                 .as_ref()
                 .map_or(relation.bound.is_none(), |(_, version)| relation.accepts(version))
         };
         (self.name == relation.name && relation.accepts(&self.version))
-            || self.provides.iter().any(|own| own.name == relation.name && will_do(own))
+            || self
+                .provides
+                .iter()
+                .any(|provided| provided.name == relation.name && version_matches(provided))
     }
 
     /// Returns true if the two packages cannot be installed together.
     pub(super) fn conflicts_with(&self, other: &Control) -> bool {
-        let excludes = |one: &Control, two: &Control| {
-            one.excludes.iter().any(|relation| two.satisfies(relation))
+        let excludes = |first: &Control, second: &Control| {
+            first.excludes.iter().any(|relation| second.satisfies(relation))
         };
         self.name != other.name && (excludes(self, other) || excludes(other, self))
     }

@@ -55,7 +55,7 @@ impl Record<'_> {
         for line in text.lines().chain([""]) {
             // Most lines belong to other fields. Checking the first letter is faster than searching
             // for the colon.
-            let (field, place) = match line.as_bytes() {
+            let (field, slot) = match line.as_bytes() {
                 [] => {
                     all.extend(
                         Some(std::mem::take(&mut record)).filter(|record| !record.name.is_empty()),
@@ -70,7 +70,7 @@ impl Record<'_> {
                 _ => continue,
             };
             if let Some(value) = line.strip_prefix(field) {
-                *place = value.trim();
+                *slot = value.trim();
             }
         }
         all
@@ -138,9 +138,9 @@ impl Installed {
     /// Returns apt's name for a package, which omits the architecture if it is native.
     pub(in crate::packages) fn name_of<'a>(&self, written: &'a str) -> &'a str {
         let Some((name, architecture)) = written.split_once(':') else { return written };
-        let is_own = ["", "all", "any", "native"].contains(&architecture)
-            || self.architecture().is_none_or(|own| own == architecture);
-        if is_own { name } else { written }
+        let is_native = ["", "all", "any", "native"].contains(&architecture)
+            || self.architecture().is_none_or(|native| native == architecture);
+        if is_native { name } else { written }
     }
 
     /// Returns true if a package is half-installed or unconfigured.
@@ -158,16 +158,20 @@ impl Installed {
             .collect()
     }
 
-    /// Adds one package. If `again` is true, it replaces the package's existing entry.
-    fn take(&mut self, Record { name, status, version, arch, provides }: Record<'_>, again: bool) {
-        let (bare, full) = (name, format!("{name}:{arch}"));
-        let name = self.name_of(&full);
-        if name != bare {
-            self.foreign.insert(bare.to_owned());
+    /// Adds one package. If `is_update` is true, it replaces the package's existing entry.
+    fn take(
+        &mut self,
+        Record { name, status, version, arch, provides }: Record<'_>,
+        is_update: bool,
+    ) {
+        let (bare_name, qualified_name) = (name, format!("{name}:{arch}"));
+        let name = self.name_of(&qualified_name);
+        if name != bare_name {
+            self.foreign.insert(bare_name.to_owned());
         }
-        if again {
+        if is_update {
             self.versions.remove(name);
-            self.versions.remove(&full);
+            self.versions.remove(&qualified_name);
             self.configured.remove(name);
             self.unfinished.retain(|(known, _)| known != name);
         }
@@ -184,7 +188,7 @@ impl Installed {
             self.held.insert(name.to_string());
         }
         if !arch.is_empty() {
-            self.versions.insert(full.clone(), version.to_string());
+            self.versions.insert(qualified_name.clone(), version.to_string());
         }
         self.versions.insert(name.to_string(), version.to_string());
         let provides: Vec<String> = provides
@@ -192,7 +196,7 @@ impl Installed {
             .filter_map(|p| p.split_whitespace().next().map(str::to_string))
             .collect();
         self.provided.extend(provides.iter().cloned());
-        self.providers.extend((!provides.is_empty()).then_some((full, provides)));
+        self.providers.extend((!provides.is_empty()).then_some((qualified_name, provides)));
     }
 }
 
@@ -262,13 +266,13 @@ pub(in crate::packages) fn parse_simulation(text: &str) -> Vec<Step> {
         }
         // `(1.22.1-9 Debian:12.5/stable [amd64])`, but `(1.0 repo.example.org [all])`.
         let origin = rest.iter().skip_while(|word| !word.starts_with('(')).nth(1);
-        let homemade = origin.is_some_and(|origin| !origin.contains([':', '/', '[']));
+        let is_third_party = origin.is_some_and(|origin| !origin.contains([':', '/', '[']));
         steps.push(Step {
             name: name.to_owned(),
             before,
             after: after.filter(|_| verb == "Inst"),
             unknown: false,
-            homemade,
+            homemade: is_third_party,
         });
     }
     steps
@@ -277,7 +281,7 @@ pub(in crate::packages) fn parse_simulation(text: &str) -> Vec<Step> {
 /// Returns the path of a package's archive, if it is in apt's cache.
 pub(in crate::packages) fn archive_in_cache(name: &str) -> Option<PathBuf> {
     let start = format!("{name}_");
-    let is_of_package = |path: &PathBuf| {
+    let is_package_archive = |path: &PathBuf| {
         path.file_name().is_some_and(|file| file.to_string_lossy().starts_with(&start))
     };
     std::fs::read_dir(ARCHIVES)
@@ -285,7 +289,7 @@ pub(in crate::packages) fn archive_in_cache(name: &str) -> Option<PathBuf> {
         .flatten()
         .flatten()
         .map(|entry| entry.path())
-        .filter(is_of_package)
+        .filter(is_package_archive)
         .max()
 }
 
@@ -294,9 +298,9 @@ pub fn installed_files(names: &[String]) -> Vec<PackageFiles> {
     let installed =
         Installed::parse(&String::from_utf8_lossy(&std::fs::read(STATUS).unwrap_or_default()));
     // The list of a removed package contains only its remaining files.
-    let is_here = |name: &&String| installed.versions.contains_key(*name);
+    let is_installed = |name: &&String| installed.versions.contains_key(*name);
     let list = |name: &String| {
-        let of_architecture = || {
+        let qualified_name = || {
             installed.versions.keys().find(|known| {
                 known.strip_prefix(name.as_str()).is_some_and(|rest| rest.starts_with(':'))
             })
@@ -305,14 +309,14 @@ pub fn installed_files(names: &[String]) -> Vec<PackageFiles> {
         // A list's file name includes the architecture only if the package can be installed for
         // several architectures.
         let listed = read(name)
-            .or_else(|| read(of_architecture()?))
+            .or_else(|| read(qualified_name()?))
             .or_else(|| read(without_architecture(name)))?;
         Some(PackageFiles {
             name: name.clone(),
             paths: parse_installed(&String::from_utf8_lossy(&listed)),
         })
     };
-    names.iter().filter(is_here).filter_map(list).collect()
+    names.iter().filter(is_installed).filter_map(list).collect()
 }
 
 /// The directory of dpkg's per-package file lists (deb-files, dpkg(1)).

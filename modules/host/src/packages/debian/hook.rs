@@ -27,8 +27,8 @@ fn to_simulation_format(report: &str, installed: &Installed) -> String {
         else {
             return None;
         };
-        let full = format!("{name}:{}", if new == "-" { old_arch } else { new_arch });
-        let name = installed.name_of(&full);
+        let qualified_name = format!("{name}:{}", if new == "-" { old_arch } else { new_arch });
+        let name = installed.name_of(&qualified_name);
         // A simulation prints no version for a package of which only configuration files remain.
         let is_installed = installed.versions.contains_key(name) || installed.is_unfinished(name);
         let old = if old == "-" || !is_installed { String::new() } else { format!(" [{old}]") };
@@ -69,15 +69,16 @@ impl Packages<'_> {
             ["-o".into(), hook, "-o".into(), format!("DPkg::Tools::Options::{HOOK}()::Version=3")],
         );
         let mut is_understood = true;
-        let (passage, output) = self.host.perform_with_gate(gate, &command, |host, report| {
-            let mut packages = host.packages();
-            let steps = to_simulation_format(report, &*packages.dpkg()?);
-            is_understood =
-                !steps.is_empty() && steps.lines().count() == report.trim_end().lines().count();
-            Ok(is_understood && decide(&mut packages, &steps)?)
-        })?;
-        let has_failed = passage == GateOutcome::NotReached && output.errors().contains(HOOK);
-        Ok((is_understood && !has_failed).then_some((passage, output)))
+        let (gate_outcome, output) =
+            self.host.perform_with_gate(gate, &command, |host, report| {
+                let mut packages = host.packages();
+                let steps = to_simulation_format(report, &*packages.dpkg()?);
+                is_understood =
+                    !steps.is_empty() && steps.lines().count() == report.trim_end().lines().count();
+                Ok(is_understood && decide(&mut packages, &steps)?)
+            })?;
+        let has_failed = gate_outcome == GateOutcome::NotReached && output.errors().contains(HOOK);
+        Ok((is_understood && !has_failed).then_some((gate_outcome, output)))
     }
 }
 

@@ -25,15 +25,15 @@ const UPGRADES_BY_SOURCE_SINCE: &str = "2.5.2";
 #[derive(Debug, Default)]
 pub(super) struct BatchTransaction {
     /// The packages that tasks asked for.
-    asked: HashSet<String>,
+    requested: HashSet<String>,
     /// The versions of the packages installed before the transaction, and the names that they
     /// provide.
     installed: HashMap<String, String>,
     provided: HashSet<String>,
     /// The packages to install, upgrade or remove, in apt's order. Empty if the transaction cannot
     /// be split into shares.
-    touched: Vec<AffectedPackage>,
-    /// For each name, the indexes in `touched` of the packages that have or provide it, before or
+    affected: Vec<AffectedPackage>,
+    /// For each name, the indexes in `affected` of the packages that have or provide it, before or
     /// after the transaction.
     by_name: HashMap<String, Vec<usize>>,
     /// True if recommended packages are installed too.
@@ -52,7 +52,7 @@ struct AffectedPackage {
     lines: Vec<String>,
 }
 
-/// The indexes in [`Joint::touched`] of one task's packages.
+/// The indexes in [`BatchTransaction::affected`] of one task's packages.
 pub(super) type Share = BTreeSet<usize>;
 
 /// Returns true for a bare package name, without a version, architecture or pattern (Debian Policy
@@ -73,7 +73,7 @@ pub(super) fn not_upgraded(apt_output: &str) -> usize {
 impl BatchTransaction {
     /// Parses steps in the format of `apt-get --simulate`. A transaction with a downgrade or a
     /// foreign architecture cannot be split into shares.
-    fn parse(apt_output: &str, asked: &[&str], installed: &Installed) -> BatchTransaction {
+    fn parse(apt_output: &str, requested: &[&str], installed: &Installed) -> BatchTransaction {
         let mut lines: HashMap<&str, Vec<String>> = HashMap::new();
         for line in apt_output.lines() {
             if let ["Inst" | "Conf" | "Remv" | "Purg", name, ..] =
@@ -82,7 +82,7 @@ impl BatchTransaction {
                 lines.entry(name).or_default().push(line.into());
             }
         }
-        let touch = |step: Step| {
+        let to_affected = |step: Step| {
             let is_downgrade = step
                 .before
                 .as_ref()
@@ -99,25 +99,25 @@ impl BatchTransaction {
             .filter(|_| !is_downgrade)
         };
         let is_native = lines.keys().all(|name| !name.contains(':'));
-        let touched = parse_simulation(apt_output)
+        let affected = parse_simulation(apt_output)
             .into_iter()
-            .map(touch)
+            .map(to_affected)
             .collect::<Option<_>>()
             .filter(|_| is_native)
             .unwrap_or_default();
-        let asked = asked.iter().map(ToString::to_string).collect();
+        let requested = requested.iter().map(ToString::to_string).collect();
         BatchTransaction {
-            asked,
+            requested,
             installed: installed.with_unfinished(),
             provided: installed.provided.clone(),
-            touched,
+            affected,
             ..BatchTransaction::default()
         }
     }
 
     /// Returns the versions that are installed or removed.
     fn versions(&self) -> impl Iterator<Item = &Control> {
-        self.touched.iter().flat_map(|touched| touched.before.iter().chain(&touched.after))
+        self.affected.iter().flat_map(|affected| affected.before.iter().chain(&affected.after))
     }
 
     /// Fills in the relationships of these versions from their control paragraphs.
@@ -127,22 +127,22 @@ impl BatchTransaction {
             .map(|control| ((control.name.clone(), control.version.clone()), control))
             .collect();
         for known in self
-            .touched
+            .affected
             .iter_mut()
-            .flat_map(|touched| touched.before.iter_mut().chain(&mut touched.after))
+            .flat_map(|affected| affected.before.iter_mut().chain(&mut affected.after))
         {
             if let Some(control) = controls.remove(&(known.name.clone(), known.version.clone())) {
                 *known = control;
             }
         }
-        for (at, touched) in self.touched.iter().enumerate() {
-            let provided = touched
+        for (at, affected) in self.affected.iter().enumerate() {
+            let provided = affected
                 .before
                 .iter()
-                .chain(&touched.after)
+                .chain(&affected.after)
                 .flat_map(|control| &control.provides)
-                .map(|own| &own.name);
-            for name in provided.chain([&touched.name]).collect::<HashSet<_>>() {
+                .map(|provision| &provision.name);
+            for name in provided.chain([&affected.name]).collect::<HashSet<_>>() {
                 self.by_name.entry(name.clone()).or_default().push(at);
             }
         }
@@ -150,49 +150,50 @@ impl BatchTransaction {
 
     /// Disables sharing if one of apt's steps has no known reason, because no task would report
     /// that step.
-    fn require_reasons(&mut self) {
-        let asked = self
-            .asked
+    fn discard_if_unexplained(&mut self) {
+        let requested = self
+            .requested
             .iter()
             .flat_map(|name| self.indexes_providing(name))
-            .filter(|at| self.touched[*at].before.is_none());
-        let needs = self
-            .touched
+            .filter(|at| self.affected[*at].before.is_none());
+        let dependencies = self
+            .affected
             .iter()
-            .flat_map(|touched| self.dependencies_of(touched))
-            .filter(|need| !self.is_satisfied(need, &|_| false));
-        let wanted: Share =
-            asked.chain(needs.flat_map(|need| self.indexes_satisfying(&need.any))).collect();
-        let gives_way = |other: &AffectedPackage| {
+            .flat_map(|affected| self.dependencies_of(affected))
+            .filter(|dependency| !self.is_satisfied(dependency, &|_| false));
+        let wanted: Share = requested
+            .chain(dependencies.flat_map(|dependency| self.indexes_satisfying(&dependency.any)))
+            .collect();
+        let is_displaced = |other: &AffectedPackage| {
             let is_done = |name: &str| name != other.name && self.index_of(name).is_some();
-            self.touched
+            self.affected
                 .iter()
                 .any(|cause| cause.name != other.name && self.displaces(cause, other, &is_done))
         };
         if !self
-            .touched
+            .affected
             .iter()
             .enumerate()
-            .all(|(at, touched)| wanted.contains(&at) || gives_way(touched))
+            .all(|(at, affected)| wanted.contains(&at) || is_displaced(affected))
         {
-            (self.touched, self.by_name) = Default::default();
+            (self.affected, self.by_name) = Default::default();
         }
     }
 
-    /// Returns true if the transaction is still valid for a host with the packages `installed_versions`: all
-    /// changes since then are part of it.
+    /// Returns true if the transaction is still valid for a host with the packages
+    /// `installed_versions`: all changes since then are part of it.
     pub(super) fn is_valid_for(&self, installed_versions: &HashMap<String, String>) -> bool {
         let after = |name: &str| {
             self.index_of(name.split(':').next().unwrap_or_default())
-                .map(|at| &self.touched[at].after)
+                .map(|at| &self.affected[at].after)
         };
-        let has_come = |name: &str, version: &String| {
+        let is_batch_version = |name: &str, version: &String| {
             after(name).is_some_and(|after| after.as_ref().is_some_and(|a| a.version == *version))
         };
         self.installed.keys().all(|name| {
             installed_versions.contains_key(name) || after(name).is_some_and(Option::is_none)
         }) && installed_versions.iter().all(|(name, version)| {
-            self.installed.get(name) == Some(version) || has_come(name, version)
+            self.installed.get(name) == Some(version) || is_batch_version(name, version)
         })
     }
 
@@ -203,16 +204,16 @@ impl BatchTransaction {
 
     /// Returns true if a package was requested, or is otherwise part of the transaction.
     pub(super) fn includes_package(&self, name: &str) -> bool {
-        self.asked.contains(name) || self.index_of(name).is_some()
+        self.requested.contains(name) || self.index_of(name).is_some()
     }
 
     /// Returns how many packages the transaction touches.
     pub(super) fn len(&self) -> usize {
-        self.touched.len()
+        self.affected.len()
     }
 
     fn index_of(&self, name: &str) -> Option<usize> {
-        self.indexes_providing(name).find(|at| self.touched[*at].name == name)
+        self.indexes_providing(name).find(|at| self.affected[*at].name == name)
     }
 
     /// Returns the indexes of the packages that have or provide a name, before or after the
@@ -223,12 +224,12 @@ impl BatchTransaction {
 
     /// Returns the indexes of the incoming packages that satisfy one of these relations.
     fn indexes_satisfying(&self, any: &[Relation]) -> Share {
-        let meets = |at: usize, relation: &Relation| {
-            self.touched[at].after.as_ref().is_some_and(|after| after.satisfies(relation))
+        let satisfies = |at: usize, relation: &Relation| {
+            self.affected[at].after.as_ref().is_some_and(|after| after.satisfies(relation))
         };
         any.iter()
             .flat_map(|relation| {
-                self.indexes_providing(&relation.name).filter(move |at| meets(*at, relation))
+                self.indexes_providing(&relation.name).filter(move |at| satisfies(*at, relation))
             })
             .collect()
     }
@@ -236,78 +237,84 @@ impl BatchTransaction {
     /// Returns the dependencies that apt tries to satisfy for an incoming version.
     fn dependencies_of<'a>(
         &'a self,
-        touched: &'a AffectedPackage,
+        affected: &'a AffectedPackage,
     ) -> impl Iterator<Item = &'a Dependency> {
-        touched
+        affected
             .after
             .iter()
-            .flat_map(|after| &after.needs)
-            .filter(|need| self.apt_tries_to_satisfy(need, touched))
+            .flat_map(|after| &after.dependencies)
+            .filter(|dependency| self.apt_tries_to_satisfy(dependency, affected))
     }
 
     /// Returns true if a dependency is satisfied once the transaction has processed the packages
     /// for which `is_done` is true.
-    fn is_satisfied(&self, need: &Dependency, is_done: &dyn Fn(&str) -> bool) -> bool {
-        need.any.iter().any(|relation| {
-            let meets = |control: &Option<Control>| {
+    fn is_satisfied(&self, dependency: &Dependency, is_done: &dyn Fn(&str) -> bool) -> bool {
+        dependency.any.iter().any(|relation| {
+            let satisfies = |control: &Option<Control>| {
                 control.as_ref().is_some_and(|control| control.satisfies(relation))
             };
-            let called = || self.indexes_providing(&relation.name).map(|at| &self.touched[at]);
-            if called().any(|touched| {
-                meets(if is_done(&touched.name) { &touched.after } else { &touched.before })
+            let providers = || self.indexes_providing(&relation.name).map(|at| &self.affected[at]);
+            if providers().any(|affected| {
+                satisfies(if is_done(&affected.name) { &affected.after } else { &affected.before })
             }) {
                 return true;
             }
             let name = relation.name.as_str();
-            let stays = || {
+            let remains_installed = || {
                 is_done(name)
                     || self.installed.get(name).is_some_and(|version| relation.accepts(version))
             };
-            let was_provider = |touched: &AffectedPackage| {
-                touched
+            let was_provider = |affected: &AffectedPackage| {
+                affected
                     .before
                     .iter()
                     .flat_map(|before| &before.provides)
-                    .any(|own| own.name == name)
+                    .any(|provision| provision.name == name)
             };
-            let is_provided = self.provided.contains(name) && !called().any(was_provider);
+            let is_provided = self.provided.contains(name) && !providers().any(was_provider);
             if self.index_of(name).is_some() {
                 is_provided && relation.bound.is_none()
             } else {
-                is_provided || stays()
+                is_provided || remains_installed()
             }
         })
     }
 
     /// Returns true if apt tries to satisfy this dependency of an incoming version. An upgrade
     /// leaves a previously unsatisfied recommendation unsatisfied.
-    fn apt_tries_to_satisfy(&self, need: &Dependency, touched: &AffectedPackage) -> bool {
+    fn apt_tries_to_satisfy(&self, dependency: &Dependency, affected: &AffectedPackage) -> bool {
         let is_same = |old: &&Dependency| {
             old.recommended
-                && old.any.iter().any(|old| need.any.iter().any(|new| new.name == old.name))
+                && old.any.iter().any(|old| dependency.any.iter().any(|new| new.name == old.name))
         };
-        let mut earlier = touched.before.iter().flat_map(|before| &before.needs).filter(is_same);
-        !need.recommended
-            || (self.recommends && earlier.all(|old| self.is_satisfied(old, &|_| false)))
+        let mut old_dependencies =
+            affected.before.iter().flat_map(|before| &before.dependencies).filter(is_same);
+        !dependency.recommended
+            || (self.recommends && old_dependencies.all(|old| self.is_satisfied(old, &|_| false)))
     }
 
     /// Returns the index of the package that apt chose for a dependency, or `Some(None)` for an
     /// unavailable recommendation. Returns `None` if apt might have chosen another package for one
     /// task alone.
-    fn chosen_for(&self, need: &Dependency) -> Option<Option<usize>> {
-        let able = |relation: &Relation| {
+    fn chosen_provider(&self, dependency: &Dependency) -> Option<Option<usize>> {
+        let providers_of = |relation: &Relation| {
             self.indexes_satisfying(std::slice::from_ref(relation)).into_iter().collect::<Vec<_>>()
         };
-        let Some((rank, found)) =
-            need.any.iter().map(able).enumerate().find(|(_, found)| !found.is_empty())
+        let Some((rank, found)) = dependency
+            .any
+            .iter()
+            .map(providers_of)
+            .enumerate()
+            .find(|(_, found)| !found.is_empty())
         else {
-            return need.recommended.then_some(None);
+            return dependency.recommended.then_some(None);
         };
-        let direct = self.index_of(&need.any[rank].name).filter(|at| found.contains(at));
+        let direct = self.index_of(&dependency.any[rank].name).filter(|at| found.contains(at));
         let chosen = direct.or(if let [only] = found[..] { Some(only) } else { None })?;
         // Without the task that requests it by name, apt might have chosen another package.
         let is_preferred = rank == 0 && direct.is_some();
-        (is_preferred || !self.asked.contains(&self.touched[chosen].name)).then_some(Some(chosen))
+        (is_preferred || !self.requested.contains(&self.affected[chosen].name))
+            .then_some(Some(chosen))
     }
 
     /// Returns true if the installed version of `other` cannot remain once apt has processed
@@ -319,26 +326,25 @@ impl BatchTransaction {
         is_done: &dyn Fn(&str) -> bool,
     ) -> bool {
         let Some(installed) = &other.before else { return false };
-        let clashes = cause.after.as_ref().is_some_and(|after| after.conflicts_with(installed));
-        let was_met = |need: &&Dependency| {
-            cause
-                .before
-                .as_ref()
-                .is_some_and(|before| need.any.iter().any(|relation| before.satisfies(relation)))
+        let conflicts = cause.after.as_ref().is_some_and(|after| after.conflicts_with(installed));
+        let was_satisfied = |dependency: &&Dependency| {
+            cause.before.as_ref().is_some_and(|before| {
+                dependency.any.iter().any(|relation| before.satisfies(relation))
+            })
         };
-        let loses = installed
-            .needs
+        let loses_dependency = installed
+            .dependencies
             .iter()
-            .filter(|need| !need.recommended)
-            .filter(was_met)
-            .any(|need| !self.is_satisfied(need, is_done));
+            .filter(|dependency| !dependency.recommended)
+            .filter(was_satisfied)
+            .any(|dependency| !self.is_satisfied(dependency, is_done));
         let is_sibling = cause
             .after
             .as_ref()
             .zip(other.after.as_ref())
-            .is_some_and(|(one, two)| one.source == two.source);
-        clashes
-            || loses
+            .is_some_and(|(first, second)| first.source == second.source);
+        conflicts
+            || loses_dependency
             || (is_sibling
                 && self
                     .installed
@@ -346,67 +352,79 @@ impl BatchTransaction {
                     .is_some_and(|apt| compare(apt, UPGRADES_BY_SOURCE_SINCE).is_ge()))
     }
 
-    /// Returns the share of a task that requests the new packages `own`: those packages, and
-    /// everything that must be installed or removed with them. `is_done` identifies the packages
-    /// that earlier tasks have processed. Returns `None` if the transaction does not show what apt
-    /// would do for the task alone.
-    pub(super) fn share_of(&self, own: &[&str], is_done: impl Fn(&str) -> bool) -> Option<Share> {
-        let is_new = |at: &usize| self.touched[*at].before.is_none();
-        let mut share: Share =
-            own.iter().map(|name| self.index_of(name).filter(is_new)).collect::<Option<_>>()?;
+    /// Returns the share of a task that requests the new packages `task_packages`: those packages,
+    /// and everything that must be installed or removed with them. `is_done` identifies the
+    /// packages that earlier tasks have processed. Returns `None` if the transaction does not show
+    /// what apt would do for the task alone.
+    pub(super) fn share_of(
+        &self,
+        task_packages: &[&str],
+        is_done: impl Fn(&str) -> bool,
+    ) -> Option<Share> {
+        let is_new = |at: &usize| self.affected[*at].before.is_none();
+        let mut share: Share = task_packages
+            .iter()
+            .map(|name| self.index_of(name).filter(is_new))
+            .collect::<Option<_>>()?;
         let mut names: HashSet<&str> =
-            share.iter().map(|at| self.touched[*at].name.as_str()).collect();
+            share.iter().map(|at| self.affected[*at].name.as_str()).collect();
         // Look for displaced packages only after adding all dependencies, because a dependency may
         // replace what they need.
-        let (mut needy, mut causes): (Vec<usize>, Vec<usize>) =
+        let (mut unvisited, mut causes): (Vec<usize>, Vec<usize>) =
             (share.iter().copied().collect(), Vec::new());
         loop {
-            while let Some(at) = needy.pop() {
-                for need in self.dependencies_of(&self.touched[at]) {
-                    if !self.is_satisfied(need, &|name| names.contains(name) || is_done(name))
-                        && let Some(chosen) = self.chosen_for(need)?
+            while let Some(at) = unvisited.pop() {
+                for dependency in self.dependencies_of(&self.affected[at]) {
+                    if !self.is_satisfied(dependency, &|name| names.contains(name) || is_done(name))
+                        && let Some(chosen) = self.chosen_provider(dependency)?
                         && share.insert(chosen)
                     {
-                        names.insert(&self.touched[chosen].name);
-                        needy.push(chosen);
+                        names.insert(&self.affected[chosen].name);
+                        unvisited.push(chosen);
                     }
                 }
                 causes.push(at);
             }
             let Some(cause) = causes.pop() else { break };
             for (at, other) in
-                self.touched.iter().enumerate().filter(|(_, other)| other.before.is_some())
+                self.affected.iter().enumerate().filter(|(_, other)| other.before.is_some())
             {
                 let is_done = |name: &str| names.contains(name) || is_done(name);
-                if !is_done(&other.name) && self.displaces(&self.touched[cause], other, &is_done) {
+                if !is_done(&other.name) && self.displaces(&self.affected[cause], other, &is_done) {
                     share.insert(at);
                     names.insert(&other.name);
-                    needy.push(at);
+                    unvisited.push(at);
                 }
             }
         }
         Some(share)
     }
 
-    /// Builds the output that `apt-get --simulate` would print for a share. `own` are the requested
-    /// packages, and `not_upgraded` is apt's count for the whole transaction.
+    /// Builds the output that `apt-get --simulate` would print for a share. `task_packages` are the
+    /// requested packages, and `not_upgraded` is apt's count for the whole transaction.
     pub(super) fn simulation_output(
         &self,
         share: &Share,
-        own: &[&str],
+        task_packages: &[&str],
         not_upgraded: usize,
     ) -> String {
-        let touched = || share.iter().map(|at| &self.touched[*at]);
-        let named = |is: &dyn Fn(&AffectedPackage) -> bool| {
-            touched().filter(|one| is(one)).map(|one| one.name.as_str()).collect::<BTreeSet<_>>()
+        let affected = || share.iter().map(|at| &self.affected[*at]);
+        let names_where = |predicate: &dyn Fn(&AffectedPackage) -> bool| {
+            affected()
+                .filter(|package| predicate(package))
+                .map(|package| package.name.as_str())
+                .collect::<BTreeSet<_>>()
         };
-        let is_upgraded = |one: &AffectedPackage| one.before.is_some() && one.after.is_some();
+        let is_upgraded =
+            |package: &AffectedPackage| package.before.is_some() && package.after.is_some();
         let (new, upgraded, removed) = (
-            named(&|one| one.before.is_none()),
-            named(&is_upgraded),
-            named(&|one| one.after.is_none()),
+            names_where(&|package| package.before.is_none()),
+            names_where(&is_upgraded),
+            names_where(&|package| package.after.is_none()),
         );
-        let additional = named(&|one| one.after.is_some() && !own.contains(&one.name.as_str()));
+        let additional = names_where(&|package| {
+            package.after.is_some() && !task_packages.contains(&package.name.as_str())
+        });
         let mut output = String::new();
         for (title, names) in [
             ("additional packages will be installed", &additional),
@@ -421,7 +439,8 @@ impl BatchTransaction {
                 );
             }
         }
-        let left = not_upgraded + self.touched.iter().filter(|one| is_upgraded(one)).count()
+        let left = not_upgraded
+            + self.affected.iter().filter(|package| is_upgraded(package)).count()
             - upgraded.len();
         output += &format!(
             "{} upgraded, {} newly installed, {} to remove and {left} not upgraded.\n",
@@ -429,23 +448,25 @@ impl BatchTransaction {
             new.len(),
             removed.len()
         );
-        let (last, first): (Vec<&String>, Vec<&String>) =
-            touched().flat_map(|one| &one.lines).partition(|line| line.starts_with("Conf"));
+        let (last, first): (Vec<&String>, Vec<&String>) = affected()
+            .flat_map(|package| &package.lines)
+            .partition(|line| line.starts_with("Conf"));
         first.into_iter().chain(last).fold(output, |output, line| output + line + "\n")
     }
 }
 
 impl Packages<'_> {
-    /// Parses the steps that `command` would take for the packages `asked` from its output `apt_output`,
-    /// and looks up the relationships between those packages.
+    /// Parses the steps that `command` would take for the packages `requested` from its output
+    /// `apt_output`, and looks up the relationships between those packages.
     pub(super) fn joint(
         &mut self,
         apt_output: &str,
-        asked: &[&str],
+        requested: &[&str],
         command: &[String],
     ) -> Result<BatchTransaction, ModuleError> {
-        let mut joint = BatchTransaction::parse(apt_output, asked, &*self.predicted_database()?);
-        if joint.touched.is_empty() {
+        let mut joint =
+            BatchTransaction::parse(apt_output, requested, &*self.predicted_database()?);
+        if joint.affected.is_empty() {
             return Ok(joint);
         }
         let versions: Vec<String> = joint
@@ -455,10 +476,12 @@ impl Packages<'_> {
         joint.load_relationships(
             self.paragraphs(&versions)?.iter().flatten().map(|paragraph| &**paragraph),
         );
-        let are_recommended =
-            joint.versions().flat_map(|control| &control.needs).any(|need| need.recommended);
+        let are_recommended = joint
+            .versions()
+            .flat_map(|control| &control.dependencies)
+            .any(|dependency| dependency.recommended);
         joint.recommends = are_recommended && self.installs_recommends(command)?;
-        joint.require_reasons();
+        joint.discard_if_unexplained();
         Ok(joint)
     }
 

@@ -214,9 +214,9 @@ impl Packages<'_> {
                 .chain(words.iter().copied());
             Command { environment: untranslated_locale(), ..Command::new(argv) }
         };
-        let nameless =
+        let unnamed =
             parse_unnamed_repositories(&self.host.query_once(&apt_cache(&["policy"]))?.text());
-        if nameless.is_empty() {
+        if unnamed.is_empty() {
             return Ok(HashMap::new());
         }
         let offers =
@@ -229,7 +229,7 @@ impl Packages<'_> {
                 // If several lists have a version, the first one wins.
                 places
                     .entry(format!("{name} {version}"))
-                    .or_insert_with(|| nameless.get(list).cloned());
+                    .or_insert_with(|| unnamed.get(list).cloned());
             }
         }
         Ok(places.into_iter().filter_map(|(package, server)| Some((package, server?))).collect())

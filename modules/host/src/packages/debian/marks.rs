@@ -41,48 +41,48 @@ impl Packages<'_> {
     }
 
     /// In a plan, records the marks of the packages that `steps` installs or removes. Dependencies
-    /// of `todo` are marked as automatic.
+    /// of `pending` are marked as automatic.
     pub(in crate::packages) fn predict_marks(
         &mut self,
         steps: &[Step],
-        todo: &[Spec],
+        pending: &[Spec],
     ) -> Result<(), ModuleError> {
         if self.host.is_live() {
             return Ok(());
         }
-        let named: Vec<&str> = todo.iter().map(|spec| spec.name_in_steps(steps)).collect();
+        let requested: Vec<&str> = pending.iter().map(|spec| spec.name_in_steps(steps)).collect();
         // For a virtual package name, apt marks the provider as manually installed.
         let provided: Vec<&&str> =
-            named.iter().filter(|name| !steps.iter().any(|step| step.name == **name)).collect();
+            requested.iter().filter(|name| !steps.iter().any(|step| step.name == **name)).collect();
         let planned = if provided.is_empty() { Planned::new() } else { self.planned_packages()? };
         let provides = |paragraph: &str| {
             Control::parse(paragraph)
                 .provides
                 .iter()
-                .any(|own| provided.contains(&&own.name.as_str()))
+                .any(|provision| provided.contains(&&provision.name.as_str()))
         };
         for step in steps.iter().filter(|step| step.before.is_none() || step.after.is_none()) {
-            let is_named = named.contains(&step.name.as_str())
+            let is_named = requested.contains(&step.name.as_str())
                 || planned.get(&step.name).and_then(Option::as_deref).is_some_and(provides);
             let mark = if is_named || step.after.is_none() { MANUAL } else { AUTOMATIC };
             self.host.overlay().set_state(MARK, &step.name, mark.into());
         }
         // If a metapackage has to be removed, apt keeps its dependencies.
-        let give_way = steps
+        let displaced = steps
             .iter()
-            .filter(|step| step.after.is_none() && !named.contains(&step.name.as_str()));
-        let versions: Vec<String> = give_way
+            .filter(|step| step.after.is_none() && !requested.contains(&step.name.as_str()));
+        let versions: Vec<String> = displaced
             .filter_map(|step| Some(format!("{}={}", step.name, step.before.as_ref()?)))
             .collect();
-        let gone = self
+        let removed = self
             .paragraphs(&versions)?
             .into_iter()
             .flatten()
             .map(|paragraph| Control::parse(&paragraph));
-        for relation in gone
+        for relation in removed
             .filter(|control| control.is_metapackage)
-            .flat_map(|control| control.needs)
-            .flat_map(|need| need.any)
+            .flat_map(|control| control.dependencies)
+            .flat_map(|dependency| dependency.any)
         {
             self.host.overlay().set_state(MARK, &relation.name, MANUAL.into());
         }
@@ -103,7 +103,7 @@ impl Packages<'_> {
             return None;
         }
         let states = std::fs::read_to_string(EXTENDED_STATES).unwrap_or_default();
-        let stay = states.split("\n\n").filter(|paragraph| {
+        let unchanged = states.split("\n\n").filter(|paragraph| {
             !paragraph.trim().is_empty()
                 && !marks.contains_key(&package_name_in(paragraph, installed))
         });
@@ -111,7 +111,7 @@ impl Packages<'_> {
         let new = new.map(|(name, _)| {
             format!("Package: {}\nAuto-Installed: 1\n\n", name.replace(':', "\nArchitecture: "))
         });
-        Some(stay.map(|paragraph| format!("{}\n\n", paragraph.trim())).chain(new).collect())
+        Some(unchanged.map(|paragraph| format!("{}\n\n", paragraph.trim())).chain(new).collect())
     }
 
     /// Marks those of `specs` that are installed automatically as manually installed, as

@@ -64,14 +64,14 @@ fn amend_status(
     selections: &HashMap<String, String>,
     installed: &Installed,
 ) -> String {
-    let own = status
+    let existing = status
         .split("\n\n")
         .map(|paragraph| paragraph.trim_matches('\n'))
         .filter(|paragraph| !paragraph.is_empty());
-    let stays =
-        own.filter(|paragraph| !planned.contains_key(&package_name_in(paragraph, installed)));
+    let unchanged =
+        existing.filter(|paragraph| !planned.contains_key(&package_name_in(paragraph, installed)));
     let mut text = String::with_capacity(status.len());
-    for paragraph in stays.chain(planned.values().flatten().map(|paragraph| &**paragraph)) {
+    for paragraph in unchanged.chain(planned.values().flatten().map(|paragraph| &**paragraph)) {
         let selection = selections.get(&package_name_in(paragraph, installed));
         for line in paragraph.lines() {
             match selection
@@ -89,8 +89,8 @@ fn amend_status(
 }
 
 impl Packages<'_> {
-    /// In a plan, records the steps in a simulation's output `apt_output`, so that later simulations
-    /// build on them.
+    /// In a plan, records the steps in a simulation's output `apt_output`, so that later
+    /// simulations build on them.
     pub(in crate::packages) fn record_planned_steps(&mut self, apt_output: &str) {
         for line in apt_output.lines().filter(|_| !self.host.is_live()).collect::<Vec<_>>() {
             let version = line.split_once(" (").and_then(|(_, rest)| rest.split([' ', ')']).next());
@@ -147,15 +147,16 @@ impl Packages<'_> {
     /// apt's lists. Empty in an apply.
     pub(super) fn planned_packages(&mut self) -> Result<Planned, ModuleError> {
         let resolved = self.planned_states(RESOLVED);
-        let (come, go): (Vec<_>, Vec<_>) =
+        let (incoming, outgoing): (Vec<_>, Vec<_>) =
             resolved.into_iter().partition(|(_, version)| *version != Value::Null);
         let paragraphs = self.paragraphs(
-            &come.iter().map(|(name, version)| format!("{name}={version}")).collect::<Vec<_>>(),
+            &incoming.iter().map(|(name, version)| format!("{name}={version}")).collect::<Vec<_>>(),
         )?;
-        let come = come.into_iter().zip(paragraphs).filter(|(_, paragraph)| paragraph.is_some());
-        Ok(come
+        let incoming =
+            incoming.into_iter().zip(paragraphs).filter(|(_, paragraph)| paragraph.is_some());
+        Ok(incoming
             .map(|((name, _), paragraph)| (name, paragraph))
-            .chain(go.into_iter().map(|(name, _)| (name, None)))
+            .chain(outgoing.into_iter().map(|(name, _)| (name, None)))
             .collect())
     }
 
@@ -175,10 +176,10 @@ impl Packages<'_> {
     /// set.
     fn planned_selections(&mut self) -> HashMap<String, String> {
         // A setting's key consists of its name and its field name.
-        let of_package = |(key, state): (String, Value)| {
+        let to_selection = |(key, state): (String, Value)| {
             Some((key.split(' ').next()?.to_owned(), state.as_str()?.to_owned()))
         };
-        self.planned_states(SELECTION).into_iter().filter_map(of_package).collect()
+        self.planned_states(SELECTION).into_iter().filter_map(to_selection).collect()
     }
 
     /// Returns dpkg's database as it would be after the earlier tasks of a plan; in an apply, the

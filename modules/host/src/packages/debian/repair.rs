@@ -48,13 +48,14 @@ pub(in crate::packages) fn journal() -> String {
 
 /// Returns true if another process holds dpkg's lock.
 fn is_dpkg_locked() -> bool {
-    let ours = Flock::from(FlockType::WriteLock);
-    File::open(DPKG_LOCK).is_ok_and(|lock| matches!(fcntl_getlk(&lock, &ours), Ok(Some(_))))
+    let write_lock = Flock::from(FlockType::WriteLock);
+    File::open(DPKG_LOCK).is_ok_and(|lock| matches!(fcntl_getlk(&lock, &write_lock), Ok(Some(_))))
 }
 
 impl Packages<'_> {
     /// Finishes an interrupted dpkg run with `dpkg --configure -a`, and restores `policy-rc.d`. An
-    /// apply waits up to `lock_timeout` seconds for dpkg's lock, and does nothing if it is still held.
+    /// apply waits up to `lock_timeout` seconds for dpkg's lock, and does nothing if it is still
+    /// held.
     pub(in crate::packages) fn repair_dpkg(
         &mut self,
         dpkg_options: &[String],
@@ -116,9 +117,9 @@ impl Packages<'_> {
         if !is_ours || !self.host.is_live() {
             return Ok(());
         }
-        let kept = format!("{POLICY}.engine");
-        let done = if Path::new(&kept).exists() {
-            fs::rename(&kept, POLICY)
+        let backup_path = format!("{POLICY}.engine");
+        let done = if Path::new(&backup_path).exists() {
+            fs::rename(&backup_path, POLICY)
         } else {
             fs::remove_file(POLICY)
         };

@@ -26,18 +26,18 @@ const FORMAT: &str = "--qf==%{name}\\n=provides\\n%{provides}\\n=requires\\n%{re
 #[derive(Debug, Default)]
 struct BatchResolution {
     /// The options, and the directory of the package lists if the plan has fetched new ones.
-    given: (Vec<String>, Option<PathBuf>),
+    inputs: (Vec<String>, Option<PathBuf>),
     /// The packages that tasks asked for.
-    asked: HashSet<String>,
+    requested: HashSet<String>,
     /// The packages to install. Empty if the resolution is unusable.
-    coming: Vec<IncomingPackage>,
+    incoming: Vec<IncomingPackage>,
     /// The capabilities that both installed and incoming packages provide.
     installed: HashSet<String>,
     /// True if dnf is known to install recommended packages.
     recommends: bool,
     /// The number of tasks that have used this resolution; `None` if it includes no guessed
     /// packages.
-    served: Option<usize>,
+    use_count: Option<usize>,
 }
 
 /// An incoming package, with the names of its capabilities.
@@ -71,82 +71,89 @@ impl IncomingPackage {
                     .extend(line.split(' ').next().map(str::to_owned)),
             }
         }
-        let coming = |row: Row| {
-            let of = |list: &str| lists.get(&(row.name.as_str(), list)).cloned();
-            let provides = of("provides")?.into_iter().collect();
+        let incoming = |row: Row| {
+            let list_of = |list: &str| lists.get(&(row.name.as_str(), list)).cloned();
+            let provides = list_of("provides")?.into_iter().collect();
             Some(IncomingPackage {
                 provides,
-                requires: of("requires").unwrap_or_default(),
-                recommends: of("recommends").unwrap_or_default(),
+                requires: list_of("requires").unwrap_or_default(),
+                recommends: list_of("recommends").unwrap_or_default(),
                 row,
             })
         };
-        rows.into_iter().map(coming).collect()
+        rows.into_iter().map(incoming).collect()
     }
 }
 
 impl BatchResolution {
-    /// Returns the indexes in `coming` of the packages that provide a capability.
+    /// Returns the indexes in `incoming` of the packages that provide a capability.
     fn providers(&self, capability: &str) -> Vec<usize> {
-        (0..self.coming.len()).filter(|at| self.coming[*at].provides.contains(capability)).collect()
+        (0..self.incoming.len())
+            .filter(|at| self.incoming[*at].provides.contains(capability))
+            .collect()
     }
 
-    /// Derives from the batch resolution the transaction that dnf would show for the packages `own`
-    /// alone. Returns `None` if that is uncertain.
-    fn rows_for(&self, own: &[String]) -> Option<Vec<Row>> {
-        let place = |name: &String| self.coming.iter().position(|coming| coming.row.name == *name);
-        let mut come: BTreeSet<usize> = own.iter().map(place).collect::<Option<_>>()?;
-        let mut left: Vec<usize> = come.iter().copied().collect();
+    /// Derives from the batch resolution the transaction that dnf would show for the packages
+    /// `task_packages` alone. Returns `None` if that is uncertain.
+    fn rows_for(&self, task_packages: &[String]) -> Option<Vec<Row>> {
+        let index_of =
+            |name: &String| self.incoming.iter().position(|incoming| incoming.row.name == *name);
+        let mut selected: BTreeSet<usize> =
+            task_packages.iter().map(index_of).collect::<Option<_>>()?;
+        let mut unvisited: Vec<usize> = selected.iter().copied().collect();
         // Dependencies with an uncertain effect. They are harmless only if all of their possible
         // providers are installed anyway.
-        let mut doubtful: Vec<Vec<usize>> = Vec::new();
-        while let Some(at) = left.pop() {
-            let IncomingPackage { requires, recommends, .. } = &self.coming[at];
-            for (need, counts) in requires
+        let mut ambiguous: Vec<Vec<usize>> = Vec::new();
+        while let Some(at) = unvisited.pop() {
+            let IncomingPackage { requires, recommends, .. } = &self.incoming[at];
+            for (need, is_required) in requires
                 .iter()
                 .map(|need| (need, true))
                 .chain(recommends.iter().map(|need| (need, self.recommends)))
             {
                 if need.starts_with('(') {
-                    doubtful.extend(rich_dependency_words(need).map(|word| self.providers(word)));
+                    ambiguous.extend(rich_dependency_words(need).map(|word| self.providers(word)));
                     continue;
                 }
                 // A virtual name such as `smtp-server` has several possible providers. rpm's
                 // generated names, such as those of libraries, have one.
-                let is_unique = |only: usize| {
-                    self.coming[only].row.name == *need
+                let is_unique = |provider: usize| {
+                    self.incoming[provider].row.name == *need
                         || need.contains(['(', '/'])
                         || need.contains(".so")
                 };
                 match self.providers(need)[..] {
-                    [only] if counts && is_unique(only) && !self.installed.contains(need) => {
-                        left.extend(come.insert(only).then_some(only))
+                    [provider]
+                        if is_required && is_unique(provider) && !self.installed.contains(need) =>
+                    {
+                        unvisited.extend(selected.insert(provider).then_some(provider))
                     }
-                    ref others => doubtful.push(others.to_vec()),
+                    ref others => ambiguous.push(others.to_vec()),
                 }
             }
         }
-        let is_sure = doubtful.iter().flatten().all(|at| come.contains(at));
-        is_sure.then(|| come.into_iter().map(|at| self.coming[at].row.clone()).collect())
+        let is_unambiguous = ambiguous.iter().flatten().all(|at| selected.contains(at));
+        is_unambiguous
+            .then(|| selected.into_iter().map(|at| self.incoming[at].row.clone()).collect())
     }
 
     /// Returns true if each incoming package was requested, or is named by another one. A package
     /// pulled in by `Supplements` is neither.
-    fn is_explained(&self) -> bool {
-        let mut come: Vec<usize> =
-            self.asked.iter().flat_map(|name| self.providers(name)).collect();
+    fn has_reason_for_every_package(&self) -> bool {
+        let mut selected: Vec<usize> =
+            self.requested.iter().flat_map(|name| self.providers(name)).collect();
         let mut next = 0;
         while let Some(IncomingPackage { requires, recommends, .. }) =
-            come.get(next).map(|at| &self.coming[*at])
+            selected.get(next).map(|at| &self.incoming[*at])
         {
             let words =
                 requires.iter().chain(recommends).flat_map(|need| rich_dependency_words(need));
             for at in words.flat_map(|word| self.providers(word)) {
-                come.extend((!come.contains(&at)).then_some(at));
+                selected.extend((!selected.contains(&at)).then_some(at));
             }
             next += 1;
         }
-        (0..self.coming.len()).all(|at| come.contains(&at))
+        (0..self.incoming.len()).all(|at| selected.contains(&at))
     }
 }
 
@@ -155,8 +162,9 @@ impl BatchResolution {
 fn rich_dependency_words(condition: &str) -> impl Iterator<Item = &str> {
     condition.split(' ').map(|word| {
         let word = word.trim_start_matches('(');
-        let spare = word.matches(')').count().saturating_sub(word.matches('(').count());
-        word.get(..word.len() - spare).unwrap_or(word)
+        let unmatched_parentheses =
+            word.matches(')').count().saturating_sub(word.matches('(').count());
+        word.get(..word.len() - unmatched_parentheses).unwrap_or(word)
     })
 }
 
@@ -182,29 +190,30 @@ impl Packages<'_> {
         {
             return Ok(None);
         }
-        let given = (options.flags.clone(), self.private_dnf_metadata()?);
-        let knows = |resolved: &BatchResolution| {
-            resolved.given == given && names.iter().all(|name| resolved.asked.contains(name))
+        let inputs = (options.flags.clone(), self.private_dnf_metadata()?);
+        let is_reusable = |resolved: &BatchResolution| {
+            resolved.inputs == inputs && names.iter().all(|name| resolved.requested.contains(name))
         };
-        if !self.host.memory.plan.get::<BatchResolution>().is_some_and(knows) {
+        if !self.host.memory.plan.get::<BatchResolution>().is_some_and(is_reusable) {
             let Some(resolved) = self.resolve_with_later_tasks(names, options)? else {
                 return Ok(None);
             };
-            self.host.memory.plan.set(BatchResolution { given, ..resolved });
+            self.host.memory.plan.set(BatchResolution { inputs, ..resolved });
         }
         let resolved = self.host.memory.plan.of::<BatchResolution>();
         let rows = resolved.rows_for(names);
-        resolved.served.iter_mut().for_each(|served| *served += usize::from(rows.is_some()));
+        resolved
+            .use_count
+            .iter_mut()
+            .for_each(|use_count| *use_count += usize::from(rows.is_some()));
         Ok(rows)
     }
 
     /// Returns true if a plan has resolved this package together with those of all later tasks.
     pub(in crate::packages) fn is_in_batch_resolution(&self, name: &str) -> bool {
-        self.host
-            .memory
-            .plan
-            .get::<BatchResolution>()
-            .is_some_and(|resolved| resolved.served.is_some() && resolved.asked.contains(name))
+        self.host.memory.plan.get::<BatchResolution>().is_some_and(|resolved| {
+            resolved.use_count.is_some() && resolved.requested.contains(name)
+        })
     }
 
     /// Resolves `names` together with the packages of later tasks. Returns `None` if there are too
@@ -214,34 +223,35 @@ impl Packages<'_> {
         names: &[String],
         options: &DnfOptions,
     ) -> Result<Option<BatchResolution>, ModuleError> {
-        if let Some(served) = self
+        if let Some(use_count) = self
             .host
             .memory
             .plan
             .get_mut::<BatchResolution>()
-            .and_then(|earlier| earlier.served.take())
+            .and_then(|earlier| earlier.use_count.take())
         {
-            self.note_served(served);
+            self.record_batch_usage(use_count);
         }
-        let (waiting, guessed) = (self.host.packages_later.clone(), self.guessed_packages());
-        let certain = self.with_later_packages(names, &waiting, options)?;
+        let (queued, guessed) = (self.host.packages_later.clone(), self.guessed_packages());
+        let certain = self.with_later_packages(names, &queued, options)?;
         let all = self.with_later_packages(&certain, &guessed, options)?;
-        let is_worth = |asked: &[String]| asked.len() >= names.len() + MIN_BATCH_PACKAGES - 1;
-        if all.len() > certain.len() && is_worth(&all) {
+        let is_worth_batching =
+            |requested: &[String]| requested.len() >= names.len() + MIN_BATCH_PACKAGES - 1;
+        if all.len() > certain.len() && is_worth_batching(&all) {
             if let Some(resolved) = self.resolve(&all, options)? {
                 return Ok(Some(BatchResolution {
-                    asked: all.into_iter().collect(),
-                    served: Some(0),
+                    requested: all.into_iter().collect(),
+                    use_count: Some(0),
                     ..resolved
                 }));
             }
             self.stop_guessing();
         }
-        if !is_worth(&certain) {
+        if !is_worth_batching(&certain) {
             return Ok(None);
         }
         let resolved = self.resolve(&certain, options)?.unwrap_or_default();
-        Ok(Some(BatchResolution { asked: certain.into_iter().collect(), ..resolved }))
+        Ok(Some(BatchResolution { requested: certain.into_iter().collect(), ..resolved }))
     }
 
     /// Returns `names` followed by those of `later` that are neither installed nor planned; dnf
@@ -283,25 +293,29 @@ impl Packages<'_> {
         Ok(names.into_iter().filter(|name| !missing.contains(name)).map(str::to_owned).collect())
     }
 
-    /// Dry-runs the installation of `asked` and queries the dependencies of every package in it.
-    /// Returns `None` if it does anything but install new packages, or cannot be split up by task.
+    /// Dry-runs the installation of `requested` and queries the dependencies of every package in
+    /// it. Returns `None` if it does anything but install new packages, or cannot be split up by
+    /// task.
     fn resolve(
         &mut self,
-        asked: &[String],
+        requested: &[String],
         options: &DnfOptions,
     ) -> Result<Option<BatchResolution>, ModuleError> {
-        tracing::debug!(packages = asked.len(), "resolving one dnf transaction for several tasks");
+        tracing::debug!(
+            packages = requested.len(),
+            "resolving one dnf transaction for several tasks"
+        );
         let mut install =
             |names: &[String]| self.query_dnf_output("install", "--assumeno", names, options);
-        let mut dnf_output = install(asked)?;
+        let mut dnf_output = install(requested)?;
         // An unknown package may come from a repository that an earlier task adds.
         let unknown: Vec<&str> = dnf_output
             .lines()
             .filter_map(|line| line.strip_prefix("No match for argument: "))
             .collect();
         let found: Vec<String> =
-            asked.iter().filter(|name| !unknown.contains(&name.as_str())).cloned().collect();
-        if (MIN_BATCH_PACKAGES..asked.len()).contains(&found.len()) {
+            requested.iter().filter(|name| !unknown.contains(&name.as_str())).cloned().collect();
+        if (MIN_BATCH_PACKAGES..requested.len()).contains(&found.len()) {
             dnf_output = install(&found)?;
         }
         let rows = parse_table(&dnf_output);
@@ -312,30 +326,30 @@ impl Packages<'_> {
             .into_iter()
             .chain(rows.iter().map(Row::full_name))
             .collect();
-        let Some(coming) =
+        let Some(incoming) =
             IncomingPackage::all(rows, &self.query_dnf_output("repoquery", "-q", &words, options)?)
         else {
             return Ok(None);
         };
         let recommends = dnf_output.contains("\nInstalling weak dependencies:");
         let mut resolved = BatchResolution {
-            coming,
+            incoming,
             recommends,
-            asked: found.into_iter().collect(),
+            requested: found.into_iter().collect(),
             ..BatchResolution::default()
         };
         if !self.add_file_provides(&mut resolved, options)? {
             return Ok(None);
         }
         let needs = resolved
-            .coming
+            .incoming
             .iter()
-            .flat_map(|coming| coming.requires.iter().chain(&coming.recommends));
-        let met: BTreeSet<&String> = needs
+            .flat_map(|incoming| incoming.requires.iter().chain(&incoming.recommends));
+        let satisfied: BTreeSet<&String> = needs
             .filter(|need| !need.starts_with('/') && !resolved.providers(need).is_empty())
             .collect();
-        resolved.installed = self.provided(met.into_iter(), options)?;
-        Ok(resolved.is_explained().then_some(resolved))
+        resolved.installed = self.provided(satisfied.into_iter(), options)?;
+        Ok(resolved.has_reason_for_every_package().then_some(resolved))
     }
 
     /// Adds each required file that the host lacks to the provides of the incoming packages that
@@ -347,35 +361,34 @@ impl Packages<'_> {
         options: &DnfOptions,
     ) -> Result<bool, ModuleError> {
         let needs = resolved
-            .coming
+            .incoming
             .iter()
-            .flat_map(|coming| coming.requires.iter().chain(&coming.recommends));
+            .flat_map(|incoming| incoming.requires.iter().chain(&incoming.recommends));
         let files: BTreeSet<String> = needs.filter(|need| need.starts_with('/')).cloned().collect();
         let (present, missing): (Vec<String>, Vec<String>) =
             files.into_iter().partition(|file| Path::new(file).exists());
         // A file that already exists is no reason to install an incoming package.
-        resolved
-            .coming
-            .iter_mut()
-            .for_each(|coming| coming.provides.retain(|capability| !present.contains(capability)));
-        let open: Vec<String> =
+        resolved.incoming.iter_mut().for_each(|incoming| {
+            incoming.provides.retain(|capability| !present.contains(capability))
+        });
+        let unresolved: Vec<String> =
             missing.into_iter().filter(|file| resolved.providers(file).is_empty()).collect();
-        if open.len() > MAX_FILE_LOOKUPS {
+        if unresolved.len() > MAX_FILE_LOOKUPS {
             return Ok(false);
         }
-        for file in open {
-            let holders = self.query_dnf_output(
+        for file in unresolved {
+            let owners = self.query_dnf_output(
                 "repoquery",
                 "-q",
                 &["--qf=%{name}\\n".to_owned(), format!("--whatprovides={file}")],
                 options,
             )?;
-            for coming in resolved
-                .coming
+            for incoming in resolved
+                .incoming
                 .iter_mut()
-                .filter(|coming| holders.lines().any(|name| name == coming.row.name))
+                .filter(|incoming| owners.lines().any(|name| name == incoming.row.name))
             {
-                coming.provides.insert(file.clone());
+                incoming.provides.insert(file.clone());
             }
         }
         Ok(true)
@@ -389,8 +402,8 @@ impl Packages<'_> {
         words: &[String],
         options: &DnfOptions,
     ) -> Result<String, ModuleError> {
-        let output = self.run_dnf_query(Manager::Dnf, |more| {
-            command(Manager::Dnf, verb, words, options, &[&[option], more].concat())
+        let output = self.run_dnf_query(Manager::Dnf, |extra_args| {
+            command(Manager::Dnf, verb, words, options, &[&[option], extra_args].concat())
         })?;
         Ok(if verb == "install" { output.text() + &output.errors() } else { output.text() })
     }
@@ -424,7 +437,7 @@ mod tests {
             });
         }
         BatchResolution {
-            coming: IncomingPackage::all(rows, &printed).unwrap(),
+            incoming: IncomingPackage::all(rows, &printed).unwrap(),
             ..BatchResolution::default()
         }
     }
@@ -485,9 +498,9 @@ mod tests {
     fn unexplained_package_invalidates_the_result() {
         let mut all =
             resolved(&["web:; (fonts(x86-64) or other)", "fonts: fonts(x86-64)", "web-langpack:"]);
-        all.asked.insert("web".into());
-        assert!(!all.is_explained());
-        all.asked.insert("web-langpack".into());
-        assert!(all.is_explained());
+        all.requested.insert("web".into());
+        assert!(!all.has_reason_for_every_package());
+        all.requested.insert("web-langpack".into());
+        assert!(all.has_reason_for_every_package());
     }
 }

@@ -6,8 +6,8 @@ use std::path::Path;
 
 /// Predicts what a `docker`, `podman` or `nerdctl` command may create on the host. `words` are its
 /// arguments, `folder` its working directory.
-pub(super) fn left_by(words: &[&str], folder: &Path) -> CommandEffects {
-    let mut left = CommandEffects { others: true, ..CommandEffects::default() };
+pub(super) fn predict_effects(words: &[&str], folder: &Path) -> CommandEffects {
+    let mut effects = CommandEffects { others: true, ..CommandEffects::default() };
     let mut verbs = words.iter().copied().filter(|word| !word.starts_with('-'));
     let verb = match verbs.next() {
         Some("container" | "image" | "volume" | "network" | "compose") => {
@@ -16,56 +16,56 @@ pub(super) fn left_by(words: &[&str], folder: &Path) -> CommandEffects {
         verb => verb.unwrap_or_default(),
     };
     match verb {
-        "run" | "create" if words.contains(&"compose") => left.starts = true,
+        "run" | "create" if words.contains(&"compose") => effects.starts = true,
         "run" | "create" => {
-            let reaches_out = |word: &&str| {
+            let grants_host_access = |word: &&str| {
                 let option = word.split_once('=').map_or(*word, |(option, _)| option);
                 ["--privileged", "--device", "--volumes-from", "--cap-add"].contains(&option)
                     || ["--pid=host", "/var/run/docker.sock"].iter().any(|text| word.contains(text))
             };
-            if words.iter().any(reaches_out) {
+            if words.iter().any(grants_host_access) {
                 return CommandEffects::anything();
             }
             for (at, word) in words.iter().enumerate() {
                 let next = || words.get(at + 1).copied().unwrap_or_default();
                 match *word {
-                    "-v" | "--volume" => add_volume(next(), folder, &mut left),
-                    "--mount" => add_mount(next(), folder, &mut left),
+                    "-v" | "--volume" => add_volume(next(), folder, &mut effects),
+                    "--mount" => add_mount(next(), folder, &mut effects),
                     _ => {
                         word.strip_prefix("--volume=")
                             .into_iter()
-                            .for_each(|given| add_volume(given, folder, &mut left));
+                            .for_each(|spec| add_volume(spec, folder, &mut effects));
                         word.strip_prefix("--mount=")
                             .into_iter()
-                            .for_each(|given| add_mount(given, folder, &mut left));
+                            .for_each(|spec| add_mount(spec, folder, &mut effects));
                     }
                 }
             }
         }
         // The container's mounts were set when it was created, and are not visible in this command.
-        "exec" | "start" | "restart" | "up" | "deploy" => left.starts = true,
+        "exec" | "start" | "restart" | "up" | "deploy" => effects.starts = true,
         "build" | "pull" | "push" | "tag" | "stop" | "kill" | "rm" | "rmi" | "rename" | "wait"
         | "pause" | "unpause" | "connect" | "disconnect" | "prune" | "down" => {}
         _ => return CommandEffects::anything(),
     }
-    left
+    effects
 }
 
-/// Adds the host path of a writable `-v SOURCE:TARGET[:OPTIONS]` to the effects `left`. A source
+/// Adds the host path of a writable `-v SOURCE:TARGET[:OPTIONS]` to `effects`. A source
 /// without a `/` is a named volume and is ignored.
-fn add_volume(given: &str, folder: &Path, left: &mut CommandEffects) {
-    let mut parts = given.split(':');
+fn add_volume(spec: &str, folder: &Path, effects: &mut CommandEffects) {
+    let mut parts = spec.split(':');
     let (source, _, options) =
         (parts.next().unwrap_or_default(), parts.next(), parts.next().unwrap_or_default());
     if source.contains(['/', '$']) && !options.split(',').any(|option| option == "ro") {
-        left.write(source, folder);
+        effects.write(source, folder);
     }
 }
 
-/// Adds the host path of a writable `--mount type=bind,source=/x,target=/y[,readonly]` to the
-/// effects `left`.
-fn add_mount(given: &str, folder: &Path, left: &mut CommandEffects) {
-    let options: Vec<&str> = given.split(',').collect();
+/// Adds the host path of a writable `--mount type=bind,source=/x,target=/y[,readonly]` to
+/// `effects`.
+fn add_mount(spec: &str, folder: &Path, effects: &mut CommandEffects) {
+    let options: Vec<&str> = spec.split(',').collect();
     let source = options
         .iter()
         .find_map(|option| option.strip_prefix("src=").or_else(|| option.strip_prefix("source=")));
@@ -73,7 +73,7 @@ fn add_mount(given: &str, folder: &Path, left: &mut CommandEffects) {
         .iter()
         .any(|option| matches!(*option, "ro" | "readonly" | "ro=true" | "readonly=true"));
     if let Some(source) = source.filter(|source| source.contains(['/', '$']) && !is_read_only) {
-        left.write(source, folder);
+        effects.write(source, folder);
     }
 }
 
@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     fn left(line: &str) -> CommandEffects {
-        left_by(&line.split(' ').collect::<Vec<_>>(), Path::new("/srv"))
+        predict_effects(&line.split(' ').collect::<Vec<_>>(), Path::new("/srv"))
     }
 
     #[test]

@@ -15,40 +15,42 @@ enum Token {
 
 /// Predicts what a shell command line may create when it runs in `folder`. A line that cannot be
 /// parsed may create anything.
-pub(super) fn left_by(line: &str, folder: &Path) -> CommandEffects {
-    let (mut left, mut folder) = (CommandEffects::default(), folder.to_path_buf());
-    let Some(parts) = tokenize(line, &folder, &mut left) else { return CommandEffects::anything() };
+pub(super) fn predict_effects(line: &str, folder: &Path) -> CommandEffects {
+    let (mut effects, mut folder) = (CommandEffects::default(), folder.to_path_buf());
+    let Some(parts) = tokenize(line, &folder, &mut effects) else {
+        return CommandEffects::anything();
+    };
     for command in parts.split(|part| matches!(part, Token::End)) {
         let (mut words, mut writes) = (Vec::new(), false);
         for part in command {
             match part {
-                Token::Word(file) if std::mem::take(&mut writes) => left.write(file, &folder),
+                Token::Word(file) if std::mem::take(&mut writes) => effects.write(file, &folder),
                 Token::Word(word) => words.push(word.clone()),
                 Token::Write => writes = true,
                 Token::End => {}
             }
         }
         // Skip the shell keywords that precede a command.
-        let around = |word: &String| {
+        let is_keyword = |word: &String| {
             matches!(word.as_str(), "if" | "then" | "else" | "elif" | "while" | "do" | "!" | "{")
         };
-        let words: Vec<String> = words.into_iter().skip_while(around).collect();
+        let words: Vec<String> = words.into_iter().skip_while(is_keyword).collect();
         match words.first().map(String::as_str) {
             None | Some("fi" | "done" | "}" | "set" | "exit" | ":" | "for" | "shopt") => {}
             Some("cd") => match words.get(1) {
                 Some(to) if !to.contains(['$', '~', '*']) && to != "-" => folder = folder.join(to),
                 _ => return CommandEffects::anything(),
             },
-            _ => left.add(super::predict_for_command(&words, &folder)),
+            _ => effects.add(super::predict_for_command(&words, &folder)),
         }
     }
-    left
+    effects
 }
 
 /// Tokenises a shell line into words, output redirections and command ends, and adds the effects of
-/// `$(…)` to `left`. Returns `None` for background jobs, subshells, backticks, here-documents and
-/// unclosed quotes.
-fn tokenize(line: &str, folder: &Path, left: &mut CommandEffects) -> Option<Vec<Token>> {
+/// `$(…)` to `effects`. Returns `None` for background jobs, subshells, backticks, here-documents
+/// and unclosed quotes.
+fn tokenize(line: &str, folder: &Path, effects: &mut CommandEffects) -> Option<Vec<Token>> {
     let (mut parts, mut word) = (Vec::new(), None::<String>);
     let mut rest = line;
     while let Some(c) = rest.chars().next() {
@@ -76,14 +78,14 @@ fn tokenize(line: &str, folder: &Path, left: &mut CommandEffects) -> Option<Vec<
                 word.get_or_insert_default().push_str(quoted);
                 rest = tail;
             }
-            '"' => rest = double_quoted(after, word.get_or_insert_default(), folder, left)?,
+            '"' => rest = double_quoted(after, word.get_or_insert_default(), folder, effects)?,
             '\\' => {
                 let next = after.chars().next()?;
                 word.get_or_insert_default().push(next);
                 rest = &after[next.len_utf8()..];
             }
             '$' if after.starts_with('(') => {
-                rest = command_substitution(after, folder, left)?;
+                rest = command_substitution(after, folder, effects)?;
                 word.get_or_insert_default().push('$');
             }
             '`' | '(' | ')' => return None,
@@ -109,7 +111,7 @@ fn double_quoted<'a>(
     mut rest: &'a str,
     word: &mut String,
     folder: &Path,
-    left: &mut CommandEffects,
+    effects: &mut CommandEffects,
 ) -> Option<&'a str> {
     loop {
         let c = rest.chars().next()?;
@@ -118,7 +120,7 @@ fn double_quoted<'a>(
             '"' => return Some(rest),
             '`' => return None,
             '$' if rest.starts_with('(') => {
-                rest = command_substitution(rest, folder, left)?;
+                rest = command_substitution(rest, folder, effects)?;
                 word.push('$');
             }
             '\\' => {
@@ -131,18 +133,18 @@ fn double_quoted<'a>(
     }
 }
 
-/// Adds the effects of the command substitution `(LINE)` that starts `text` to `left`, and returns
-/// the text after it; `None` if it is unclosed.
+/// Adds the effects of the command substitution `(LINE)` that starts `text` to `effects`, and
+/// returns the text after it; `None` if it is unclosed.
 fn command_substitution<'a>(
     text: &'a str,
     folder: &Path,
-    left: &mut CommandEffects,
+    effects: &mut CommandEffects,
 ) -> Option<&'a str> {
     let mut depth = 0;
     for (at, c) in text.char_indices() {
         depth += i32::from(c == '(') - i32::from(c == ')');
         if depth == 0 {
-            left.add(left_by(&text[1..at], folder));
+            effects.add(predict_effects(&text[1..at], folder));
             return Some(&text[at + 1..]);
         }
     }
@@ -155,7 +157,7 @@ mod tests {
     use std::path::PathBuf;
 
     fn left(line: &str) -> CommandEffects {
-        left_by(line, Path::new("/srv"))
+        predict_effects(line, Path::new("/srv"))
     }
 
     #[test]

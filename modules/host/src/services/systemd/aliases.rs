@@ -34,10 +34,10 @@ impl Units<'_> {
         };
         let mut files = self.host.files();
         let Ok(Some(entries)) = files.list(&folder) else { return Vec::new() };
-        let wanting = entries
+        let dependency_directories = entries
             .iter()
             .filter(|entry| entry.ends_with(".wants") || entry.ends_with(".requires"));
-        wanting
+        dependency_directories
             .map(|entry| folder.join(entry).join(name))
             .filter(|link| matches!(files.stat(link), Ok(Some(_))))
             .collect()

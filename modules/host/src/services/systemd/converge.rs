@@ -16,14 +16,14 @@ impl Units<'_> {
         mut unit: Unit,
         desired: &DesiredUnit,
     ) -> Converged {
-        let by = unit.property(POSSIBLY_CREATED_BY).to_string();
-        let unknown = || Value::unknown(format!("the unit {name} may be brought by {by}"));
+        let creator = unit.property(POSSIBLY_CREATED_BY).to_string();
+        let unknown = || Value::unknown(format!("the unit {name} may be brought by {creator}"));
         let known =
             |property: &str| Some(unit.property(property)).filter(|value| !value.is_empty());
         let masked = known("UnitFileState").map(|state| state.starts_with("masked"));
         let enabled = known("UnitFileState").map(|state| state == "enabled");
         let active = known("ActiveState");
-        let (wants, after) = match desired.run {
+        let (needs_action, after) = match desired.run {
             None => (false, ""),
             Some(Run::Started) => (active != Some("active"), "started"),
             Some(Run::Stopped) => (active != Some("inactive"), "stopped"),
@@ -49,7 +49,7 @@ impl Units<'_> {
             // An apply disables a unit before it masks it.
             changes.reverse();
         }
-        if wants {
+        if needs_action {
             changes.push(("state", active.map_or_else(unknown, Value::str), Value::str(after)));
         }
         let mut properties = Vec::new();
@@ -69,9 +69,12 @@ impl Units<'_> {
             self.host.needs_unit_privileges(name);
         }
         for (field, before, after) in changes {
-            let is_open = before.first_unknown().is_some();
+            let has_unknown_state = before.first_unknown().is_some();
             let change = Change::new(Action::Update, KIND, name).field(field, before, after);
-            self.host.record(Change { brought_by: is_open.then(|| by.clone()), ..change });
+            self.host.record(Change {
+                brought_by: has_unknown_state.then(|| creator.clone()),
+                ..change
+            });
         }
         unit.properties.extend(
             properties.into_iter().map(|(name, value)| (name.to_string(), value.to_string())),
@@ -90,11 +93,16 @@ impl Units<'_> {
         let Some(masked) = desired.masked.filter(|m| *m != unit.masked()) else { return Ok(()) };
         if masked && self.scope == Scope::System {
             // A mask is a link at this file's path.
-            let own = Path::new("/etc/systemd/system").join(name);
-            if self.host.files().stat(&own)?.is_some_and(|stat| stat.kind == FileKind::File) {
+            let override_path = Path::new("/etc/systemd/system").join(name);
+            if self
+                .host
+                .files()
+                .stat(&override_path)?
+                .is_some_and(|stat| stat.kind == FileKind::File)
+            {
                 let failure = Failure::new(format!(
                     "Failed to mask {name}: its own file {} is at the path that the mask needs",
-                    own.display()
+                    override_path.display()
                 ));
                 return Err(failure
                     .hint("remove that file first, or stop and disable the unit")
@@ -134,21 +142,21 @@ impl Units<'_> {
         mut unit: Unit,
         desired: &DesiredUnit,
     ) -> Result<Converged, ModuleError> {
-        let only_takes =
+        let only_stops_or_disables =
             matches!(desired.run, None | Some(Run::Stopped)) && desired.enabled != Some(true);
         let links = if desired.enabled == Some(false) { self.links(name) } else { Vec::new() };
         let exists = unit.stoppable() || !links.is_empty();
         // A unit that an earlier run removed is already in the desired state.
-        if !only_takes || !exists && !self.host.is_in_ledger(KIND, name) {
+        if !only_stops_or_disables || !exists && !self.host.is_in_ledger(KIND, name) {
             return Err(self.not_found(name));
         }
         let found = unit.clone();
         for link in &links {
-            let gone = crate::files::Desired {
+            let absent = crate::files::Desired {
                 entry: Some(crate::files::Entry::Absent),
                 ..Default::default()
             };
-            self.host.files().converge(link, &gone)?;
+            self.host.files().converge(link, &absent)?;
         }
         self.run(name, &mut unit, desired)?;
         if !links.is_empty() {
@@ -351,13 +359,13 @@ impl Units<'_> {
     }
 }
 
-/// Returns a placeholder for a unit of unknown state that the earlier planned action `by` may
+/// Returns a placeholder for a unit of unknown state that the earlier planned action `creator` may
 /// install.
-pub(super) fn placeholder_unit(by: String) -> Unit {
+pub(super) fn placeholder_unit(creator: String) -> Unit {
     Unit {
         properties: [
             ("LoadState".to_string(), "loaded".to_string()),
-            (POSSIBLY_CREATED_BY.to_string(), by),
+            (POSSIBLY_CREATED_BY.to_string(), creator),
         ]
         .into_iter()
         .collect(),

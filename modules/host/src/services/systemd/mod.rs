@@ -121,9 +121,9 @@ impl Units<'_> {
             let unit = self.mark_possibly_started(name, unit);
             return Ok(self.mark_possibly_changed(name, unit));
         }
-        if let Some(own) = self.owner_of_alias(name) {
-            let mut unit = self.observe(&own)?;
-            unit.properties.insert("Id".into(), own);
+        if let Some(real_unit) = self.owner_of_alias(name) {
+            let mut unit = self.observe(&real_unit)?;
+            unit.properties.insert("Id".into(), real_unit);
             return Ok(unit);
         }
         if self.host.is_live() {
@@ -134,8 +134,10 @@ impl Units<'_> {
             return Ok(predict_from_unit_file(&content, linked));
         }
         match self.host.overlay().provider_of(HostObject::Unit(name)).map(str::to_owned) {
-            Some(by) if self.host.is_guessing() => Ok(placeholder_unit(by)),
-            Some(by) => Err(ModuleError::Unknown(format!("the unit {name} ({by} comes first)"))),
+            Some(cause) if self.host.is_guessing() => Ok(placeholder_unit(cause)),
+            Some(cause) => {
+                Err(ModuleError::Unknown(format!("the unit {name} ({cause} comes first)")))
+            }
             None => Ok(unit),
         }
     }
@@ -146,11 +148,11 @@ impl Units<'_> {
         let may_start =
             !unit.running() && matches!(unit.property("UnitFileState"), "enabled" | "disabled");
         if may_start && !self.host.is_live() && self.scope == Scope::System {
-            let by =
+            let cause =
                 self.host.overlay().package_providing(HostObject::Unit(name)).map(str::to_owned);
-            if let Some(by) = by {
+            if let Some(cause) = cause {
                 unit.properties.shift_remove("ActiveState");
-                unit.properties.insert(POSSIBLY_CREATED_BY.into(), by);
+                unit.properties.insert(POSSIBLY_CREATED_BY.into(), cause);
             }
         }
         unit
@@ -161,11 +163,12 @@ impl Units<'_> {
         let is_predicted = !self.host.is_live()
             && self.scope == Scope::System
             && alias_target(name, &unit).is_none();
-        if let Some(by) = self.host.overlay().possible_change_of_unit(name).filter(|_| is_predicted)
+        if let Some(cause) =
+            self.host.overlay().possible_change_of_unit(name).filter(|_| is_predicted)
         {
             unit.properties.shift_remove("ActiveState");
             unit.properties.shift_remove("UnitFileState");
-            unit.properties.insert(POSSIBLY_CREATED_BY.into(), by);
+            unit.properties.insert(POSSIBLY_CREATED_BY.into(), cause);
         }
         unit
     }
@@ -293,8 +296,8 @@ impl Units<'_> {
     pub fn forget(&mut self, name: &str) -> Result<(), ModuleError> {
         self.force_daemon_reload()?;
         self.systemctl_perform(&["reset-failed", name])?;
-        let gone = Unit::parse("LoadState=not-found\nActiveState=inactive\nUnitFileState=");
-        self.store_prediction(name, &gone);
+        let missing_unit = Unit::parse("LoadState=not-found\nActiveState=inactive\nUnitFileState=");
+        self.store_prediction(name, &missing_unit);
         Ok(())
     }
 
@@ -404,7 +407,7 @@ impl Units<'_> {
             .map(|o| o.text())
             .unwrap_or_default();
         let names: Vec<&str> = listed.lines().filter_map(|l| l.split_whitespace().next()).collect();
-        let near = protocol::arguments::nearest(
+        let suggestion = protocol::arguments::nearest(
             stem,
             names.iter().filter_map(|n| n.strip_suffix(".service")),
         );
@@ -412,7 +415,7 @@ impl Units<'_> {
             "Could not find the requested service {stem}: systemd knows no unit {name}"
         ));
         failure
-            .hint(near.map_or("is its package installed?".to_string(), |n| {
+            .hint(suggestion.map_or("is its package installed?".to_string(), |n| {
                 format!("did you mean `{n}`?")
             }))
             .into()
@@ -451,8 +454,8 @@ impl Units<'_> {
             .into()
     }
 
-    /// Runs a changing `systemctl` command, except in a plan, and fails with the message `error_context` if
-    /// it does not succeed.
+    /// Runs a changing `systemctl` command, except in a plan, and fails with the message
+    /// `error_context` if it does not succeed.
     fn run_change(&mut self, words: &[&str], error_context: &str) -> Result<(), ModuleError> {
         match self.systemctl_perform(words)? {
             Some(output) => output.require(error_context).map(|_| ()),

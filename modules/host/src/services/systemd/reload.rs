@@ -64,10 +64,11 @@ impl Units<'_> {
         if self.is_up_to_date()? {
             return Ok(());
         }
-        let plainly = desired.enabled == Some(true) && desired.masked.is_none() && !desired.force;
+        let is_plain_enable =
+            desired.enabled == Some(true) && desired.masked.is_none() && !desired.force;
         // `is-enabled` reads the files, not the manager's loaded state.
         if self.host.is_live()
-            && plainly
+            && is_plain_enable
             && self.systemctl(&["is-enabled", name])?.text().trim() == "disabled"
         {
             self.host.record(Change::new(Action::Update, KIND, name).field("enabled", false, true));
@@ -131,33 +132,38 @@ impl Units<'_> {
 /// Returns true if nothing that a manager reads has changed since its last reload began.
 fn is_unchanged_since_reload(manager: &Unit) -> bool {
     let Some(read) = last_reload_time(manager) else { return false };
-    let named = manager
+    let input_paths = manager
         .property("UnitPath")
         .split_whitespace()
         .map(Path::new)
         .chain(INPUT_PATHS.iter().map(Path::new));
     // Many of these are identical or nested: `/lib/systemd` is `/usr/lib/systemd`.
-    let mut folders: Vec<PathBuf> = named
+    let mut folders: Vec<PathBuf> = input_paths
         .filter(|folder| !is_generated(folder))
         .filter_map(|folder| folder.canonicalize().ok())
         .collect();
     folders.sort();
     folders.dedup_by(|folder, before| folder.starts_with(before));
-    let shown = Path::new("/proc").metadata().map_or(0, |proc| proc.dev());
-    let aside = IGNORED_PATHS
+    let proc_device = Path::new("/proc").metadata().map_or(0, |proc| proc.dev());
+    let skipped_directories = IGNORED_PATHS
         .iter()
         .filter_map(|folder| Path::new(folder).metadata().ok())
         .map(|folder| (folder.dev(), folder.ino()))
         .collect();
-    let mut look = ChangeSearch { time: read - TICK_SECS, shown, aside, left: MAX_ENTRIES };
-    folders.iter().all(|folder| look.is_older(folder))
+    let mut search = ChangeSearch {
+        time: read - TICK_SECS,
+        proc_device,
+        skipped_directories,
+        left: MAX_ENTRIES,
+    };
+    folders.iter().all(|folder| search.is_older(folder))
 }
 
 /// Returns true if the manager or its generators write to this path.
 fn is_generated(path: &Path) -> bool {
     GENERATED_PATHS
         .iter()
-        .any(|own| path.as_os_str().as_encoded_bytes().starts_with(own.as_bytes()))
+        .any(|prefix| path.as_os_str().as_encoded_bytes().starts_with(prefix.as_bytes()))
 }
 
 /// Returns the Unix time at which the manager's last reload began; `None` if it is not reported, or
@@ -185,9 +191,9 @@ struct ChangeSearch {
     time: f64,
     /// The device of `/proc`. Its files are generated on access and are not configuration, but
     /// `/etc/mtab` links there.
-    shown: u64,
+    proc_device: u64,
     /// The device and inode numbers of the directories to skip.
-    aside: Vec<(u64, u64)>,
+    skipped_directories: Vec<(u64, u64)>,
     /// The number of entries that may still be checked.
     left: usize,
 }
@@ -197,7 +203,7 @@ impl ChangeSearch {
     /// Links are followed.
     fn is_older(&mut self, folder: &Path) -> bool {
         let Ok(opened) = open(CWD, folder) else { return false };
-        rustix::fs::fstat(&opened).is_ok_and(|own| ctime(&own) < self.time)
+        rustix::fs::fstat(&opened).is_ok_and(|stat| ctime(&stat) < self.time)
             && self.are_entries_older(opened, 0)
     }
 
@@ -229,8 +235,10 @@ impl ChangeSearch {
         // For a dangling link, or one to `/dev/null`, only the link itself matters.
         let Ok(target) = statat(folder, name, AtFlags::empty()) else { return true };
         match FileType::from_raw_mode(target.st_mode) {
-            _ if device_of(&target) == self.shown => true,
-            FileType::Directory if self.aside.contains(&(device_of(&target), target.st_ino)) => {
+            _ if device_of(&target) == self.proc_device => true,
+            FileType::Directory
+                if self.skipped_directories.contains(&(device_of(&target), target.st_ino)) =>
+            {
                 true
             }
             FileType::Directory if only_names_matter(name.to_bytes()) => ctime(&target) < self.time,
@@ -252,7 +260,7 @@ fn only_names_matter(folder: &[u8]) -> bool {
     is_runlevel
         || [".wants", ".requires", ".upholds"]
             .iter()
-            .any(|ending| folder.ends_with(ending.as_bytes()))
+            .any(|suffix| folder.ends_with(suffix.as_bytes()))
 }
 
 fn open(folder: impl AsFd, name: impl rustix::path::Arg) -> rustix::io::Result<OwnedFd> {
@@ -289,9 +297,11 @@ mod tests {
         // Use a new process, whose `/proc` entries have not been accessed yet.
         let mut other = std::process::Command::new("sleep").arg("60").spawn().unwrap();
         let pause = || std::thread::sleep(Duration::from_millis(30));
-        let shown = Path::new("/proc").metadata().unwrap().dev();
-        let look =
-            |time, left| ChangeSearch { time, shown, aside: Vec::new(), left }.is_older(&units);
+        let proc_device = Path::new("/proc").metadata().unwrap().dev();
+        let look = |time, left| {
+            ChangeSearch { time, proc_device, skipped_directories: Vec::new(), left }
+                .is_older(&units)
+        };
         let unchanged = |time| look(time, 100);
         pause();
         let start = now();

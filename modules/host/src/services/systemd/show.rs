@@ -19,10 +19,10 @@ impl Unit {
         let mut properties = Properties::new();
         let mut last: Option<String> = None;
         for line in text.lines() {
-            let named = line.split_once('=').filter(|(name, _)| {
+            let assignment = line.split_once('=').filter(|(name, _)| {
                 !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric())
             });
-            match (named, &last) {
+            match (assignment, &last) {
                 (Some((name, value)), _) => {
                     // `ExecStart` and similar properties appear once for each line in the unit
                     // file.

@@ -259,15 +259,17 @@ fn parse_zip(
         stored_names.push(stored_name);
         let mode = file.unix_mode().filter(|mode| mode & 0o777 != 0).map(|mode| mode & 0o7777);
         let (directory, link, start) = (file.is_dir(), file.is_symlink(), all.length());
-        let broken = |e: std::io::Error| ModuleError::failed(format!("{what} is damaged: {e}"));
+        let damaged_error =
+            |e: std::io::Error| ModuleError::failed(format!("{what} is damaged: {e}"));
         let kind = match (directory, link) {
             (true, _) => Kind::Directory,
             (false, true) => Kind::Link(PathBuf::from(
-                std::io::read_to_string((&mut file).take(MAX_LINK_TARGET_BYTES)).map_err(broken)?,
+                std::io::read_to_string((&mut file).take(MAX_LINK_TARGET_BYTES))
+                    .map_err(damaged_error)?,
             )),
             (false, false) => {
                 std::io::copy(&mut (&mut file).take(MAX_UNPACKED_BYTES), &mut all)
-                    .map_err(broken)?;
+                    .map_err(damaged_error)?;
                 Kind::File(LargeContent::default())
             }
         };
@@ -320,10 +322,10 @@ pub(super) fn check_symlinks(
     let links: BTreeMap<PathBuf, PathBuf> = members.iter().filter_map(target).collect();
     for member in &mut members {
         let path = member.path.display();
-        let refuse = |beneath: &Path| {
+        let refuse = |member_path: &Path| {
             ModuleError::failed(format!(
                 "{what} holds {path} beneath {}, which is a link",
-                beneath.display()
+                member_path.display()
             ))
         };
         let is_link = |path: &&Path| links.contains_key(*path);

@@ -150,14 +150,14 @@ fn read_archive(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleErro
             timeout: Duration::from_secs(1800),
             ..Request::get(src)
         };
-        let answer = host.fetch(&request)?;
-        return match answer.status {
-            None | Some(200..300) => Ok(answer.body),
+        let response = host.fetch(&request)?;
+        return match response.status {
+            None | Some(200..300) => Ok(response.body),
             Some(status) => {
                 let message = format!(
                     "Failure downloading {}: {status} {}",
                     without_password(src),
-                    answer.reason
+                    response.reason
                 );
                 Err(host
                     .defer_failure(Failure::new(message).with("status_code", i64::from(status))))

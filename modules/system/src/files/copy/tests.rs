@@ -70,11 +70,11 @@ fn large_content_replaces_a_file_like_small_content() {
 fn a_folder_is_not_copied_into_itself() {
     let mut bench = Bench::new();
     bench.write("a/b/c", "x");
-    let why = bench.failure(
+    let reason = bench.failure(
         &MODULE,
         json!({"src": "/scratch/a/", "dest": "/scratch/a/b/copy/", "remote_src": true}),
     );
-    assert!(why.starts_with("cannot copy "), "{why}");
+    assert!(reason.starts_with("cannot copy "), "{reason}");
     bench.assert_converges(
         &MODULE,
         json!({"src": "/scratch/a/", "dest": "/scratch/ab", "remote_src": true}),
@@ -85,9 +85,9 @@ fn a_folder_is_not_copied_into_itself() {
 #[test]
 fn copies_no_devices() {
     let mut bench = Bench::new();
-    let why = bench
+    let reason = bench
         .failure(&MODULE, json!({"src": "/dev/null", "dest": "/scratch/x", "remote_src": true}));
-    assert_eq!(why, "Cannot copy invalid source '/dev/null': not a file");
+    assert_eq!(reason, "Cannot copy invalid source '/dev/null': not a file");
 }
 
 #[test]

@@ -32,7 +32,7 @@ enum ItemKind {
     Link(PathBuf),
     File(Content),
     /// A file with the same content as this other file on the host.
-    As(PathBuf),
+    CopyOf(PathBuf),
 }
 
 /// Returns the error for a path that escapes the copied tree.
@@ -49,17 +49,17 @@ impl Item {
     pub(super) fn from_legacy_entry(item: &Map) -> Result<Item, ModuleError> {
         let text = |key: &str| item.get(key).and_then(Value::as_str);
         // A name that is not UTF-8 is sent as Base64 in a separate key.
-        let named = |key: &str| {
+        let path_field = |key: &str| {
             let bytes = text(&format!("{key}_bytes")).and_then(|packed| BASE64.decode(packed).ok());
             bytes
                 .map(|bytes| PathBuf::from(OsString::from_vec(bytes)))
                 .or_else(|| text(key).map(PathBuf::from))
         };
-        let path = named("path").unwrap_or_default();
+        let path = path_field("path").unwrap_or_default();
         if !stays_beneath(&path) {
             return Err(path_escape_error(&path));
         }
-        let entry = match (text("kind"), text("blob"), named("target")) {
+        let entry = match (text("kind"), text("blob"), path_field("target")) {
             (Some("directory"), ..) => ItemKind::Directory,
             (Some("link"), _, Some(target)) => ItemKind::Link(target),
             (_, Some(blob), _) => ItemKind::File(Content::Blob(blob.to_string())),
@@ -75,8 +75,8 @@ impl Item {
             .filter(|v| !matches!(v, Value::Null))
             .map(Mode::from_value)
             .transpose();
-        let mode =
-            mode.map_err(|why| ModuleError::failed(format!("`mode` in a copied tree {why}")))?;
+        let mode = mode
+            .map_err(|reason| ModuleError::failed(format!("`mode` in a copied tree {reason}")))?;
         Ok(Item { path, entry, mode, brief: None })
     }
 
@@ -107,10 +107,10 @@ pub(super) fn copy_listing(
     // For a directory with a single file, Ansible returns that file's attributes if it was written.
     let mut files =
         listing.entries().flatten().filter(|listed| matches!(listed.kind, ListedKind::File { .. }));
-    let only =
+    let single_file =
         files.next().filter(|_| files.next().is_none()).map(|file| args.dest.join(&file.path));
-    let written = only.filter(|_| host.changed()).unwrap_or_else(|| args.dest.clone());
-    copy_outcome(args, host, &written)
+    let reported_dest = single_file.filter(|_| host.changed()).unwrap_or_else(|| args.dest.clone());
+    copy_outcome(args, host, &reported_dest)
 }
 
 /// Copies every entry of the listing. Beyond `MAX_DIFF_FILES` or `MAX_DIFF_BYTES`, changes may show a
@@ -122,7 +122,7 @@ fn copy_listing_entries(
 ) -> Result<(), ModuleError> {
     let (mut entries, mut files, mut bytes) = (listing.entries(), 0, 0);
     loop {
-        let left = entries.left();
+        let remaining = entries.left();
         let Some(listed) = entries.next() else { break };
         let listed = listed.map_err(ModuleError::failed)?;
         let size = if let ListedKind::File { size, .. } = listed.kind { Some(size) } else { None };
@@ -135,7 +135,7 @@ fn copy_listing_entries(
             let is_brief = over_limit
                 && (!is_reported() || host.files().stat(&args.dest.join(&item.path))?.is_none());
             item.brief = is_brief.then_some(size);
-            host.announce_listing(listing, left);
+            host.announce_listing(listing, remaining);
         }
         copy_item(args, host, &args.dest, item)?;
         host.stream_changes();
@@ -189,7 +189,7 @@ fn copy_item(args: &Args, host: &mut Host, dest: &Path, item: Item) -> Result<()
             return host.files().converge(&path, &desired).map(|_| ());
         }
         ItemKind::File(content) => content,
-        ItemKind::As(other) => {
+        ItemKind::CopyOf(other) => {
             host.inherit_secrecy(&other);
             Content::of(host.files().bulk(&other)?.unwrap_or_default())
         }
@@ -203,12 +203,12 @@ fn copy_item(args: &Args, host: &mut Host, dest: &Path, item: Item) -> Result<()
 pub(super) fn walk(
     host: &mut Host,
     base: &Path,
-    beneath: &Path,
+    subdir: &Path,
     follow: bool,
     items: &mut Vec<Item>,
 ) -> Result<(), ModuleError> {
-    for name in host.files().names(&base.join(beneath))?.unwrap_or_default() {
-        let relative = beneath.join(name);
+    for name in host.files().names(&base.join(subdir))?.unwrap_or_default() {
+        let relative = subdir.join(name);
         let path = base.join(&relative);
         let stat = if follow { host.files().stat_followed(&path)? } else { None };
         let Some(stat) = stat.map_or_else(|| host.files().stat(&path), |stat| Ok(Some(stat)))?
@@ -219,7 +219,7 @@ pub(super) fn walk(
         let entry = match stat.kind {
             FileKind::Directory => ItemKind::Directory,
             FileKind::Link => ItemKind::Link(stat.target.unwrap_or_default()),
-            FileKind::File => ItemKind::As(path),
+            FileKind::File => ItemKind::CopyOf(path),
             _ => continue,
         };
         let descend = matches!(entry, ItemKind::Directory);

@@ -117,7 +117,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         _ => "Block inserted",
     };
     let content = stored.bytes(&after, host)?;
-    let kept = host.edit(
+    let backup_path = host.edit(
         &path,
         Content::of(content),
         args.desired(),
@@ -125,7 +125,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         args.validate.as_deref(),
     )?;
     let outcome = Outcome::new().with("msg", host.with_attributes(message.to_string()));
-    Ok(host.with_copy(outcome, kept))
+    Ok(host.with_copy(outcome, backup_path))
 }
 
 /// Returns the text with the marked block inserted or replaced, or removed if it is empty or
@@ -135,13 +135,13 @@ fn apply_block(args: &Args, before: &str) -> Result<String, ModuleError> {
     let marker = one(&args.marker)?;
     let marker = |mark: &str| Ok::<_, ModuleError>(marker.replace("{mark}", one(mark)?));
     let (begin, end) = (marker(&args.marker_begin)?, marker(&args.marker_end)?);
-    let own: Vec<&str> = args.block.split_inclusive('\n').map(bare).collect();
+    let block_lines: Vec<&str> = args.block.split_inclusive('\n').map(bare).collect();
     if args.state == State::Absent
         && !before.split_inclusive('\n').map(bare).any(|line| line == begin || line == end)
     {
         return Ok(before.to_owned());
     }
-    if begin == end || own.iter().any(|line| *line == begin || *line == end) {
+    if begin == end || block_lines.iter().any(|line| *line == begin || *line == end) {
         let failure = Failure::new(
             "a later run could not find the block: its markers are identical, or appear inside it",
         );
@@ -154,8 +154,8 @@ fn apply_block(args: &Args, before: &str) -> Result<String, ModuleError> {
     let block: Vec<String> = match present && !args.block.is_empty() {
         true => {
             // Preserve CR LF endings that the task's own block has.
-            let written = args.block.split_inclusive('\n');
-            let ended = written.map(|line| {
+            let raw_lines = args.block.split_inclusive('\n');
+            let terminated_lines = raw_lines.map(|line| {
                 format!(
                     "{}{}",
                     bare(line),
@@ -163,7 +163,7 @@ fn apply_block(args: &Args, before: &str) -> Result<String, ModuleError> {
                 )
             });
             let marker = |text: &str| format!("{text}{line_ending}");
-            std::iter::once(marker(&begin)).chain(ended).chain([marker(&end)]).collect()
+            std::iter::once(marker(&begin)).chain(terminated_lines).chain([marker(&end)]).collect()
         }
         false => Vec::new(),
     };
@@ -183,10 +183,11 @@ fn apply_block(args: &Args, before: &str) -> Result<String, ModuleError> {
         lines.insert(at, line_ending.to_string());
         at += 1;
     }
-    let below = at + block.len();
+    let after_block = at + block.len();
     lines.splice(at..at, block);
-    if args.append_newline && present && lines.get(below).is_some_and(|line| !is_blank(line)) {
-        lines.insert(below, line_ending.to_string());
+    if args.append_newline && present && lines.get(after_block).is_some_and(|line| !is_blank(line))
+    {
+        lines.insert(after_block, line_ending.to_string());
     }
     Ok(lines.concat())
 }
@@ -210,10 +211,10 @@ fn insertion_index(args: &Args, text: &str, lines: &[String]) -> Result<usize, M
         _ => return Ok(lines.len()),
     };
     let pattern = Pattern::new(source, Flags::default()).map_err(ModuleError::failed)?;
-    let whole = source.strip_prefix("(?").and_then(|rest| rest.split_once(')')).is_some_and(
+    let is_multiline = source.strip_prefix("(?").and_then(|rest| rest.split_once(')')).is_some_and(
         |(flags, _)| flags.contains('m') && flags.chars().all(|c| c.is_ascii_alphabetic()),
     );
-    let matched = if whole {
+    let matched = if is_multiline {
         // A pattern with the flag `m` may span lines, so it is matched against the whole text.
         let range = pattern.search(text).and_then(|captures| captures.get(0)).map(|m| m.range());
         range.map(|range| text[..if after { range.end } else { range.start }].matches('\n').count())

@@ -64,7 +64,7 @@ contract::module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     match args.state {
         State::Own => read_own_genesis(args, host),
-        State::Merged => merged(args, host),
+        State::Merged => write_merged_genesis(args, host),
     }
 }
 
@@ -112,7 +112,7 @@ fn read_own_genesis(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError
 
 /// Implements `state: merged`: merges all `parts`, saves this node's original, and writes the
 /// genesis file.
-fn merged(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+fn write_merged_genesis(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let parts = args.parts.as_deref().unwrap_or_default();
     if parts.is_empty() {
         return Err(Failure::new("`genesis` needs `parts`: what every node generated")
@@ -312,8 +312,8 @@ fn merge_parts(args: &Args, parts: Vec<Json>) -> Result<(Json, Vec<(String, usiz
             .iter()
             .filter_map(|part| get_path(part, path))
             .filter(|existing| !existing.is_null());
-        let named = kinds.clone().any(Json::is_object);
-        if named && kinds.clone().any(Json::is_array) {
+        let has_objects = kinds.clone().any(Json::is_object);
+        if has_objects && kinds.clone().any(Json::is_array) {
             return Err(ModuleError::failed(format!(
                 "`{path}` is to be merged, but is a list in some parts and a dictionary in others"
             )));
@@ -328,7 +328,7 @@ fn merge_parts(args: &Args, parts: Vec<Json>) -> Result<(Json, Vec<(String, usiz
             continue;
         }
         counts.push((path.clone(), items.len()));
-        let joined = if named {
+        let joined = if has_objects {
             Json::Object(items.into_iter().collect())
         } else {
             items.into_values().collect()

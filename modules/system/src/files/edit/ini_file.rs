@@ -138,7 +138,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     // A byte order mark would hide the first section.
     let existing = before.as_deref().unwrap_or_default();
-    let (mark, existing) =
+    let (bom, existing) =
         existing.split_at(existing.len() - existing.trim_start_matches('\u{feff}').len());
     let (entries, message) = apply_edit(args, &conditions, parse_entries(existing), &values)?;
     // Without `exclusive`, the task does not own the option's other values.
@@ -153,12 +153,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             &Part::setting(args.section.as_deref().filter(|name| !name.is_empty()), option),
         )?;
     }
-    let text: String = std::iter::once(mark)
+    let text: String = std::iter::once(bom)
         .chain(entries.iter().flat_map(|entry| &entry.lines).map(String::as_str))
         .collect();
     let content = Content::of(host::files::encoding::restored(&text));
     let link = host.files().stat(&path)?.filter(|stat| stat.kind == FileKind::Link);
-    let kept = match (link, before) {
+    let backup_path = match (link, before) {
         (Some(_), Some(before)) if before == text => {
             host.files().converge(&path, &Desired { follow: true, ..args.desired() })?;
             None
@@ -170,7 +170,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         (None, _) => host.edit(&path, content, args.desired(), args.backup, None)?,
     };
     let outcome = outcome.with("msg", message);
-    let outcome = host.with_copy(outcome, kept);
+    let outcome = host.with_copy(outcome, backup_path);
     host.describe(&path, outcome)
 }
 
@@ -200,19 +200,21 @@ struct SectionCondition {
 impl SectionCondition {
     /// Parses one item of `section_has_values`.
     fn read(given: &Map) -> Result<SectionCondition, ModuleError> {
-        let wrong = |why: String| ModuleError::failed(format!("section_has_values: {why}"));
-        let of = |key: &str| given.get(key).filter(|value| !matches!(value, Value::Null));
-        let option =
-            of("option").ok_or_else(|| wrong("each needs an `option`".into()))?.to_string();
-        let one = of("value").map(|value| vec![value.to_string()]);
-        let values = one.or(of("values").map(Vec::from_value).transpose().map_err(wrong)?);
+        let invalid = |reason: String| ModuleError::failed(format!("section_has_values: {reason}"));
+        let get_field = |key: &str| given.get(key).filter(|value| !matches!(value, Value::Null));
+        let option = get_field("option")
+            .ok_or_else(|| invalid("each needs an `option`".into()))?
+            .to_string();
+        let single_value = get_field("value").map(|value| vec![value.to_string()]);
+        let values = single_value
+            .or(get_field("values").map(Vec::from_value).transpose().map_err(invalid)?);
         Ok(SectionCondition { option, values: values.unwrap_or_default() })
     }
 
     /// Returns true if the entries set this option, not commented out, to each of its values;
     /// without values, to anything.
     fn is_met_by(&self, entries: &[Entry]) -> bool {
-        let has = |wanted: Option<&str>| {
+        let has_option = |wanted: Option<&str>| {
             let mut settings = entries.iter().filter_map(|entry| entry.option.as_ref());
             settings.any(|existing| {
                 !existing.inactive
@@ -221,9 +223,9 @@ impl SectionCondition {
             })
         };
         if self.values.is_empty() {
-            has(None)
+            has_option(None)
         } else {
-            self.values.iter().all(|value| has(Some(value)))
+            self.values.iter().all(|value| has_option(Some(value)))
         }
     }
 }
@@ -261,8 +263,8 @@ fn format_option(
     value: Option<&str>,
     end: &str,
 ) -> Result<Entry, ModuleError> {
-    let begins = name.starts_with(['[', '#', ';']);
-    if field(name, |c| c == '=')?.trim().is_empty() || begins {
+    let has_reserved_prefix = name.starts_with(['[', '#', ';']);
+    if field(name, |c| c == '=')?.trim().is_empty() || has_reserved_prefix {
         return Err(refused(
             name,
             "cannot be the name of an option: it would read as something else",
@@ -310,7 +312,7 @@ fn apply_edit(
     } else {
         values.iter().map(|value| Some(value.as_str())).collect()
     };
-    let (start, until) = match (found, args.state) {
+    let (start, section_end) = match (found, args.state) {
         (Some(range), _) => range,
         (None, State::Absent) => return Ok((entries, "OK")),
         (None, State::Present) => {
@@ -326,21 +328,22 @@ fn apply_edit(
                         .map(|line| entries.push(line))
                 })?;
             }
-            let others = conditions
+            let condition_values = conditions
                 .iter()
                 .filter(|conditions| conditions.option == *name && !args.exclusive)
                 .flat_map(|conditions| &conditions.values);
-            let others =
-                others.filter(|value| !values.contains(value)).map(|value| Some(value.as_str()));
-            wanted.into_iter().chain(others).try_for_each(|value| {
+            let condition_values = condition_values
+                .filter(|value| !values.contains(value))
+                .map(|value| Some(value.as_str()));
+            wanted.into_iter().chain(condition_values).try_for_each(|value| {
                 format_option(args, name, value, end).map(|line| entries.push(line))
             })?;
             return Ok((entries, "section and option added"));
         }
     };
     let mut missing = wanted.clone();
-    let (mut body, mut spare) = (Vec::new(), None);
-    let settings = entries[start..until].iter().filter_map(|entry| entry.option.as_ref());
+    let (mut body, mut replace_at) = (Vec::new(), None);
+    let settings = entries[start..section_end].iter().filter_map(|entry| entry.option.as_ref());
     let active: Vec<_> = settings
         .filter(|existing| !existing.inactive && existing.name == *name)
         .map(|existing| existing.value.clone())
@@ -355,14 +358,14 @@ fn apply_edit(
             && (existing.value.is_some() || values.is_empty())
     };
     let mut message = "OK";
-    for entry in entries.drain(start..until).collect::<Vec<_>>() {
+    for entry in entries.drain(start..section_end).collect::<Vec<_>>() {
         let Some(existing) = entry.option.clone().filter(|existing| existing.name == *name) else {
             body.push(entry);
             continue;
         };
         let value = existing.value.as_deref();
-        let same = missing.iter().position(|wanted| *wanted == value);
-        match (args.state, existing.inactive, same) {
+        let wanted_index = missing.iter().position(|wanted| *wanted == value);
+        match (args.state, existing.inactive, wanted_index) {
             (State::Present, false, Some(at)) => {
                 missing.remove(at);
                 let new = if args.ignore_spaces {
@@ -371,9 +374,10 @@ fn apply_edit(
                     format_option(args, name, value, entry.line_ending().unwrap_or(end))?
                 };
                 // The last line of a file may have no line ending.
-                let equal = entry.lines.concat() == bare(&new.lines.concat()) || new == entry;
-                message = if equal { message } else { "option changed" };
-                body.push(if equal { entry } else { new });
+                let is_unchanged =
+                    entry.lines.concat() == bare(&new.lines.concat()) || new == entry;
+                message = if is_unchanged { message } else { "option changed" };
+                body.push(if is_unchanged { entry } else { new });
             }
             (State::Present, true, Some(at))
                 if args.modify_inactive_option && !active.contains(&existing.value) =>
@@ -383,7 +387,7 @@ fn apply_edit(
                 body.push(format_option(args, name, value, entry.line_ending().unwrap_or(end))?);
             }
             (State::Present, true, _) if is_replaceable(&existing) => {
-                spare.get_or_insert(body.len());
+                replace_at.get_or_insert(body.len());
                 body.push(entry);
             }
             (_, true, _) => body.push(entry),
@@ -394,28 +398,29 @@ fn apply_edit(
             // The new value goes in this option's place. Keep the comments between its lines.
             (_, false, _) => {
                 message = "option changed";
-                spare.get_or_insert(body.len());
+                replace_at.get_or_insert(body.len());
                 body.extend(entry.comments());
             }
         }
     }
     if args.state == State::Present && !missing.is_empty() {
         message =
-            if message == "OK" && spare.is_none() { "option added" } else { "option changed" };
+            if message == "OK" && replace_at.is_none() { "option added" } else { "option changed" };
         // Insert before trailing comments, which may belong to the next section.
-        let at = spare.unwrap_or(
+        let at = replace_at.unwrap_or(
             body.len() - body.iter().rev().take_while(|entry| entry.is_blank_or_comment()).count(),
         );
-        let is_spare = |entry: &Entry| entry.option.as_ref().is_some_and(is_replaceable);
-        if spare.is_some() && body.get(at).is_some_and(is_spare) {
+        let is_replaceable_entry =
+            |entry: &Entry| entry.option.as_ref().is_some_and(is_replaceable);
+        if replace_at.is_some() && body.get(at).is_some_and(is_replaceable_entry) {
             body.remove(at);
         }
         let new = missing
             .into_iter()
             .map(|value| format_option(args, name, value, end))
             .collect::<Result<Vec<_>, _>>()?;
-        let above = if at == 0 { entries[..start].last_mut() } else { body.get_mut(at - 1) };
-        above.into_iter().for_each(|above| terminate_last_line(above, end));
+        let previous = if at == 0 { entries[..start].last_mut() } else { body.get_mut(at - 1) };
+        previous.into_iter().for_each(|previous| terminate_last_line(previous, end));
         body.splice(at..at, new);
     }
     entries.splice(start..start, body);
@@ -598,8 +603,11 @@ mod tests {
             let mut args =
                 json!({"path": "/scratch/f", "section": "a", "option": "x", "value": "1"});
             args[argument] = value.into();
-            let why = bench.failure(&MODULE, args);
-            assert!(why.starts_with(&format!("argument `{argument}` of `ini_file` ")), "{why}");
+            let reason = bench.failure(&MODULE, args);
+            assert!(
+                reason.starts_with(&format!("argument `{argument}` of `ini_file` ")),
+                "{reason}"
+            );
             assert_eq!(bench.read("f"), None);
         }
     }

@@ -130,15 +130,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         create_parents(host, &path)?;
     }
     let content = stored.bytes(&after.concat(), host)?;
-    let kept = host.edit(
+    let backup_path = host.edit(
         &path,
         Content::of(content),
         args.desired(),
         args.backup,
         args.validate.as_deref(),
     )?;
-    let kept = kept.map(|path| path.display().to_string()).unwrap_or_default();
-    let outcome = Outcome::new().with("msg", host.with_attributes(message)).with("backup", kept);
+    let backup_path = backup_path.map(|path| path.display().to_string()).unwrap_or_default();
+    let outcome =
+        Outcome::new().with("msg", host.with_attributes(message)).with("backup", backup_path);
     Ok(match found {
         Some(found) => outcome.with("found", found),
         None => outcome,
@@ -150,11 +151,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 fn declared_part(args: &Args, lines: &[String]) -> Result<Option<Part>, ModuleError> {
     let text = args.line.as_deref().unwrap_or_default();
     let is_searched = args.regexp.is_some() || args.search_string.is_some();
-    let (position, filled) =
+    let (position, expanded_line) =
         if is_searched { find_position(args, lines, text)? } else { (Position::Nowhere, None) };
     let replaced = if let Position::At(at) = position { Some(lines[at].as_str()) } else { None };
     let has_line = encoding::is_utf8(&args.encoding) && (replaced.is_some() || !args.backrefs);
-    Ok(has_line.then(|| Part::lines(filled.as_deref().unwrap_or(text)).replacing(replaced)))
+    Ok(has_line.then(|| Part::lines(expanded_line.as_deref().unwrap_or(text)).replacing(replaced)))
 }
 
 impl Args {
@@ -217,7 +218,10 @@ impl<'a> EncodedText<'a> {
         let text = match &stored {
             Some(stored) if !encoding::is_utf8(encoding) => {
                 let decoded = encoding::decode(&encoding::restored(stored), encoding, host);
-                Some(decoded.map_err(|why| encoding::encoding_failure(shown, encoding, why))?)
+                Some(
+                    decoded
+                        .map_err(|reason| encoding::encoding_failure(shown, encoding, reason))?,
+                )
             }
             stored => stored.clone(),
         };
@@ -232,7 +236,7 @@ impl<'a> EncodedText<'a> {
             Some(stored) if self.text.as_deref() == Some(after) => Ok(encoding::restored(stored)),
             _ if encoding::is_utf8(self.encoding) => Ok(encoding::restored(after)),
             _ => encoding::encode(after, self.encoding, host)
-                .map_err(|why| encoding::encoding_failure(self.shown, self.encoding, why)),
+                .map_err(|reason| encoding::encoding_failure(self.shown, self.encoding, reason)),
         }
     }
 }
@@ -334,18 +338,18 @@ fn ensure_line(
     mut lines: Vec<String>,
 ) -> Result<(Vec<String>, &'static str), ModuleError> {
     let text = args.line.clone().unwrap_or_default();
-    let own = wanted_lines(&text);
+    let task_lines = wanted_lines(&text);
     let end = end_of(&lines.concat());
-    let (position, filled) = find_position(args, &lines, &text)?;
+    let (position, expanded_line) = find_position(args, &lines, &text)?;
     let at = match position {
         Position::At(at) => {
-            let filled = filled.as_deref().map(wanted_lines);
-            let wanted = filled.as_ref().unwrap_or(&own);
+            let expanded_line = expanded_line.as_deref().map(wanted_lines);
+            let wanted = expanded_line.as_ref().unwrap_or(&task_lines);
             let existing = &lines[at][bare(&lines[at]).len()..];
             let new = with_line_endings(wanted, if existing.is_empty() { end } else { existing });
             // For a multi-line value, the match may be on any of its lines.
-            let is_at = |from: usize| lines.get(from..from + new.len()) == Some(&new);
-            if (at.saturating_sub(new.len() - 1)..=at).any(is_at) {
+            let is_present_at = |from: usize| lines.get(from..from + new.len()) == Some(&new);
+            if (at.saturating_sub(new.len() - 1)..=at).any(is_present_at) {
                 return Ok((lines, ""));
             }
             lines.splice(at..=at, new);
@@ -357,10 +361,11 @@ fn ensure_line(
             let neighbour = if args.insertafter.is_some() && at < lines.len() {
                 at
             } else {
-                at.saturating_sub(own.len())
+                at.saturating_sub(task_lines.len())
             };
-            let searched = args.regexp.is_some() || args.search_string.is_some();
-            if lines_match_at(&lines, neighbour, &own) && (args.insertafter.is_some() || !searched)
+            let has_search = args.regexp.is_some() || args.search_string.is_some();
+            if lines_match_at(&lines, neighbour, &task_lines)
+                && (args.insertafter.is_some() || !has_search)
             {
                 return Ok((lines, ""));
             }
@@ -379,7 +384,7 @@ fn ensure_line(
     {
         last.push_str(end);
     }
-    lines.splice(at..at, with_line_endings(&own, end));
+    lines.splice(at..at, with_line_endings(&task_lines, end));
     Ok((lines, "line added"))
 }
 
@@ -399,13 +404,13 @@ fn find_position(
         if let Some(at) =
             pick(&mut numbered().filter(|(_, l)| pattern.found(&normalize_crlf(l))).map(|(i, _)| i))
         {
-            let filled = match (args.backrefs, pattern.search(&normalize_crlf(&lines[at]))) {
+            let expanded_line = match (args.backrefs, pattern.search(&normalize_crlf(&lines[at]))) {
                 (true, Some(captures)) => {
                     Some(pattern.expand(&captures, line).map_err(ModuleError::failed)?)
                 }
                 _ => None,
             };
-            return Ok((Position::At(at), filled));
+            return Ok((Position::At(at), expanded_line));
         }
     }
     if let Some(text) = &args.search_string
@@ -419,32 +424,38 @@ fn find_position(
         (None, Some(before)) if before != "BOF" => (Some(compile_regex(before)?), 0),
         _ => (None, 0),
     };
-    let own = wanted_lines(line);
-    let (mut exact, mut near) = (None, None);
+    let task_lines = wanted_lines(line);
+    let (mut exact_match, mut insert_at) = (None, None);
     for (at, current) in numbered() {
-        if lines_match_at(lines, at, &own) {
-            exact = Some(at);
+        if lines_match_at(lines, at, &task_lines) {
+            exact_match = Some(at);
         } else if anchor.as_ref().is_some_and(|anchor| anchor.found(&normalize_crlf(current))) {
-            near = Some(at + step);
+            insert_at = Some(at + step);
             if args.firstmatch {
                 break;
             }
         }
     }
-    Ok((exact.map(Position::At).or(near.map(Position::Before)).unwrap_or(Position::Nowhere), None))
+    Ok((
+        exact_match
+            .map(Position::At)
+            .or(insert_at.map(Position::Before))
+            .unwrap_or(Position::Nowhere),
+        None,
+    ))
 }
 
 /// Removes the matching lines for `state: absent`. Returns the remaining lines and how many were
 /// removed.
 fn remove_lines(args: &Args, lines: &[String]) -> Result<(Vec<String>, usize), ModuleError> {
     let pattern = args.regexp.as_deref().map(compile_regex).transpose()?;
-    let own = args.line.as_deref().map(wanted_lines).unwrap_or_default();
+    let task_lines = args.line.as_deref().map(wanted_lines).unwrap_or_default();
     let (mut kept, mut at) = (Vec::new(), 0);
     while let Some(current) = lines.get(at) {
         let remove_count = match (&pattern, &args.search_string) {
             (Some(pattern), _) => usize::from(pattern.found(&normalize_crlf(current))),
             (None, Some(text)) => usize::from(current.contains(text.as_str())),
-            (None, None) if lines_match_at(lines, at, &own) => own.len(),
+            (None, None) if lines_match_at(lines, at, &task_lines) => task_lines.len(),
             (None, None) => 0,
         };
         kept.extend((remove_count == 0).then(|| current.clone()));

@@ -54,12 +54,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let text = match utf8 {
         true => text,
         false => encoding::decode(&encoding::restored(&text), &args.encoding, host)
-            .map_err(|why| encoding::encoding_failure(&args.path, &args.encoding, why))?,
+            .map_err(|reason| encoding::encoding_failure(&args.path, &args.encoding, reason))?,
     };
     // If all lines end in CR LF, convert them so that `$` matches at their ends.
-    let marked = text.contains('\n') && text.matches('\n').count() == text.matches("\r\n").count();
-    let marked = marked && !args.regexp.contains("\\r") && !args.regexp.contains('\r');
-    let text = if marked { text.replace("\r\n", "\n") } else { text };
+    let uses_crlf =
+        text.contains('\n') && text.matches('\n').count() == text.matches("\r\n").count();
+    let uses_crlf = uses_crlf && !args.regexp.contains("\\r") && !args.regexp.contains('\r');
+    let text = if uses_crlf { text.replace("\r\n", "\n") } else { text };
     let Some((start, end)) = search_range(args, &text)? else {
         let pattern = section_pattern(args).unwrap_or_default();
         let message =
@@ -73,8 +74,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let pattern = Pattern::new(&args.regexp, Flags { multiline: true, ..Flags::default() })
         .map_err(ModuleError::failed)?;
     let (replaced, count) =
-        pattern.replace_all(&text[start..end], &args.replace).map_err(|why| {
-            ModuleError::failed(format!("Unable to process replace due to error: {why}"))
+        pattern.replace_all(&text[start..end], &args.replace).map_err(|reason| {
+            ModuleError::failed(format!("Unable to process replace due to error: {reason}"))
         })?;
     let message = if replaced == text[start..end] {
         String::new()
@@ -83,13 +84,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let content = [&text[..start], replaced.as_str(), &text[end..]].concat();
     let content =
-        if marked { content.replace("\r\n", "\n").replace('\n', "\r\n") } else { content };
+        if uses_crlf { content.replace("\r\n", "\n").replace('\n', "\r\n") } else { content };
     let content = match utf8 {
         true => encoding::restored(&content),
         false => encoding::encode(&content, &args.encoding, host)
-            .map_err(|why| encoding::encoding_failure(&args.path, &args.encoding, why))?,
+            .map_err(|reason| encoding::encoding_failure(&args.path, &args.encoding, reason))?,
     };
-    let kept = host.edit(
+    let backup_path = host.edit(
         &path,
         Content::of(content),
         args.desired(),
@@ -97,7 +98,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         args.validate.as_deref(),
     )?;
     let outcome = Outcome::new().with("msg", host.with_attributes(message)).with("rc", 0);
-    Ok(host.with_copy(outcome, kept))
+    Ok(host.with_copy(outcome, backup_path))
 }
 
 /// Returns the pattern whose group `subsection` is the part of the file to search, or `None` to
@@ -194,11 +195,11 @@ mod tests {
         bench.write("f", b"\xe9 two\n");
         bench.apply(&MODULE, json!({"path": "/scratch/f", "regexp": "\u{e9} two", "replace": "\u{e8}", "encoding": "latin-1"}));
         assert_eq!(std::fs::read(bench.path("f")).unwrap(), b"\xe8\n");
-        let why = bench.failure(
+        let reason = bench.failure(
             &MODULE,
             json!({"path": "/scratch/f", "regexp": "x", "replace": "y", "encoding": "ascii"}),
         );
-        assert!(why.ends_with("the text does not fit the encoding ascii"), "{why}");
+        assert!(reason.ends_with("the text does not fit the encoding ascii"), "{reason}");
         bench.write("f", b"\xe9=1\r\nx=1\r\n");
         bench.assert_converges(
             &MODULE,

@@ -49,7 +49,7 @@ const KIND: &str = "openvswitch bridge";
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let name = args.bridge.as_str();
     let switch = Switch { timeout: args.timeout, socket: args.database_socket.as_deref() };
-    let above: Vec<String> = match (&args.parent, args.vlan) {
+    let parent_args: Vec<String> = match (&args.parent, args.vlan) {
         (Some(parent), Some(vlan)) if vlan < 4096 => vec![parent.clone(), vlan.to_string()],
         (Some(_), None) => {
             return Err(ModuleError::failed("missing parameter(s) required by 'parent': vlan"));
@@ -71,17 +71,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         })?;
         return Ok(Outcome::new());
     }
-    let make = || switch.command(["add-br".to_string(), name.to_string()].into_iter().chain(above));
-    host.converge_setting(setting("state"), &Value::str("present"), exists, |_| vec![make()])?;
+    let create_command =
+        || switch.command(["add-br".to_string(), name.to_string()].into_iter().chain(parent_args));
+    host.converge_setting(setting("state"), &Value::str("present"), exists, |_| {
+        vec![create_command()]
+    })?;
     // A plan cannot query a bridge that it has yet to create.
     let planned = host.remembered(KIND, &format!("{name} state")).is_some();
-    let ask = |host: &mut Host, verb: &str| match planned {
+    let query_bridge = |host: &mut Host, verb: &str| match planned {
         true => Ok(String::new()),
         false => switch.query_stdout(host, &[verb, name], "cannot inspect the bridge"),
     };
     if let Some(mode) = &args.fail_mode {
         let observe = |host: &mut Host| {
-            ask(host, "get-fail-mode")
+            query_bridge(host, "get-fail-mode")
                 .map(|text| if text.is_empty() { Value::Null } else { text.into() })
         };
         let step = switch.command(["set-fail-mode", name, mode]);
@@ -92,7 +95,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             ids.iter().map(|(key, value)| (key.to_string(), Value::from(value.to_string()))),
         );
         let observe = |host: &mut Host| {
-            let text = ask(host, "br-get-external-id")?;
+            let text = query_bridge(host, "br-get-external-id")?;
             Ok(Value::map(
                 text.lines()
                     .filter_map(|line| line.split_once('='))
@@ -100,23 +103,24 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             ))
         };
         let steps = |before: &Value| {
-            let gone = before
+            let removals = before
                 .as_map()
                 .into_iter()
                 .flat_map(Map::keys)
                 .filter(|key| !ids.contains_key(*key));
-            let gone =
-                gone.map(|key| switch.command(["br-set-external-id", name, &key.to_string()]));
+            let removals =
+                removals.map(|key| switch.command(["br-set-external-id", name, &key.to_string()]));
             let set = ids.iter().map(|(key, value)| {
                 switch.command(["br-set-external-id", name, &key.to_string(), &value.to_string()])
             });
-            gone.chain(set).collect()
+            removals.chain(set).collect()
         };
         host.converge_setting(setting("external_ids"), &wanted, observe, steps)?;
     }
     if let Some(line) = &args.set {
-        let more = words(line).map_err(|why| ModuleError::failed(format!("set: {why}")))?;
-        let step = switch.command(["set".to_string()].into_iter().chain(more));
+        let set_args =
+            words(line).map_err(|reason| ModuleError::failed(format!("set: {reason}")))?;
+        let step = switch.command(["set".to_string()].into_iter().chain(set_args));
         host.record(Change::new(Action::Update, KIND, name).field(
             "set",
             Value::Null,

@@ -43,16 +43,16 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let Args { table, record, col, key, value, .. } = args;
     let switch = Switch { timeout: args.timeout, socket: None };
-    let place =
+    let column_spec =
         key.as_ref().map_or_else(|| col.clone(), |key| format!("{col}:{}", quote_value(key)));
     let observe = |host: &mut Host| {
-        let error_context = format!("cannot read {place} of {table} {record}");
+        let error_context = format!("cannot read {column_spec} of {table} {record}");
         let text = switch.query_stdout(
             host,
-            &["--if-exists", "get", table, record, &place],
+            &["--if-exists", "get", table, record, &column_spec],
             &error_context,
         )?;
-        Ok(plain(&text))
+        Ok(parse_value(&text))
     };
     let (wanted, step) = match (args.state, value) {
         (State::Present, None) => {
@@ -66,7 +66,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 "set",
                 table.as_str(),
                 record,
-                &format!("{place}={}", quote_value(value)),
+                &format!("{column_spec}={}", quote_value(value)),
             ]),
         ),
         (State::Absent, _) => match key {
@@ -79,7 +79,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let name = format!("{table} {record}");
     host.converge_setting(
-        Setting { kind: "openvswitch record", name: &name, field: &place },
+        Setting { kind: "openvswitch record", name: &name, field: &column_spec },
         &wanted,
         observe,
         |_| vec![step],
@@ -99,7 +99,7 @@ fn quote_value(text: &str) -> String {
 
 /// Parses a value that `ovs-vsctl get` prints: unquotes strings, and returns null for no output, an
 /// empty set or an empty map.
-fn plain(text: &str) -> Value {
+fn parse_value(text: &str) -> Value {
     match text {
         "" | "[]" | "{}" => Value::Null,
         quoted if quoted.starts_with('"') => {
@@ -117,11 +117,11 @@ mod tests {
     fn values_round_trip() {
         for text in ["1e", "50000", "a b", "x=1,y=2", "", "10.0.0.1:6640", "say \"hi\""] {
             assert_eq!(
-                plain(&quote_value(text)),
+                parse_value(&quote_value(text)),
                 if text.is_empty() { Value::str("") } else { Value::str(text) },
                 "{text}"
             );
         }
-        assert_eq!((plain("[]"), plain("")), (Value::Null, Value::Null));
+        assert_eq!((parse_value("[]"), parse_value("")), (Value::Null, Value::Null));
     }
 }

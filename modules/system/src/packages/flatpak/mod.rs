@@ -13,10 +13,10 @@ choices! { pub enum State { Present = "present", Absent = "absent", Latest = "la
 choices! { pub enum Method { System = "system", User = "user" } }
 
 impl Method {
-    /// Picks the resource kind for this scope: `whole` for a system-wide installation, `own` for a
-    /// user's.
-    fn resource_kind(self, whole: &'static str, own: &'static str) -> &'static str {
-        if self == Method::System { whole } else { own }
+    /// Picks the resource kind for this scope: `system_kind` for a system-wide installation,
+    /// `user_kind` for a user's.
+    fn resource_kind(self, system_kind: &'static str, user_kind: &'static str) -> &'static str {
+        if self == Method::System { system_kind } else { user_kind }
     }
 }
 
@@ -51,7 +51,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(host.missing_program(&args.executable, "install the package `flatpak`"));
     }
     let kind = args.method.resource_kind("flatpak", "user's flatpak");
-    let mut newer = None;
+    let mut updates = None;
     let mut lines = Vec::new();
     for name in &args.name {
         let wanted = Reference::from_name(name, args, host)?;
@@ -63,10 +63,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             (State::Absent, true) => (Action::Delete, "uninstall"),
             (State::Present | State::Latest, false) => (Action::Create, "install"),
             (State::Latest, true) if host.is_settled(kind, &wanted.label) => {
-                if newer.is_none() {
-                    newer = Some(list_refs(args, &["remote-ls", "--updates"], host)?);
+                if updates.is_none() {
+                    updates = Some(list_refs(args, &["remote-ls", "--updates"], host)?);
                 }
-                if !newer.iter().flatten().any(|line| wanted.matches_line(line)) {
+                if !updates.iter().flatten().any(|line| wanted.matches_line(line)) {
                     continue;
                 }
                 (Action::Update, "update")
@@ -131,7 +131,7 @@ impl Reference {
         let text = match host.download(name) {
             Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
             Err(_) if args.state == State::Absent => String::new(),
-            Err(halt) => return Err(halt),
+            Err(error) => return Err(error),
         };
         let value = |key: &str| {
             text.lines()

@@ -43,11 +43,11 @@ enum DesiredState {
 
 impl Brew {
     fn find(path: &str, host: &mut Host) -> Result<Brew, ModuleError> {
-        let places = path
+        let candidates = path
             .split(':')
             .filter(|dir| !dir.is_empty())
             .map(|dir| format!("{}/brew", dir.trim_end_matches('/')));
-        match places.chain(["brew".to_owned()]).find(|program| host.has_program(program)) {
+        match candidates.chain(["brew".to_owned()]).find(|program| host.has_program(program)) {
             Some(program) => Ok(Brew { program }),
             None => Err(host.missing_program("brew", "to install Homebrew, see https://brew.sh")),
         }
@@ -191,17 +191,17 @@ impl Brew {
             if kind == "--cask" { ("casks", "cask") } else { ("formulae", "formula") };
         let text = |json: Option<&Json>| json.and_then(Json::as_str).unwrap_or_default().to_owned();
         let mut names = Vec::new();
-        for one in all.get(list).and_then(Json::as_array).into_iter().flatten() {
-            let name = text(one.get("name"));
-            if one.get("pinned").and_then(Json::as_bool) == Some(true)
+        for package in all.get(list).and_then(Json::as_array).into_iter().flatten() {
+            let name = text(package.get("name"));
+            if package.get("pinned").and_then(Json::as_bool) == Some(true)
                 || host.remembered(resource, &name).is_some()
             {
                 continue;
             }
             let installed = text(
-                one.get("installed_versions").and_then(|versions| versions.as_array()?.last()),
+                package.get("installed_versions").and_then(|versions| versions.as_array()?.last()),
             );
-            let newest = text(one.get("current_version"));
+            let newest = text(package.get("current_version"));
             host.record(Change::new(Action::Update, resource, name.as_str()).field(
                 "version",
                 installed,
@@ -237,7 +237,7 @@ fn text(json: &Json, path: &str) -> Option<String> {
 
 /// Reads the state of a formula from its entry in `brew info --json=v2`.
 fn parse_formula(formula: &Json) -> PackageInfo {
-    let kept = formula
+    let last_installed = formula
         .get("installed")
         .and_then(Json::as_array)
         .and_then(|all| all.last())
@@ -250,7 +250,7 @@ fn parse_formula(formula: &Json) -> PackageInfo {
         newest: revision.map_or_else(|| newest.clone(), |revision| format!("{newest}_{revision}")),
         outdated: formula.get("outdated").and_then(Json::as_bool) == Some(true),
         linked: linked.is_some(),
-        installed: linked.or(kept),
+        installed: linked.or(last_installed),
     }
 }
 

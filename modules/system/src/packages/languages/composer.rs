@@ -77,12 +77,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         && host.files().stat_followed(dir)?.is_none()
     {
         return Err(match host.pending_creator(HostObject::Path(dir)) {
-            Some(why) => ModuleError::Unknown(format!("the folder {} ({why})", dir.display())),
+            Some(reason) => {
+                ModuleError::Unknown(format!("the folder {} ({reason})", dir.display()))
+            }
             None => Failure::new(format!("there is no folder {}", dir.display())).into(),
         });
     }
-    let words =
-        words(&args.arguments).map_err(|why| ModuleError::failed(format!("arguments: {why}")))?;
+    let words = words(&args.arguments)
+        .map_err(|reason| ModuleError::failed(format!("arguments: {reason}")))?;
     let options = supported_options(args, host)?;
     let command = command(args, &words, &options, false);
     // Ignore a failed dry run: the real run reports the error.
@@ -188,8 +190,8 @@ fn supported_options(args: &Args, host: &mut Host) -> Result<Vec<String>, Module
 }
 
 /// Builds the Composer command with the arguments `words` and those of the task's flags that are in
-/// `known`. `look` makes it a dry run.
-fn command(args: &Args, words: &[String], known: &[String], look: bool) -> Command {
+/// `supported`. `dry_run` makes it a dry run.
+fn command(args: &Args, words: &[String], supported: &[String], dry_run: bool) -> Command {
     let mut argv = base_argv(args);
     argv.extend(args.global_command.then(|| "global".to_string()));
     argv.push(args.command.clone());
@@ -197,7 +199,7 @@ fn command(args: &Args, words: &[String], known: &[String], look: bool) -> Comma
         (true, "no-ansi"),
         (true, "no-interaction"),
         (true, "no-progress"),
-        (look, "dry-run"),
+        (dry_run, "dry-run"),
         (args.prefer_source, "prefer-source"),
         (args.prefer_dist, "prefer-dist"),
         (args.no_dev, "no-dev"),
@@ -208,14 +210,16 @@ fn command(args: &Args, words: &[String], known: &[String], look: bool) -> Comma
         (args.apcu_autoloader, "apcu-autoloader"),
         (args.ignore_platform_reqs, "ignore-platform-reqs"),
     ] {
-        argv.extend((on && known.iter().any(|option| option == name)).then(|| format!("--{name}")));
+        argv.extend(
+            (on && supported.iter().any(|option| option == name)).then(|| format!("--{name}")),
+        );
     }
     if let Some(dir) = args.working_dir.as_ref().filter(|_| !args.global_command) {
         argv.extend(["--working-dir".to_string(), dir.display().to_string()]);
     }
     argv.extend(words.iter().cloned());
     // A dry run must not write to the cache.
-    let environment = look.then(|| ("COMPOSER_CACHE_DIR".to_string(), "/dev/null".to_string()));
+    let environment = dry_run.then(|| ("COMPOSER_CACHE_DIR".to_string(), "/dev/null".to_string()));
     Command { environment: environment.into_iter().collect(), ..Command::new(argv).whole() }
 }
 
@@ -236,33 +240,42 @@ fn is_satisfied(args: &Args, given: &[String], host: &mut Host) -> Result<bool, 
             )
         }
     };
-    let mut read = |path: &Path| -> Result<Json, ModuleError> {
+    let mut read_json = |path: &Path| -> Result<Json, ModuleError> {
         Ok(host
             .files()
             .read(path)?
             .and_then(|bytes| serde_json::from_slice(&bytes).ok())
             .unwrap_or_default())
     };
-    let (wanted, installed) =
-        (read(&dir.join("composer.json"))?, read(&dir.join("vendor/composer/installed.json"))?);
+    let (wanted, installed) = (
+        read_json(&dir.join("composer.json"))?,
+        read_json(&dir.join("vendor/composer/installed.json"))?,
+    );
     let libraries: Vec<&String> = given.iter().filter(|word| !word.starts_with('-')).collect();
     let exists = |name: &str| {
-        installed["packages"].as_array().into_iter().flatten().any(|one| one["name"] == name)
+        installed["packages"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .any(|package| package["name"] == name)
     };
-    let fits = |library: &&String| {
+    let is_library_satisfied = |library: &&String| {
         let (name, version) = library
             .split_once([':', '='])
             .map_or((library.as_str(), None), |(name, version)| (name, Some(version)));
-        let asked = ["require", "require-dev"].iter().find_map(|list| wanted[list][name].as_str());
+        let constraint =
+            ["require", "require-dev"].iter().find_map(|list| wanted[list][name].as_str());
         match args.command.as_str() {
-            "remove" => asked.is_none(),
+            "remove" => constraint.is_none(),
             _ => {
                 exists(name)
-                    && asked.is_some_and(|asked| version.is_none_or(|version| version == asked))
+                    && constraint.is_some_and(|constraint| {
+                        version.is_none_or(|version| version == constraint)
+                    })
             }
         }
     };
-    Ok(!libraries.is_empty() && libraries.iter().all(fits))
+    Ok(!libraries.is_empty() && libraries.iter().all(is_library_satisfied))
 }
 
 #[cfg(test)]

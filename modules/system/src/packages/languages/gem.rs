@@ -88,7 +88,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(outcome);
     }
     let shown = if existing.is_empty() { Value::Null } else { Value::from(existing.join(", ")) };
-    let (action, after, left) = match args.state {
+    let (action, after, versions_after) = match args.state {
         State::Absent => (Action::Delete, Value::Null, Vec::new()),
         _ => {
             let version =
@@ -102,7 +102,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let command = if args.state == State::Absent { uninstall(args) } else { install(args) };
     let change = Change::new(action, KIND, args.name.as_str()).field("version", shown, after);
-    host.perform_change(change, Value::from(left), |host| host.run_unrecorded(&[command]))?;
+    host.perform_change(change, Value::from(versions_after), |host| {
+        host.run_unrecorded(&[command])
+    })?;
     Ok(outcome)
 }
 

@@ -78,8 +78,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let dir = args.path.as_ref().map_or_else(|| "global".to_string(), |p| p.display().to_string());
     let key = format!("{dir} {}", args.name.as_deref().unwrap_or("package.json"));
-    let wants = args.state != State::Absent;
-    if host.remembered("npm", &key).is_some_and(|known| known.truthy() == wants) {
+    let should_exist = args.state != State::Absent;
+    if host.remembered("npm", &key).is_some_and(|known| known.truthy() == should_exist) {
         return Ok(Outcome::new());
     }
     let installed = list_installed(args, &program, host)?;
@@ -152,11 +152,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             vec![command(args, &program, &[verb], &what.into_iter().collect::<Vec<_>>())]
         }
     };
-    if let Some(dir) = args.path.as_ref().filter(|_| wants && !args.global) {
+    if let Some(dir) = args.path.as_ref().filter(|_| should_exist && !args.global) {
         host.files()
             .converge(dir, &Desired { entry: Some(Entry::Directory), ..Desired::default() })?;
     }
-    host.perform_change(change, Value::Bool(wants), |host| {
+    host.perform_change(change, Value::Bool(should_exist), |host| {
         host.run_unrecorded(&steps)?;
         let after = list_installed(args, &program, host)?;
         let still_installed = after.iter().any(|(n, v)| v.is_some() && n == name);
@@ -211,8 +211,8 @@ fn list_installed(
         && host.files().stat_followed(path)?.is_none()
     {
         return match host.pending_creator(HostObject::Path(path)) {
-            Some(why) => {
-                Err(ModuleError::Unknown(format!("the folder {} ({why})", path.display())))
+            Some(reason) => {
+                Err(ModuleError::Unknown(format!("the folder {} ({reason})", path.display())))
             }
             None => Ok(Vec::new()),
         };
@@ -238,9 +238,9 @@ fn list_installed(
 fn parse_list(text: &str) -> Vec<(String, Option<String>)> {
     let json: Json = serde_json::from_str(text).unwrap_or_default();
     let all = json["dependencies"].as_object().into_iter().flatten();
-    all.map(|(name, one)| {
-        let lost = one["missing"] == true || one["invalid"].as_bool() == Some(true);
-        (name.clone(), one["version"].as_str().filter(|_| !lost).map(str::to_string))
+    all.map(|(name, package)| {
+        let is_broken = package["missing"] == true || package["invalid"].as_bool() == Some(true);
+        (name.clone(), package["version"].as_str().filter(|_| !is_broken).map(str::to_string))
     })
     .collect()
 }
@@ -263,7 +263,7 @@ fn list_outdated(
     let json: Json = serde_json::from_slice(&output.stdout).unwrap_or_default();
     let all = json.as_object().into_iter().flatten();
     Ok(all
-        .filter_map(|(name, one)| Some((name.clone(), one["latest"].as_str()?.to_string())))
+        .filter_map(|(name, package)| Some((name.clone(), package["latest"].as_str()?.to_string())))
         .collect())
 }
 

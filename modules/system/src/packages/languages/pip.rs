@@ -63,7 +63,7 @@ module! {
 }
 
 /// The resource kind and field name of this module's changes.
-const CHANGES: (&str, &str) = ("python package", "version");
+const CHANGE_KIND_AND_FIELD: (&str, &str) = ("python package", "version");
 
 /// Resolves a relative `virtualenv` against `chdir`, where pip runs, so that all steps use the same
 /// directory.
@@ -97,12 +97,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let pip = pip_argv(args, host)?;
     // An environment that exists only in the plan has no packages and no pip to query.
-    let unborn = match &args.virtualenv {
+    let virtualenv_missing = match &args.virtualenv {
         Some(dir) => host.files().stat_followed(&dir.join("bin/pip"))?.is_none(),
         None => false,
     };
-    let before = match if unborn { Some(BTreeMap::new()) } else { installed_versions(&pip, host)? }
-    {
+    let before = match if virtualenv_missing {
+        Some(BTreeMap::new())
+    } else {
+        installed_versions(&pip, host)?
+    } {
         Some(before) => before,
         None if host.is_guessing() => {
             host.assume_nothing_exists();
@@ -116,8 +119,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if steps.is_empty() {
         return Ok(outcome.with("stdout", "").with("stderr", ""));
     }
-    let query_output =
-        host.converge_together(CHANGES, &steps, &command, &format!("{} failed", pip.join(" ")))?;
+    let query_output = host.converge_together(
+        CHANGE_KIND_AND_FIELD,
+        &steps,
+        &command,
+        &format!("{} failed", pip.join(" ")),
+    )?;
     if query_output.is_some() {
         verify_converged(args, &specs, &pip, host)?;
     }
@@ -199,7 +206,7 @@ fn pip_argv(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
         let name = executable.display().to_string();
         if !name.contains('/') && !host.has_program(&name) {
             return Err(match host.pending_creator(HostObject::Program(&name)) {
-                Some(why) => ModuleError::Unknown(format!("the program {name} ({why})")),
+                Some(reason) => ModuleError::Unknown(format!("the program {name} ({reason})")),
                 None => ModuleError::failed(format!(
                     "Unable to find any of {name} to use.  pip needs to be installed."
                 )),
@@ -223,7 +230,7 @@ fn pip_argv(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
         return Ok(module);
     }
     Err(match host.pending_creator(HostObject::Program("pip3")) {
-        Some(why) => ModuleError::Unknown(format!("the program pip ({why})")),
+        Some(reason) => ModuleError::Unknown(format!("the program pip ({reason})")),
         None => Failure::new("Unable to find any of pip3, pip to use.  pip needs to be installed.")
             .hint("install `python3-pip`")
             .into(),
@@ -233,7 +240,7 @@ fn pip_argv(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
 /// A parsed requirement.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Spec {
-    written: String,
+    requirement: String,
     /// The normalised name that pip lists the package under; `None` for a URL or path.
     name: Option<String>,
     /// The version specifiers, as pairs of operator and version.
@@ -245,7 +252,7 @@ impl Spec {
         let text = text.trim();
         let plain = text.split(';').next().unwrap_or(text).trim();
         if plain.contains("://") || plain.starts_with(['.', '/', '-']) {
-            return Spec { written: text.into(), name: None, versions: Vec::new() };
+            return Spec { requirement: text.into(), name: None, versions: Vec::new() };
         }
         let end = plain
             .find(|c: char| !(c.is_ascii_alphanumeric() || "-_.".contains(c)))
@@ -261,7 +268,7 @@ impl Spec {
         };
         let versions = rest.split(',').filter_map(condition).collect();
         Spec {
-            written: text.into(),
+            requirement: text.into(),
             name: Some(normalize_name(name)).filter(|n| !n.is_empty()),
             versions,
         }
@@ -269,21 +276,21 @@ impl Spec {
 
     /// Returns true if `version` satisfies all the requirement's version specifiers.
     fn accepts(&self, version: &str) -> bool {
-        self.versions.iter().all(|(sign, wanted)| {
+        self.versions.iter().all(|(operator, wanted)| {
             // A local version label, as in `1.0+cpu`, is only compared if the specifier has one
             // (PEP 440).
-            let is_local = wanted.contains('+') || sign == "===";
+            let is_local = wanted.contains('+') || operator == "===";
             let version =
                 if is_local { version } else { version.split('+').next().unwrap_or(version) };
             let order = compare_versions(version, wanted.trim_end_matches(".*"));
-            let begins = || {
+            let matches_prefix = || {
                 format!("{version}.").starts_with(&format!("{}.", wanted.trim_end_matches(".*")))
             };
-            match sign.as_str() {
-                "==" if wanted.ends_with(".*") => begins(),
+            match operator.as_str() {
+                "==" if wanted.ends_with(".*") => matches_prefix(),
                 "==" => order.is_eq(),
                 "===" => version == wanted,
-                "!=" if wanted.ends_with(".*") => !begins(),
+                "!=" if wanted.ends_with(".*") => !matches_prefix(),
                 "!=" => order.is_ne(),
                 ">=" => order.is_ge(),
                 "<=" => order.is_le(),
@@ -347,8 +354,8 @@ fn compare_versions(a: &str, b: &str) -> Ordering {
 fn requested_specs(args: &Args) -> Vec<Spec> {
     let mut specs = parse_specs(args.name.iter().flatten());
     if let (Some(version), [only]) = (&args.version, specs.as_mut_slice()) {
-        let sign = if version.starts_with(['<', '>', '=', '!', '~']) { "" } else { "==" };
-        *only = Spec::parse(&format!("{}{sign}{version}", only.written));
+        let operator = if version.starts_with(['<', '>', '=', '!', '~']) { "" } else { "==" };
+        *only = Spec::parse(&format!("{}{operator}{version}", only.requirement));
     }
     specs
 }
@@ -359,7 +366,7 @@ fn parse_specs<'a>(names: impl Iterator<Item = &'a String>) -> Vec<Spec> {
     for name in names.filter(|n| !n.trim().is_empty()) {
         // If `name` was a string, `a>=1,<2` has been split at its comma.
         match specs.last_mut().filter(|_| name.trim().starts_with(['<', '>', '=', '!', '~'])) {
-            Some(last) => *last = Spec::parse(&format!("{},{}", last.written, name.trim())),
+            Some(last) => *last = Spec::parse(&format!("{},{}", last.requirement, name.trim())),
             None => specs.push(Spec::parse(name)),
         }
     }
@@ -397,7 +404,7 @@ fn installed_versions(
     match host.query_once(&Command::new(without_cwd_on_path(argv))) {
         Ok(output) => Ok(Some(parse_freeze(&output.require("pip cannot list packages")?.text()))),
         Err(_) if host.pending_creator(HostObject::Program("pip3")).is_some() => Ok(None),
-        Err(halt) => Err(halt),
+        Err(error) => Err(error),
     }
 }
 
@@ -441,33 +448,33 @@ fn pending_changes(
     };
     let mut steps = Vec::new();
     for spec in specs {
-        let shown = spec.name.clone().unwrap_or_else(|| spec.written.clone());
+        let shown = spec.name.clone().unwrap_or_else(|| spec.requirement.clone());
         let key = format!("{} {shown}", pip.join(" "));
         let planned = host
             .setting(Setting { kind: "python package", name: &key, field: "version" }, |_| {
                 Ok(spec.name.as_ref().and_then(|n| before.get(n)).cloned().into())
             })?;
-        let exact = spec
+        let pinned = spec
             .versions
             .iter()
             .find(|(sign, v)| sign.starts_with("==") && !v.ends_with(".*"))
             .map(|(_, v)| v.clone());
-        let chosen =
-            exact.map_or_else(|| Value::unknown(format!("version of {shown}")), Value::from);
+        let target_version =
+            pinned.map_or_else(|| Value::unknown(format!("version of {shown}")), Value::from);
         let after = match (args.state, &planned) {
             (State::Absent, Value::Null) => continue,
             (State::Absent, _) => Value::Null,
-            (State::ForceReinstall, _) => chosen,
+            (State::ForceReinstall, _) => target_version,
             (_, Value::Unknown(_)) => continue,
-            (State::Latest, now)
+            (State::Latest, current)
                 if spec.name.as_ref().is_some_and(|n| outdated.contains_key(n)) =>
             {
                 let newest = spec.name.as_ref().and_then(|n| outdated.get(n)).cloned();
-                if now.as_str() == newest.as_deref() { continue } else { newest.into() }
+                if current.as_str() == newest.as_deref() { continue } else { newest.into() }
             }
-            (_, Value::Null) => chosen,
-            (_, now) if now.as_str().is_some_and(|v| spec.accepts(v)) => continue,
-            _ => chosen,
+            (_, Value::Null) => target_version,
+            (_, current) if current.as_str().is_some_and(|v| spec.accepts(v)) => continue,
+            _ => target_version,
         };
         steps.push((key, planned, after));
     }
@@ -477,7 +484,7 @@ fn pending_changes(
 /// Splits `extra_args` into words as a shell would.
 fn split_extra_args(args: &Args) -> Result<Vec<String>, ModuleError> {
     let words = shell_words::split(args.extra_args.as_deref().unwrap_or_default());
-    words.map_err(|why| ModuleError::failed(format!("cannot split `extra_args`: {why}")))
+    words.map_err(|reason| ModuleError::failed(format!("cannot split `extra_args`: {reason}")))
 }
 
 /// Extracts the options that select package sources, which `pip list` also accepts.
@@ -520,11 +527,10 @@ fn command(args: &Args, pip: &[String], specs: &[Spec]) -> Result<Command, Modul
     argv.extend(split_extra_args(args)?);
     match &args.requirements {
         Some(file) => argv.extend(["-r".into(), file.clone()]),
-        None if args.state == State::Absent => {
-            argv.extend(specs.iter().map(|s| s.name.clone().unwrap_or_else(|| s.written.clone())))
-        }
+        None if args.state == State::Absent => argv
+            .extend(specs.iter().map(|s| s.name.clone().unwrap_or_else(|| s.requirement.clone()))),
         None => argv.extend(specs.iter().flat_map(|s| {
-            args.editable.then(|| "-e".to_string()).into_iter().chain([s.written.clone()])
+            args.editable.then(|| "-e".to_string()).into_iter().chain([s.requirement.clone()])
         })),
     }
     Ok(command_with_umask(args, argv))
@@ -571,23 +577,23 @@ fn verify_converged(
     pip: &[String],
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let now = installed_versions(pip, host)?.unwrap_or_default();
-    let wrong = |spec: &&Spec| {
-        let version = spec.name.as_ref().and_then(|n| now.get(n));
+    let installed = installed_versions(pip, host)?.unwrap_or_default();
+    let is_unsatisfied = |spec: &&Spec| {
+        let version = spec.name.as_ref().and_then(|n| installed.get(n));
         match args.state {
             State::Absent => version.is_some(),
             // An environment marker (`; python_version < "3"`) may exclude a package.
             _ => {
                 spec.name.is_some()
-                    && !spec.written.contains(';')
+                    && !spec.requirement.contains(';')
                     && !version.is_some_and(|v| spec.accepts(v))
             }
         }
     };
-    match specs.iter().find(wrong) {
+    match specs.iter().find(is_unsatisfied) {
         Some(spec) => Err(ModuleError::failed(format!(
             "{} did not converge, though pip reported no error",
-            spec.written
+            spec.requirement
         ))),
         None => Ok(()),
     }

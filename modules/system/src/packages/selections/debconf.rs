@@ -68,17 +68,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         name: question,
         field: if kind == Kind::Seen { "seen" } else { "value" },
     };
-    let (package, asked) = (args.name.clone(), question.clone());
+    let (package, question_name) = (args.name.clone(), question.clone());
     let listed = args.value.as_ref().is_some_and(|value| value.as_list().is_some());
     let observe = move |host: &mut Host| match kind {
-        Kind::Seen => Ok(Value::str(if is_seen(host, &asked)? { "true" } else { "false" })),
+        Kind::Seen => Ok(Value::str(if is_seen(host, &question_name)? { "true" } else { "false" })),
         _ => Ok(current_answers(host, &package)?
-            .get(asked.as_str())
+            .get(question_name.as_str())
             .map_or(Value::Null, |v| Value::str(normalize_answer(kind, listed, &v.to_string())))),
     };
     let wanted = Value::str(normalize_answer(kind, listed, &value));
-    let set = |_: &Value| vec![set_selection_command(args, question, kind, &value)];
-    host.converge_setting(setting, &wanted, observe, set)?;
+    let build_commands = |_: &Value| vec![set_selection_command(args, question, kind, &value)];
+    host.converge_setting(setting, &wanted, observe, build_commands)?;
     answer_outcome(args, question, Value::str(&value), before, host)
 }
 
@@ -112,9 +112,9 @@ fn converge_password(
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     let setting = Setting { kind: "answer", name: question, field: "value" };
-    let (package, asked) = (args.name.clone(), question.to_string());
+    let (package, question_name) = (args.name.clone(), question.to_string());
     let observe = move |host: &mut Host| {
-        let stdin = Some(format!("GET {asked}\n").into_bytes());
+        let stdin = Some(format!("GET {question_name}\n").into_bytes());
         let output =
             host.query(&Command { stdin, ..Command::new(["debconf-communicate", &package]) })?;
         // The reply is `0 ANSWER`, or just `0` for an empty answer. Other codes mean an unknown
@@ -123,8 +123,9 @@ fn converge_password(
         let (code, answer) = text.trim_end().split_once(' ').unwrap_or((text.trim_end(), ""));
         Ok(if code == "0" { Value::str(answer).into_secret() } else { Value::Null })
     };
-    let set = |_: &Value| vec![set_selection_command(args, question, Kind::Password, value)];
-    host.converge_setting(setting, &Value::str(value).into_secret(), observe, set)?;
+    let build_commands =
+        |_: &Value| vec![set_selection_command(args, question, Kind::Password, value)];
+    host.converge_setting(setting, &Value::str(value).into_secret(), observe, build_commands)?;
     Ok(())
 }
 
@@ -141,8 +142,9 @@ fn format_answer(kind: Kind, value: &Value) -> Result<String, ModuleError> {
             Ok(items.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "))
         }
         (Kind::Boolean, Value::Bool(truth)) => Ok(truth.to_string()),
-        (_, other) => String::from_value(other)
-            .map_err(|why| ModuleError::failed(format!("argument `value` of `debconf` {why}"))),
+        (_, other) => String::from_value(other).map_err(|reason| {
+            ModuleError::failed(format!("argument `value` of `debconf` {reason}"))
+        }),
     }
 }
 
@@ -168,12 +170,12 @@ fn normalize_answer(kind: Kind, listed: bool, value: &str) -> String {
 
 /// Builds the `debconf-set-selections` command that sets one answer.
 fn set_selection_command(args: &Args, question: &str, kind: Kind, value: &str) -> Command {
-    let unseen = args.unseen.then(|| "-u".to_string());
+    let unseen_flag = args.unseen.then(|| "-u".to_string());
     let line = format!("{} {question} {} {value}\n", args.name, kind.word());
     // Pass the answer on standard input, because it may be a secret.
     Command {
         stdin: Some(line.into_bytes()),
-        ..Command::new(std::iter::once("debconf-set-selections".to_string()).chain(unseen))
+        ..Command::new(std::iter::once("debconf-set-selections".to_string()).chain(unseen_flag))
     }
 }
 

@@ -134,17 +134,17 @@ fn current_diversion(path: &str, host: &mut Host) -> Result<Option<Diversion>, M
             .and_then(|text| text.split_once('\n'))
             .map(|(d, h)| Diversion { divert: d.into(), holder: h.into() }));
     }
-    let ask = |flag: &str, host: &mut Host| {
+    let query_divert = |flag: &str, host: &mut Host| {
         let output = host
             .query(&Command::new(["dpkg-divert", flag, path]))?
             .require("cannot query the diversion")?;
         Ok::<_, ModuleError>(output.text().trim_end_matches('\n').to_string())
     };
-    let holder = ask("--listpackage", host)?;
+    let holder = query_divert("--listpackage", host)?;
     if holder.is_empty() {
         return Ok(None);
     }
-    Ok(Some(Diversion { divert: ask("--truename", host)?, holder }))
+    Ok(Some(Diversion { divert: query_divert("--truename", host)?, holder }))
 }
 
 /// Returns the commands that add or remove a diversion and move the file.
@@ -157,11 +157,11 @@ fn diversion_commands(
 ) -> Result<Vec<Command>, ModuleError> {
     let (from, to) =
         if add { (path, diversion.divert.as_str()) } else { (diversion.divert.as_str(), path) };
-    let taken = args.rename
+    let dest_exists = args.rename
         && needs_move(args, from, to, host)?
         && host.files().stat(Path::new(to))?.is_some();
     let mut steps: Vec<Command> =
-        taken.then(|| Command::new(["rm", "-f", "--", to])).into_iter().collect();
+        dest_exists.then(|| Command::new(["rm", "-f", "--", to])).into_iter().collect();
     steps.push(divert_command(path, diversion, add, args.rename));
     Ok(steps)
 }

@@ -47,12 +47,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             args.name
         ));
         return Err(match host.pending_creator(HostObject::Other) {
-            Some(why) => ModuleError::Unknown(format!("the package {} ({why})", args.name)),
+            Some(reason) => ModuleError::Unknown(format!("the package {} ({reason})", args.name)),
             None => failure.hint("dpkg knows packages that are installed, and those of `apt-cache dumpavail | dpkg --merge-avail`").into(),
         });
     }
     let stdin = Some(format!("{} {wanted}\n", args.name).into_bytes());
-    let set = |_: &Value| vec![Command { stdin, ..Command::new(["dpkg", "--set-selections"]) }];
-    let settled = host.converge_setting(setting, &Value::str(wanted), observe, set)?;
-    Ok(Outcome::new().with("before", settled.before).with("after", wanted))
+    let build_commands =
+        |_: &Value| vec![Command { stdin, ..Command::new(["dpkg", "--set-selections"]) }];
+    let converged = host.converge_setting(setting, &Value::str(wanted), observe, build_commands)?;
+    Ok(Outcome::new().with("before", converged.before).with("after", wanted))
 }

@@ -64,37 +64,38 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     {
         return Err(ModuleError::failed(format!("Invalid key_id: {id}")));
     }
-    let mut rings = keyrings_to_search(args, host)?;
-    let before = fingerprints(host, &rings)?;
+    let mut keyring_paths = keyrings_to_search(args, host)?;
+    let before = fingerprints(host, &keyring_paths)?;
     let id = args.id.as_deref();
     let mut given = None;
     if args.state == State::Absent {
         let Some(id) = id else {
             return Err(ModuleError::failed("key is required to remove a key"));
         };
-        for ring in &rings {
-            remove_key(host, ring, id)?;
+        for keyring_path in &keyring_paths {
+            remove_key(host, keyring_path, id)?;
         }
-    } else if !(id.is_some() && has_key(host, &rings, id)?) {
-        given = match add_keys(args, host, &mut rings) {
-            Err(ModuleError::Unknown(why)) if !host.is_live() => {
-                return plan_unknown_keys(args, host, &rings, why);
+    } else if !(id.is_some() && has_key(host, &keyring_paths, id)?) {
+        given = match add_keys(args, host, &mut keyring_paths) {
+            Err(ModuleError::Unknown(reason)) if !host.is_live() => {
+                return plan_unknown_keys(args, host, &keyring_paths, reason);
             }
             given => given?,
         };
     }
-    let after = fingerprints(host, &rings)?;
+    let after = fingerprints(host, &keyring_paths)?;
     let outcome = Outcome::new().with("before", before).with("after", after.clone());
-    let long =
+    let long_id =
         given.map(|fingerprint| fingerprint[fingerprint.len().saturating_sub(16)..].to_string());
-    let plain = id.map(plain_id).or(long).unwrap_or_default();
-    let last =
-        |n: usize| plain.get(plain.len().saturating_sub(n)..).unwrap_or_default().to_string();
+    let normalized_id = id.map(plain_id).or(long_id).unwrap_or_default();
+    let id_suffix = |n: usize| {
+        normalized_id.get(normalized_id.len().saturating_sub(n)..).unwrap_or_default().to_string()
+    };
     Ok(outcome
-        .with("id", id.unwrap_or(&plain))
-        .with("fp", plain.as_str())
-        .with("key_id", last(16))
-        .with("short_id", last(8)))
+        .with("id", id.unwrap_or(&normalized_id))
+        .with("fp", normalized_id.as_str())
+        .with("key_id", id_suffix(16))
+        .with("short_id", id_suffix(8)))
 }
 
 /// For a plan that cannot fetch the keys yet: shows the keyring as written, with unknown results.
@@ -102,69 +103,77 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 fn plan_unknown_keys(
     args: &Args,
     host: &mut Host,
-    rings: &[PathBuf],
-    why: String,
+    keyring_paths: &[PathBuf],
+    reason: String,
 ) -> Result<Outcome, ModuleError> {
-    let Some(ring) =
-        rings.first().filter(|ring| args.keyring.is_some() || *ring == Path::new(LEGACY_KEYRING))
-    else {
-        return Err(ModuleError::Unknown(why));
+    let Some(keyring_path) = keyring_paths.first().filter(|keyring_path| {
+        args.keyring.is_some() || *keyring_path == Path::new(LEGACY_KEYRING)
+    }) else {
+        return Err(ModuleError::Unknown(reason));
     };
     host.plan_unknown_file(
-        ring,
+        keyring_path,
         Desired { mode: Some(Mode::Bits(0o644)), follow: true, ..Desired::default() },
         "the keys that are fetched",
     )?;
-    let open = ["before", "after", "id", "fp", "key_id", "short_id"]
+    let unknown_fields = ["before", "after", "id", "fp", "key_id", "short_id"]
         .map(|name| (name, Value::unknown(name)));
-    Ok(open.into_iter().fold(Outcome::new(), |outcome, (name, value)| outcome.with(name, value)))
+    Ok(unknown_fields
+        .into_iter()
+        .fold(Outcome::new(), |outcome, (name, value)| outcome.with(name, value)))
 }
 
 /// Returns the keyrings to search.
 fn keyrings_to_search(args: &Args, host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
-    if let Some(ring) = &args.keyring {
-        return Ok(vec![ring.clone()]);
+    if let Some(keyring_path) = &args.keyring {
+        return Ok(vec![keyring_path.clone()]);
     }
     // Keys can still be removed from a keyring that apt no longer trusts.
-    let mut rings: Vec<PathBuf> = (args.state == State::Absent || trusts_legacy_keyring(host))
-        .then(|| LEGACY_KEYRING.into())
-        .into_iter()
-        .collect();
+    let mut keyring_paths: Vec<PathBuf> = (args.state == State::Absent
+        || trusts_legacy_keyring(host))
+    .then(|| LEGACY_KEYRING.into())
+    .into_iter()
+    .collect();
     let names = host.files().list(Path::new(KEYRING_DIR))?.unwrap_or_default();
-    rings.extend(
+    keyring_paths.extend(
         names
             .into_iter()
             .filter(|n| n.ends_with(".gpg") || n.ends_with(".asc"))
             .map(|n| Path::new(KEYRING_DIR).join(n)),
     );
-    Ok(rings)
+    Ok(keyring_paths)
 }
 
 /// Returns true if apt still trusts `/etc/apt/trusted.gpg`, or cannot be queried. Checks for the
 /// setting `Dir::Etc::trusted`, which apt 2.9.24 removed (see its NEWS file).
 fn trusts_legacy_keyring(host: &mut Host) -> bool {
-    let ask = Command::new(["apt-config", "shell", "found", "Dir::Etc::trusted"]);
+    let command = Command::new(["apt-config", "shell", "found", "Dir::Etc::trusted"]);
     // Without apt, assume that the keyring is trusted.
-    host.query(&ask).map_or(true, |output| !output.success() || !output.text().trim().is_empty())
+    host.query(&command)
+        .map_or(true, |output| !output.success() || !output.text().trim().is_empty())
 }
 
 /// Returns the OpenPGP keys in a keyring file; none if it is missing or cannot be parsed.
-fn read_keyring(host: &mut Host, ring: &Path) -> Result<Vec<Key>, ModuleError> {
-    Ok(host.files().read(ring)?.and_then(|content| keys(&content)).unwrap_or_default())
+fn read_keyring(host: &mut Host, keyring_path: &Path) -> Result<Vec<Key>, ModuleError> {
+    Ok(host.files().read(keyring_path)?.and_then(|content| keys(&content)).unwrap_or_default())
 }
 
-fn fingerprints(host: &mut Host, rings: &[PathBuf]) -> Result<Vec<String>, ModuleError> {
+fn fingerprints(host: &mut Host, keyring_paths: &[PathBuf]) -> Result<Vec<String>, ModuleError> {
     let mut all = Vec::new();
-    for ring in rings {
-        all.extend(read_keyring(host, ring)?.into_iter().map(|k| k.fingerprint));
+    for keyring_path in keyring_paths {
+        all.extend(read_keyring(host, keyring_path)?.into_iter().map(|k| k.fingerprint));
     }
     Ok(all)
 }
 
 /// Returns true if one of the keyrings holds the key `id`.
-fn has_key(host: &mut Host, rings: &[PathBuf], id: Option<&str>) -> Result<bool, ModuleError> {
-    for ring in rings {
-        if read_keyring(host, ring)?.iter().any(|key| id.is_some_and(|id| key.is(id))) {
+fn has_key(
+    host: &mut Host,
+    keyring_paths: &[PathBuf],
+    id: Option<&str>,
+) -> Result<bool, ModuleError> {
+    for keyring_path in keyring_paths {
+        if read_keyring(host, keyring_path)?.iter().any(|key| id.is_some_and(|id| key.is(id))) {
             return Ok(true);
         }
     }
@@ -172,11 +181,11 @@ fn has_key(host: &mut Host, rings: &[PathBuf], id: Option<&str>) -> Result<bool,
 }
 
 /// Adds the task's keys that no keyring has yet to `keyring` or `trusted.gpg`, else to a new file
-/// that it prepends to `rings`. Returns the fingerprint of the first key given.
+/// that it prepends to `keyring_paths`. Returns the fingerprint of the first key given.
 fn add_keys(
     args: &Args,
     host: &mut Host,
-    rings: &mut Vec<PathBuf>,
+    keyring_paths: &mut Vec<PathBuf>,
 ) -> Result<Option<String>, ModuleError> {
     let content = read_key_material(args, host)?;
     let new = keys(&content).ok_or_else(|| {
@@ -188,32 +197,34 @@ fn add_keys(
         );
     }
     let first = new.first().map(|key| key.fingerprint.clone());
-    let known = fingerprints(host, rings)?;
-    let more: Vec<u8> = new
+    let known = fingerprints(host, keyring_paths)?;
+    let new_packets: Vec<u8> = new
         .into_iter()
         .filter(|key| !known.contains(&key.fingerprint))
         .flat_map(|key| key.packets)
         .collect();
-    if more.is_empty() {
+    if new_packets.is_empty() {
         return Ok(first);
     }
     let is_own = args.keyring.is_some()
-        || rings.first().is_some_and(|ring| ring == Path::new(LEGACY_KEYRING));
+        || keyring_paths
+            .first()
+            .is_some_and(|keyring_path| keyring_path == Path::new(LEGACY_KEYRING));
     if !is_own {
         let name = first
             .as_deref()
             .map_or("", |fingerprint| &fingerprint[fingerprint.len().saturating_sub(16)..]);
-        rings.insert(0, Path::new(KEYRING_DIR).join(format!("{name}.gpg")));
+        keyring_paths.insert(0, Path::new(KEYRING_DIR).join(format!("{name}.gpg")));
     }
-    let ring = &rings[0];
+    let keyring_path = &keyring_paths[0];
     if host
         .files()
-        .read(ring)?
+        .read(keyring_path)?
         .is_some_and(|existing| !existing.trim_ascii().is_empty() && keys(&existing).is_none())
     {
         let failure = Failure::new(format!(
             "{} contains data other than OpenPGP keys, which would be lost",
-            ring.display()
+            keyring_path.display()
         ));
         return Err(failure
             .hint(
@@ -221,37 +232,46 @@ fn add_keys(
             )
             .into());
     }
-    let own: Vec<u8> =
-        read_keyring(host, ring)?.into_iter().flat_map(|key| key.packets).chain(more).collect();
-    write_keyring(host, ring, own)?;
+    let all_packets: Vec<u8> = read_keyring(host, keyring_path)?
+        .into_iter()
+        .flat_map(|key| key.packets)
+        .chain(new_packets)
+        .collect();
+    write_keyring(host, keyring_path, all_packets)?;
     Ok(first)
 }
 
 /// Removes the key `id` from a keyring, and deletes the file if no key is left.
-fn remove_key(host: &mut Host, ring: &Path, id: &str) -> Result<(), ModuleError> {
-    let all = read_keyring(host, ring)?;
-    let left: Vec<Key> = all.iter().filter(|key| !key.is(id)).cloned().collect();
-    if left.len() == all.len() {
+fn remove_key(host: &mut Host, keyring_path: &Path, id: &str) -> Result<(), ModuleError> {
+    let all = read_keyring(host, keyring_path)?;
+    let remaining: Vec<Key> = all.iter().filter(|key| !key.is(id)).cloned().collect();
+    if remaining.len() == all.len() {
         return Ok(());
     }
-    if left.is_empty() {
-        host.files()
-            .converge(ring, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
+    if remaining.is_empty() {
+        host.files().converge(
+            keyring_path,
+            &Desired { entry: Some(Entry::Absent), ..Desired::default() },
+        )?;
         return Ok(());
     }
-    write_keyring(host, ring, left.into_iter().flat_map(|key| key.packets).collect())
+    write_keyring(host, keyring_path, remaining.into_iter().flat_map(|key| key.packets).collect())
 }
 
-fn write_keyring(host: &mut Host, ring: &Path, packets: Vec<u8>) -> Result<(), ModuleError> {
+fn write_keyring(
+    host: &mut Host,
+    keyring_path: &Path,
+    packets: Vec<u8>,
+) -> Result<(), ModuleError> {
     // apt distinguishes armored from binary keyrings by their extension (apt-key(8)).
-    let content = if ring.extension().is_some_and(|ending| ending == "asc") {
+    let content = if keyring_path.extension().is_some_and(|suffix| suffix == "asc") {
         armored(&packets).into_bytes()
     } else {
         packets
     };
     let entry = Some(Entry::File(Content::of(content)));
     host.files().converge(
-        ring,
+        keyring_path,
         &Desired { entry, mode: Some(Mode::Bits(0o644)), follow: true, ..Desired::default() },
     )?;
     Ok(())
@@ -306,19 +326,21 @@ mod tests {
     #[test]
     fn keys_are_added_and_removed_without_gpg() {
         let mut bench = Bench::new();
-        let ring = "/scratch/ring.gpg";
+        let keyring_path = "/scratch/ring.gpg";
         let (outcome, changes) =
-            bench.assert_converges(&MODULE, json!({"data": ARMORED, "keyring": ring}));
+            bench.assert_converges(&MODULE, json!({"data": ARMORED, "keyring": keyring_path}));
         assert_eq!(changes.len(), 1);
         let id = &FINGERPRINT.trim()[24..];
         assert_eq!(returned(&outcome, "fp"), id);
         let (_, changes) = bench.assert_converges(
             &MODULE,
-            json!({"id": id, "url": "http://no.example/x", "keyring": ring}),
+            json!({"id": id, "url": "http://no.example/x", "keyring": keyring_path}),
         );
         assert!(changes.is_empty(), "what is there is not fetched");
-        let (outcome, _) =
-            bench.assert_converges(&MODULE, json!({"id": id, "state": "absent", "keyring": ring}));
+        let (outcome, _) = bench.assert_converges(
+            &MODULE,
+            json!({"id": id, "state": "absent", "keyring": keyring_path}),
+        );
         assert_eq!(returned(&outcome, "after"), "[]");
         assert_eq!(bench.read("ring.gpg"), None);
     }
@@ -337,19 +359,19 @@ mod tests {
     #[test]
     fn refuses_invalid_or_mismatched_keys() {
         let mut bench = Bench::new();
-        let ring = "/scratch/ring.gpg";
+        let keyring_path = "/scratch/ring.gpg";
         assert_eq!(
-            bench.failure(&MODULE, json!({"data": "xx", "keyring": ring})),
+            bench.failure(&MODULE, json!({"data": "xx", "keyring": keyring_path})),
             "the data given contains no OpenPGP key"
         );
-        let message =
-            bench.failure(&MODULE, json!({"data": ARMORED, "id": "DEADBEEF", "keyring": ring}));
+        let message = bench
+            .failure(&MODULE, json!({"data": ARMORED, "id": "DEADBEEF", "keyring": keyring_path}));
         assert!(message.starts_with("the key given is not DEADBEEF but "), "{message}");
         assert_eq!(
             bench.failure(&MODULE, json!({"id": "nope", "state": "absent"})),
             "Invalid key_id: nope"
         );
-        let nobody = json!({"id": "DEADBEEF", "keyserver": "127.0.0.1:9", "validate_certs": false, "keyring": ring});
+        let nobody = json!({"id": "DEADBEEF", "keyserver": "127.0.0.1:9", "validate_certs": false, "keyring": keyring_path});
         let message = bench.failure(&MODULE, nobody);
         assert!(message.contains("refused"), "{message}");
         assert_eq!(

@@ -102,10 +102,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             longest: args.update_cache_retry_max_delay,
         };
         let options = AptOptions { lock_timeout: 60, ..AptOptions::default() };
-        if let Err(why) = host.packages().fetch_lists(0, retries, &options, false) {
+        if let Err(reason) = host.packages().fetch_lists(0, retries, &options, false) {
             // Roll back, because an unreachable source would break every later update.
             restore_source_files(host, &before, &added)?;
-            return Err(why);
+            return Err(reason);
         }
     }
     let outcome = Outcome::new().with("repo", args.repo.as_str()).with("state", args.state.word());
@@ -143,9 +143,9 @@ impl Source {
             None => rest,
         };
         let words: Vec<&str> = rest.split(' ').collect();
-        let exact = words.get(1).is_some_and(|suite| suite.ends_with('/'));
-        let whole = words.len() >= 3 || (words.len() == 2 && exact);
-        whole && words[0].contains(':')
+        let is_exact_path = words.get(1).is_some_and(|suite| suite.ends_with('/'));
+        let has_all_fields = words.len() >= 3 || (words.len() == 2 && is_exact_path);
+        has_all_fields && words[0].contains(':')
     }
 
     /// Formats the source as an enabled line of sources.list, with its comment.
@@ -204,13 +204,13 @@ fn restore_source_files(
 }
 
 /// Enables the source: uncomments it if it is commented out, otherwise appends it to the file
-/// `own`. Returns the file written, or nothing if the source was already enabled.
+/// `default_file`. Returns the file written, or nothing if the source was already enabled.
 fn add_source(
     args: &Args,
     host: &mut Host,
     source: &Source,
     files: &[PathBuf],
-    own: &Path,
+    default_file: &Path,
 ) -> Result<Vec<String>, ModuleError> {
     let mut disabled = None;
     for file in files {
@@ -239,10 +239,10 @@ fn add_source(
             (file, lines)
         }
         None => {
-            let mut lines = host.lines(own)?;
-            host.declare_part(own, &lines.whole(), &Part::lines(&source.to_line()))?;
+            let mut lines = host.lines(default_file)?;
+            host.declare_part(default_file, &lines.whole(), &Part::lines(&source.to_line()))?;
             lines.push(&source.to_line())?;
-            (own.to_path_buf(), lines)
+            (default_file.to_path_buf(), lines)
         }
     };
     let existed = host.files().stat_followed(&file)?.is_some();
@@ -262,20 +262,23 @@ fn remove_source(
     let mut removed = Vec::new();
     for file in files {
         let old = host.lines(file)?;
-        let mut left = old.clone();
-        left.retain(|line| {
+        let mut remaining = old.clone();
+        remaining.retain(|line| {
             !Source::parse(line)
                 .is_some_and(|existing| existing.enabled && existing.line == source.line)
         });
-        if left == old {
+        if remaining == old {
             continue;
         }
-        let gone =
-            left.texts().all(|line| line.trim().is_empty()) && file != Path::new(SOURCES_LIST);
-        let entry = if gone { Entry::Absent } else { Entry::File(Content::of(left.bytes())) };
-        host.files()
-            .converge(file, &Desired { entry: Some(entry), follow: !gone, ..Desired::default() })?;
-        if gone {
+        let delete_file =
+            remaining.texts().all(|line| line.trim().is_empty()) && file != Path::new(SOURCES_LIST);
+        let entry =
+            if delete_file { Entry::Absent } else { Entry::File(Content::of(remaining.bytes())) };
+        host.files().converge(
+            file,
+            &Desired { entry: Some(entry), follow: !delete_file, ..Desired::default() },
+        )?;
+        if delete_file {
             removed.push(file.display().to_string());
         }
     }
@@ -285,9 +288,10 @@ fn remove_source(
 /// Derives a file name from a source's URL, replacing every non-alphanumeric character with `_`.
 fn file_name(line: &str) -> String {
     let address = line.split_whitespace().find(|w| w.contains("://")).unwrap_or(line);
-    let bare = address.split("://").last().unwrap_or(address);
-    let bare = bare.split_once('@').map_or(bare, |(_, host)| host).trim_end_matches('/');
-    bare.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '_' }).collect()
+    let host_and_path = address.split("://").last().unwrap_or(address);
+    let host_and_path =
+        host_and_path.split_once('@').map_or(host_and_path, |(_, host)| host).trim_end_matches('/');
+    host_and_path.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '_' }).collect()
 }
 
 /// Returns a PPA's source line and default file name. For `state: present`, downloads and installs
@@ -309,35 +313,35 @@ fn resolve_ppa(args: &Args, ppa: &str, host: &mut Host) -> Result<(String, Strin
     };
     let line =
         format!("deb https://ppa.launchpadcontent.net/{owner}/{name}/ubuntu {codename} main");
-    let plain = |s: &str| {
+    let sanitize = |s: &str| {
         s.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '_' }).collect::<String>()
     };
-    let file = format!("ppa_{}_{}_{codename}", plain(owner), plain(name));
-    let ring =
-        PathBuf::from(format!("/etc/apt/trusted.gpg.d/{}_{}.gpg", plain(owner), plain(name)));
-    if args.state == State::Present && host.files().read(&ring)?.is_none() {
-        let about =
+    let file = format!("ppa_{}_{}_{codename}", sanitize(owner), sanitize(name));
+    let keyring_path =
+        PathBuf::from(format!("/etc/apt/trusted.gpg.d/{}_{}.gpg", sanitize(owner), sanitize(name)));
+    if args.state == State::Present && host.files().read(&keyring_path)?.is_none() {
+        let ppa_info =
             host.download(&format!("https://launchpad.net/api/1.0/~{owner}/+archive/{name}"));
-        let about = about.map_err(|halt| match halt {
+        let ppa_info = ppa_info.map_err(|error| match error {
             ModuleError::Failed(f) => ModuleError::failed(format!(
                 "failed to fetch PPA information, error was: {}",
                 f.message
             )),
             other => other,
         })?;
-        let about: serde_json::Value = serde_json::from_slice(&about).unwrap_or_default();
+        let ppa_info: serde_json::Value = serde_json::from_slice(&ppa_info).unwrap_or_default();
         let Some(fingerprint) =
-            about.get("signing_key_fingerprint").and_then(serde_json::Value::as_str)
+            ppa_info.get("signing_key_fingerprint").and_then(serde_json::Value::as_str)
         else {
             return Err(ModuleError::failed(format!(
                 "failed to fetch PPA information: {ppa} has no key"
             )));
         };
-        let answer = host.download(&crate::packages::sources::apt_key::keyserver_url(
+        let key_data = host.download(&crate::packages::sources::apt_key::keyserver_url(
             "keyserver.ubuntu.com",
             fingerprint,
         ))?;
-        let keys = openpgp::keys(&answer).unwrap_or_default();
+        let keys = openpgp::keys(&key_data).unwrap_or_default();
         let Some(key) = keys.into_iter().find(|k| k.is(fingerprint)) else {
             return Err(ModuleError::failed(format!(
                 "the key server does not have the key {fingerprint} of {ppa}"
@@ -345,7 +349,7 @@ fn resolve_ppa(args: &Args, ppa: &str, host: &mut Host) -> Result<(String, Strin
         };
         let entry = Some(Entry::File(Content::of(key.packets)));
         host.files().converge(
-            &ring,
+            &keyring_path,
             &Desired { entry, mode: Some(Mode::Bits(0o644)), ..Desired::default() },
         )?;
     }

@@ -58,7 +58,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut all = list_repositories(host)?;
     let wanted = args.state == State::Enabled;
     let is_named = |id: &str| args.name.iter().any(|name| matches(name, id));
-    if let Some(name) = args.name.iter().find(|name| !all.iter().any(|one| matches(name, &one.id)))
+    if let Some(name) =
+        args.name.iter().find(|name| !all.iter().any(|repository| matches(name, &repository.id)))
     {
         let failure = Failure::new(format!("{name} is not a valid repository ID"));
         return Err(host
@@ -68,12 +69,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let word = |on: bool| Value::str(if on { "enabled" } else { "disabled" });
     let (mut options, mut steps) = (Vec::new(), Vec::new());
-    for one in &mut all {
-        let enabled = if is_named(&one.id) { wanted } else { one.enabled && !args.purge };
-        if enabled != one.enabled {
-            options.push(format!("--{}={}", if enabled { "enable" } else { "disable" }, one.id));
-            steps.push((one.id.clone(), word(one.enabled), word(enabled)));
-            one.enabled = enabled;
+    for repository in &mut all {
+        let enabled =
+            if is_named(&repository.id) { wanted } else { repository.enabled && !args.purge };
+        if enabled != repository.enabled {
+            options.push(format!(
+                "--{}={}",
+                if enabled { "enable" } else { "disable" },
+                repository.id
+            ));
+            steps.push((repository.id.clone(), word(repository.enabled), word(enabled)));
+            repository.enabled = enabled;
         }
     }
     if !steps.is_empty() {
@@ -85,10 +91,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "the repositories cannot be changed",
         )?;
     }
-    let entries = all.into_iter().map(|one| {
-        let texts = [("id", one.id), ("name", one.name), ("url", one.url)]
+    let entries = all.into_iter().map(|repository| {
+        let texts = [("id", repository.id), ("name", repository.name), ("url", repository.url)]
             .map(|(key, text)| (key, Value::from(text)));
-        Value::map(texts.into_iter().chain([("enabled", one.enabled.into())]))
+        Value::map(texts.into_iter().chain([("enabled", repository.enabled.into())]))
     });
     Ok(Outcome::new().with("repositories", Value::list(entries)))
 }
@@ -101,9 +107,9 @@ fn list_repositories(host: &mut Host) -> Result<Vec<Repository>, ModuleError> {
         ..Command::new(["subscription-manager", "repos", "--list"])
     })?;
     let mut all = parse_repositories(&output.require("cannot list the repositories")?.text());
-    for one in &mut all {
-        if let Some(planned) = host.remembered(KIND, &format!("{} state", one.id)) {
-            one.enabled = planned.as_str() == Some("enabled");
+    for repository in &mut all {
+        if let Some(planned) = host.remembered(KIND, &format!("{} state", repository.id)) {
+            repository.enabled = planned.as_str() == Some("enabled");
         }
     }
     Ok(all)

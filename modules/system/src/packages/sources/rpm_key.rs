@@ -59,12 +59,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             (fingerprint.clone(), Some(fingerprint))
         }
     };
-    if let (Some(wanted), Some(has)) = (&args.fingerprint, &fingerprint)
-        && !wanted.iter().any(|w| plain_id(w) == *has)
+    if let (Some(wanted), Some(actual)) = (&args.fingerprint, &fingerprint)
+        && !wanted.iter().any(|w| plain_id(w) == *actual)
     {
         let wanted: Vec<String> = wanted.iter().map(|w| plain_id(w)).collect();
         let message = format!(
-            "The specified fingerprint, '{}', does not match the key fingerprint '{has}'",
+            "The specified fingerprint, '{}', does not match the key fingerprint '{actual}'",
             wanted.join(", ")
         );
         return Err(ModuleError::failed(message));
@@ -83,7 +83,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let setting = Setting { kind: "rpm key", name: &id, field: "state" };
     if args.state == State::Absent {
-        let act = |_: &Value| {
+        let build_commands = |_: &Value| {
             vec![Command::new([
                 "rpm".to_string(),
                 "--erase".into(),
@@ -91,7 +91,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 format!("gpg-pubkey-{short}"),
             ])]
         };
-        host.converge_setting(setting, &wanted, observe, act)?;
+        host.converge_setting(setting, &wanted, observe, build_commands)?;
         return Ok(Outcome::new());
     }
     let Some(content) = content else {
@@ -107,7 +107,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let dir = PrivateFolder::new()?;
     let file = dir.path().join("key");
     host::files::edit::temporary::write(&file, &content)?;
-    let act = |_: &Value| vec![Command::new(["rpm", "--import", &file.to_string_lossy()])];
-    host.converge_setting(setting, &wanted, observe, act)?;
+    let build_commands =
+        |_: &Value| vec![Command::new(["rpm", "--import", &file.to_string_lossy()])];
+    host.converge_setting(setting, &wanted, observe, build_commands)?;
     Ok(Outcome::new())
 }

@@ -179,11 +179,12 @@ fn replace_section(text: &str, name: &str, section: Option<&str>) -> String {
             None => parts.push(line.to_string()),
         }
     }
-    let is = |part: &str| part.trim_start().starts_with(&format!("[{name}]"));
-    let found = parts.iter().any(|part| is(part));
-    let kept =
-        parts.iter().filter_map(|part| if is(part) { section.clone() } else { Some(part.clone()) });
-    let mut out: String = kept.collect();
+    let is_target_section = |part: &str| part.trim_start().starts_with(&format!("[{name}]"));
+    let found = parts.iter().any(|part| is_target_section(part));
+    let new_parts = parts.iter().filter_map(|part| {
+        if is_target_section(part) { section.clone() } else { Some(part.clone()) }
+    });
+    let mut out: String = new_parts.collect();
     if let Some(section) = section.filter(|_| !found) {
         if !out.is_empty() && !out.ends_with('\n') {
             out.push_str(end);

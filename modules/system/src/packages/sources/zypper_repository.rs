@@ -60,7 +60,7 @@ struct Repository {
     priority: i64,
     enabled: bool,
     refresh: bool,
-    checked: bool,
+    gpg_check: bool,
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
@@ -87,12 +87,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let wanted = desired_repository(args, host)?;
     let known = list_repositories(host)?;
-    let same = |one: &&Repository| {
-        one.alias == wanted.alias || !wanted.url.is_empty() && one.url == wanted.url
+    let is_same_repository = |repository: &&Repository| {
+        repository.alias == wanted.alias || !wanted.url.is_empty() && repository.url == wanted.url
     };
-    let existing: Vec<&Repository> = known.iter().filter(same).collect();
+    let existing: Vec<&Repository> = known.iter().filter(is_same_repository).collect();
     if existing.len() > 1 && !args.overwrite_multiple && args.state == State::Present {
-        let names: Vec<&str> = existing.iter().map(|one| one.alias.as_str()).collect();
+        let names: Vec<&str> =
+            existing.iter().map(|repository| repository.alias.as_str()).collect();
         let message =
             format!("More than one repo matched \"{}\": \"{}\".", wanted.alias, names.join(" "));
         return Err(Failure::new(message)
@@ -103,8 +104,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         State::Present => to_value(&wanted, args),
         State::Absent => Value::Null,
     };
-    let alias =
-        existing.first().map_or(wanted.alias.as_str(), |one| one.alias.as_str()).to_string();
+    let alias = existing
+        .first()
+        .map_or(wanted.alias.as_str(), |repository| repository.alias.as_str())
+        .to_string();
     let setting = Setting {
         kind: "repository",
         name: if wanted.alias.is_empty() { &alias } else { &wanted.alias },
@@ -112,18 +115,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let observe = |host: &mut Host| {
         let known = list_repositories(host)?;
-        let existing: Vec<&Repository> = known.iter().filter(same).collect();
+        let existing: Vec<&Repository> = known.iter().filter(is_same_repository).collect();
         Ok(match existing[..] {
             [] => Value::Null,
-            [one] => to_value(one, args),
-            _ => Value::list(existing.iter().map(|one| Value::str(&one.alias))),
+            [repository] => to_value(repository, args),
+            _ => Value::list(existing.iter().map(|repository| Value::str(&repository.alias))),
         })
     };
-    let settled = host.converge_setting(setting, &target, observe, |_| {
+    let converged = host.converge_setting(setting, &target, observe, |_| {
         repository_commands(args, &wanted, &existing)
     })?;
     if args.state == State::Present
-        && settled.differed
+        && converged.differed
         && (args.runrefresh || args.auto_import_keys)
     {
         refresh(Some(&wanted.alias), host)?;
@@ -149,7 +152,7 @@ fn desired_repository(args: &Args, host: &mut Host) -> Result<Repository, Module
         priority: args.priority.unwrap_or(99),
         enabled: args.enabled,
         refresh: args.autorefresh,
-        checked: !args.disable_gpg_check,
+        gpg_check: !args.disable_gpg_check,
     };
     if args.state == State::Present && args.repo.is_none() {
         return Err(ModuleError::failed("Module option state=present requires repo"));
@@ -194,35 +197,36 @@ fn list_repositories(host: &mut Host) -> Result<Vec<Repository>, ModuleError> {
         return Ok(Vec::new());
     }
     parse_repos(&output.require("zypper repos failed")?.text())
-        .map_err(|why| ModuleError::failed(format!("cannot parse zypper's output: {why}")))
+        .map_err(|reason| ModuleError::failed(format!("cannot parse zypper's output: {reason}")))
 }
 
 /// Parses the output of `zypper --xmlout repos`.
 fn parse_repos(text: &str) -> Result<Vec<Repository>, String> {
     let tree = Tree::parse(text, ParseOptions::default())?;
-    let is = |id: &Id, name: &str| tree.name(*id).is_some_and(|own| own.local == name);
-    let repositories = (0..tree.nodes.len()).filter(|id| is(id, "repo"));
+    let has_name =
+        |id: &Id, name: &str| tree.name(*id).is_some_and(|node_name| node_name.local == name);
+    let repositories = (0..tree.nodes.len()).filter(|id| has_name(id, "repo"));
     Ok(repositories
         .map(|id| {
-            let of = |name: &str| {
+            let attribute = |name: &str| {
                 tree.attributes(id)
                     .iter()
-                    .find(|(own, _)| own.local == name)
+                    .find(|(node_name, _)| node_name.local == name)
                     .map_or("", |(_, value)| value.as_str())
             };
             let url = tree.nodes[id]
                 .children
                 .iter()
-                .find(|child| is(child, "url"))
+                .find(|child| has_name(child, "url"))
                 .map(|child| tree.string(*child));
             Repository {
-                alias: of("alias").to_string(),
+                alias: attribute("alias").to_string(),
                 url: normalized_url(&url.unwrap_or_default()),
-                description: of("name").to_string(),
-                priority: of("priority").parse().unwrap_or(99),
-                enabled: of("enabled") == "1",
-                refresh: of("autorefresh") == "1",
-                checked: of("gpgcheck") != "0",
+                description: attribute("name").to_string(),
+                priority: attribute("priority").parse().unwrap_or(99),
+                enabled: attribute("enabled") == "1",
+                refresh: attribute("autorefresh") == "1",
+                gpg_check: attribute("gpgcheck") != "0",
             }
         })
         .collect())
@@ -230,16 +234,18 @@ fn parse_repos(text: &str) -> Result<Vec<Repository>, String> {
 
 /// Returns the repository's settings as a map to compare and show; description and priority only if
 /// the task gives them.
-fn to_value(one: &Repository, args: &Args) -> Value {
+fn to_value(repository: &Repository, args: &Args) -> Value {
     let mut pairs = vec![
-        ("alias", Value::str(&one.alias)),
-        ("url", Value::str(&one.url)),
-        ("enabled", one.enabled.into()),
-        ("autorefresh", one.refresh.into()),
-        ("gpgcheck", one.checked.into()),
+        ("alias", Value::str(&repository.alias)),
+        ("url", Value::str(&repository.url)),
+        ("enabled", repository.enabled.into()),
+        ("autorefresh", repository.refresh.into()),
+        ("gpgcheck", repository.gpg_check.into()),
     ];
-    pairs.extend(args.description.is_some().then(|| ("description", Value::str(&one.description))));
-    pairs.extend(args.priority.is_some().then_some(("priority", Value::from(one.priority))));
+    pairs.extend(
+        args.description.is_some().then(|| ("description", Value::str(&repository.description))),
+    );
+    pairs.extend(args.priority.is_some().then_some(("priority", Value::from(repository.priority))));
     Value::map(pairs)
 }
 
@@ -250,7 +256,7 @@ fn repository_commands(args: &Args, wanted: &Repository, existing: &[&Repository
         Command::new(["zypper", "--quiet", "--non-interactive"].into_iter().chain(words))
     };
     let mut steps: Vec<Command> =
-        existing.iter().map(|one| zypper(vec!["removerepo", &one.alias])).collect();
+        existing.iter().map(|repository| zypper(vec!["removerepo", &repository.alias])).collect();
     if args.state == State::Absent {
         return steps;
     }
@@ -258,7 +264,7 @@ fn repository_commands(args: &Args, wanted: &Repository, existing: &[&Repository
     let priority = args.priority.map(|priority| priority.to_string());
     words.extend(priority.iter().flat_map(|priority| ["--priority", priority.as_str()]));
     words.extend(args.description.iter().flat_map(|text| ["--name", text.as_str()]));
-    words.push(if wanted.checked { "--gpgcheck" } else { "--no-gpgcheck" });
+    words.push(if wanted.gpg_check { "--gpgcheck" } else { "--no-gpgcheck" });
     words.push(if wanted.refresh { "--refresh" } else { "--no-refresh" });
     words.extend((!wanted.enabled).then_some("--disable"));
     words.extend([wanted.url.as_str(), wanted.alias.as_str()]);
@@ -286,11 +292,11 @@ mod tests {
             ("repo-oss", "http://download.opensuse.org/tumbleweed/repo/oss")
         );
         assert_eq!(
-            (oss.description.as_str(), oss.priority, oss.enabled, oss.refresh, oss.checked),
+            (oss.description.as_str(), oss.priority, oss.enabled, oss.refresh, oss.gpg_check),
             ("Main & more", 99, true, true, true)
         );
         assert_eq!(
-            (known[1].priority, known[1].enabled, known[1].refresh, known[1].checked),
+            (known[1].priority, known[1].enabled, known[1].refresh, known[1].gpg_check),
             (50, false, false, false)
         );
         assert!(parse_repos("nonsense").is_err());

@@ -117,14 +117,14 @@ pub(super) fn warn_if_unreadable(file: &Path, text: &str, host: &mut Host) {
 
 /// Returns the first line with invalid time fields, and its line number.
 fn first_invalid_line(text: &str) -> Option<(usize, &str)> {
-    let is_timed = |line: &str| line.starts_with(|c: char| c.is_ascii_digit() || c == '*');
-    let lines = text.lines().map(str::trim).zip(1..).filter(|(line, _)| is_timed(line));
-    let reads = |line: &str| {
+    let has_schedule = |line: &str| line.starts_with(|c: char| c.is_ascii_digit() || c == '*');
+    let lines = text.lines().map(str::trim).zip(1..).filter(|(line, _)| has_schedule(line));
+    let is_valid_line = |line: &str| {
         let words: Vec<&str> = line.split_whitespace().collect();
         words.len() > TIME_FIELDS.len()
             && TIME_FIELDS.iter().zip(words).all(|(field, word)| field.is_valid(word))
     };
-    lines.filter(|(line, _)| !reads(line)).map(|(line, number)| (number, line)).next()
+    lines.filter(|(line, _)| !is_valid_line(line)).map(|(line, number)| (number, line)).next()
 }
 
 /// Rejects text that is too long for cron. Cronie and BusyBox, whose daemon is called `crond`,
@@ -154,7 +154,7 @@ pub(super) fn check_user(file: &Path, user: &str, host: &mut Host) -> Result<(),
     );
     Err(match host.pending_creator(HostObject::User(user)) {
         Some(_) if host.is_guessing() => return Ok(()),
-        Some(why) => ModuleError::Unknown(format!("the user {user} ({why})")),
+        Some(reason) => ModuleError::Unknown(format!("the user {user} ({reason})")),
         None => Failure::new(message).hint("create the user first, with the module `user`").into(),
     })
 }
@@ -166,7 +166,7 @@ pub(super) fn ignored_file_warning(file: &Path, host: &Host) -> Option<String> {
         .filter(|_| file.parent() == Some(Path::new(CRON_DIR)))?
         .to_string_lossy()
         .into_owned();
-    let proper = match host.has_program("crond") {
+    let is_valid_name = match host.has_program("crond") {
         true => {
             !name.starts_with('.')
                 && !name.ends_with('~')
@@ -174,8 +174,8 @@ pub(super) fn ignored_file_warning(file: &Path, host: &Host) -> Option<String> {
         }
         false => name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_')),
     };
-    let why = "cron ignores files whose names contain anything but letters, digits, hyphens and underscores";
-    (!proper).then(|| format!("nothing in {} will run: {why}", file.display()))
+    let reason = "cron ignores files whose names contain anything but letters, digits, hyphens and underscores";
+    (!is_valid_name).then(|| format!("nothing in {} will run: {reason}", file.display()))
 }
 
 /// Formats a crontab line `NAME="value"`, with single quotes if the value contains double quotes.

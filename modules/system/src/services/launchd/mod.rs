@@ -59,14 +59,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(host.missing_program("launchctl", "only macOS has it"));
     }
     let plist = find(args, host)?;
-    let described = update_plist(args, &plist, host)?;
+    let plist_changed = update_plist(args, &plist, host)?;
     let setting = Setting { kind: "service", name: &args.name, field: "state" };
     let previous = Job::find(&args.name, host)?;
     let before = host.setting(setting, |_| Ok(previous.state()))?;
     let steps = launchctl_steps(
         args,
         before.as_str().unwrap_or_default(),
-        described,
+        plist_changed,
         &plist.display().to_string(),
     );
     if let Some(wanted) = steps.wanted.clone() {
@@ -80,19 +80,21 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ("error", Value::str("")),
     ];
     if is_predicted {
-        let runs = current.as_str() != Some("stopped") && current.as_str() != Some("unloaded");
-        let pid = if runs { Value::unknown("the number of its process") } else { Value::str("-") };
+        let is_running =
+            current.as_str() != Some("stopped") && current.as_str() != Some("unloaded");
+        let pid =
+            if is_running { Value::unknown("the number of its process") } else { Value::str("-") };
         status.extend([
             ("current_state", current),
             ("current_pid", pid),
             ("status_code", Value::unknown("how it ended the last time")),
         ]);
     } else {
-        let now = Job::find(&args.name, host)?;
+        let current_job = Job::find(&args.name, host)?;
         status.extend([
-            ("current_state", now.state()),
-            ("current_pid", now.pid()),
-            ("status_code", now.status.map_or(Value::Null, Value::from)),
+            ("current_state", current_job.state()),
+            ("current_pid", current_job.pid()),
+            ("status_code", current_job.status.map_or(Value::Null, Value::from)),
         ]);
     }
     Ok(Outcome::new().with("name", args.name.as_str()).with("status", Value::map(status)))
@@ -108,10 +110,10 @@ struct Steps {
 /// Returns the `launchctl` commands that lead from the state `before` to the wanted one, and the
 /// resulting state. `plist_changed` is true if the plist changed and has to be reloaded.
 fn launchctl_steps(args: &Args, before: &str, plist_changed: bool, file: &str) -> Steps {
-    let (loaded, runs) = (before != "unloaded", before == "started");
+    let (loaded, is_running) = (before != "unloaded", before == "started");
     let (wanted, needs_load, final_verb) = match args.state {
-        Some(State::Started) if !runs => ("started", plist_changed || !loaded, Some("start")),
-        Some(State::Stopped) if runs || loaded && plist_changed => {
+        Some(State::Started) if !is_running => ("started", plist_changed || !loaded, Some("start")),
+        Some(State::Stopped) if is_running || loaded && plist_changed => {
             ("stopped", plist_changed, Some("stop"))
         }
         Some(State::Unloaded) if loaded => ("unloaded", false, None),
@@ -192,31 +194,32 @@ fn find(args: &Args, host: &mut Host) -> Result<PathBuf, ModuleError> {
 /// Sets `RunAtLoad` and `KeepAlive` in the plist as `enabled` and `force_stop` ask. Returns true if
 /// the file changed.
 fn update_plist(args: &Args, plist: &Path, host: &mut Host) -> Result<bool, ModuleError> {
-    let keeps = args.state == Some(State::Stopped);
-    if args.enabled.is_none() && !keeps {
+    let is_stopping = args.state == Some(State::Stopped);
+    if args.enabled.is_none() && !is_stopping {
         return Ok(false);
     }
     let bytes = host.files().read(plist)?.unwrap_or_default();
     let mut text = String::from_utf8_lossy(&bytes).into_owned();
-    if keeps && !args.force_stop && property_list::is_enabled(&text, "KeepAlive") {
+    if is_stopping && !args.force_stop && property_list::is_enabled(&text, "KeepAlive") {
         host.warn(format!(
             "launchd starts {} again, as its `KeepAlive` says; `force_stop: true` changes that",
             args.name
         ));
     }
-    let off = (keeps && args.force_stop && property_list::is_enabled(&text, "KeepAlive"))
-        .then_some(("KeepAlive", false));
-    let start = args
+    let keep_alive_edit =
+        (is_stopping && args.force_stop && property_list::is_enabled(&text, "KeepAlive"))
+            .then_some(("KeepAlive", false));
+    let run_at_load_edit = args
         .enabled
         .filter(|on| property_list::is_enabled(&text, "RunAtLoad") != *on)
         .map(|on| ("RunAtLoad", on));
-    for (key, on) in off.into_iter().chain(start) {
+    for (key, on) in keep_alive_edit.into_iter().chain(run_at_load_edit) {
         text = property_list::with_boolean(&text, key, on).ok_or_else(|| {
             let failure = Failure::new(format!("{} is not an XML property list", plist.display()));
             ModuleError::from(failure.hint("convert it with `plutil -convert xml1 FILE`"))
         })?;
     }
-    if off.is_none() && start.is_none() {
+    if keep_alive_edit.is_none() && run_at_load_edit.is_none() {
         return Ok(false);
     }
     let entry = Entry::File(Content::of(text.into_bytes()));

@@ -11,8 +11,8 @@ type Members<'a> = Vec<(&'a str, Range<usize>)>;
 pub(super) fn with_boolean(text: &str, key: &str, on: bool) -> Option<String> {
     let (members, end) = top_level_entries(text)?;
     let value = if on { "<true/>" } else { "<false/>" };
-    if let Some((_, place)) = members.iter().find(|(name, _)| *name == key) {
-        return Some([&text[..place.start], value, &text[place.end..]].concat());
+    if let Some((_, range)) = members.iter().find(|(name, _)| *name == key) {
+        return Some([&text[..range.start], value, &text[range.end..]].concat());
     }
     let line = text[..end].rfind('\n').map_or(end, |line| line + 1);
     // Reuse the indentation only if the closing tag is on its own line.
@@ -28,7 +28,7 @@ pub(super) fn with_boolean(text: &str, key: &str, on: bool) -> Option<String> {
 /// Returns true if the plist's top-level dictionary has `key` with any value but `<false/>`.
 pub(super) fn is_enabled(text: &str, key: &str) -> bool {
     let members = top_level_entries(text).unwrap_or_default().0;
-    members.into_iter().any(|(name, place)| name == key && !text[place].starts_with("<false"))
+    members.into_iter().any(|(name, range)| name == key && !text[range].starts_with("<false"))
 }
 
 /// Returns the keys of the top-level dictionary with the byte ranges of their values, and the

@@ -11,15 +11,15 @@ use protocol::value::Value;
 const MAX_LISTED: usize = 10;
 
 impl Git<'_> {
-    /// Lists the local refs under the prefixes `below`, as (ref name, object hash).
+    /// Lists the local refs under the prefixes `prefixes`, as (ref name, object hash).
     fn local_refs(
         &self,
         host: &mut Host,
-        below: &[&str],
+        prefixes: &[&str],
     ) -> Result<Vec<(String, String)>, ModuleError> {
         let words = ["for-each-ref", "--format=%(objectname) %(refname)"]
             .iter()
-            .chain(below)
+            .chain(prefixes)
             .copied()
             .collect::<Vec<_>>();
         let output = self
@@ -40,40 +40,42 @@ impl Git<'_> {
         host: &mut Host,
         before: Option<String>,
     ) -> Result<Outcome, ModuleError> {
-        let (moved, url) = self.remote_url_change(host)?;
+        let (url_changed, url) = self.remote_url_change(host)?;
         let names = self.list_remote_refs(host, true)?;
         // An unknown version is an error, even though all refs are fetched.
         self.resolve_version_with_checkout(host, &names)?;
-        let here = self.local_refs(host, &["refs/heads", "refs/tags"])?;
+        let existing_refs = self.local_refs(host, &["refs/heads", "refs/tags"])?;
         let is_ref = |name: &str| {
             name.starts_with("refs/heads/")
                 || name.starts_with("refs/tags/") && !name.ends_with("^{}")
         };
-        let others: Vec<&(String, String)> =
-            names.iter().filter(|pair| is_ref(&pair.0) && !here.contains(pair)).collect();
+        let changed_refs: Vec<&(String, String)> =
+            names.iter().filter(|pair| is_ref(&pair.0) && !existing_refs.contains(pair)).collect();
         let shown = self.query(host, &["symbolic-ref", "--quiet", "HEAD"])?.success_text();
         let after = names
             .iter()
             .find(|(name, _)| Some(name) == shown.as_ref())
             .map(|(_, commit)| commit.clone())
             .or(before.clone());
-        if others.is_empty() && !moved {
+        if changed_refs.is_empty() && !url_changed {
             self.verify_signature(host, false)?;
             self.write_archive(host, after.as_deref().unwrap_or("HEAD"), false)?;
             return Ok(self.outcome(before.clone(), before).with("remote_url_changed", false));
         }
-        let lost = self.lost_bare_commits(host, &names, &here, &others)?;
+        let lost = self.lost_bare_commits(host, &names, &existing_refs, &changed_refs)?;
         let mut change = self.add_url_change(
             Change::new(Action::Update, "repository", self.display_path()),
-            moved,
+            url_changed,
             url.as_deref(),
         );
-        for (name, commit) in &others {
-            let now =
-                here.iter().find(|(known, _)| known == name).map(|(_, commit)| commit.as_str());
+        for (name, commit) in &changed_refs {
+            let local_commit = existing_refs
+                .iter()
+                .find(|(known, _)| known == name)
+                .map(|(_, commit)| commit.as_str());
             change = change.field(
                 name.trim_start_matches("refs/heads/").trim_start_matches("refs/"),
-                now,
+                local_commit,
                 commit.as_str(),
             );
         }
@@ -81,24 +83,24 @@ impl Git<'_> {
             change = change.field("commits no server has", lost.join("\n"), Value::Null);
         }
         let mut steps = Vec::new();
-        if moved {
+        if url_changed {
             steps.extend(self.set_remote_commands(if url.is_some() { "set-url" } else { "add" }));
         }
-        let mut fetched = vec!["+refs/heads/*:refs/heads/*", "+refs/tags/*:refs/tags/*"];
-        fetched.extend(self.args.refspec.as_deref());
-        steps.push(self.fetch_command(&fetched));
+        let mut refspecs = vec!["+refs/heads/*:refs/heads/*", "+refs/tags/*:refs/tags/*"];
+        refspecs.extend(self.args.refspec.as_deref());
+        steps.push(self.fetch_command(&refspecs));
         // Record the remote's current commits, so that they do not count as unpushed if the remote
         // later drops them.
         steps.push(self.fetch_command(&[&self.tracking_refspec()]));
         host.apply_with_commands(change, &steps)?;
         self.verify_signature(host, true)?;
         self.write_archive(host, after.as_deref().unwrap_or("HEAD"), true)?;
-        let now = if host.is_live() {
+        let local_commit = if host.is_live() {
             self.query(host, &["rev-parse", "HEAD"])?.success_text().or(after)
         } else {
             after
         };
-        Ok(self.outcome(before, now).with("remote_url_changed", moved))
+        Ok(self.outcome(before, local_commit).with("remote_url_changed", url_changed))
     }
 
     /// Returns the refspec that fetches all branches into remote-tracking refs.
@@ -112,7 +114,7 @@ impl Git<'_> {
         let words = ["fetch", "--force"]
             .into_iter()
             .chain(depth.as_deref())
-            .chain([self.address.url.as_str()]);
+            .chain([self.repo_url.url.as_str()]);
         self.git_command(true, words.chain(what.iter().copied()))
     }
 
@@ -125,11 +127,11 @@ impl Git<'_> {
         &self,
         host: &mut Host,
         names: &[(String, String)],
-        here: &[(String, String)],
-        others: &[&(String, String)],
+        existing_refs: &[(String, String)],
+        changed_refs: &[&(String, String)],
     ) -> Result<Vec<String>, ModuleError> {
-        let replaced = here.iter().filter(|(name, _)| {
-            name.starts_with("refs/heads/") && others.iter().any(|(other, _)| other == name)
+        let replaced = existing_refs.iter().filter(|(name, _)| {
+            name.starts_with("refs/heads/") && changed_refs.iter().any(|(other, _)| other == name)
         });
         let replaced: Vec<&str> = replaced.map(|(_, commit)| commit.as_str()).collect();
         let tracking_refs =

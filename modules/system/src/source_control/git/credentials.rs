@@ -57,20 +57,23 @@ impl RepoUrl {
 }
 
 /// Returns two commands that write a secret into git's config without it appearing on a command
-/// line. `set` builds the command that stores a placeholder; `edit`, a `git config --edit` of the
-/// same file, replaces it.
+/// line. `set_command` builds the command that stores a placeholder; `edit`, a `git config --edit`
+/// of the same file, replaces it.
 pub(crate) fn write_secret_commands(
     value: &str,
-    set: impl FnOnce(&str) -> Command,
+    set_command: impl FnOnce(&str) -> Command,
     edit: Command,
 ) -> [Command; 2] {
-    let own = [
+    let editor_env = [
         ("GIT_EDITOR".to_string(), EDITOR.to_string()),
         ("ENGINE_GIT_VALUE".to_string(), quote_config_value(value)),
     ];
     [
-        set(PLACEHOLDER),
-        Command { environment: edit.environment.iter().cloned().chain(own).collect(), ..edit },
+        set_command(PLACEHOLDER),
+        Command {
+            environment: edit.environment.iter().cloned().chain(editor_env).collect(),
+            ..edit
+        },
     ]
 }
 

@@ -43,7 +43,7 @@ fn submodules_beside_the_repository_get_no_login() {
     let args = json!({"repo": "https://me:s3cret@host/team/app", "dest": here});
     let args = Args::parse("git", Value::from_json(&args).as_map().expect("a dictionary"))
         .expect("arguments");
-    let checkout = Git { address: RepoUrl::parse(&args.repo), dest: here.clone(), args: &args };
+    let checkout = Git { repo_url: RepoUrl::parse(&args.repo), dest: here.clone(), args: &args };
     for step in checkout.submodule_sync_commands() {
         assert!(!step.line().contains("s3cret"), "{}", step.line());
         let done = Command::new(&step.argv[0])

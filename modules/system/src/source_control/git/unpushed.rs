@@ -33,11 +33,11 @@ fn differences(raw: &[u8]) -> Vec<Difference> {
     while let (Some(header), Some(path)) = (parts.next(), parts.next()) {
         let header = String::from_utf8_lossy(header).into_owned();
         let words: Vec<&str> = header.trim_start_matches(':').split(' ').collect();
-        let [old, new, was, is, _] = words[..] else { continue };
+        let [old, new, old_hash, new_hash, _] = words[..] else { continue };
         let path = PathBuf::from(OsString::from_vec(path.to_vec()));
         found.push(Difference {
-            before: (old.into(), was.into()),
-            after: (new.into(), is.into()),
+            before: (old.into(), old_hash.into()),
+            after: (new.into(), new_hash.into()),
             path,
         });
     }
@@ -53,24 +53,24 @@ impl Git<'_> {
         branch: Option<&str>,
     ) -> Result<Vec<String>, ModuleError> {
         let detached = !self.query(host, &["symbolic-ref", "--quiet", "HEAD"])?.success();
-        let own = branch.map(|branch| format!("refs/heads/{branch}"));
+        let branch_ref = branch.map(|branch| format!("refs/heads/{branch}"));
         let mut tips: Vec<&str> = detached.then_some("HEAD").into_iter().collect();
-        if let Some(own) = &own
-            && self.query(host, &["show-ref", "--verify", "--quiet", own])?.success()
+        if let Some(branch_ref) = &branch_ref
+            && self.query(host, &["show-ref", "--verify", "--quiet", branch_ref])?.success()
         {
-            tips.push(own);
+            tips.push(branch_ref);
         }
         if tips.is_empty() {
             return Ok(Vec::new());
         }
         // Exclude the commits that the remote has now, and those that it had at the last fetch.
         let exclusions: String = names.iter().map(|(_, commit)| format!("^{commit}\n")).collect();
-        let except = branch.map(|branch| format!("--exclude={branch}"));
+        let exclude_option = branch.map(|branch| format!("--exclude={branch}"));
         let max_count = format!("--max-count={}", MAX_LISTED + 1);
         let mut words = vec!["log", "--ignore-missing", "--stdin", "--format=%h %s", &max_count];
         words.extend(tips);
         words.push("--not");
-        words.extend(except.as_deref());
+        words.extend(exclude_option.as_deref());
         words.extend(["--branches", "--remotes", "--tags"]);
         let command =
             Command { stdin: Some(exclusions.into_bytes()), ..self.git_command(true, words) };
@@ -99,36 +99,37 @@ impl Git<'_> {
             .filter_map(|line| line.strip_prefix(b"S ").or_else(|| line.strip_prefix(b"h ")))
             .map(path_from_bytes)
             .collect();
-        let others = self
+        let untracked = self
             .query(host, &["ls-files", "--others", "--directory", "-z"])?
             .require("cannot list the files of the checkout")?;
-        if others.stdout.is_empty() && unchecked_files.is_empty() {
+        if untracked.stdout.is_empty() && unchecked_files.is_empty() {
             return Ok(Vec::new());
         }
         let differences = self.differences(host, names, before, after)?;
         let removed_paths: HashSet<&Path> = differences
             .iter()
-            .filter(|one| one.before.0 != ABSENT_MODE)
-            .map(|one| one.path.as_path())
+            .filter(|difference| difference.before.0 != ABSENT_MODE)
+            .map(|difference| difference.path.as_path())
             .collect();
         let (mut lost, mut dirs) = (Vec::new(), HashSet::new());
-        for one in &differences {
-            let is_known = one.before.0 != ABSENT_MODE;
+        for difference in &differences {
+            let is_known = difference.before.0 != ABSENT_MODE;
             if is_known
-                && unchecked_files.contains(&one.path)
-                && self.has_content(host, &one.path, &one.before.1)? == Some(false)
+                && unchecked_files.contains(&difference.path)
+                && self.has_content(host, &difference.path, &difference.before.1)? == Some(false)
             {
-                lost.push(one.path.clone());
+                lost.push(difference.path.clone());
             }
-            if one.after.0 == ABSENT_MODE || one.after.0 == SUBMODULE_MODE {
+            if difference.after.0 == ABSENT_MODE || difference.after.0 == SUBMODULE_MODE {
                 continue;
             }
-            match self.find_blocking_path(host, &one.path, &mut dirs, &removed_paths) {
+            match self.find_blocking_path(host, &difference.path, &mut dirs, &removed_paths) {
                 Some(other) => lost.push(other),
                 None if is_known => {}
                 None => {
-                    let same = self.has_content(host, &one.path, &one.after.1)?;
-                    lost.extend((same == Some(false)).then(|| one.path.clone()));
+                    let content_matches =
+                        self.has_content(host, &difference.path, &difference.after.1)?;
+                    lost.extend((content_matches == Some(false)).then(|| difference.path.clone()));
                 }
             }
         }
@@ -147,15 +148,15 @@ impl Git<'_> {
         dirs: &mut HashSet<PathBuf>,
         removed_paths: &HashSet<&Path>,
     ) -> Option<PathBuf> {
-        let above: Vec<&Path> =
-            path.ancestors().skip(1).filter(|above| !above.as_os_str().is_empty()).collect();
-        for above in above.into_iter().rev() {
-            if dirs.contains(above) {
+        let ancestors: Vec<&Path> =
+            path.ancestors().skip(1).filter(|ancestor| !ancestor.as_os_str().is_empty()).collect();
+        for ancestor in ancestors.into_iter().rev() {
+            if dirs.contains(ancestor) {
                 continue;
             }
-            match host.files().stat(&self.dest.join(above)).ok().flatten()?.kind {
-                FileKind::Directory => drop(dirs.insert(above.to_path_buf())),
-                _ => return (!removed_paths.contains(above)).then(|| above.to_path_buf()),
+            match host.files().stat(&self.dest.join(ancestor)).ok().flatten()?.kind {
+                FileKind::Directory => drop(dirs.insert(ancestor.to_path_buf())),
+                _ => return (!removed_paths.contains(ancestor)).then(|| ancestor.to_path_buf()),
             }
         }
         let existing = host.files().stat(&self.dest.join(path)).ok().flatten()?;
@@ -227,9 +228,9 @@ impl Git<'_> {
             "cannot tell which files of {} the version {after} has as well",
             self.display_path()
         );
-        let compared = ["diff-tree", "-r", "--raw", "--no-renames", "-z", before, after];
+        let diff_args = ["diff-tree", "-r", "--raw", "--no-renames", "-z", before, after];
         if self.query(host, &["cat-file", "-e", &format!("{after}^{{commit}}")])?.success() {
-            return Ok(differences(&self.query(host, &compared)?.require(&error_context)?.stdout));
+            return Ok(differences(&self.query(host, &diff_args)?.require(&error_context)?.stdout));
         }
         let objects = self
             .query(host, &["rev-parse", "--git-path", "objects"])?
@@ -243,10 +244,10 @@ impl Git<'_> {
             Command { cwd: Some(dir.path().to_path_buf()), ..command }
         };
         host.query(&scratch_git(&["init", "--quiet", "--bare", "."]))?.require(&error_context)?;
-        let url = self.address.url.as_str();
+        let url = self.repo_url.url.as_str();
         let name = names.iter().find(|(name, commit)| commit == after && name.starts_with("refs/"));
         let name = name.map_or(after, |(name, _)| name.trim_end_matches("^{}"));
-        let one = host.query(&scratch_git(&[
+        let fetch_output = host.query(&scratch_git(&[
             "fetch",
             "--quiet",
             "--depth=1",
@@ -255,12 +256,12 @@ impl Git<'_> {
             url,
             name,
         ]))?;
-        if !one.success() {
+        if !fetch_output.success() {
             // A server may refuse to send single commits, and cannot resolve abbreviated hashes.
             host.query(&scratch_git(&["fetch", "--quiet", "--force", url, "+refs/*:refs/*"]))?
                 .require(&error_context)?;
         }
-        Ok(differences(&host.query(&scratch_git(&compared))?.require(&error_context)?.stdout))
+        Ok(differences(&host.query(&scratch_git(&diff_args))?.require(&error_context)?.stdout))
     }
 }
 

@@ -6,17 +6,18 @@ use protocol::outcome::{Failure, ModuleError};
 
 impl Git<'_> {
     /// Runs `git ls-remote` and returns the remote's refs as (ref name, object hash). It runs in
-    /// the checkout if `inside` is true.
+    /// the checkout if `in_repository` is true.
     pub(super) fn list_remote_refs(
         &self,
         host: &mut Host,
-        inside: bool,
+        in_repository: bool,
     ) -> Result<Vec<(String, String)>, ModuleError> {
-        let output =
-            host.query(&self.git_command(inside, ["ls-remote", "--", self.address.url.as_str()]))?;
+        let output = host.query(
+            &self.git_command(in_repository, ["ls-remote", "--", self.repo_url.url.as_str()]),
+        )?;
         let output = match self
             .require_trusted_owner(output)?
-            .require(&format!("cannot ask the repository {}", self.address.url))
+            .require(&format!("cannot ask the repository {}", self.repo_url.url))
         {
             // An earlier task may still provide the key, the host name or the repository itself.
             Err(ModuleError::Failed(failure)) => return Err(host.defer_failure(*failure)),
@@ -35,41 +36,42 @@ impl Git<'_> {
         names: &[(String, String)],
     ) -> Result<(String, bool), ModuleError> {
         let version = self.args.version.as_str();
-        let of = |name: String| {
+        let commit_for_ref = |name: String| {
             names.iter().find(|(known, _)| *known == name).map(|(_, commit)| commit.clone())
         };
         if version == "HEAD" {
-            return of("HEAD".into())
+            return commit_for_ref("HEAD".into())
                 .map(|commit| (commit, true))
                 .ok_or_else(|| self.unknown_version());
         }
-        if let Some(commit) = of(format!("refs/heads/{version}")) {
+        if let Some(commit) = commit_for_ref(format!("refs/heads/{version}")) {
             return Ok((commit, true));
         }
         // A local name from `refspec` has a different name on the remote.
-        let fetched = self
+        let refspec_match = self
             .args
             .refspec
             .iter()
             .filter_map(|spec| spec.split_once(':'))
-            .find(|(_, here)| *here == version);
-        if let Some((source_ref, _)) = fetched {
+            .find(|(_, local_ref)| *local_ref == version);
+        if let Some((source_ref, _)) = refspec_match {
             let source_ref = source_ref.trim_start_matches('+');
-            let commit = of(source_ref.to_string())
-                .or_else(|| of(format!("refs/heads/{source_ref}")))
-                .or_else(|| of(format!("refs/tags/{source_ref}")));
+            let commit = commit_for_ref(source_ref.to_string())
+                .or_else(|| commit_for_ref(format!("refs/heads/{source_ref}")))
+                .or_else(|| commit_for_ref(format!("refs/tags/{source_ref}")));
             return commit.map(|commit| (commit, false)).ok_or_else(|| self.unknown_version());
         }
         // An annotated tag's commit is listed under `NAME^{}`.
-        let commit = |name: String| of(format!("{name}^{{}}")).or_else(|| of(name));
+        let commit =
+            |name: String| commit_for_ref(format!("{name}^{{}}")).or_else(|| commit_for_ref(name));
         let tracked = version
             .strip_prefix(&format!("{}/", self.args.remote))
             .map(|branch| format!("refs/heads/{branch}"));
-        let written =
+        let candidate_refs =
             [format!("refs/tags/{version}"), version.to_string(), format!("refs/{version}")]
                 .into_iter()
                 .chain(tracked);
-        let tag = written.into_iter().find_map(commit);
+        let tag = candidate_refs.into_iter().find_map(commit);
         // Git accepts abbreviated hashes of at least four digits.
         let is_commit = version.len() >= 4 && version.chars().all(|c| c.is_ascii_hexdigit());
         tag.or_else(|| is_commit.then(|| version.to_string()))
@@ -101,7 +103,7 @@ impl Git<'_> {
         let version = &self.args.version;
         Failure::new(format!(
             "the repository {} has no branch, tag or commit `{version}`",
-            self.address.url
+            self.repo_url.url
         ))
         .with("msg", format!("Could not determine remote revision for {version}"))
         .into()
@@ -115,9 +117,9 @@ impl Git<'_> {
             .filter(|(_, commit)| commit == head)
             .filter_map(|(name, _)| name.strip_prefix("refs/heads/"));
         let heads: Vec<&str> = heads.collect();
-        let usual =
+        let conventional =
             ["main", "master", "trunk", "devel"].into_iter().find(|name| heads.contains(name));
-        usual.or(heads.first().copied()).map(str::to_string)
+        conventional.or(heads.first().copied()).map(str::to_string)
     }
 
     /// Returns `version` as a branch name, or for `HEAD` the remote's default branch if one is

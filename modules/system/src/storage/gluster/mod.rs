@@ -15,7 +15,7 @@ pub(crate) fn gluster<'a>(words: impl IntoIterator<Item = &'a str>) -> Command {
 /// Runs a read-only `gluster` command and returns its output. A missing program or unreachable
 /// daemon is an error, or unknown in a plan that may still start it.
 pub(crate) fn query(command: &Command, host: &mut Host) -> Result<Output, ModuleError> {
-    let output = host.query(command).map_err(|halt| match halt {
+    let output = host.query(command).map_err(|error| match error {
         ModuleError::Failed(failure) => {
             host.defer_failure(failure.hint("the package is glusterfs-server"))
         }

@@ -40,7 +40,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Err(ModuleError::Unknown(_)) => read_state_names("peers", host)?,
         Err(failed) => return Err(failed),
     };
-    let own = own_names(host)?;
+    let local_names = own_names(host)?;
     let present = args.state == State::Present;
     for node in &args.nodes {
         let known = host.remembered("gluster peer", node);
@@ -48,7 +48,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Some(known) => known.truthy(),
             None => peers.contains(node) || is_among(node, &peers, host)?,
         };
-        if existing == present || own.contains(node) || present && is_among(node, &own, host)? {
+        if existing == present
+            || local_names.contains(node)
+            || present && is_among(node, &local_names, host)?
+        {
             continue;
         }
         let state = |on: bool| if on { Value::str("in the pool") } else { Value::Null };
@@ -65,7 +68,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                     let words = ["peer", "detach", node.as_str(), "force"];
                     return run_change(if args.force { &words } else { &words[..3] }, host);
                 }
-                run_change(&["peer", "probe", node], host).map_err(|halt| match halt {
+                run_change(&["peer", "probe", node], host).map_err(|error| match error {
                     ModuleError::Failed(failure) => Failure::hint(
                         *failure,
                         "is glusterd running on that node, and can all hosts resolve each other's names?",
@@ -101,13 +104,15 @@ fn is_among(node: &str, hosts: &[String], host: &mut Host) -> Result<bool, Modul
         &host.files().read(Path::new("/etc/hosts")).ok().flatten().unwrap_or_default(),
     )
     .into_owned();
-    let of_list = |names: &[String]| {
+    let hosts_file_addresses = |names: &[String]| {
         let lines = listed.lines().map(|line| {
             line.split('#').next().unwrap_or_default().split_whitespace().collect::<Vec<_>>()
         });
-        let named = lines
+        let matching_lines = lines
             .filter(|words| words.iter().skip(1).any(|word| names.iter().any(|name| name == word)));
-        named.filter_map(|words| words.first().map(ToString::to_string)).collect::<Vec<_>>()
+        matching_lines
+            .filter_map(|words| words.first().map(ToString::to_string))
+            .collect::<Vec<_>>()
     };
     let mut addresses = |names: &[String]| -> Result<Vec<String>, ModuleError> {
         let mut words = vec!["getent".to_string(), "ahosts".to_string()];
@@ -115,11 +120,13 @@ fn is_among(node: &str, hosts: &[String], host: &mut Host) -> Result<bool, Modul
         let output = host.query(&Command::new(words))?.text();
         let resolved =
             output.lines().filter_map(|line| line.split_whitespace().next()).map(str::to_string);
-        Ok(resolved.chain(of_list(names)).collect())
+        Ok(resolved.chain(hosts_file_addresses(names)).collect())
     };
-    let own = addresses(&[node.to_string()])?;
-    let others = addresses(hosts)?;
-    Ok(own.iter().any(|address| others.contains(address) || hosts.contains(address)))
+    let node_addresses = addresses(&[node.to_string()])?;
+    let host_addresses = addresses(hosts)?;
+    Ok(node_addresses
+        .iter()
+        .any(|address| host_addresses.contains(address) || hosts.contains(address)))
 }
 
 #[cfg(test)]

@@ -145,7 +145,7 @@ fn observe(name: &str, host: &mut Host) -> Result<Option<Volume>, ModuleError> {
         {
             Ok(None)
         }
-        Err(halt) => Err(halt),
+        Err(error) => Err(error),
     }
 }
 
@@ -234,16 +234,16 @@ fn add_bricks(
     let name = args.name.as_str();
     let new: Vec<&String> =
         wanted.iter().filter(|brick| !existing.bricks.contains(brick)).collect();
-    let left: Vec<&str> = existing
+    let unlisted_bricks: Vec<&str> = existing
         .bricks
         .iter()
         .filter(|brick| !wanted.is_empty() && !wanted.contains(brick))
         .map(String::as_str)
         .collect();
-    if !left.is_empty() {
+    if !unlisted_bricks.is_empty() {
         host.warn(format!(
             "the volume {name} keeps bricks that are not declared: {}",
-            left.join(", ")
+            unlisted_bricks.join(", ")
         ));
     }
     if new.is_empty() {
@@ -278,7 +278,7 @@ fn add_bricks(
 fn set_options(args: &Args, existing: &Volume, host: &mut Host) -> Result<(), ModuleError> {
     let name = args.name.as_str();
     let mut change = Change::new(Action::Update, "gluster volume", name);
-    let mut sets: Vec<Vec<String>> = Vec::new();
+    let mut commands: Vec<Vec<String>> = Vec::new();
     for (option, value) in &args.options {
         let option = option.to_string();
         let value = match value.reveal() {
@@ -289,54 +289,55 @@ fn set_options(args: &Args, existing: &Volume, host: &mut Host) -> Result<(), Mo
         let is_named = |name: &str| {
             name == option || name.strip_suffix(&option).is_some_and(|before| before.ends_with('.'))
         };
-        let now = existing
+        let current = existing
             .options
             .iter()
             .find(|(name, _)| is_named(name))
             .map(|(_, value)| value.clone());
-        if now.as_ref() != Some(&value)
+        if current.as_ref() != Some(&value)
             && host
                 .remembered("gluster option", &format!("{name} {option}"))
                 .is_none_or(|v| v != value.as_str().into())
         {
-            change = change.field(&option, now, value.as_str());
+            change = change.field(&option, current, value.as_str());
             host.set_planned_state(
                 "gluster option",
                 &format!("{name} {option}"),
                 value.as_str().into(),
             );
-            sets.push(vec!["volume".into(), "set".into(), name.into(), option, value]);
+            commands.push(vec!["volume".into(), "set".into(), name.into(), option, value]);
         }
     }
     if let Some(quota) = &args.quota {
         let enabled = existing.options.iter().any(|(n, v)| n == "features.quota" && v == "on");
         let dir = args.directory.clone().unwrap_or_else(|| "/".into());
-        let now = if enabled { current_quota(name, &dir, host)? } else { None };
-        let is_same = |now: &String| {
-            now == quota || parse_size(now).is_some() && parse_size(now) == parse_size(quota)
+        let current = if enabled { current_quota(name, &dir, host)? } else { None };
+        let is_same = |current: &String| {
+            current == quota
+                || parse_size(current).is_some() && parse_size(current) == parse_size(quota)
         };
-        if !now.as_ref().is_some_and(is_same)
+        if !current.as_ref().is_some_and(is_same)
             && host.remembered("gluster quota", &format!("{name} {dir}")).is_none()
         {
-            change = change.field(&format!("quota {dir}"), now, quota.as_str());
+            change = change.field(&format!("quota {dir}"), current, quota.as_str());
             host.set_planned_state(
                 "gluster quota",
                 &format!("{name} {dir}"),
                 quota.as_str().into(),
             );
-            sets.extend(
+            commands.extend(
                 (!enabled).then(|| ["volume", "quota", name, "enable"].map(String::from).to_vec()),
             );
-            sets.push(
+            commands.push(
                 ["volume", "quota", name, "limit-usage", &dir, quota].map(String::from).to_vec(),
             );
         }
     }
-    if sets.is_empty() {
+    if commands.is_empty() {
         return Ok(());
     }
     host.record(change);
-    for words in &sets {
+    for words in &commands {
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         run_change(&words, host)?;
     }

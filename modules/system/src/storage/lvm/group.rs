@@ -72,9 +72,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         devices.sort();
         Ok(Value::from(devices))
     };
-    let now = host.setting(setting, observe)?;
+    let current = host.setting(setting, observe)?;
     if args.state == State::Absent {
-        let group = if now == Value::Null { None } else { Group::read(&args.vg, host)? };
+        let group = if current == Value::Null { None } else { Group::read(&args.vg, host)? };
         let group_exists = group.is_some();
         if !args.force && group.is_some_and(|group| group.volumes > 0) {
             let message =
@@ -95,11 +95,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 ));
             }
         }
-        let act = |_: &Value| vec![Command::new(["vgremove", "--force", "--yes", &args.vg])];
-        host.converge_setting(setting, &Value::Null, observe, act)?;
+        let build_commands =
+            |_: &Value| vec![Command::new(["vgremove", "--force", "--yes", &args.vg])];
+        host.converge_setting(setting, &Value::Null, observe, build_commands)?;
         return Ok(Outcome::new());
     }
-    if now == Value::Null && args.pvs.is_none() {
+    if current == Value::Null && args.pvs.is_none() {
         return Err(ModuleError::failed("No physical volumes given."));
     }
     if let Some(pvs) = &args.pvs {
@@ -117,7 +118,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             )));
         }
         let existing: Vec<String> =
-            now.as_list().unwrap_or_default().iter().map(Value::to_string).collect();
+            current.as_list().unwrap_or_default().iter().map(Value::to_string).collect();
         if !args.remove_extra_pvs {
             wanted.extend(
                 existing.iter().filter(|name| !wanted.contains(name)).cloned().collect::<Vec<_>>(),
@@ -127,24 +128,32 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let known: Vec<&String> = known.iter().map(|(name, _)| name).collect();
         let sets_autoactivation =
             args.vg_options.as_ref().is_some_and(|options| options.contains("--setautoactivation"));
-        let disable_autoactivation = now == Value::Null
+        let disable_autoactivation = current == Value::Null
             && args.state == State::Inactive
             && !sets_autoactivation
             && supports_autoactivation(host)?;
-        let lost = check_devices(
+        let devices_to_wipe = check_devices(
             args,
             wanted.iter().filter(|name| !known.contains(name) && !existing.contains(name)),
             host,
         )?;
-        let act = |before: &Value| {
-            group_commands(args, before, &wanted, &existing, &known, &lost, disable_autoactivation)
+        let build_commands = |before: &Value| {
+            group_commands(
+                args,
+                before,
+                &wanted,
+                &existing,
+                &known,
+                &devices_to_wipe,
+                disable_autoactivation,
+            )
         };
-        host.converge_setting(setting, &Value::from(wanted.clone()), observe, act)?;
+        host.converge_setting(setting, &Value::from(wanted.clone()), observe, build_commands)?;
         if args.pvresize {
             wanted.iter().try_for_each(|device| resize_physical_volume(device, host))?;
         }
     }
-    for (asked, of, command) in [
+    for (is_requested, subject, command) in [
         (args.reset_vg_uuid, "group", vec!["vgchange", "--uuid", &args.vg]),
         (
             args.reset_pv_uuid,
@@ -152,10 +161,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             vec!["pvchange", "--uuid", "--select", &format!("vg_name={}", args.vg)],
         ),
     ] {
-        if asked {
+        if is_requested {
             let change = Change::new(Action::Update, "volume group", args.vg.as_str()).field(
                 "identity",
-                format!("that of its {of}"),
+                format!("that of its {subject}"),
                 "(new)",
             );
             host.apply_with_commands(change, &[Command::new(command)])?;
@@ -164,7 +173,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if matches!(args.state, State::Active | State::Inactive) {
         activate(&args.vg, args.state == State::Active, host)?;
         // A new group is already created with the right setting.
-        if now != Value::Null && supports_autoactivation(host)? {
+        if current != Value::Null && supports_autoactivation(host)? {
             set_autoactivation(&args.vg, args.state == State::Active, host)?;
         }
     }
@@ -178,7 +187,7 @@ fn check_devices<'a>(
     devices: impl Iterator<Item = &'a String>,
     host: &mut Host,
 ) -> Result<Vec<String>, ModuleError> {
-    let mut lost = Vec::new();
+    let mut devices_to_wipe = Vec::new();
     for device in devices {
         if host.is_planned_physical(device) {
             continue;
@@ -190,11 +199,11 @@ fn check_devices<'a>(
                 described(&found),
                 "a physical volume of LVM",
             ));
-            lost.push(device.clone());
+            devices_to_wipe.push(device.clone());
         }
         host.plan_signatures(device, &["LVM2_member"]);
     }
-    Ok(lost)
+    Ok(devices_to_wipe)
 }
 
 /// Lists all physical volumes as (device, volume group). The group is empty for an unassigned one.
@@ -207,35 +216,36 @@ fn list_physical_volumes(host: &mut Host) -> Result<Vec<(String, String)>, Modul
 }
 
 /// Returns the commands that create, extend or reduce the group from the devices `existing` to
-/// `wanted`. `known` are physical volumes already, `lost` are wiped first, and `disable_autoactivation` turns off a
-/// new group's autoactivation.
+/// `wanted`. `physical_volumes` are physical volumes already, `devices_to_wipe` are wiped first,
+/// and `disable_autoactivation` turns off a new group's autoactivation.
 fn group_commands(
     args: &Args,
     before: &Value,
     wanted: &[String],
     existing: &[String],
-    known: &[&String],
-    lost: &[String],
+    physical_volumes: &[&String],
+    devices_to_wipe: &[String],
     disable_autoactivation: bool,
 ) -> Vec<Command> {
     let new: Vec<String> = wanted.iter().filter(|name| !existing.contains(name)).cloned().collect();
     let old: Vec<String> = existing.iter().filter(|name| !wanted.contains(name)).cloned().collect();
-    let with = |words: &[&str], options: Vec<String>, names: &[String]| {
+    let build_command = |words: &[&str], options: Vec<String>, names: &[String]| {
         let words = words.iter().map(|word| word.to_string());
         Command::new(words.chain(options).chain(names.iter().cloned()))
     };
-    let raw: Vec<&String> = new.iter().filter(|name| !known.contains(name)).collect();
-    let mut steps: Vec<Command> = lost.iter().map(|name| wipe_command(name)).collect();
+    let uninitialized: Vec<&String> =
+        new.iter().filter(|name| !physical_volumes.contains(name)).collect();
+    let mut steps: Vec<Command> = devices_to_wipe.iter().map(|name| wipe_command(name)).collect();
     // If pvcreate still finds a signature, it prompts, and without an answer it leaves the device
     // unchanged.
-    let creation = |name| {
-        with(
+    let pvcreate_command = |name| {
+        build_command(
             &["pvcreate"],
             split_options(args.pv_options.as_deref()).collect(),
             std::slice::from_ref(name),
         )
     };
-    steps.extend(raw.into_iter().map(creation));
+    steps.extend(uninitialized.into_iter().map(pvcreate_command));
     if *before == Value::Null {
         let size = args.pesize.to_lowercase();
         let size = if size.ends_with(|c: char| c.is_ascii_digit()) { size + "m" } else { size };
@@ -248,14 +258,14 @@ fn group_commands(
             .chain(autoactivation_args)
             .chain(["-s".to_string(), size, args.vg.clone()])
             .collect();
-        steps.push(with(&["vgcreate"], options, &new));
+        steps.push(build_command(&["vgcreate"], options, &new));
         return steps;
     }
     if !new.is_empty() {
-        steps.push(with(&["vgextend", &args.vg], Vec::new(), &new));
+        steps.push(build_command(&["vgextend", &args.vg], Vec::new(), &new));
     }
     if !old.is_empty() {
-        steps.push(with(&["vgreduce", "--force", &args.vg], Vec::new(), &old));
+        steps.push(build_command(&["vgreduce", "--force", &args.vg], Vec::new(), &old));
     }
     steps
 }
@@ -270,18 +280,18 @@ fn resize_physical_volume(device: &str, host: &mut Host) -> Result<(), ModuleErr
             .find(|row| row.first().is_some_and(|name| name == device))
             .unwrap_or_default())
     };
-    let now = row(host)?;
-    if now.is_empty() {
+    let current = row(host)?;
+    if current.is_empty() {
         // The plan has yet to create the physical volume, which will then fill the device.
         return Ok(());
     }
-    let (size, whole, start, extent) = (
-        numeric_field(&now, 1),
-        numeric_field(&now, 2),
-        numeric_field(&now, 3),
-        numeric_field(&now, 4).max(1),
+    let (size, device_size, start, extent) = (
+        numeric_field(&current, 1),
+        numeric_field(&current, 2),
+        numeric_field(&current, 3),
+        numeric_field(&current, 4).max(1),
     );
-    let usable = whole.saturating_sub(start) / extent * extent;
+    let usable = device_size.saturating_sub(start) / extent * extent;
     if usable <= size {
         return Ok(());
     }
@@ -297,9 +307,13 @@ fn activate(vg: &str, active: bool, host: &mut Host) -> Result<(), ModuleError> 
     let setting = Setting { kind: "volume group", name: vg, field: "active" };
     let observe = |host: &mut Host| {
         let rows = query_report("lvs", "lv_name,lv_attr", Some(vg), host)?;
-        let is =
+        let is_active =
             |row: &Vec<String>| row.get(1).is_some_and(|attr| attr.chars().nth(4) == Some('a'));
-        Ok(Value::Bool(if active { rows.iter().all(is) } else { rows.iter().any(is) }))
+        Ok(Value::Bool(if active {
+            rows.iter().all(is_active)
+        } else {
+            rows.iter().any(is_active)
+        }))
     };
     let word = if active { "y" } else { "n" };
     host.converge_setting(setting, &active.into(), observe, |_| {
@@ -318,11 +332,11 @@ fn set_autoactivation(vg: &str, active: bool, host: &mut Host) -> Result<(), Mod
     let setting = Setting { kind: "volume group", name: vg, field: "active at boot" };
     let observe = |host: &mut Host| {
         let rows = query_report("vgs", "vg_name,vg_autoactivation", None, host)?;
-        let is = |row: &Vec<String>| {
+        let has_autoactivation = |row: &Vec<String>| {
             row.first().is_some_and(|name| name == vg)
                 && row.get(1).is_some_and(|word| word == "enabled")
         };
-        Ok(Value::Bool(rows.iter().any(is)))
+        Ok(Value::Bool(rows.iter().any(has_autoactivation)))
     };
     let word = if active { "y" } else { "n" };
     host.converge_setting(setting, &active.into(), observe, |_| {

@@ -8,12 +8,12 @@ use host::{Command, Host};
 use protocol::outcome::{Failure, ModuleError};
 use std::path::Path;
 
-/// Runs `lvs`, `vgs` or `pvs` and returns its rows of `fields`, with sizes in bytes. `of` restricts
-/// it to one volume group; a missing group gives no rows.
+/// Runs `lvs`, `vgs` or `pvs` and returns its rows of `fields`, with sizes in bytes. `target`
+/// restricts it to one volume group; a missing group gives no rows.
 fn query_report(
     tool: &str,
     fields: &str,
-    of: Option<&str>,
+    target: Option<&str>,
     host: &mut Host,
 ) -> Result<Vec<Vec<String>>, ModuleError> {
     if !host.has_program(tool) {
@@ -21,7 +21,7 @@ fn query_report(
     }
     let mut argv =
         vec![tool, "--noheadings", "--nosuffix", "--units", "b", "--separator", ";", "-o", fields];
-    argv.extend(of);
+    argv.extend(target);
     let output = host.query(&Command::new(argv))?;
     // LVM exits with 5 and prints "not found" for a missing group.
     if output.code == 5 && output.errors().contains("not found") {
@@ -71,7 +71,7 @@ pub(crate) fn canonical_device(name: &str, host: &mut Host) -> Result<String, Mo
     }
     if host.files().stat_followed(Path::new(name))?.is_none() {
         return Err(match host.pending_creator(HostObject::Path(Path::new(name))) {
-            Some(why) => ModuleError::Unknown(format!("the device {name} ({why})")),
+            Some(reason) => ModuleError::Unknown(format!("the device {name} ({reason})")),
             None => Failure::new(format!("Device {name} not found.")).into(),
         });
     }
@@ -86,9 +86,9 @@ fn physical_volume_rows(fields: &str, host: &mut Host) -> Result<Vec<Vec<String>
     for name in rows.iter_mut().filter_map(|row| row.first_mut()) {
         // LVM reports no path for a missing device.
         let path = std::path::absolute(&*name).ok().filter(|_| name.starts_with('/'));
-        let real = path.and_then(|path| host.files().followed(&path).ok());
-        if let Some(real) = real {
-            *name = host.kernel_name(&real).display().to_string();
+        let resolved_path = path.and_then(|path| host.files().followed(&path).ok());
+        if let Some(resolved_path) = resolved_path {
+            *name = host.kernel_name(&resolved_path).display().to_string();
         }
     }
     Ok(rows)

@@ -59,7 +59,7 @@ module! {
 enum Sign {
     Plus,
     Minus,
-    Exactly,
+    Absolute,
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -85,8 +85,9 @@ struct Volume {
 /// Reads a logical volume's size and state from `lvs`; `None` if it does not exist.
 fn read_volume(vg: &str, name: &str, host: &mut Host) -> Result<Option<Volume>, ModuleError> {
     let rows = query_report("lvs", "lv_name,lv_size,lv_attr,pool_lv", Some(vg), host)?;
-    let row =
-        rows.iter().find(|row| row.first().is_some_and(|own| own.trim_matches(['[', ']']) == name));
+    let row = rows
+        .iter()
+        .find(|row| row.first().is_some_and(|row_name| row_name.trim_matches(['[', ']']) == name));
     Ok(row.map(|row| Volume {
         size: numeric_field(row, 1),
         active: match row.get(2).and_then(|attr| attr.chars().nth(4)) {
@@ -113,9 +114,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let Some(name) = args.snapshot.as_ref().or(args.lv.as_ref()).or(args.thinpool.as_ref()) else {
         return Err(ModuleError::failed("one of the following is required: lv, thinpool"));
     };
-    let full = format!("{}/{name}", args.vg);
-    let setting = Setting { kind: "logical volume", name: &full, field: "size" };
-    let known = host.remembered(setting.kind, &format!("{full} size"));
+    let full_name = format!("{}/{name}", args.vg);
+    let setting = Setting { kind: "logical volume", name: &full_name, field: "size" };
+    let known = host.remembered(setting.kind, &format!("{full_name} size"));
     let Some(group) = Group::read(&args.vg, host)? else {
         let failure = Failure::new(format!("Volume group {} does not exist.", args.vg));
         return match (args.state, known) {
@@ -136,14 +137,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             return Err(Failure::new(message).hint("what is on it would be lost").into());
         }
         if present {
-            host.require_unmounted(&format!("/dev/{full}"))?;
+            host.require_unmounted(&format!("/dev/{full_name}"))?;
         }
-        let act = |_: &Value| vec![Command::new(["lvremove", "--force", "--yes", &full])];
+        let build_commands =
+            |_: &Value| vec![Command::new(["lvremove", "--force", "--yes", &full_name])];
         host.converge_setting(
             setting,
             &Value::Null,
             |host| observed_size(&args.vg, name, None, host),
-            act,
+            build_commands,
         )?;
         return Ok(Outcome::new());
     }
@@ -156,10 +158,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         })?),
         _ => None,
     };
-    let now = existing.as_ref().map(|existing| existing.size);
-    let target = size
-        .as_ref()
-        .map(|size| size.target_bytes(now, &group, origin.as_ref().map(|origin| origin.size)));
+    let current_size = existing.as_ref().map(|existing| existing.size);
+    let target = size.as_ref().map(|size| {
+        size.target_bytes(current_size, &group, origin.as_ref().map(|origin| origin.size))
+    });
     let Some(existing) = existing else {
         if !present {
             create(args, name, size.as_ref(), target, &group, origin.as_ref(), host)?;
@@ -179,7 +181,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         };
         let flag = if args.active { "-ay" } else { "-an" };
         host.converge_setting(setting, &args.active.into(), observe, |_| {
-            vec![Command::new(["lvchange", flag, &full])]
+            vec![Command::new(["lvchange", flag, &full_name])]
         })?;
     }
     Ok(Outcome::new())
@@ -187,16 +189,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Resolves devices to the names that LVM uses, keeping any extent range, as in `/dev/sdb:0-99`.
 fn resolve_devices(names: &[String], host: &mut Host) -> Result<Vec<String>, ModuleError> {
-    let one = |name: &String, host: &mut Host| {
-        let (path, pieces) = name
+    let resolve_device = |name: &String, host: &mut Host| {
+        let (path, extent_ranges) = name
             .split_once(':')
-            .map_or((name.as_str(), None), |(path, pieces)| (path, Some(pieces)));
+            .map_or((name.as_str(), None), |(path, extent_ranges)| (path, Some(extent_ranges)));
         // Anything other than a path is an LVM tag, which selects the devices that have it.
         let path =
             if path.starts_with('/') { canonical_device(path, host)? } else { path.to_string() };
-        Ok(pieces.map_or(path.clone(), |pieces| format!("{path}:{pieces}")))
+        Ok(extent_ranges.map_or(path.clone(), |extent_ranges| format!("{path}:{extent_ranges}")))
     };
-    names.iter().map(|name| one(name, host)).collect()
+    names.iter().map(|name| resolve_device(name, host)).collect()
 }
 
 /// Returns the volume's size in bytes, or null if it does not exist. `wanted` is (size, tolerance):
@@ -208,7 +210,7 @@ fn observed_size(
     host: &mut Host,
 ) -> Result<Value, ModuleError> {
     let size = read_volume(vg, name, host)?.map(|existing| match wanted {
-        Some((wanted, slack)) if existing.size.abs_diff(wanted) <= slack => wanted,
+        Some((wanted, tolerance)) if existing.size.abs_diff(wanted) <= tolerance => wanted,
         _ => existing.size,
     });
     Ok(size.map_or(Value::Null, |size| Value::from(size as i64)))
@@ -244,11 +246,11 @@ fn create(
     let full = format!("{}/{name}", args.vg);
     let setting = Setting { kind: "logical volume", name: &full, field: "size" };
     let wanted = target.or(origin.map(|origin| origin.size)).unwrap_or(0);
-    let act = |_: &Value| vec![lvcreate_command(args, name, target, thin_snapshot)];
+    let build_commands = |_: &Value| vec![lvcreate_command(args, name, target, thin_snapshot)];
     let observe = |host: &mut Host| {
         observed_size(&args.vg, name, Some((wanted, rounding_tolerance(args, group))), host)
     };
-    host.converge_setting(setting, &Value::from(wanted as i64), observe, act).map(|_| ())
+    host.converge_setting(setting, &Value::from(wanted as i64), observe, build_commands).map(|_| ())
 }
 
 /// Builds the `lvcreate` command for a plain volume, thin volume, thin pool or snapshot of `target`
@@ -321,7 +323,7 @@ fn resize(
             .into());
     }
     let setting = Setting { kind: "logical volume", name: &full, field: "size" };
-    let act = |_: &Value| {
+    let build_commands = |_: &Value| {
         let mut argv = vec![if grows { "lvextend" } else { "lvreduce" }.to_string()];
         argv.extend((!grows).then(|| "--force".to_string()));
         argv.extend(args.resizefs.then(|| "--resizefs".to_string()));
@@ -336,7 +338,7 @@ fn resize(
     let observe = |host: &mut Host| observed_size(&args.vg, name, Some((target, 0)), host);
     if args.opts.is_none() {
         return host
-            .converge_setting(setting, &Value::from(target as i64), observe, act)
+            .converge_setting(setting, &Value::from(target as i64), observe, build_commands)
             .map(|_| ());
     }
     let observe = |host: &mut Host| {
@@ -347,34 +349,34 @@ fn resize(
             host,
         )
     };
-    host.converge_setting(setting, &Value::from(target as i64), observe, act).map(|_| ())
+    host.converge_setting(setting, &Value::from(target as i64), observe, build_commands).map(|_| ())
 }
 
 impl Size {
     fn parse(text: &str) -> Result<Size, String> {
-        let bad = || format!("Bad size specification of '{text}'");
+        let size_error = || format!("Bad size specification of '{text}'");
         let (sign, rest) = match text.as_bytes().first() {
             Some(b'+') => (Sign::Plus, &text[1..]),
             Some(b'-') => (Sign::Minus, &text[1..]),
-            _ => (Sign::Exactly, text),
+            _ => (Sign::Absolute, text),
         };
-        if let Some((percent, whole)) = rest.split_once('%') {
-            let percent: u64 = percent.parse().map_err(|_| bad())?;
-            let whole = whole.to_uppercase();
-            if percent > 100 && sign == Sign::Exactly && whole != "ORIGIN" {
+        if let Some((percent, percent_base)) = rest.split_once('%') {
+            let percent: u64 = percent.parse().map_err(|_| size_error())?;
+            let percent_base = percent_base.to_uppercase();
+            if percent > 100 && sign == Sign::Absolute && percent_base != "ORIGIN" {
                 return Err("Size percentage cannot be larger than 100%".into());
             }
-            if !["VG", "PVS", "FREE", "ORIGIN"].contains(&whole.as_str()) {
+            if !["VG", "PVS", "FREE", "ORIGIN"].contains(&percent_base.as_str()) {
                 return Err("Specify extents as a percentage of VG|PVS|FREE|ORIGIN".into());
             }
-            return Ok(Size { sign, amount: Amount::Percent(percent, whole) });
+            return Ok(Size { sign, amount: Amount::Percent(percent, percent_base) });
         }
         let digits = rest.trim_end_matches(|c: char| c.is_ascii_alphabetic());
         let number: f64 = digits
             .parse()
             .ok()
             .filter(|_| digits.starts_with(|c: char| c.is_ascii_digit()))
-            .ok_or_else(bad)?;
+            .ok_or_else(size_error)?;
         let unit = rest[digits.len()..].to_ascii_lowercase();
         // LVM treats input units as powers of two, regardless of their case.
         let factor = match unit.as_str() {
@@ -395,15 +397,15 @@ impl Size {
     /// would not enlarge it.
     fn target_bytes(
         &self,
-        now: Option<u64>,
+        current_size: Option<u64>,
         group: &Group,
         origin: Option<u64>,
     ) -> Result<Option<u64>, String> {
         let extent = group.extent;
         let amount = match &self.amount {
             Amount::Bytes(bytes) => (*bytes as u64).div_ceil(extent) * extent,
-            Amount::Percent(percent, whole) => {
-                let base = match whole.as_str() {
+            Amount::Percent(percent, percent_base) => {
+                let base = match percent_base.as_str() {
                     "FREE" => group.free,
                     "ORIGIN" => origin.ok_or("only a snapshot has an ORIGIN")?,
                     _ => group.size,
@@ -411,16 +413,16 @@ impl Size {
                 (u128::from(base) * u128::from(*percent) / 100) as u64 / extent * extent
             }
         };
-        let now = now.unwrap_or(0);
+        let current_size = current_size.unwrap_or(0);
         Ok(match (self.sign, &self.amount) {
-            (Sign::Plus, _) => Some(now + amount),
-            (Sign::Minus, _) => Some(now.saturating_sub(amount)),
-            (Sign::Exactly, Amount::Percent(_, whole))
-                if whole == "FREE" && now >= amount && now > 0 =>
+            (Sign::Plus, _) => Some(current_size + amount),
+            (Sign::Minus, _) => Some(current_size.saturating_sub(amount)),
+            (Sign::Absolute, Amount::Percent(_, percent_base))
+                if percent_base == "FREE" && current_size >= amount && current_size > 0 =>
             {
                 None
             }
-            (Sign::Exactly, _) => Some(amount),
+            (Sign::Absolute, _) => Some(amount),
         })
     }
 }
@@ -436,11 +438,12 @@ mod tests {
     #[test]
     fn sizes() {
         let group = Group { size: 400 * MIB, free: 100 * MIB, extent: 4 * MIB, volumes: 1 };
-        let of = |text: &str, now: Option<u64>| {
-            Size::parse(text)
-                .and_then(|size| size.target_bytes(now.map(|n| n * MIB), &group, Some(80 * MIB)))
+        let of = |text: &str, current_size: Option<u64>| {
+            Size::parse(text).and_then(|size| {
+                size.target_bytes(current_size.map(|n| n * MIB), &group, Some(80 * MIB))
+            })
         };
-        for (text, now, wanted) in [
+        for (text, current_size, wanted) in [
             ("50", None, Some(52)),
             ("50m", Some(52), Some(52)),
             ("1G", None, Some(1024)),
@@ -454,7 +457,7 @@ mod tests {
             ("-8m", Some(20), Some(12)),
             ("20%ORIGIN", None, Some(16)),
         ] {
-            assert_eq!(of(text, now), Ok(wanted.map(|mib| mib * MIB)), "{text}");
+            assert_eq!(of(text, current_size), Ok(wanted.map(|mib| mib * MIB)), "{text}");
         }
         for (text, expected) in [
             ("x", "Bad size specification of 'x'"),

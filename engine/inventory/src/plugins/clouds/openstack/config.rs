@@ -37,14 +37,14 @@ fn standard_files(stem: &str, options: &Options<'_>) -> Vec<PathBuf> {
 /// Returns the candidates for the files with clouds, with their secrets and with vendor profiles.
 fn candidates(options: &Options<'_>) -> Result<[Vec<PathBuf>; 3]> {
     let environment = &options.environment;
-    let named = |variable: &str| -> Vec<PathBuf> {
+    let path_from_env = |variable: &str| -> Vec<PathBuf> {
         environment.get(variable).map(|path| environment.path(path)).into_iter().collect()
     };
-    let mut clouds = named("OS_CLIENT_CONFIG_FILE");
+    let mut clouds = path_from_env("OS_CLIENT_CONFIG_FILE");
     clouds.extend(options.texts("clouds_yaml_path")?.iter().map(|path| environment.path(path)));
     clouds.extend(standard_files("clouds", options));
     clouds.extend(["/etc/ansible/openstack.yaml", "/etc/ansible/openstack.yml"].map(PathBuf::from));
-    let mut secrets = named("OS_CLIENT_SECURE_FILE");
+    let mut secrets = path_from_env("OS_CLIENT_SECURE_FILE");
     secrets.extend(standard_files("secure", options));
     secrets.extend(
         clouds.iter().find(|path| path.exists()).map(|path| path.with_file_name("secure.yaml")),
@@ -60,22 +60,22 @@ pub(super) fn all_files(options: &Options<'_>) -> Result<Vec<PathBuf>> {
 /// Parses the first of these files that exists, or returns an empty object.
 fn read_first(paths: &[PathBuf], options: &Options<'_>) -> Result<Json> {
     let Some(path) = paths.iter().find(|path| path.exists()) else { return Ok(json!({})) };
-    let failed = |why: String| {
+    let read_error = |why: String| {
         options.service_error(Failure::new(format!("cannot read {}", path.display())).note(why))
     };
-    let text = std::fs::read_to_string(path).map_err(|e| failed(e.to_string()))?;
-    serde_yaml::from_str(text.trim_start_matches('\u{feff}')).map_err(|e| failed(e.to_string()))
+    let text = std::fs::read_to_string(path).map_err(|e| read_error(e.to_string()))?;
+    serde_yaml::from_str(text.trim_start_matches('\u{feff}')).map_err(|e| read_error(e.to_string()))
 }
 
-/// Merges the JSON `more` into `into`. Objects are merged recursively, and other values except null
-/// are replaced.
-fn merge(into: &mut Json, more: Json) {
-    match (into, more) {
-        (Json::Object(into), Json::Object(more)) => more
+/// Merges the JSON `overlay` into `base`. Objects are merged recursively, and other values except
+/// null are replaced.
+fn merge(base: &mut Json, overlay: Json) {
+    match (base, overlay) {
+        (Json::Object(base), Json::Object(overlay)) => overlay
             .into_iter()
-            .for_each(|(name, value)| merge(into.entry(name).or_insert(Json::Null), value)),
+            .for_each(|(name, value)| merge(base.entry(name).or_insert(Json::Null), value)),
         (_, Json::Null) => {}
-        (into, more) => *into = more,
+        (base, overlay) => *base = overlay,
     }
 }
 
@@ -85,12 +85,13 @@ fn clouds(options: &Options<'_>) -> Result<Map<String, Json>> {
     let mut config = read_first(&clouds, options)?;
     merge(&mut config, read_first(&secrets, options)?);
     let profiles = read_first(&profiles, options)?;
-    let mut found = Map::new();
-    for (name, own) in config["clouds"].as_object().into_iter().flatten() {
-        let profile = own["profile"].as_str().or(own["cloud"].as_str()).unwrap_or_default();
+    let mut merged = Map::new();
+    for (name, cloud_config) in config["clouds"].as_object().into_iter().flatten() {
+        let profile =
+            cloud_config["profile"].as_str().or(cloud_config["cloud"].as_str()).unwrap_or_default();
         let mut cloud = profiles["public-clouds"][profile].clone();
-        merge(&mut cloud, own.clone());
-        found.insert(name.clone(), cloud);
+        merge(&mut cloud, cloud_config.clone());
+        merged.insert(name.clone(), cloud);
     }
     let environment = &options.environment;
     if environment.get("OS_AUTH_URL").is_some() {
@@ -103,12 +104,12 @@ fn clouds(options: &Options<'_>) -> Result<Map<String, Json>> {
             .collect();
         let auth = Json::Object(settings.clone());
         settings.insert("auth".into(), auth);
-        found.insert(
+        merged.insert(
             environment.get("OS_CLOUD_NAME").unwrap_or("envvars").to_owned(),
             Json::Object(settings),
         );
     }
-    Ok(found)
+    Ok(merged)
 }
 
 /// Returns a cloud's `regions`, else those in its `region_name`, else one region without a name.
@@ -130,18 +131,18 @@ fn regions(cloud_name: &str, cloud: &Json) -> Vec<Region> {
 /// Returns the regions to query: the first region of each cloud in `only_clouds`, or else all
 /// regions of all clouds.
 pub(super) fn selected_regions(options: &Options<'_>) -> Result<Vec<Region>> {
-    let (clouds, wanted) = (clouds(options)?, options.texts("only_clouds")?);
+    let (clouds, only_clouds) = (clouds(options)?, options.texts("only_clouds")?);
     let missing_error = |summary: String| {
         options.service_error(Failure::new(summary).hint("describe it in `clouds.yaml`"))
     };
     if clouds.is_empty() {
         return Err(missing_error("no OpenStack cloud is configured".into()));
     }
-    if wanted.is_empty() {
+    if only_clouds.is_empty() {
         return Ok(clouds.iter().flat_map(|(name, cloud)| regions(name, cloud)).collect());
     }
     let mut selected = Vec::new();
-    for name in &wanted {
+    for name in &only_clouds {
         let cloud = clouds.get(name).ok_or_else(|| {
             missing_error(format!("the cloud `{name}` in `only_clouds` is not configured"))
         })?;

@@ -13,21 +13,21 @@ const PARENT: &str = "parent";
 
 /// Returns the ID of the object that a property refers to. The property may be nested in one that
 /// was fetched as a whole.
-fn identifier<'a>(of: &'a vsphere::Found, path: &str) -> &'a str {
-    let (mut whole, mut rest) = (path, "");
+fn identifier<'a>(object: &'a vsphere::Found, path: &str) -> &'a str {
+    let (mut property_path, mut rest) = (path, "");
     loop {
-        if let Some(value) = of.properties.get(whole) {
+        if let Some(value) = object.properties.get(property_path) {
             let part = rest
                 .split('.')
                 .filter(|name| !name.is_empty())
-                .try_fold(value, |at, name| at.get(name));
+                .try_fold(value, |current, name| current.get(name));
             return part
                 .and_then(Value::as_str)
                 .and_then(|text| text.rsplit(':').next())
                 .unwrap_or_default();
         }
-        let Some((above, _)) = whole.rsplit_once('.') else { return "" };
-        (whole, rest) = (above, &path[above.len() + 1..]);
+        let Some((parent_path, _)) = property_path.rsplit_once('.') else { return "" };
+        (property_path, rest) = (parent_path, &path[parent_path.len() + 1..]);
     }
 }
 
@@ -52,7 +52,7 @@ fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
 
 /// Logs in to vSphere with the settings from the file and the environment, and fetches the virtual
 /// machines or ESXi hosts.
-pub(super) fn query_service(options: &Options<'_>, wanted: &PluginProfile) -> Result<Value> {
+pub(super) fn query_service(options: &Options<'_>, profile: &PluginProfile) -> Result<Value> {
     let account = Account {
         user: options.required_text(
             "vSphere",
@@ -65,14 +65,14 @@ pub(super) fn query_service(options: &Options<'_>, wanted: &PluginProfile) -> Re
             &["VMWARE_PASSWORD"],
         )?,
     };
-    let (api, paths, places) =
-        (api(options)?, wanted.properties(options)?, options.texts("search_paths")?);
+    let (api, paths, search_paths) =
+        (api(options)?, profile.properties(options)?, options.texts("search_paths")?);
     let extras = Extras {
-        paths: !wanted.is_earlier && options.flag("gather_path", true)?,
-        compute: !wanted.is_host() && options.flag("gather_compute_objects", false)?,
-        tags: options.flag(if wanted.is_earlier { "with_tags" } else { "gather_tags" }, false)?,
+        paths: !profile.is_legacy && options.flag("gather_path", true)?,
+        compute: !profile.is_host() && options.flag("gather_compute_objects", false)?,
+        tags: options.flag(if profile.is_legacy { "with_tags" } else { "gather_tags" }, false)?,
     };
-    fetch_objects(api, &account, wanted, &paths, &places, &extras)
+    fetch_objects(api, &account, profile, &paths, &search_paths, &extras)
         .map(Value::list)
         .map_err(|failure| options.service_error(*failure))
 }
@@ -84,103 +84,109 @@ struct Extras {
     tags: bool,
 }
 
-/// Fetches the objects below the search paths `places` with the properties `paths` and the
+/// Fetches the objects below the search paths `search_paths` with the properties `paths` and the
 /// `extras`, in the form that the cache stores.
 fn fetch_objects(
     api: Api<'_>,
     account: &Account,
-    wanted: &PluginProfile,
+    profile: &PluginProfile,
     paths: &[String],
-    places: &[String],
+    search_paths: &[String],
     extras: &Extras,
 ) -> services::Result<Vec<Value>> {
     let session = Session::begin(api, &account.user, &account.password)?;
     let mut containers = Vec::new();
-    for place in places {
-        let found = session.at(place)?;
+    for search_path in search_paths {
+        let found = session.at(search_path)?;
         let hint = "a path begins with a datacenter: `/DC1/vm/production`";
         containers.push(found.ok_or_else(|| {
-            Box::new(Failure::new(format!("vSphere has nothing at `{place}`")).hint(hint))
+            Box::new(Failure::new(format!("vSphere has nothing at `{search_path}`")).hint(hint))
         })?);
     }
-    if places.is_empty() {
+    if search_paths.is_empty() {
         containers.push(session.root()?);
     }
-    let mut asked = paths.to_vec();
+    let mut requested_properties = paths.to_vec();
     let shows_parent = paths.is_empty() || paths.iter().any(|path| path == PARENT);
-    asked.extend((extras.paths && !shows_parent).then(|| PARENT.to_owned()));
+    requested_properties.extend((extras.paths && !shows_parent).then(|| PARENT.to_owned()));
     let (mut found, mut seen) = (Vec::new(), HashSet::new());
     for container in &containers {
         found.extend(
             session
-                .below(container, wanted.kind, &asked)?
+                .below(container, profile.kind, &requested_properties)?
                 .into_iter()
-                .filter(|one| seen.insert(one.object.clone())),
+                .filter(|entry| seen.insert(entry.object.clone())),
         );
     }
-    let names = if asked.is_empty() || asked.iter().any(|path| path == CUSTOM_ATTRIBUTES_PROPERTY) {
+    let names = if requested_properties.is_empty()
+        || requested_properties.iter().any(|path| path == CUSTOM_ATTRIBUTES_PROPERTY)
+    {
         Some(session.attributes()?)
     } else {
         None
     };
     if let Some(names) = names {
-        for one in &mut found {
-            let values = one
+        for entry in &mut found {
+            let values = entry
                 .properties
                 .get(CUSTOM_ATTRIBUTES_PROPERTY)
                 .and_then(Value::as_list)
                 .unwrap_or_default();
-            let pair = |one: &Value| {
-                Some((names.get(&one.get("key")?.to_string())?.clone(), one.get("value")?.clone()))
+            let pair = |entry: &Value| {
+                Some((
+                    names.get(&entry.get("key")?.to_string())?.clone(),
+                    entry.get("value")?.clone(),
+                ))
             };
             let values = Value::map(values.iter().filter_map(pair));
-            one.properties.insert(CUSTOM_ATTRIBUTES_PROPERTY.to_owned(), values);
+            entry.properties.insert(CUSTOM_ATTRIBUTES_PROPERTY.to_owned(), values);
         }
     }
-    let mut known: Vec<Map> = found
+    let mut records: Vec<Map> = found
         .iter()
-        .map(|one| {
+        .map(|entry| {
             let properties =
-                one.properties.iter().filter(|(path, _)| shows_parent || *path != PARENT);
+                entry.properties.iter().filter(|(path, _)| shows_parent || *path != PARENT);
             let properties = properties.map(|(path, value)| (path.clone(), value.clone()));
             Map::from_iter([
-                (Value::str("moid"), Value::str(&one.object.id)),
+                (Value::str("moid"), Value::str(&entry.object.id)),
                 (Value::str("properties"), Value::map(properties)),
             ])
         })
         .collect();
     if extras.paths || extras.compute {
-        let tree = Tree::of(&session, extras, wanted)?;
-        for (known, one) in known.iter_mut().zip(&found) {
+        let tree = Tree::of(&session, extras, profile)?;
+        for (record, entry) in records.iter_mut().zip(&found) {
             if extras.paths {
-                known.insert(Value::str("path"), Value::from(tree.path(identifier(one, PARENT))));
+                record
+                    .insert(Value::str("path"), Value::from(tree.path(identifier(entry, PARENT))));
             }
             if extras.compute {
-                let host = identifier(one, RUNTIME_HOST_PROPERTY);
+                let host = identifier(entry, RUNTIME_HOST_PROPERTY);
                 let cluster = tree.parent(host).unwrap_or_default();
-                known.insert(Value::str("esxi_host"), tree.named(host));
-                known.insert(Value::str("cluster"), tree.named(cluster));
+                record.insert(Value::str("esxi_host"), tree.name_and_moid(host));
+                record.insert(Value::str("cluster"), tree.name_and_moid(cluster));
             }
         }
     }
     if extras.tags {
-        let objects: Vec<ManagedObject> = found.iter().map(|one| one.object.clone()).collect();
-        for (known, tags) in
-            known.iter_mut().zip(session.tags(&objects, &account.user, &account.password)?)
+        let objects: Vec<ManagedObject> = found.iter().map(|entry| entry.object.clone()).collect();
+        for (record, tags) in
+            records.iter_mut().zip(session.tags(&objects, &account.user, &account.password)?)
         {
             let text = |text: &str| Value::str(text);
             let tag = |tag: &vsphere::Tag| {
                 Value::list([text(&tag.id), text(&tag.name), text(&tag.category)])
             };
-            known.insert(Value::str("tags"), Value::list(tags.iter().map(tag)));
+            record.insert(Value::str("tags"), Value::list(tags.iter().map(tag)));
         }
     }
-    Ok(known.into_iter().map(Value::from).collect())
+    Ok(records.into_iter().map(Value::from).collect())
 }
 
 /// The ancestors of virtual machines and hosts: each object's name and parent, by ID.
 struct Tree {
-    above: HashMap<String, (String, String)>,
+    nodes: HashMap<String, (String, String)>,
 }
 
 impl Tree {
@@ -189,22 +195,22 @@ impl Tree {
     fn of(
         session: &Session<'_>,
         extras: &Extras,
-        wanted: &PluginProfile,
+        profile: &PluginProfile,
     ) -> services::Result<Tree> {
         let root = session.root()?;
-        let kinds: &[&str] = match (extras.compute, wanted.is_host()) {
+        let kinds: &[&str] = match (extras.compute, profile.is_host()) {
             (true, _) => &["Folder", "Datacenter", "ComputeResource", "HostSystem"],
             (_, true) => &["Folder", "Datacenter", "ComputeResource"],
             _ => &["Folder", "Datacenter"],
         };
         let paths = ["name".to_owned(), "parent".to_owned()];
-        let mut tree = Tree { above: HashMap::new() };
+        let mut tree = Tree { nodes: HashMap::new() };
         for kind in kinds {
-            for one in session.below(&root, kind, &paths)? {
-                let name = one.properties.get("name").and_then(Value::as_str).unwrap_or_default();
-                tree.above.insert(
-                    one.object.id.clone(),
-                    (name.to_owned(), identifier(&one, PARENT).to_owned()),
+            for entry in session.below(&root, kind, &paths)? {
+                let name = entry.properties.get("name").and_then(Value::as_str).unwrap_or_default();
+                tree.nodes.insert(
+                    entry.object.id.clone(),
+                    (name.to_owned(), identifier(&entry, PARENT).to_owned()),
                 );
             }
         }
@@ -212,25 +218,25 @@ impl Tree {
     }
 
     fn parent(&self, id: &str) -> Option<&str> {
-        self.above.get(id).map(|(_, parent)| parent.as_str())
+        self.nodes.get(id).map(|(_, parent)| parent.as_str())
     }
 
     /// Returns the inventory path from the datacenter to this object, such as `/DC1/vm/production`.
     fn path(&self, id: &str) -> String {
-        let (mut names, mut at) = (Vec::new(), id);
+        let (mut names, mut current) = (Vec::new(), id);
         // Limit the depth to the number of objects, in case of a cycle.
         while let Some((name, parent)) =
-            self.above.get(at).filter(|_| names.len() <= self.above.len())
+            self.nodes.get(current).filter(|_| names.len() <= self.nodes.len())
         {
             names.push(name.as_str());
-            at = parent;
+            current = parent;
         }
         names.iter().rev().map(|name| format!("/{name}")).collect()
     }
 
     /// Returns a dictionary with the `name` and `moid` of the object with this ID.
-    fn named(&self, id: &str) -> Value {
-        let name = self.above.get(id).map(|(name, _)| name.as_str()).unwrap_or_default();
+    fn name_and_moid(&self, id: &str) -> Value {
+        let name = self.nodes.get(id).map(|(name, _)| name.as_str()).unwrap_or_default();
         Value::map([("name", Value::str(name)), ("moid", Value::str(id))])
     }
 }

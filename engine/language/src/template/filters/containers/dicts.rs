@@ -59,7 +59,7 @@ fn dictsort(call: &Call) -> Result<JinjaValue, Error> {
 
 fn combine(value: &Value, call: &Call) -> Result<Value, Error> {
     let recursive = call.by_name("recursive").is_some_and(JinjaValue::is_true);
-    let lists = match call.by_name("list_merge").map(argument).transpose()? {
+    let list_merge = match call.by_name("list_merge").map(argument).transpose()? {
         Some(v) => v.to_string(),
         None => "replace".into(),
     };
@@ -69,36 +69,36 @@ fn combine(value: &Value, call: &Call) -> Result<Value, Error> {
         ));
     }
     if !["replace", "keep", "append", "prepend", "append_rp", "prepend_rp"]
-        .contains(&lists.as_str())
+        .contains(&list_merge.as_str())
     {
-        return Err(template_error(format!("`{lists}` is not a valid list merge mode")));
+        return Err(template_error(format!("`{list_merge}` is not a valid list merge mode")));
     }
     let terms = std::iter::once(value.clone()).chain(call.all()?);
-    let one_level = terms.flat_map(|term| match term {
-        Value::List(many) => many.to_vec(),
-        one => vec![one],
+    let flattened = terms.flat_map(|term| match term {
+        Value::List(nested) => nested.to_vec(),
+        single => vec![single],
     });
-    let all: Vec<Value> = one_level
+    let dicts: Vec<Value> = flattened
         .filter(|v| *v != Value::Null && !matches!(v.as_str(), Some("None" | "null")))
         .collect();
     let mut result = Map::default();
-    for other in all.iter().rev() {
+    for other in dicts.iter().rev() {
         let Some(base) = other.as_map() else {
-            let first_wrong = all.iter().find(|term| term.as_map().is_none()).unwrap_or(other);
-            let names = (all[0].python_type(), first_wrong.python_type());
+            let first_non_dict = dicts.iter().find(|term| term.as_map().is_none()).unwrap_or(other);
+            let names = (dicts[0].python_type(), first_non_dict.python_type());
             return Err(template_error(format!(
                 "failed to combine variables, expected dicts but got a '{}' and a '{}'",
                 names.0, names.1
             )));
         };
-        result = merge_dicts(base, &result, recursive, &lists);
+        result = merge_dicts(base, &result, recursive, &list_merge);
     }
     Ok(Value::from(result))
 }
 
-/// Merges `overlay` into a copy of `base` as the `combine` filter does; `lists` is its `list_merge`
-/// mode.
-fn merge_dicts(base: &Map, overlay: &Map, recursive: bool, lists: &str) -> Map {
+/// Merges `overlay` into a copy of `base` as the `combine` filter does; `list_merge` is its
+/// `list_merge` mode.
+fn merge_dicts(base: &Map, overlay: &Map, recursive: bool, list_merge: &str) -> Map {
     // Equal dictionaries are not merged, so their lists are not appended to themselves.
     if base == overlay {
         return overlay.clone();
@@ -107,9 +107,11 @@ fn merge_dicts(base: &Map, overlay: &Map, recursive: bool, lists: &str) -> Map {
     for (key, new) in overlay {
         let value = match (out.get(key), new) {
             (Some(Value::Map(old)), Value::Map(new)) if recursive => {
-                Value::from(merge_dicts(old, new, true, lists))
+                Value::from(merge_dicts(old, new, true, list_merge))
             }
-            (Some(Value::List(old)), Value::List(new)) => Value::list(merge_lists(old, new, lists)),
+            (Some(Value::List(old)), Value::List(new)) => {
+                Value::list(merge_lists(old, new, list_merge))
+            }
             _ => new.clone(),
         };
         out.insert(key.clone(), value);
@@ -118,10 +120,10 @@ fn merge_dicts(base: &Map, overlay: &Map, recursive: bool, lists: &str) -> Map {
 }
 
 /// Merges two lists according to a `list_merge` mode of the `combine` filter.
-fn merge_lists(old: &[Value], new: &[Value], how: &str) -> Vec<Value> {
+fn merge_lists(old: &[Value], new: &[Value], list_merge: &str) -> Vec<Value> {
     let without =
         |a: &[Value], b: &[Value]| a.iter().filter(|x| !b.contains(x)).cloned().collect::<Vec<_>>();
-    match how {
+    match list_merge {
         "keep" => old.to_vec(),
         "append" => [old, new].concat(),
         "prepend" => [new, old].concat(),
@@ -153,7 +155,9 @@ fn items2dict(value: &Value, call: &Call) -> Result<Value, Error> {
     for entry in entries.iter() {
         // A list entry is treated as a dictionary with integer keys.
         let part = |name: &Value| match (entry.as_list(), name.as_int()) {
-            (Some(pair), Some(at)) => usize::try_from(at).ok().and_then(|at| pair.get(at)).cloned(),
+            (Some(pair), Some(index)) => {
+                usize::try_from(index).ok().and_then(|index| pair.get(index)).cloned()
+            }
             _ => entry.as_map()?.get(name).cloned(),
         };
         let (Some(key), Some(value)) = (part(&key), part(&item)) else {

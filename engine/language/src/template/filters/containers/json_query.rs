@@ -24,10 +24,10 @@ pub(super) enum Query {
     Slice(Option<i64>, Option<i64>, i64),
     Literal(Value),
     /// Applies the second query to the result of the first.
-    Then(Box<Query>, Box<Query>),
+    Pipe(Box<Query>, Box<Query>),
     /// A projection: applies the second query to each item that the first returns, dropping null
     /// results.
-    Each(Box<Query>, Box<Query>),
+    Projection(Box<Query>, Box<Query>),
     Values(Box<Query>),
     Flatten(Box<Query>),
     Filter(Box<Query>, Box<Query>),
@@ -56,8 +56,8 @@ impl Query {
             Query::Index(i) => item_at(value, *i),
             Query::Slice(start, stop, step) => slice(value, *start, *stop, *step),
             Query::Literal(v) => v.clone(),
-            Query::Then(a, b) => b.evaluate(&a.evaluate(value)?)?,
-            Query::Each(a, b) => match a.evaluate(value)? {
+            Query::Pipe(a, b) => b.evaluate(&a.evaluate(value)?)?,
+            Query::Projection(a, b) => match a.evaluate(value)? {
                 Value::List(l) => {
                     let all = l.iter().map(|v| b.evaluate(v)).collect::<Result<Vec<_>, _>>()?;
                     Value::list(all.into_iter().filter(|v| !matches!(v, Value::Null)))
@@ -78,17 +78,19 @@ impl Query {
             }
             Query::Filter(a, test) => match a.evaluate(value)? {
                 Value::List(l) => {
-                    let mut kept = Vec::new();
+                    let mut selected = Vec::new();
                     for item in l.iter() {
                         if is_truthy(&test.evaluate(item)?) {
-                            kept.push(item.clone());
+                            selected.push(item.clone());
                         }
                     }
-                    Value::list(kept)
+                    Value::list(selected)
                 }
                 _ => Value::Null,
             },
-            Query::Compare(how, a, b) => compare(how, &a.evaluate(value)?, &b.evaluate(value)?),
+            Query::Compare(operator, a, b) => {
+                compare(operator, &a.evaluate(value)?, &b.evaluate(value)?)
+            }
             Query::And(a, b) => {
                 let left = a.evaluate(value)?;
                 if is_truthy(&left) { b.evaluate(value)? } else { left }
@@ -125,13 +127,13 @@ fn item_at(value: &Value, index: i64) -> Value {
 fn slice(value: &Value, start: Option<i64>, stop: Option<i64>, step: i64) -> Value {
     let Some(list) = value.as_list() else { return Value::Null };
     let n = list.len() as i64;
-    let fit = |i: i64| {
+    let clamp_index = |i: i64| {
         (if i < 0 { i + n } else { i })
             .clamp(if step < 0 { -1 } else { 0 }, if step < 0 { n - 1 } else { n })
     };
     let (mut i, end) = match step < 0 {
-        true => (start.map_or(n - 1, fit), stop.map_or(-1, fit)),
-        false => (start.map_or(0, fit), stop.map_or(n, fit)),
+        true => (start.map_or(n - 1, clamp_index), stop.map_or(-1, clamp_index)),
+        false => (start.map_or(0, clamp_index), stop.map_or(n, clamp_index)),
     };
     let mut out = Vec::new();
     while (step > 0 && i < end) || (step < 0 && i > end) {
@@ -141,12 +143,12 @@ fn slice(value: &Value, start: Option<i64>, stop: Option<i64>, step: i64) -> Val
     Value::list(out)
 }
 
-fn compare(how: &str, a: &Value, b: &Value) -> Value {
+fn compare(operator: &str, a: &Value, b: &Value) -> Value {
     let numbers = number_as_f64(a).zip(number_as_f64(b));
-    Value::Bool(match how {
+    Value::Bool(match operator {
         "==" => a == b && a.type_name() == b.type_name() || numbers.is_some_and(|(x, y)| x == y),
         "!=" => a != b,
-        _ => match (numbers, how) {
+        _ => match (numbers, operator) {
             (Some((x, y)), "<") => x < y,
             (Some((x, y)), "<=") => x <= y,
             (Some((x, y)), ">") => x > y,
@@ -174,12 +176,12 @@ fn call_function(name: &str, args: &[Query], value: &Value) -> Result<Value, Err
             template_error(format!("json_query: {name}() needs a list, not {}", v.type_name()))
         })
     };
-    let by = |i: usize, item: &Value| match args.get(i) {
+    let evaluate_key = |i: usize, item: &Value| match args.get(i) {
         Some(Query::Reference(q)) => q.evaluate(item),
         _ => Err(template_error(format!("json_query: {name}() needs an expression with &"))),
     };
     let keyed = |items: Vec<Value>| {
-        items.into_iter().map(|v| Ok((by(1, &v)?, v))).collect::<Result<Vec<_>, Error>>()
+        items.into_iter().map(|v| Ok((evaluate_key(1, &v)?, v))).collect::<Result<Vec<_>, Error>>()
     };
     Ok(match name {
         "length" => match arg(0)? {

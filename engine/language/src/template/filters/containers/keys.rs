@@ -74,30 +74,30 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
 /// Matches keys by name, prefix, suffix or regular expression.
 struct KeyMatcher {
     targets: Vec<String>,
-    how: String,
+    mode: String,
 }
 
 impl KeyMatcher {
     /// Builds the key matcher from a filter's `target` and `matching_parameter` arguments.
     fn from_call(call: &Call) -> Result<KeyMatcher, Error> {
         let targets = match call.required_data(0, "target")? {
-            Value::List(many) => many.iter().map(Value::to_string).collect(),
-            one => vec![one.to_string()],
+            Value::List(items) => items.iter().map(Value::to_string).collect(),
+            single => vec![single.to_string()],
         };
-        let how = call.text(1, "matching_parameter")?.unwrap_or_else(|| "equality".into());
-        if !["equality", "equal", "starts_with", "ends_with", "regex"].contains(&how.as_str()) {
+        let mode = call.text(1, "matching_parameter")?.unwrap_or_else(|| "equality".into());
+        if !["equality", "equal", "starts_with", "ends_with", "regex"].contains(&mode.as_str()) {
             return Err(template_error(format!(
-                "`{how}` is not a valid key matching mode (equality, starts_with, ends_with, regex)"
+                "`{mode}` is not a valid key matching mode (equality, starts_with, ends_with, regex)"
             )));
         }
-        Ok(KeyMatcher { targets, how })
+        Ok(KeyMatcher { targets, mode })
     }
 
     /// Returns true if the key matches one of the targets.
     fn matches_key(&self, key: &Value) -> Result<bool, Error> {
         let key = key.to_string();
         for target in &self.targets {
-            let hit = match self.how.as_str() {
+            let is_match = match self.mode.as_str() {
                 "starts_with" => key.starts_with(target.as_str()),
                 "ends_with" => key.ends_with(target.as_str()),
                 // The pattern must match at the start of the key, as with Python's `re.match`.
@@ -107,7 +107,7 @@ impl KeyMatcher {
                 }
                 _ => key == *target,
             };
-            if hit {
+            if is_match {
                 return Ok(true);
             }
         }
@@ -163,7 +163,7 @@ struct KeyReplacements(Vec<(KeyMatcher, String)>);
 
 impl KeyReplacements {
     fn from_call(call: &Call) -> Result<KeyReplacements, Error> {
-        let how = call.text(1, "matching_parameter")?.unwrap_or_else(|| "equality".into());
+        let mode = call.text(1, "matching_parameter")?.unwrap_or_else(|| "equality".into());
         let mut pairs = Vec::new();
         for pair in list_of(&call.required_data(0, "target")?)? {
             let part = |name: &str| {
@@ -171,7 +171,7 @@ impl KeyReplacements {
                     .map(Value::to_string)
                     .ok_or_else(|| template_error(format!("replace_keys needs `{name}` in {pair}")))
             };
-            let matcher = KeyMatcher { targets: vec![part("before")?], how: how.clone() };
+            let matcher = KeyMatcher { targets: vec![part("before")?], mode: mode.clone() };
             pairs.push((matcher, part("after")?));
         }
         Ok(KeyReplacements(pairs))
@@ -212,8 +212,8 @@ fn map_top_level_keys(
     value: &Value,
     new_key: impl Fn(&Value) -> Result<Option<Value>, Error>,
 ) -> Result<Value, Error> {
-    let wrong_type = |wanted: &str, found: &Value| {
-        template_error(format!("the input must be {wanted}, not {}", found.python_type()))
+    let wrong_type = |expected: &str, found: &Value| {
+        template_error(format!("the input must be {expected}, not {}", found.python_type()))
     };
     let mut mapped = Vec::new();
     for item in value.as_list().ok_or_else(|| wrong_type("a list", value))? {
@@ -240,11 +240,16 @@ fn collect_leaves(value: &Value, path: String, out: &mut Map) {
     match value {
         Value::Map(map) if !map.is_empty() => {
             for (key, item) in map.iter() {
-                let plain = key.to_string().chars().all(|c| c.is_alphanumeric() || c == '_');
+                let is_identifier =
+                    key.to_string().chars().all(|c| c.is_alphanumeric() || c == '_');
                 let dot = if path.is_empty() { "" } else { "." };
                 collect_leaves(
                     item,
-                    if plain { format!("{path}{dot}{key}") } else { format!("{path}['{key}']") },
+                    if is_identifier {
+                        format!("{path}{dot}{key}")
+                    } else {
+                        format!("{path}['{key}']")
+                    },
                     out,
                 );
             }
@@ -261,17 +266,17 @@ fn collect_leaves(value: &Value, path: String, out: &mut Map) {
 }
 
 fn get_path(value: &Value, path: &str) -> Result<Value, Error> {
-    let mut at = value;
+    let mut current = value;
     for part in path.split(['.', '[']).map(|p| p.trim_end_matches(']')).filter(|p| !p.is_empty()) {
         let name = part.trim_matches(['\'', '"']);
-        let found = match at {
+        let found = match current {
             Value::List(items) => name.parse::<usize>().ok().and_then(|i| items.get(i)),
             other => other.get(name),
         };
-        at =
-            found.ok_or_else(|| template_error(format!("{} has no `{name}`", at.python_type())))?;
+        current = found
+            .ok_or_else(|| template_error(format!("{} has no `{name}`", current.python_type())))?;
     }
-    Ok(at.clone())
+    Ok(current.clone())
 }
 
 /// Folds the value and the argument lists with the set operation `join`, and removes duplicates.
@@ -286,12 +291,12 @@ fn combine_lists(
         }
         other => vec![list_of(other)?],
     };
-    for more in call.all()? {
-        lists.push(list_of(&more)?);
+    for operand in call.all()? {
+        lists.push(list_of(&operand)?);
     }
     let mut lists = lists.into_iter();
     let first = lists.next().unwrap_or_default();
-    let all = lists.fold(first, |so_far, next| join(&so_far, &next));
-    let distinct: indexmap::IndexSet<Value> = all.into_iter().collect();
+    let combined = lists.fold(first, |accumulated, next| join(&accumulated, &next));
+    let distinct: indexmap::IndexSet<Value> = combined.into_iter().collect();
     Ok(Value::list(distinct))
 }

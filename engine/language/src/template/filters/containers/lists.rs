@@ -74,7 +74,7 @@ fn length(call: &Call) -> Result<JinjaValue, Error> {
 }
 
 fn flatten(call: &Call) -> Result<JinjaValue, Error> {
-    fn add(
+    fn flatten_into(
         value: &JinjaValue,
         levels: i64,
         skip_nulls: bool,
@@ -82,7 +82,7 @@ fn flatten(call: &Call) -> Result<JinjaValue, Error> {
     ) -> Result<(), Error> {
         for item in items(value)? {
             if levels > 0 && matches!(item.kind(), ValueKind::Seq | ValueKind::Iterable) {
-                add(&item, levels - 1, skip_nulls, out)?;
+                flatten_into(&item, levels - 1, skip_nulls, out)?;
             } else if !(skip_nulls
                 && (item.is_none() || matches!(item.as_str(), Some("None" | "null"))))
             {
@@ -94,7 +94,7 @@ fn flatten(call: &Call) -> Result<JinjaValue, Error> {
     // Reject values that are undefined, unknown, too large or not iterable.
     list_of(&argument(&call.value)?)?;
     let mut out = Vec::new();
-    add(
+    flatten_into(
         &call.value,
         call.int(0, "levels")?.unwrap_or(i64::MAX),
         call.flag_or_none(1, "skip_nulls")?.unwrap_or(true),
@@ -133,7 +133,7 @@ fn permutations(call: &Call) -> Result<JinjaValue, Error> {
     let mut out = Vec::new();
     let mut chosen = Vec::new();
     /// Appends to `out` every permutation of `size` items that starts with the indices in `chosen`.
-    fn grow(
+    fn extend_selection(
         items: &[JinjaValue],
         size: usize,
         chosen: &mut Vec<usize>,
@@ -146,12 +146,12 @@ fn permutations(call: &Call) -> Result<JinjaValue, Error> {
         for i in 0..items.len() {
             if !chosen.contains(&i) {
                 chosen.push(i);
-                grow(items, size, chosen, out);
+                extend_selection(items, size, chosen, out);
                 chosen.pop();
             }
         }
     }
-    grow(&items, size, &mut chosen, &mut out);
+    extend_selection(&items, size, &mut chosen, &mut out);
     Ok(rows_to_tuples(out))
 }
 
@@ -168,7 +168,7 @@ fn combinations(call: &Call) -> Result<JinjaValue, Error> {
     let mut out = Vec::new();
     /// Appends to `out` every combination of `size` items that extends `chosen` with items from
     /// index `from` on.
-    fn grow(
+    fn extend_selection(
         items: &[JinjaValue],
         from: usize,
         size: usize,
@@ -181,11 +181,11 @@ fn combinations(call: &Call) -> Result<JinjaValue, Error> {
         }
         for i in from..items.len() {
             chosen.push(items[i].clone());
-            grow(items, i + 1, size, chosen, out);
+            extend_selection(items, i + 1, size, chosen, out);
             chosen.pop();
         }
     }
-    grow(&items, 0, size, &mut Vec::new(), &mut out);
+    extend_selection(&items, 0, size, &mut Vec::new(), &mut out);
     Ok(rows_to_tuples(out))
 }
 
@@ -239,12 +239,12 @@ fn slice(call: &Call) -> Result<JinjaValue, Error> {
     let fill = call.arg(1, "fill_with").filter(|f| !f.is_none());
     limits::check_item_count(count)?;
     let items = items(&call.value)?;
-    let (each, extra) = (items.len() / count, items.len() % count);
-    let mut at = 0;
+    let (base_size, extra) = (items.len() / count, items.len() % count);
+    let mut offset = 0;
     Ok(list((0..count).map(|i| {
-        let size = each + usize::from(i < extra);
-        let mut row = items[at..at + size].to_vec();
-        at += size;
+        let size = base_size + usize::from(i < extra);
+        let mut row = items[offset..offset + size].to_vec();
+        offset += size;
         if let Some(fill) = fill
             && i >= extra
         {
@@ -276,12 +276,12 @@ fn product(call: &Call) -> Result<JinjaValue, Error> {
         call.by_name("repeat").map(argument).transpose()?.as_ref().and_then(int).unwrap_or(1);
     let repeat = usize::try_from(repeat).unwrap_or(0);
     limits::check_item_count(repeat.saturating_mul(lists.len()))?;
-    let all: Vec<_> = (0..repeat).flat_map(|_| lists.clone()).collect();
+    let factors: Vec<_> = (0..repeat).flat_map(|_| lists.clone()).collect();
     limits::check_item_count(
-        all.iter().fold(all.len(), |rows, items| rows.saturating_mul(items.len())),
+        factors.iter().fold(factors.len(), |rows, items| rows.saturating_mul(items.len())),
     )?;
     let mut rows: Vec<Vec<JinjaValue>> = vec![Vec::new()];
-    for items in all {
+    for items in factors {
         rows = rows
             .iter()
             .flat_map(|row| items.iter().map(|x| row.iter().cloned().chain([x.clone()]).collect()))

@@ -37,7 +37,7 @@ fn float_hash(float: f64) -> u64 {
 /// Python's `random.Random`.
 pub(crate) struct PythonRandom {
     state: [u32; STATE_WORDS],
-    at: usize,
+    next_word: usize,
 }
 
 impl PythonRandom {
@@ -103,22 +103,22 @@ impl PythonRandom {
             }
         }
         s[0] = 0x8000_0000;
-        PythonRandom { state: s, at: STATE_WORDS }
+        PythonRandom { state: s, next_word: STATE_WORDS }
     }
 
     /// Returns the next 32 random bits.
     fn next_u32(&mut self) -> u32 {
-        if self.at >= STATE_WORDS {
+        if self.next_word >= STATE_WORDS {
             for i in 0..STATE_WORDS {
                 let y = (self.state[i] & 0x8000_0000)
                     | (self.state[(i + 1) % STATE_WORDS] & 0x7fff_ffff);
                 let odd = if y & 1 == 1 { 0x9908_b0df } else { 0 };
                 self.state[i] = self.state[(i + 397) % STATE_WORDS] ^ (y >> 1) ^ odd;
             }
-            self.at = 0;
+            self.next_word = 0;
         }
-        let mut y = self.state[self.at];
-        self.at += 1;
+        let mut y = self.state[self.next_word];
+        self.next_word += 1;
         y ^= y >> 11;
         y ^= (y << 7) & 0x9d2c_5680;
         y ^= (y << 15) & 0xefc6_0000;
@@ -148,7 +148,7 @@ impl PythonRandom {
     }
 
     /// Returns a generator seeded from a filter's `seed` argument, or randomly if it has none.
-    fn of(call: &Call, position: usize) -> Result<PythonRandom, Error> {
+    fn from_seed_argument(call: &Call, position: usize) -> Result<PythonRandom, Error> {
         Ok(match call.data(position, "seed")? {
             None | Some(Value::Null) => PythonRandom::unseeded(),
             Some(seed) => PythonRandom::seeded(&seed),
@@ -157,7 +157,7 @@ impl PythonRandom {
 }
 
 fn random(call: &Call) -> Result<JinjaValue, Error> {
-    let mut rng = PythonRandom::of(call, 2)?;
+    let mut rng = PythonRandom::from_seed_argument(call, 2)?;
     if let Some(end) =
         integers::from_jinja(&call.value).or_else(|| call.value.as_i64().map(BigInt::from))
     {
@@ -192,7 +192,7 @@ fn random(call: &Call) -> Result<JinjaValue, Error> {
 }
 
 fn shuffle(call: &Call) -> Result<JinjaValue, Error> {
-    let mut rng = PythonRandom::of(call, 0)?;
+    let mut rng = PythonRandom::from_seed_argument(call, 0)?;
     if !matches!(
         call.value.kind(),
         ValueKind::Seq | ValueKind::Iterable | ValueKind::String | ValueKind::Map

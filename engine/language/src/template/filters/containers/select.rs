@@ -36,9 +36,9 @@ pub(crate) const FILTERS: &[(&str, ValueFilter)] = &[
 ];
 
 fn default(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
-    let other = || call.arg(0, "default_value").cloned().unwrap_or_else(|| JinjaValue::from(""));
+    let fallback = || call.arg(0, "default_value").cloned().unwrap_or_else(|| JinjaValue::from(""));
     if call.is_undefined() || (call.flag(1, "boolean")? && !call.value.is_true()) {
-        return Ok(other());
+        return Ok(fallback());
     }
     Ok(call.value.clone())
 }
@@ -162,7 +162,7 @@ fn attribute_or(
 }
 
 /// Returns the items for `map` and the selection filters, which treat any falsy value as empty.
-fn items_or_none(value: &JinjaValue) -> Result<Vec<JinjaValue>, Error> {
+fn items_or_empty(value: &JinjaValue) -> Result<Vec<JinjaValue>, Error> {
     if value.kind() == ValueKind::Invalid || value.is_true() {
         items(value)
     } else {
@@ -171,7 +171,7 @@ fn items_or_none(value: &JinjaValue) -> Result<Vec<JinjaValue>, Error> {
 }
 
 fn map(state: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
-    let items = items_or_none(&call.value)?;
+    let items = items_or_empty(&call.value)?;
     if let Some(path) = call.by_name("attribute") {
         return items
             .iter()
@@ -183,7 +183,7 @@ fn map(state: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
         return Err(template_error("map needs the name of a filter, or `attribute`"));
     };
     let native = plugins::native_names(Kind::Filter);
-    if plugins::is_of_user(Kind::Filter, name, native) {
+    if plugins::is_user_plugin(Kind::Filter, name, native) {
         return items
             .into_iter()
             .map(|item| plugins::call(Kind::Filter, name, &call.with_input(item, 1)))
@@ -191,8 +191,8 @@ fn map(state: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
             .map(list);
     }
     let name = plugins::builtin_name(Kind::Filter, name, native).unwrap_or_else(|| name.into());
-    let changed = items.into_iter().map(|item| state.apply_filter(&name, &call.apply_to(item, 1)));
-    changed.collect::<Result<Vec<_>, _>>().map(list)
+    let mapped = items.into_iter().map(|item| state.apply_filter(&name, &call.apply_to(item, 1)));
+    mapped.collect::<Result<Vec<_>, _>>().map(list)
 }
 
 /// Returns the error for an item that lacks the attribute at `path`.
@@ -201,11 +201,11 @@ fn undefined_attribute_error(path: &JinjaValue) -> Error {
 }
 
 /// Implements `select`, `reject`, `selectattr` and `rejectattr`: keeps the items whose test result
-/// equals `wanted`.
+/// equals `keep_if`.
 fn select_items(
     state: &mut State<'_, '_>,
     call: &Call,
-    wanted: bool,
+    keep_if: bool,
     by_attribute: bool,
 ) -> Result<JinjaValue, Error> {
     let skip = usize::from(by_attribute);
@@ -218,9 +218,9 @@ fn select_items(
     };
     let test = call.positions.get(skip);
     let native = plugins::native_names(Kind::Test);
-    let mut kept = Vec::new();
-    for item in items_or_none(&call.value)? {
-        let looked_at = path.map_or_else(|| Ok(item.clone()), |p| attribute(&item, p))?;
+    let mut selected = Vec::new();
+    for item in items_or_empty(&call.value)? {
+        let subject = path.map_or_else(|| Ok(item.clone()), |p| attribute(&item, p))?;
         let name = match test {
             None => None,
             Some(test) => {
@@ -231,28 +231,28 @@ fn select_items(
             }
         };
         // An undefined value is neither true nor false.
-        if is_undefined(&looked_at) && !matches!(name, Some("defined" | "undefined")) {
+        if is_undefined(&subject) && !matches!(name, Some("defined" | "undefined")) {
             return Err(match path {
                 Some(path) => undefined_attribute_error(path),
                 None => Error::new(minijinja::ErrorKind::UndefinedError, "an item is undefined"),
             });
         }
-        let holds = match name {
-            None => looked_at.is_true(),
-            Some(name) if plugins::is_of_user(Kind::Test, name, native) => {
-                plugins::call(Kind::Test, name, &call.with_input(looked_at, skip + 1))?.is_true()
+        let passes = match name {
+            None => subject.is_true(),
+            Some(name) if plugins::is_user_plugin(Kind::Test, name, native) => {
+                plugins::call(Kind::Test, name, &call.with_input(subject, skip + 1))?.is_true()
             }
             Some(name) => {
                 let name =
                     plugins::builtin_name(Kind::Test, name, native).unwrap_or_else(|| name.into());
-                state.perform_test(&name, &call.apply_to(looked_at, skip + 1))?
+                state.perform_test(&name, &call.apply_to(subject, skip + 1))?
             }
         };
-        if holds == wanted {
-            kept.push(item);
+        if passes == keep_if {
+            selected.push(item);
         }
     }
-    Ok(list(kept))
+    Ok(list(selected))
 }
 
 /// Lowercases a string unless `case_sensitive` is true. Other values are unchanged.
@@ -354,10 +354,10 @@ fn extract(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
         return Ok(JinjaValue::UNDEFINED);
     }
     let mut found = container.get_item(&call.value)?;
-    if let Some(more) = call.arg(1, "morekeys").filter(|m| !m.is_none()) {
-        match more.kind() {
+    if let Some(more_keys) = call.arg(1, "morekeys").filter(|m| !m.is_none()) {
+        match more_keys.kind() {
             ValueKind::Seq | ValueKind::Iterable => {
-                for key in more.try_iter()?.checked() {
+                for key in more_keys.try_iter()?.checked() {
                     if is_undefined(&found) {
                         return Ok(JinjaValue::UNDEFINED);
                     }
@@ -365,7 +365,7 @@ fn extract(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
                 }
             }
             _ if is_undefined(&found) => {}
-            _ => found = found.get_item(more)?,
+            _ => found = found.get_item(more_keys)?,
         }
     }
     Ok(found)

@@ -50,7 +50,7 @@ fn string_bytes(value: &Value) -> Result<&[u8], Error> {
 /// Converts the description of a certificate, CSR, CRL or key to a dictionary, and a parse failure
 /// to a template error.
 fn description_value(found: Result<Description, Unreadable>) -> Result<Value, Error> {
-    found.map(Value::map).map_err(|why| template_error(why.to_string()))
+    found.map(Value::map).map_err(|reason| template_error(reason.to_string()))
 }
 
 /// An empty blob store, for a module that only reads its arguments.
@@ -76,9 +76,9 @@ fn private_key_info(value: &Value, call: &Call) -> Result<Value, Error> {
     let with_secrets = call.flag(1, "return_private_key_data")?;
     args.insert(Value::str("return_private_key_data"), Value::Bool(with_secrets));
     let outcome = (private_key::MODULE.converge)(&args, &mut Host::new(Box::new(NoBlobs)));
-    let mut returns = outcome.map_err(|halt| match halt {
+    let mut returns = outcome.map_err(|error| match error {
         ModuleError::Failed(failure) => template_error(failure.message.clone()),
-        ModuleError::Unknown(what) => template_error(what),
+        ModuleError::Unknown(description) => template_error(description),
     })?;
     returns
         .returns

@@ -40,7 +40,7 @@ pub(crate) fn with_vault_behaviour(
     }
     let value = without_omitted(data(value)?);
     match value.first_unknown() {
-        Some(what) => Err(taint::unknown(what)),
+        Some(label) => Err(taint::unknown(label)),
         None => apply_vault_behaviour(&value, behaviour, false),
     }
 }
@@ -49,21 +49,23 @@ pub(crate) fn with_vault_behaviour(
 /// marked secret themselves.
 fn repeats_secret(value: &Value) -> bool {
     const MIN_SECRET_BYTES: usize = 4;
-    let within = |text: &str| {
-        let known =
+    let contains_secret = |text: &str| {
+        let found_secrets =
             Frame::running().map(|frame| frame.engine().vault().within(text)).unwrap_or_default();
-        known.iter().any(|secret| secret.len() >= MIN_SECRET_BYTES || secret.as_ref() == text)
+        found_secrets
+            .iter()
+            .any(|secret| secret.len() >= MIN_SECRET_BYTES || secret.as_ref() == text)
     };
-    taint::current().secret && value.as_str().is_some_and(within)
+    taint::current().secret && value.as_str().is_some_and(contains_secret)
 }
 
 /// Applies `keep_encrypted`, `redact` or `fail` to each secret in a value; `secret` is true inside
 /// a secret container.
 fn apply_vault_behaviour(value: &Value, behaviour: &str, secret: bool) -> Result<Value, Error> {
     match value {
-        Value::Secret(hidden) => match (hidden.sealed(), behaviour) {
+        Value::Secret(inner) => match (inner.sealed(), behaviour) {
             (Some(_), "keep_encrypted") => Ok(value.clone()),
-            _ => apply_vault_behaviour(hidden.reveal(), behaviour, true),
+            _ => apply_vault_behaviour(inner.reveal(), behaviour, true),
         },
         Value::List(items) => items
             .iter()
@@ -87,8 +89,8 @@ fn apply_vault_behaviour(value: &Value, behaviour: &str, secret: bool) -> Result
         _ => {
             let text =
                 Frame::running().and_then(|frame| frame.engine().vault().sealed(value.as_str()?));
-            let why = "a secret cannot stay encrypted: it is not a separately encrypted string (`engine vault encrypt-string` makes one)";
-            text.map(|text| value.clone().into_sealed(text)).ok_or_else(|| template_error(why))
+            let reason = "a secret cannot stay encrypted: it is not a separately encrypted string (`engine vault encrypt-string` makes one)";
+            text.map(|text| value.clone().into_sealed(text)).ok_or_else(|| template_error(reason))
         }
     }
 }
@@ -97,7 +99,7 @@ fn apply_vault_behaviour(value: &Value, behaviour: &str, secret: bool) -> Result
 /// returns the plaintext marked as secret.
 fn vault_filter(value: &Value, call: &Call) -> Result<Value, Error> {
     let secret = password_and_vault_id(call, [2, 4])?;
-    let Value::Str(plain) = value else {
+    let Value::Str(plaintext) = value else {
         return Err(template_error(format!(
             "Can only vault strings, instead we got <class '{}'>.",
             value.python_type()
@@ -114,8 +116,11 @@ fn vault_filter(value: &Value, call: &Call) -> Result<Value, Error> {
     if salt.is_none() {
         use_volatile("a random salt");
     }
-    let encrypted =
-        vault::seal_with(&byte_text::restored(plain), &secret, salt.as_deref().map(str::as_bytes));
+    let encrypted = vault::seal_with(
+        &byte_text::restored(plaintext),
+        &secret,
+        salt.as_deref().map(str::as_bytes),
+    );
     encrypted
         .map(Value::from)
         .map_err(|e| template_error(format!("Unable to encrypt: {}", e.summary)))
@@ -134,15 +139,17 @@ fn unvault_filter(value: &Value, call: &Call) -> Result<Value, Error> {
     if !vault::is_encrypted(text.as_bytes()) {
         return Ok(value.clone());
     }
-    let plain = Vault::new(vec![secret]).text(text, &Place::nowhere("unvault")).map_err(|e| {
-        let words = e.notes.iter().fold(e.summary.clone(), |all, note| format!("{all}: {note}"));
-        template_error(format!("Unable to decrypt: {words}"))
-    })?;
+    let plaintext =
+        Vault::new(vec![secret]).text(text, &Place::nowhere("unvault")).map_err(|e| {
+            let details =
+                e.notes.iter().fold(e.summary.clone(), |all, note| format!("{all}: {note}"));
+            template_error(format!("Unable to decrypt: {details}"))
+        })?;
     if let Some(frame) = Frame::running() {
-        frame.engine().vault().remember(plain.clone());
+        frame.engine().vault().remember(plaintext.clone());
     }
     taint::mark_secret();
-    Ok(Value::Str(plain))
+    Ok(Value::Str(plaintext))
 }
 
 /// Returns the password and vault ID of a `vault` or `unvault` call. `positions` are those of the

@@ -111,11 +111,11 @@ impl Address {
         }
     }
 
-    /// Returns the address plus `by`, or `None` if the result is outside the address space.
-    pub(crate) fn offset_by(&self, by: i128) -> Option<Address> {
-        let value = match u128::try_from(by) {
-            Ok(up) => self.value.checked_add(up)?,
-            Err(_) => self.value.checked_sub(by.unsigned_abs())?,
+    /// Returns the address plus `delta`, or `None` if the result is outside the address space.
+    pub(crate) fn offset_by(&self, delta: i128) -> Option<Address> {
+        let value = match u128::try_from(delta) {
+            Ok(increment) => self.value.checked_add(increment)?,
+            Err(_) => self.value.checked_sub(delta.unsigned_abs())?,
         };
         (value <= self.max_address()).then_some(Address { value, ..*self })
     }
@@ -123,7 +123,7 @@ impl Address {
     /// Returns the address at an index in the network. A negative index counts from the end.
     pub(crate) fn nth(&self, index: i64) -> Option<Address> {
         let value = match u128::try_from(index) {
-            Ok(up) => self.first().checked_add(up)?,
+            Ok(increment) => self.first().checked_add(increment)?,
             Err(_) => self.last().checked_sub(u128::from(index.unsigned_abs()) - 1)?,
         };
         (self.first()..=self.last()).contains(&value).then_some(Address { value, ..*self })

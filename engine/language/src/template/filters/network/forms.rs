@@ -32,19 +32,19 @@ pub(crate) fn ipcut(value: &Value, call: &Call) -> Result<Value, Error> {
     let a = network::require_address(value)?;
     let amount =
         call.int(0, "amount")?.ok_or_else(|| template_error("ipcut needs a number of bits"))?;
-    let (all, group) = if a.is_v6 { (128, 16) } else { (32, 8) };
-    let wanted = u32::try_from(amount.unsigned_abs()).unwrap_or(u32::MAX);
-    if wanted == 0 || wanted > all {
-        return Err(template_error(format!("{value} has {all} bits, not {amount}")));
+    let (total_bits, group) = if a.is_v6 { (128, 16) } else { (32, 8) };
+    let bit_count = u32::try_from(amount.unsigned_abs()).unwrap_or(u32::MAX);
+    if bit_count == 0 || bit_count > total_bits {
+        return Err(template_error(format!("{value} has {total_bits} bits, not {amount}")));
     }
-    let from = if amount < 0 { all - wanted } else { 0 };
+    let first_bit = if amount < 0 { total_bits - bit_count } else { 0 };
     let mut parts = Vec::new();
-    let mut at = from;
-    while at < from + wanted {
-        let size = group.min(from + wanted - at);
-        let part = (a.value >> (all - at - size)) & ((1 << size) - 1);
+    let mut offset = first_bit;
+    while offset < first_bit + bit_count {
+        let size = group.min(first_bit + bit_count - offset);
+        let part = (a.value >> (total_bits - offset - size)) & ((1 << size) - 1);
         parts.push(if a.is_v6 { format!("{part:x}") } else { part.to_string() });
-        at += size;
+        offset += size;
     }
     Ok(Value::from(parts.join(if a.is_v6 { ":" } else { "." })))
 }

@@ -11,8 +11,8 @@ pub(crate) fn number(value: u128) -> Value {
     Value::integer(&value.to_string()).unwrap_or_default()
 }
 
-fn or_false(answer: Option<String>) -> Value {
-    answer.map_or(Value::Bool(false), Value::from)
+fn or_false(result: Option<String>) -> Value {
+    result.map_or(Value::Bool(false), Value::from)
 }
 
 /// Formats an address, in brackets if it is IPv6.
@@ -27,12 +27,12 @@ pub(super) fn bracket_ipv6(a: &Address) -> String {
 /// Evaluates an `ipaddr` query such as `netmask` or `private`, returning null if it does not apply
 /// to the address. Queries that only test the address return `original`, the input as written.
 pub(crate) fn evaluate_query(a: &Address, original: &str, query: &str) -> Result<Value, Error> {
-    let text = |given: Option<String>| given.map_or(Value::Null, Value::from);
+    let text = |result_text: Option<String>| result_text.map_or(Value::Null, Value::from);
     // Both addresses of a point-to-point link (/31, /127) belong to hosts.
-    let is_link = a.host_mask() == 1;
-    let host = (is_link || !a.is_network()).then_some(a);
+    let is_point_to_point = a.host_mask() == 1;
+    let host = (is_point_to_point || !a.is_network()).then_some(a);
     let host_in_network = host.filter(|_| a.host_mask() > 0);
-    let same = |holds: bool| text(holds.then(|| original.into()));
+    let original_if = |is_match: bool| text(is_match.then(|| original.into()));
     Ok(match query {
         "" => Value::from(a.to_string()),
         "address" | "ip" => text(host.or(a.is_v6.then_some(a)).map(Address::host)),
@@ -97,12 +97,12 @@ pub(crate) fn evaluate_query(a: &Address, original: &str, query: &str) -> Result
         "ipv4" | "wrap" => Value::str(original),
         "ipv6" if a.is_v6 => Value::str(original),
         "ipv6" => Value::from(format!("::ffff:{}/{}", a.host(), a.prefix + 96)),
-        "private" => same(a.is_private()),
-        "public" => same(a.is_public()),
-        "loopback" | "lo" => same(a.is_loopback()),
-        "multicast" => same(a.is_multicast()),
-        "unicast" => same(!a.is_multicast()),
-        "link-local" | "lla" => same(a.is_link_local()),
+        "private" => original_if(a.is_private()),
+        "public" => original_if(a.is_public()),
+        "loopback" | "lo" => original_if(a.is_loopback()),
+        "multicast" => original_if(a.is_multicast()),
+        "unicast" => original_if(!a.is_multicast()),
+        "link-local" | "lla" => original_if(a.is_link_local()),
         other => return index_or_network_query(a, original, other),
     })
 }
@@ -127,10 +127,10 @@ fn index_or_network_query(a: &Address, original: &str, query: &str) -> Result<Va
     })
 }
 
-/// Returns the address plus `by`, if that is a usable host address of its network.
-pub(crate) fn usable_at_offset(a: &Address, by: i128) -> Option<String> {
+/// Returns the address plus `delta`, if that is a usable host address of its network.
+pub(crate) fn usable_at_offset(a: &Address, delta: i128) -> Option<String> {
     let (from, to) = a.usable_bounds().filter(|_| !a.is_bare)?;
-    let found = a.offset_by(by)?;
+    let found = a.offset_by(delta)?;
     (from..=to).contains(&found.value).then(|| found.host())
 }
 
@@ -145,14 +145,14 @@ fn peer(a: &Address) -> Result<String, Error> {
 
 /// Converts an IPv4-mapped or IPv4-compatible IPv6 address.
 fn as_v4(a: &Address) -> Option<String> {
-    let fits = matches!(a.value >> 32, 0 | 0xffff) && a.prefix >= 96;
+    let embeds_v4 = matches!(a.value >> 32, 0 | 0xffff) && a.prefix >= 96;
     let v4 = Address {
         is_v6: false,
         value: a.value & 0xffff_ffff,
         prefix: a.prefix.saturating_sub(96),
         is_bare: false,
     };
-    fits.then(|| v4.with_prefix())
+    embeds_v4.then(|| v4.with_prefix())
 }
 
 /// Returns the address's reverse DNS name, under `in-addr.arpa.` or `ip6.arpa.`.

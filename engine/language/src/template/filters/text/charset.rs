@@ -7,9 +7,9 @@ use protocol::byte_text;
 
 /// The supported encodings.
 enum Charset {
-    Utf8 { marked: bool },
-    Utf16 { big: bool, marked: bool },
-    Utf32 { big: bool, marked: bool },
+    Utf8 { has_bom: bool },
+    Utf16 { big_endian: bool, has_bom: bool },
+    Utf32 { big_endian: bool, has_bom: bool },
     Latin1,
     Windows1252,
     Ascii,
@@ -23,16 +23,16 @@ const WINDOWS_1252: [u16; 32] = [
     0x2122, 0x0161, 0x203a, 0x0153, 0, 0x017e, 0x0178,
 ];
 
-fn named(name: &str) -> Result<Charset, Error> {
+fn from_name(name: &str) -> Result<Charset, Error> {
     Ok(match name.to_lowercase().replace(['_', ' '], "-").as_str() {
-        "" | "utf-8" | "utf8" => Charset::Utf8 { marked: false },
-        "utf-8-sig" => Charset::Utf8 { marked: true },
-        "utf-32" | "utf32" => Charset::Utf32 { big: false, marked: true },
-        "utf-16" | "utf16" => Charset::Utf16 { big: false, marked: true },
-        "utf-16-le" | "utf-16le" => Charset::Utf16 { big: false, marked: false },
-        "utf-16-be" | "utf-16be" => Charset::Utf16 { big: true, marked: false },
-        "utf-32-le" | "utf-32le" => Charset::Utf32 { big: false, marked: false },
-        "utf-32-be" | "utf-32be" => Charset::Utf32 { big: true, marked: false },
+        "" | "utf-8" | "utf8" => Charset::Utf8 { has_bom: false },
+        "utf-8-sig" => Charset::Utf8 { has_bom: true },
+        "utf-32" | "utf32" => Charset::Utf32 { big_endian: false, has_bom: true },
+        "utf-16" | "utf16" => Charset::Utf16 { big_endian: false, has_bom: true },
+        "utf-16-le" | "utf-16le" => Charset::Utf16 { big_endian: false, has_bom: false },
+        "utf-16-be" | "utf-16be" => Charset::Utf16 { big_endian: true, has_bom: false },
+        "utf-32-le" | "utf-32le" => Charset::Utf32 { big_endian: false, has_bom: false },
+        "utf-32-be" | "utf-32be" => Charset::Utf32 { big_endian: true, has_bom: false },
         "latin-1" | "latin1" | "iso-8859-1" | "iso8859-1" => Charset::Latin1,
         "windows-1252" | "cp1252" | "1252" => Charset::Windows1252,
         "ascii" | "us-ascii" => Charset::Ascii,
@@ -54,7 +54,7 @@ pub(crate) enum OnError {
 }
 
 impl OnError {
-    pub(crate) fn named(name: &str) -> OnError {
+    pub(crate) fn from_name(name: &str) -> OnError {
         match name {
             "ignore" => OnError::Ignore,
             "replace" => OnError::Replace,
@@ -69,9 +69,9 @@ impl Charset {
     fn has_byte_order_mark(&self) -> bool {
         matches!(
             self,
-            Charset::Utf8 { marked: true }
-                | Charset::Utf16 { marked: true, .. }
-                | Charset::Utf32 { marked: true, .. }
+            Charset::Utf8 { has_bom: true }
+                | Charset::Utf16 { has_bom: true, .. }
+                | Charset::Utf32 { has_bom: true, .. }
         )
     }
 
@@ -81,14 +81,12 @@ impl Charset {
         match self {
             _ if byte_text::surrogate(c).is_some() => return None,
             Charset::Utf8 { .. } => out.extend(c.encode_utf8(&mut [0; 4]).bytes()),
-            Charset::Utf16 { big, .. } => {
-                out.extend(
-                    c.encode_utf16(&mut [0; 2]).iter().flat_map(|unit| {
-                        if *big { unit.to_be_bytes() } else { unit.to_le_bytes() }
-                    }),
-                );
+            Charset::Utf16 { big_endian, .. } => {
+                out.extend(c.encode_utf16(&mut [0; 2]).iter().flat_map(|unit| {
+                    if *big_endian { unit.to_be_bytes() } else { unit.to_le_bytes() }
+                }));
             }
-            Charset::Utf32 { big, .. } => out.extend(if *big {
+            Charset::Utf32 { big_endian, .. } => out.extend(if *big_endian {
                 u32::from(c).to_be_bytes()
             } else {
                 u32::from(c).to_le_bytes()
@@ -122,16 +120,16 @@ impl Charset {
                     .next()
                     .map_or((None, chunk.invalid().len()), |c| (Some(c), c.len_utf8()))
             }
-            Charset::Utf16 { big, .. } => {
+            Charset::Utf16 { big_endian, .. } => {
                 let units = bytes.as_chunks().0.iter().map(|pair| {
-                    if *big { u16::from_be_bytes(*pair) } else { u16::from_le_bytes(*pair) }
+                    if *big_endian { u16::from_be_bytes(*pair) } else { u16::from_le_bytes(*pair) }
                 });
                 let first = char::decode_utf16(units).next().and_then(Result::ok);
                 (first, first.map_or(2, |c| 2 * c.len_utf16()))
             }
-            Charset::Utf32 { big, .. } => (
+            Charset::Utf32 { big_endian, .. } => (
                 bytes.first_chunk().and_then(|unit| {
-                    char::from_u32(if *big {
+                    char::from_u32(if *big_endian {
                         u32::from_be_bytes(*unit)
                     } else {
                         u32::from_le_bytes(*unit)
@@ -160,7 +158,7 @@ pub(crate) fn encode_string(text: &str, name: &str) -> Result<Vec<u8>, Error> {
 
 /// Implements `str.encode`.
 pub(crate) fn encode(text: &str, name: &str, on_error: OnError) -> Result<Vec<u8>, Error> {
-    let charset = named(name)?;
+    let charset = from_name(name)?;
     let mut out = Vec::new();
     if charset.has_byte_order_mark() {
         charset.push(BYTE_ORDER_MARK, &mut out);
@@ -202,19 +200,19 @@ pub(crate) fn decode_bytes(bytes: &[u8], name: &str) -> Result<String, Error> {
 
 /// Implements `bytes.decode`.
 pub(crate) fn decode(mut bytes: &[u8], name: &str, on_error: OnError) -> Result<String, Error> {
-    let charset = match named(name)? {
-        Charset::Utf16 { marked: true, .. } => {
-            Charset::Utf16 { big: bytes.starts_with(&[0xfe, 0xff]), marked: true }
+    let charset = match from_name(name)? {
+        Charset::Utf16 { has_bom: true, .. } => {
+            Charset::Utf16 { big_endian: bytes.starts_with(&[0xfe, 0xff]), has_bom: true }
         }
-        Charset::Utf32 { marked: true, .. } => {
-            Charset::Utf32 { big: bytes.starts_with(&[0, 0, 0xfe, 0xff]), marked: true }
+        Charset::Utf32 { has_bom: true, .. } => {
+            Charset::Utf32 { big_endian: bytes.starts_with(&[0, 0, 0xfe, 0xff]), has_bom: true }
         }
         other => other,
     };
     if charset.has_byte_order_mark() {
-        let mut mark = Vec::new();
-        charset.push(BYTE_ORDER_MARK, &mut mark);
-        bytes = bytes.strip_prefix(mark.as_slice()).unwrap_or(bytes);
+        let mut bom = Vec::new();
+        charset.push(BYTE_ORDER_MARK, &mut bom);
+        bytes = bytes.strip_prefix(bom.as_slice()).unwrap_or(bytes);
     }
     if matches!(charset, Charset::Utf8 { .. }) && on_error == OnError::Default {
         return Ok(byte_text::lossless(bytes));
@@ -222,13 +220,13 @@ pub(crate) fn decode(mut bytes: &[u8], name: &str, on_error: OnError) -> Result<
     let mut out = String::new();
     while !bytes.is_empty() {
         let (character, length) = charset.first(bytes);
-        let (taken, rest) = bytes.split_at(length.min(bytes.len()));
+        let (consumed, rest) = bytes.split_at(length.min(bytes.len()));
         match (character, on_error) {
             (Some(c), _) => out.push(c),
             (None, OnError::Ignore) => {}
             (None, OnError::Replace) => out.push(char::REPLACEMENT_CHARACTER),
             (None, OnError::BackslashReplace) => {
-                out.extend(taken.iter().map(|byte| unicode::escape(char::from(*byte))))
+                out.extend(consumed.iter().map(|byte| unicode::escape(char::from(*byte))))
             }
             (None, _) => {
                 return Err(template_error(format!("these bytes are not valid text in {name}")));

@@ -71,13 +71,13 @@ fn base64_digits(text: &str) -> String {
 }
 
 fn b64decode(value: &Value, call: &Call) -> Result<Value, Error> {
-    let given = value.to_string();
-    let text = base64_digits(&given);
+    let input = value.to_string();
+    let text = base64_digits(&input);
     // Missing padding is tolerated, unless the input also has invalid characters, in which case it
     // is not base64.
-    let is_foreign =
+    let is_invalid =
         |c: char| !c.is_ascii_alphanumeric() && !c.is_whitespace() && !"+/-_=".contains(c);
-    if !text.len().is_multiple_of(4) && !given.contains('=') && given.contains(is_foreign) {
+    if !text.len().is_multiple_of(4) && !input.contains('=') && input.contains(is_invalid) {
         return Err(template_error("this is not base64"));
     }
     let bytes = LENIENT_BASE64

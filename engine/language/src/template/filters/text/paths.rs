@@ -32,7 +32,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
         ))
     }),
     ("realpath", |v, _| {
-        before_file_access()?;
+        require_file_access()?;
         let path = absolute(&v.to_string());
         Ok(Value::from(std::fs::canonicalize(&path).unwrap_or(path).display().to_string()))
     }),
@@ -47,7 +47,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
         Ok(Value::from(expand_variables(&text)))
     }),
     ("fileglob", |v, _| {
-        before_file_access()?;
+        require_file_access()?;
         Ok(Value::list(
             glob(Path::new(&v.to_string()))
                 .into_iter()
@@ -76,8 +76,8 @@ fn split_extension(path: &str) -> (&str, &str) {
 }
 
 fn dirname(path: &str) -> String {
-    let Some(cut) = path.rfind('/') else { return String::new() };
-    let head = &path[..=cut];
+    let Some(last_slash) = path.rfind('/') else { return String::new() };
+    let head = &path[..=last_slash];
     match head.trim_end_matches('/') {
         "" => head.to_owned(),
         trimmed => trimmed.to_owned(),
@@ -96,18 +96,18 @@ fn join_paths(left: &str, right: &str) -> String {
 /// Normalises a path without touching the file system, removing `.`, `..` and repeated slashes.
 fn normalise(path: &str) -> String {
     let mut parts: Vec<&str> = Vec::new();
-    let rooted = path.starts_with('/');
+    let is_absolute = path.starts_with('/');
     for part in path.split('/') {
         match part {
             "" | "." => {}
             ".." if parts.last().is_some_and(|p| *p != "..") => {
                 parts.pop();
             }
-            ".." if rooted => {}
+            ".." if is_absolute => {}
             part => parts.push(part),
         }
     }
-    match (rooted, parts.join("/")) {
+    match (is_absolute, parts.join("/")) {
         // In POSIX, exactly two leading slashes have an implementation-defined meaning.
         (true, rest) if path.starts_with("//") && !path.starts_with("///") => format!("//{rest}"),
         (true, rest) => format!("/{rest}"),
@@ -117,8 +117,8 @@ fn normalise(path: &str) -> String {
 }
 
 fn absolute(path: &str) -> PathBuf {
-    let here = std::env::current_dir().unwrap_or_else(|_| PathBuf::from("/"));
-    PathBuf::from(normalise(&here.join(path).display().to_string()))
+    let current_dir = std::env::current_dir().unwrap_or_else(|_| PathBuf::from("/"));
+    PathBuf::from(normalise(&current_dir.join(path).display().to_string()))
 }
 
 fn relpath(value: &Value, call: &Call) -> Result<Value, Error> {
@@ -131,9 +131,9 @@ fn relpath(value: &Value, call: &Call) -> Result<Value, Error> {
             .collect::<Vec<_>>()
     };
     let (path, start) = (parts(&path), parts(&start));
-    let same = path.iter().zip(&start).take_while(|(a, b)| a == b).count();
-    let up = (same..start.len()).map(|_| "..".into());
-    let relative: PathBuf = up.chain(path[same..].iter().cloned()).collect();
+    let common_len = path.iter().zip(&start).take_while(|(a, b)| a == b).count();
+    let parent_steps = (common_len..start.len()).map(|_| "..".into());
+    let relative: PathBuf = parent_steps.chain(path[common_len..].iter().cloned()).collect();
     let text = relative.display().to_string();
     Ok(Value::from(if text.is_empty() { ".".into() } else { text }))
 }
@@ -164,7 +164,7 @@ fn commonpath(value: &Value, _: &Call) -> Result<Value, Error> {
 
 /// Call this before reading controller files. It disables caching of the current render, and fails
 /// if earlier tasks have not finished.
-fn before_file_access() -> Result<(), Error> {
+fn require_file_access() -> Result<(), Error> {
     frame::require_task_started(frame::Frame::running().as_deref())
 }
 
@@ -173,7 +173,7 @@ fn home_dir(user: &str) -> Option<String> {
         return std::env::var("HOME").ok();
     }
     // Tasks may create users.
-    before_file_access().ok()?;
+    require_file_access().ok()?;
     let accounts = std::fs::read_to_string("/etc/passwd").ok()?;
     accounts.lines().find_map(|line| {
         let fields: Vec<&str> = line.split(':').collect();
@@ -195,18 +195,19 @@ fn expand_variables(text: &str) -> String {
     while let Some(at) = rest.find('$') {
         out.push_str(&rest[..at]);
         let after = &rest[at + 1..];
-        let (name, tail, whole) = match after.strip_prefix('{').and_then(|a| a.split_once('}')) {
-            Some((name, tail)) => (name, tail, rest.len() - at - tail.len()),
-            None => {
-                let end = after
-                    .find(|c: char| !c.is_ascii_alphanumeric() && c != '_')
-                    .unwrap_or(after.len());
-                (&after[..end], &after[end..], end + 1)
-            }
-        };
+        let (name, tail, reference_len) =
+            match after.strip_prefix('{').and_then(|a| a.split_once('}')) {
+                Some((name, tail)) => (name, tail, rest.len() - at - tail.len()),
+                None => {
+                    let end = after
+                        .find(|c: char| !c.is_ascii_alphanumeric() && c != '_')
+                        .unwrap_or(after.len());
+                    (&after[..end], &after[end..], end + 1)
+                }
+            };
         match std::env::var(name) {
             Ok(value) if !name.is_empty() => out.push_str(&value),
-            _ => out.push_str(&rest[at..at + whole]),
+            _ => out.push_str(&rest[at..at + reference_len]),
         }
         rest = tail;
     }
@@ -226,8 +227,8 @@ pub(crate) fn glob(pattern: &Path) -> Vec<PathBuf> {
         let matcher = patterns::glob_to_regex(&part);
         let mut next = Vec::new();
         for folder in found {
-            let here = if folder.as_os_str().is_empty() { Path::new(".") } else { &folder };
-            let Ok(entries) = std::fs::read_dir(here) else { continue };
+            let current_dir = if folder.as_os_str().is_empty() { Path::new(".") } else { &folder };
+            let Ok(entries) = std::fs::read_dir(current_dir) else { continue };
             let names = entries.flatten().map(|e| e.file_name().to_string_lossy().into_owned());
             next.extend(
                 names

@@ -92,17 +92,22 @@ fn escape_chars(text: &str, special: &str) -> String {
     text.chars().flat_map(|c| special.contains(c).then_some('\\').into_iter().chain([c])).collect()
 }
 
-/// Compiles a filter's regex argument (position `at` or keyword `name`); `ignore` and `multi` are
-/// the positions of `ignorecase` and `multiline`.
+/// Compiles a filter's regex argument (position `position` or keyword `name`);
+/// `ignorecase_position` and `multiline_position` are the positions of `ignorecase` and
+/// `multiline`.
 fn compile_argument(
     call: &Call,
-    at: usize,
+    position: usize,
     name: &str,
-    ignore: usize,
-    multi: usize,
+    ignorecase_position: usize,
+    multiline_position: usize,
 ) -> Result<Pattern, Error> {
-    let text = call.text(at, name)?.or(call.text(usize::MAX, "pattern")?).unwrap_or_default();
-    compile_pattern(&text, call.flag(ignore, "ignorecase")?, call.flag(multi, "multiline")?)
+    let text = call.text(position, name)?.or(call.text(usize::MAX, "pattern")?).unwrap_or_default();
+    compile_pattern(
+        &text,
+        call.flag(ignorecase_position, "ignorecase")?,
+        call.flag(multiline_position, "multiline")?,
+    )
 }
 
 fn regex_replace(value: &Value, call: &Call) -> Result<Value, Error> {
@@ -117,13 +122,13 @@ fn regex_replace(value: &Value, call: &Call) -> Result<Value, Error> {
         .replace(&text, &template, max_count, limits::MAX_TEXT_BYTES)
         .map_err(template_error)?;
     limits::check_text_length(replaced.len())?;
-    if let Some(wanted) = call
+    if let Some(expected) = call
         .int(5, "mandatory_count")?
-        .filter(|wanted| *wanted != 0 && i64::try_from(count) != Ok(*wanted))
+        .filter(|expected| *expected != 0 && i64::try_from(count) != Ok(*expected))
     {
         let source = call.text(0, "pattern")?.unwrap_or_default();
         return Err(template_error(format!(
-            "'{source}' should match {wanted} times, but matches {count} times in '{text}'"
+            "'{source}' should match {expected} times, but matches {count} times in '{text}'"
         )));
     }
     Ok(Value::from(replaced))
@@ -148,7 +153,7 @@ fn regex_search(value: &Value, call: &Call) -> Result<Value, Error> {
         })?;
         let group = match name.parse() {
             Ok(number) if number < found.len() => found.get(number),
-            _ if regex.names().any(|own| own == name) => found.name(name),
+            _ if regex.names().any(|group_name| group_name == name) => found.name(name),
             _ => return Err(template_error(format!("no such group: {arg}"))),
         };
         groups.push(group.map_or(Value::Null, |m| Value::str(m.as_str())));

@@ -141,7 +141,7 @@ fn strict_key(text: &str) -> ([u64; 3], bool, Vec<Component>) {
 /// Rejects a string that is not a valid version of this kind. Every string is a valid loose
 /// version.
 fn validate(kind: &str, text: &str) -> Result<(), Error> {
-    let (form, words) = match kind {
+    let (pattern, message) = match kind {
         "strict" => (r"\A\d+\.\d+(?:\.\d+)?(?:[ab]\d+)?\z", "invalid version number"),
         // semver.org, section 2 and 9 to 11.
         "semver" | "semantic" => (
@@ -162,11 +162,11 @@ fn validate(kind: &str, text: &str) -> Result<(), Error> {
         ),
         _ => return Ok(()),
     };
-    let fits = compile_pattern(form, false, false)?.is_match(text).unwrap_or(false);
-    if fits {
+    let is_valid = compile_pattern(pattern, false, false)?.is_match(text).unwrap_or(false);
+    if is_valid {
         Ok(())
     } else {
-        Err(template_error(format!("Version comparison failed: {words} '{text}'")))
+        Err(template_error(format!("Version comparison failed: {message} '{text}'")))
     }
 }
 
@@ -183,12 +183,12 @@ pub(crate) fn version(call: &Call) -> Result<bool, Error> {
         }
     };
     if a.is_empty() || b.is_empty() {
-        let which = if a.is_empty() {
+        let subject = if a.is_empty() {
             "Input version value"
         } else {
             "Version parameter to compare against"
         };
-        return Err(template_error(format!("{which} cannot be empty")));
+        return Err(template_error(format!("{subject} cannot be empty")));
     }
     if let Some(kind) = &kind {
         validate(kind, &a).and_then(|()| validate(kind, &b))?;
@@ -198,20 +198,20 @@ pub(crate) fn version(call: &Call) -> Result<bool, Error> {
         Some("pep440") => pep440_key(&a).cmp(&pep440_key(&b)),
         Some("strict") => strict_key(&a).cmp(&strict_key(&b)),
         Some("loose") | None => {
-            let differ =
+            let first_difference =
                 split_components(&a).into_iter().zip(split_components(&b)).find(|(x, y)| x != y);
-            if let Some((x, y)) =
-                differ.filter(|(x, y)| std::mem::discriminant(x) != std::mem::discriminant(y))
+            if let Some((x, y)) = first_difference
+                .filter(|(x, y)| std::mem::discriminant(x) != std::mem::discriminant(y))
             {
                 let kind =
                     |p: &Component| if matches!(p, Component::Word(_)) { "str" } else { "int" };
-                let words = format!(
+                let message = format!(
                     "'<' not supported between instances of '{}' and '{}'",
                     kind(&x),
                     kind(&y)
                 );
                 return Err(template_error(format!(
-                    "Version comparison failed: {words}: {a} and {b}"
+                    "Version comparison failed: {message}: {a} and {b}"
                 )));
             }
             compare_loose(&a, &b)

@@ -32,11 +32,11 @@ fn convert(
     value: &JinjaValue,
     one: fn(&JinjaValue) -> Option<JinjaValue>,
 ) -> Result<JinjaValue, Error> {
-    let each = |value: JinjaValue| one(&value).unwrap_or(value);
+    let convert_item = |value: JinjaValue| one(&value).unwrap_or(value);
     Ok(match python_type(value) {
-        "list" => list(sequences::items(value)?.into_iter().map(each)),
-        "tuple" => tuple(sequences::items(value)?.into_iter().map(each)),
-        _ => each(value.clone()),
+        "list" => list(sequences::items(value)?.into_iter().map(convert_item)),
+        "tuple" => tuple(sequences::items(value)?.into_iter().map(convert_item)),
+        _ => convert_item(value.clone()),
     })
 }
 

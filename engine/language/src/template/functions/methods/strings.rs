@@ -115,7 +115,7 @@ pub(super) fn call(text: &str, method: &str, call: &Call) -> Result<JinjaValue, 
 pub(super) fn error_handler(call: &Call) -> Result<charset::OnError, Error> {
     Ok(call
         .text(1, "errors")?
-        .map_or(charset::OnError::Default, |name| charset::OnError::named(&name)))
+        .map_or(charset::OnError::Default, |name| charset::OnError::from_name(&name)))
 }
 
 fn strip<'t>(text: &'t str, method: &str, chars: Option<&str>) -> &'t str {

@@ -5,7 +5,7 @@
 //! <https://docs.aws.amazon.com/systems-manager/latest/APIReference/API_GetParameter.html>,
 //! <https://docs.aws.amazon.com/secretsmanager/latest/apireference/API_GetSecretValue.html>.
 
-use super::{Answer, cached_response, store_error};
+use super::{StoreResponse, cached_response, store_error};
 use crate::configuration::Origin::{Argument, Env};
 use crate::template::lookups::Request;
 use crate::template::lookups::settings::Settings;
@@ -62,12 +62,12 @@ struct AwsService<'a> {
 }
 
 impl<'a> AwsService<'a> {
-    /// Reads the options of a lookup. `own_options` are those that the other AWS lookup lacks.
+    /// Reads the options of a lookup. `specific_options` are those that the other AWS lookup lacks.
     fn new(
         request: &'a Request<'a>,
         name: &'static str,
         lookup: &str,
-        own_options: &[&str],
+        specific_options: &[&str],
     ) -> Result<AwsService<'a>, Error> {
         let settings = Settings::new(request);
         let shared: &[&str] = &["bypath", "on_missing", "on_denied"];
@@ -81,77 +81,82 @@ impl<'a> AwsService<'a> {
                 REGION,
                 ENDPOINT_URL,
                 shared,
-                own_options,
+                specific_options,
             ],
         );
         let text = |names: &[&str], variables: &[&str]| {
-            let in_environment = || settings.around.first(variables).map(str::to_owned);
+            let in_environment = || settings.environment.first(variables).map(str::to_owned);
             Ok::<_, Error>(settings.argument(names)?.or_else(in_environment))
         };
         let chosen = chosen_credentials(&settings)?;
-        let chain = Chain::new(&settings.around, "");
-        let of_profile = || chain.profiles.get(chain.profile(&chosen), "region").map(str::to_owned);
-        let region = text(REGION, &["AWS_REGION", "AWS_DEFAULT_REGION"])?.or_else(of_profile).ok_or_else(|| {
+        let chain = Chain::new(&settings.environment, "");
+        let profile_region =
+            || chain.profiles.get(chain.profile(&chosen), "region").map(str::to_owned);
+        let region = text(REGION, &["AWS_REGION", "AWS_DEFAULT_REGION"])?.or_else(profile_region).ok_or_else(|| {
             let failure = Failure::new("the AWS region is not set").hint("set the option `region`, or AWS_REGION");
-            let words = "plugin requires a region and none was found in configuration, environment variables or module parameters";
-            store_error(failure, Some(format!("The lookup {words}")))
+            let ansible_message = "plugin requires a region and none was found in configuration, environment variables or module parameters";
+            store_error(failure, Some(format!("The lookup {ansible_message}")))
         })?;
         let url = text(ENDPOINT_URL, &["AWS_URL"])?;
         Ok(AwsService { settings, name, chosen, region, url })
     }
 
-    /// Calls `ask` with an authenticated AWS client, and caches the response for the run under the
-    /// key `question`.
+    /// Calls `send` with an authenticated AWS client, and caches the response for the run under the
+    /// key `cache_key`.
     fn cached_request(
         &self,
-        question: &str,
-        ask: impl FnOnce(&Client<'_>) -> Asked<Value>,
-    ) -> Result<Answer, Error> {
+        cache_key: &str,
+        send: impl FnOnce(&Client<'_>) -> Asked<Value>,
+    ) -> Result<StoreResponse, Error> {
         let identity = format!(
             "{} {} {:?} {:?} {:?}",
             self.name, self.region, self.url, self.chosen.key, self.chosen.profile
         );
-        cached_response(self.settings.request, &format!("{identity} {question}"), || {
-            let chain = Chain::new(&self.settings.around, &self.region);
-            let default_value = || {
+        cached_response(self.settings.request, &format!("{identity} {cache_key}"), || {
+            let chain = Chain::new(&self.settings.environment, &self.region);
+            let default_endpoint = || {
                 endpoint(
                     self.name,
                     &self.region,
                     chain.profile(&self.chosen),
                     &chain.profiles,
-                    &self.settings.around,
+                    &self.settings.environment,
                 )
             };
             let client = Client {
                 service: if self.name == "ssm" { "ssm" } else { "secretsmanager" },
                 region: self.region.clone(),
-                endpoint: self.url.clone().unwrap_or_else(default_value),
+                endpoint: self.url.clone().unwrap_or_else(default_endpoint),
                 credentials: chain.find(&self.chosen)?,
-                around: &self.settings.around,
+                around: &self.settings.environment,
             };
-            ask(&client).map(|value| (value, None))
+            send(&client).map(|value| (value, None))
         })
     }
 
     /// Applies `on_missing`, `on_denied` and `on_deleted` to a response. Returns `None` for a
     /// failure whose option is `skip` or `warn`; otherwise returns the value or an error.
-    fn apply_error_options(&self, answer: Answer, what: &str) -> Result<Option<Value>, Error> {
-        let failure = match answer {
+    fn apply_error_options(
+        &self,
+        outcome: StoreResponse,
+        subject: &str,
+    ) -> Result<Option<Value>, Error> {
+        let failure = match outcome {
             Ok(value) => return Ok(Some(value)),
             Err(failure) => failure,
         };
-        let Some((option, problem)) = tolerable(&failure) else {
+        let Some((option, problem)) = error_option_for(&failure) else {
             return Err(store_error(failure, None));
         };
-        if self.skips(option, format!("skipped {what}: {}", failure.summary))? {
+        if self.should_skip(option, format!("skipped {subject}: {}", failure.summary))? {
             return Ok(None);
         }
         let verb = if option == "on_denied" { "access" } else { "find" };
-        Err(store_error(failure, Some(format!("Failed to {verb} {what} ({problem})"))))
+        Err(store_error(failure, Some(format!("Failed to {verb} {subject} ({problem})"))))
     }
 
     /// Returns true if an option such as `on_missing` is `skip` or `warn`, and warns if it should.
-    fn skips(&self, option: &str, warning: String) -> Result<bool, Error> {
+    fn should_skip(&self, option: &str, warning: String) -> Result<bool, Error> {
         let action = self.settings.choice(&[Argument(option)], &["error", "skip", "warn"])?;
         if action == "warn" {
             self.settings.warn(warning);
@@ -161,7 +166,7 @@ impl<'a> AwsService<'a> {
 }
 
 /// Returns the option that decides whether a failure is an error, and Ansible's term for the failure.
-fn tolerable(failure: &Failure) -> Option<(&'static str, &'static str)> {
+fn error_option_for(failure: &Failure) -> Option<(&'static str, &'static str)> {
     // A pending deletion has no code of its own.
     let is_deleted = |note: &String| note.contains("marked") && note.contains("delet");
     match failure.code.as_deref()? {
@@ -215,8 +220,8 @@ pub(super) fn parameters(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let flag = |name: &str, default_value: bool| store.settings.flag(name, default_value);
     let (decrypt, by_path, recursive) =
         (flag("decrypt", true)?, flag("bypath", false)?, flag("recursive", false)?);
-    let (short, drop) = (flag("shortnames", false)?, flag("droppath", false)?);
-    if short && drop {
+    let (short_names, drop_path) = (flag("shortnames", false)?, flag("droppath", false)?);
+    if short_names && drop_path {
         return Err(template_error(
             "shortnames and droppath are mutually exclusive. They cannot both be set to true.",
         ));
@@ -224,7 +229,7 @@ pub(super) fn parameters(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let mut out = Vec::new();
     for term in request.texts() {
         if !by_path {
-            let answer = store.cached_request(&format!("{term} {decrypt}"), |client| {
+            let outcome = store.cached_request(&format!("{term} {decrypt}"), |client| {
                 let response = client.json(
                     "AmazonSSM.GetParameter",
                     &json!({"Name": term, "WithDecryption": decrypt}),
@@ -233,12 +238,12 @@ pub(super) fn parameters(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             })?;
             out.push(
                 store
-                    .apply_error_options(answer, &format!("SSM parameter {term}"))?
+                    .apply_error_options(outcome, &format!("SSM parameter {term}"))?
                     .unwrap_or_default(),
             );
             continue;
         }
-        let answer =
+        let outcome =
             store.cached_request(&format!("{term} {decrypt} below {recursive}"), |client| {
                 let body = json!({"Path": term, "Recursive": recursive, "WithDecryption": decrypt});
                 let found =
@@ -249,17 +254,17 @@ pub(super) fn parameters(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                             .code("ParameterNotFound"),
                     ));
                 }
-                Ok(Value::map(found.iter().map(|one| {
-                    (string_field(one, "Name"), Value::from(string_field(one, "Value")))
+                Ok(Value::map(found.iter().map(|parameter| {
+                    (string_field(parameter, "Name"), Value::from(string_field(parameter, "Value")))
                 })))
             })?;
         let Some(found) =
-            store.apply_error_options(answer, &format!("SSM parameter path {term}"))?
+            store.apply_error_options(outcome, &format!("SSM parameter path {term}"))?
         else {
             out.push(Map::default().into());
             continue;
         };
-        let renamed = |name: &Value| match (name.to_string(), short, drop) {
+        let rename = |name: &Value| match (name.to_string(), short_names, drop_path) {
             (name, true, _) => name.rsplit('/').next().unwrap_or_default().to_owned(),
             (name, _, true) => name.replace(term.as_str(), ""),
             (name, ..) => name,
@@ -268,7 +273,7 @@ pub(super) fn parameters(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             .as_map()
             .into_iter()
             .flatten()
-            .map(|(name, value)| (Value::from(renamed(name)), value.clone()))
+            .map(|(name, value)| (Value::from(rename(name)), value.clone()))
             .collect();
         out.push(found.into());
     }
@@ -306,9 +311,9 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 body[field] = json!(value);
             }
         }
-        let answer =
+        let outcome =
             store.cached_request(&body.to_string(), |client| get_secret_value(client, &body))?;
-        let Some(found) = store.apply_error_options(answer, &format!("secret {term}"))? else {
+        let Some(found) = store.apply_error_options(outcome, &format!("secret {term}"))? else {
             continue;
         };
         let found =
@@ -332,9 +337,9 @@ fn nested_value(
 ) -> Result<Option<Value>, Error> {
     let root = Value::parse_json(&secret.to_string())
         .map_err(|_| template_error(format!("the secret {name} does not contain JSON")))?;
-    match key_path.split('.').try_fold(&root, |at, key| at.get(key)) {
+    match key_path.split('.').try_fold(&root, |parent, key| parent.get(key)) {
         Some(value) => Ok(Some(Value::from(value.to_string()))),
-        None if store.skips(
+        None if store.should_skip(
             "on_missing",
             format!("skipped {key_path}: the secret {name} has no such key"),
         )? =>
@@ -349,26 +354,26 @@ fn nested_value(
 
 /// Returns the secrets whose names start with `path`, by name. One that is skipped is null.
 fn secrets_below(store: &AwsService<'_>, path: &str) -> Result<Value, Error> {
-    let answer = store.cached_request(&format!("below {path}"), |client| {
+    let outcome = store.cached_request(&format!("below {path}"), |client| {
         let body = json!({"Filters": [{"Key": "name", "Values": [path]}]});
         let listed = fetch_all_pages(client, "secretsmanager.ListSecrets", body, "SecretList")?;
         let names: Vec<String> = listed.iter().map(|secret| string_field(secret, "Name")).collect();
         let values = services::side_by_side(&names, |name| {
             match get_secret_value(client, &json!({"SecretId": name})) {
-                Err(failure) if tolerable(&failure).is_some() => Ok(Value::Null),
+                Err(failure) if error_option_for(&failure).is_some() => Ok(Value::Null),
                 result => result,
             }
         })?;
         Ok(Value::map(names.into_iter().zip(values)))
     })?;
-    let found = answer.map_err(|failure| store_error(failure, None))?;
+    let found = outcome.map_err(|failure| store_error(failure, None))?;
     let mut secrets = found.as_map().cloned().unwrap_or_default();
     // Failures are not cached, so ask again to apply the options of this call to them.
     for (name, value) in secrets.iter_mut().filter(|(_, value)| matches!(value, Value::Null)) {
         let body = json!({"SecretId": name.to_string()});
-        let answer =
+        let outcome =
             store.cached_request(&body.to_string(), |client| get_secret_value(client, &body))?;
-        *value = store.apply_error_options(answer, &format!("secret {name}"))?.unwrap_or_default();
+        *value = store.apply_error_options(outcome, &format!("secret {name}"))?.unwrap_or_default();
     }
     Ok(secrets.into())
 }

@@ -34,30 +34,34 @@ fn logins(settings: &Settings<'_>) -> Result<Vec<Chosen>, Error> {
         ("cloud_environment", "AZURE_CLOUD_ENVIRONMENT"),
         ("subscription_id", "AZURE_SUBSCRIPTION_ID"),
     ] {
-        if let Some(value) = settings.around.get(variable) {
+        if let Some(value) = settings.environment.get(variable) {
             chosen.fields.entry(name).or_insert_with(|| value.to_owned());
         }
     }
     if settings.flag("use_cli", false)? {
         chosen.source = Some("cli".into());
     }
-    let mut machine = Chosen { source: Some("msi".into()), ..chosen.clone() };
+    let mut managed_identity = Chosen { source: Some("msi".into()), ..chosen.clone() };
     if settings.choice(&[Argument("cloud_type")], &["azure", "usgovcloudapi"])? == "usgovcloudapi" {
-        machine.fields.insert("cloud_environment", "AzureUSGovernment".into());
+        managed_identity.fields.insert("cloud_environment", "AzureUSGovernment".into());
     }
     let is_automatic = chosen.source.as_deref().is_none_or(|source| source == "auto");
     Ok(match settings.typed::<bool>(&[Argument("use_msi")])? {
-        Some(true) => vec![machine, chosen],
-        None if is_automatic => vec![chosen, machine],
+        Some(true) => vec![managed_identity, chosen],
+        None if is_automatic => vec![chosen, managed_identity],
         _ => vec![chosen],
     })
 }
 
 /// Returns a client for a key vault, with the first login that succeeds.
-fn connect<'a>(logins: &[Chosen], url: &str, around: &'a Environment) -> services::Result<Api<'a>> {
+fn connect<'a>(
+    logins: &[Chosen],
+    url: &str,
+    environment: &'a Environment,
+) -> services::Result<Api<'a>> {
     let mut failure: Option<Failure> = None;
     for chosen in logins {
-        match (Account::find(chosen, around).and_then(|account| account.vault(url)), failure) {
+        match (Account::find(chosen, environment).and_then(|account| account.vault(url)), failure) {
             (Ok(api), _) => return Ok(api),
             (Err(first), None) => failure = Some(*first),
             (Err(next), Some(first)) => failure = Some(first.note(next.summary)),
@@ -84,15 +88,16 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             "/secrets/{}?api-version=7.4",
             term.split('/').map(encoded).collect::<Vec<_>>().join("/")
         );
-        let answer = cached_response(request, &format!("azure {url} {path} {identity:?}"), || {
-            let response = connect(&logins, &url, &settings.around)?.get(&path)?;
-            let value = response.get("value").and_then(serde_json::Value::as_str);
-            let value = value.ok_or_else(|| {
-                Failure::new(format!("the key vault returned no value for `{term}`"))
+        let outcome =
+            cached_response(request, &format!("azure {url} {path} {identity:?}"), || {
+                let response = connect(&logins, &url, &settings.environment)?.get(&path)?;
+                let value = response.get("value").and_then(serde_json::Value::as_str);
+                let value = value.ok_or_else(|| {
+                    Failure::new(format!("the key vault returned no value for `{term}`"))
+                })?;
+                Ok((Value::str(value), None))
             })?;
-            Ok((Value::str(value), None))
-        })?;
-        match answer {
+        match outcome {
             Ok(secret) => out.push(secret),
             Err(failure) => {
                 let ansible_message = (failure.status == Some(404))

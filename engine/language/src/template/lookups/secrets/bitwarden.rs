@@ -3,7 +3,7 @@
 //! Source: <https://bitwarden.com/help/cli/>.
 
 use super::program::{Program, reports};
-use super::{Answer, store_error};
+use super::{StoreResponse, store_error};
 use crate::configuration::Origin::Argument;
 use crate::template::lookups::Request;
 use crate::template::lookups::settings::Settings;
@@ -33,14 +33,14 @@ impl Bitwarden<'_> {
         let mut args = args.to_vec();
         args.extend(self.organization.iter().flat_map(|id| ["--organizationid", id.as_str()]));
         args.push("--nointeraction");
-        let printed = match self.program.stdout(&args)? {
+        let output = match self.program.stdout(&args)? {
             Err(failure) if args.first() == Some(&"get") && reports(&failure, "Not found.") => {
                 return Ok(Vec::new());
             }
-            answer => text_of(answer)?,
+            response => text_of(response)?,
         };
         let json =
-            Value::parse_json(&printed).map_err(|_| template_error("`bw` printed no JSON"))?;
+            Value::parse_json(&output).map_err(|_| template_error("`bw` printed no JSON"))?;
         Ok(json.as_list().map_or_else(|| vec![json.clone()], <[Value]>::to_vec))
     }
 
@@ -81,8 +81,8 @@ impl Bitwarden<'_> {
     }
 }
 
-fn text_of(answer: Answer) -> Result<String, Error> {
-    answer.map(|printed| printed.to_string()).map_err(|mut failure| {
+fn text_of(response: StoreResponse) -> Result<String, Error> {
+    response.map(|output| output.to_string()).map_err(|mut failure| {
         failure
             .hint
             .get_or_insert_with(|| "unlock it: export BW_SESSION=$(bw unlock --raw)".into());
@@ -93,8 +93,10 @@ fn text_of(answer: Answer) -> Result<String, Error> {
 /// Returns an item's custom field, else the field of its login, else its own property.
 fn field_of(item: &Value, field: &str) -> Option<Value> {
     let custom = item.get("fields").and_then(Value::as_list).unwrap_or_default();
-    let custom = custom.iter().find(|one| one.get("name").and_then(Value::as_str) == Some(field));
-    let value = custom.and_then(|one| one.get("value"));
+    let custom = custom
+        .iter()
+        .find(|custom_field| custom_field.get("name").and_then(Value::as_str) == Some(field));
+    let value = custom.and_then(|custom_field| custom_field.get("value"));
     value.or_else(|| item.get("login")?.get(field)).or_else(|| item.get(field)).cloned()
 }
 

@@ -39,7 +39,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     settings.warn_of_unknown("gcp_secret_manager", &[KEY, OPTIONS]);
     // In this collection, an empty argument falls back to the environment.
     let text = |names: &[&str], variables: &[&str]| {
-        let in_environment = || settings.around.first(variables).map(str::to_owned);
+        let in_environment = || settings.environment.first(variables).map(str::to_owned);
         Ok::<_, Error>(settings.argument(names)?.or_else(in_environment))
     };
     let contents = settings
@@ -79,7 +79,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         return Err(template_error("the lookup `gcp_secret_manager` needs the `key` of a secret"));
     }
     // Regional secrets are available only from the regional endpoint.
-    let (default_url, place) = match &location {
+    let (default_url, location_path) = match &location {
         Some(location) => (
             format!("https://secretmanager.{location}.rep.googleapis.com/v1"),
             format!("/locations/{}", encoded(location)),
@@ -89,7 +89,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let mut out = Vec::new();
     for name in names {
         let path = format!(
-            "/projects/{}{place}/secrets/{}/versions/{}:access",
+            "/projects/{}{location_path}/secrets/{}/versions/{}:access",
             encoded(&project),
             encoded(&name),
             encoded(&version)
@@ -98,14 +98,14 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             "{:?} {:?} {:?} {:?} {:?}",
             chosen.kind, chosen.file, chosen.contents, chosen.email, chosen.token
         );
-        let answer =
+        let outcome =
             cached_response(request, &format!("google {default_url} {path} {identity}"), || {
                 let api = google::api(
                     "Google Secret Manager",
                     "secretmanager",
                     &default_url,
                     &chosen,
-                    &settings.around,
+                    &settings.environment,
                 )?;
                 let response = match api.get(&path) {
                     // If the latest version is disabled, use the newest enabled one.
@@ -124,7 +124,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 })?;
                 Ok((Value::from(byte_text::lossless(&bytes)), None))
             })?;
-        match answer {
+        match outcome {
             Ok(secret) => out.push(secret),
             // Only the service's refusal is tolerated, not a missing login or a network failure.
             Err(failure) if on_error != "strict" && failure.status.is_some() => {
@@ -156,7 +156,7 @@ fn newest_enabled_version(api: &Api<'_>, latest: &str) -> Asked<String> {
         .as_array()
         .into_iter()
         .flatten()
-        .filter_map(|one| one["name"].as_str()?.rsplit('/').next()?.parse().ok());
+        .filter_map(|version| version["name"].as_str()?.rsplit('/').next()?.parse().ok());
     let newest: Option<u64> = numbers.max();
     newest.map(|number| format!("{root}/{number}:access")).ok_or_else(|| {
         Box::new(Failure {

@@ -65,8 +65,8 @@ pub(super) fn hashi_vault_lookup(request: &Request<'_>) -> Result<Vec<Value>, Er
         }
         settings
             .warn_of_unknown("hashi_vault", &[client::OPTIONS, &["secret", "return_format", "as"]]);
-        if let Some(login) = delegated_auth_method(&settings)? {
-            return delegate_to_collection(request, "community.hashi_vault.hashi_vault", &login);
+        if let Some(feature) = delegated_auth_method(&settings)? {
+            return delegate_to_collection(request, "community.hashi_vault.hashi_vault", &feature);
         }
         let secret = settings
             .argument(&["secret"])?
@@ -105,36 +105,36 @@ pub(super) fn hashi_vault_lookup(request: &Request<'_>) -> Result<Vec<Value>, Er
 }
 
 /// Reads the encoded `path` of each term for the lookup `name`, and converts each response with
-/// `shape`. `own_options` are the options that the other Vault lookups lack.
+/// `convert`. `specific_options` are the options that the other Vault lookups lack.
 fn read_terms(
     name: &str,
-    own_options: &[&str],
+    specific_options: &[&str],
     request: &Request<'_>,
     path: impl Fn(&str) -> String,
-    shape: impl Fn(&str, Option<Value>) -> Result<Value, Error>,
+    convert: impl Fn(&str, Option<Value>) -> Result<Value, Error>,
 ) -> Result<Vec<Value>, Error> {
     let settings = Settings::new(request);
-    settings.warn_of_unknown(name, &[client::OPTIONS, own_options]);
-    if let Some(login) = delegated_auth_method(&settings)? {
-        return delegate_to_collection(request, name, &login);
+    settings.warn_of_unknown(name, &[client::OPTIONS, specific_options]);
+    if let Some(feature) = delegated_auth_method(&settings)? {
+        return delegate_to_collection(request, name, &feature);
     }
     let client = VaultClient::log_in(settings)?;
-    request.texts().map(|term| shape(&term, client.read(&path(&term))?)).collect()
+    request.texts().map(|term| convert(&term, client.read(&path(&term))?)).collect()
 }
 
 /// Implements the `vault_read` lookup: returns Vault's whole response for each path.
 pub(super) fn read(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let found = |path: &str, response: Option<Value>| {
+    let require_response = |path: &str, response: Option<Value>| {
         response.ok_or_else(|| {
             missing_path_error(path, format!("The path '{path}' doesn't seem to exist."))
         })
     };
-    read_terms("community.hashi_vault.vault_read", &[], request, encode_api_path, found)
+    read_terms("community.hashi_vault.vault_read", &[], request, encode_api_path, require_response)
 }
 
 /// Implements the `vault_list` lookup: returns Vault's whole response to listing each path.
 pub(super) fn list(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let found = |path: &str, response: Option<Value>| {
+    let require_response = |path: &str, response: Option<Value>| {
         response.ok_or_else(|| {
             missing_path_error(path, format!("The path '{path}' doesn't seem to exist."))
         })
@@ -144,18 +144,18 @@ pub(super) fn list(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         &[],
         request,
         |path| format!("{}?list=true", encode_api_path(path)),
-        found,
+        require_response,
     )
 }
 
 /// Returns the `engine_mount_point` option without surrounding slashes, or `default` if it is not
 /// set.
 fn engine_mount_point(request: &Request<'_>, default: &str) -> Result<String, Error> {
-    let given = Settings::new(request).text(&[
+    let mount_point = Settings::new(request).text(&[
         Argument("engine_mount_point"),
         Variable("ansible_hashi_vault_engine_mount_point"),
     ])?;
-    Ok(given.as_deref().unwrap_or(default).trim_matches('/').to_owned())
+    Ok(mount_point.as_deref().unwrap_or(default).trim_matches('/').to_owned())
 }
 
 /// Implements `vault_kv1_get`: reads a KV version 1 secret.
@@ -174,18 +174,18 @@ pub(super) fn kv1_get(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 )
             })?;
             let data = response.get("data").cloned().unwrap_or_default();
-            let about = response
+            let metadata = response
                 .as_map()
                 .into_iter()
                 .flatten()
                 .filter(|(name, _)| name.as_str() != Some("data"));
-            let about: protocol::value::Map =
-                about.map(|(name, value)| (name.clone(), value.clone())).collect();
+            let metadata: protocol::value::Map =
+                metadata.map(|(name, value)| (name.clone(), value.clone())).collect();
             Ok(Value::map([
                 ("raw", response.clone()),
                 ("data", data.clone()),
                 ("secret", data),
-                ("metadata", about.into()),
+                ("metadata", metadata.into()),
             ]))
         },
     )
@@ -209,9 +209,9 @@ pub(super) fn kv2_get(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             // A deleted version still has metadata.
             let secret = part("data").filter(|secret| !matches!(secret, Value::Null)).ok_or_else(|| {
                 let version = version.map_or_else(|| "latest".to_owned(), |number| number.to_string());
-                let words =
+                let ansible_message =
                     format!("Invalid or missing path ['{term}'] with secret version '{version}'. Check the path or secret version.");
-                missing_path_error(&format!("{engine}/data/{term}"), words)
+                missing_path_error(&format!("{engine}/data/{term}"), ansible_message)
             })?;
             let raw = response.clone().unwrap_or_default();
             let data = raw.get("data").cloned().unwrap_or_default();

@@ -60,9 +60,10 @@ pub(super) fn fields(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let account = settings.argument(&["account_id"])?;
     let account = account.or_else(|| subdomain.map(|subdomain| format!("{subdomain}.{domain}")));
     let run = |args: &[&str]| {
-        let mut all: Vec<&str> = account.iter().flat_map(|id| ["--account", id.as_str()]).collect();
-        all.extend(args);
-        program.stdout(&all)
+        let mut full_args: Vec<&str> =
+            account.iter().flat_map(|id| ["--account", id.as_str()]).collect();
+        full_args.extend(args);
+        program.stdout(&full_args)
     };
     let sign_in: Vec<String> = SIGN_IN_OPTIONS
         .iter()
@@ -74,7 +75,7 @@ pub(super) fn fields(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         return delegate_to_collection(request, "community.general.onepassword", &feature);
     }
     let stdout = |args: &[&str]| {
-        run(args)?.map(|printed| printed.to_string()).map_err(|failure| store_error(failure, None))
+        run(args)?.map(|output| output.to_string()).map_err(|failure| store_error(failure, None))
     };
     let field = settings.argument(&["field"])?.unwrap_or_else(|| "password".into()).to_lowercase();
     let section = settings.value(&[Argument("section")])?;
@@ -91,7 +92,9 @@ pub(super) fn fields(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         let item = Value::parse_json(&stdout(&args)?)
             .map_err(|_| template_error("`op` printed no JSON"))?;
         let fields = item.get("fields").and_then(Value::as_list).unwrap_or_default();
-        let found = fields.iter().find_map(|one| value_if_named(one, &field, section.as_deref()));
+        let found = fields
+            .iter()
+            .find_map(|candidate| value_if_named(candidate, &field, section.as_deref()));
         out.push(found.unwrap_or_else(|| Value::str("")));
     }
     Ok(out)
@@ -101,9 +104,11 @@ pub(super) fn fields(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 fn value_if_named(field: &Value, name: &str, section: Option<&str>) -> Option<Value> {
     let lowercase =
         |value: Option<&Value>| value.and_then(Value::as_str).unwrap_or_default().to_lowercase();
-    if let Some(wanted) = section {
-        let own = field.get("section").and_then(|own| own.get("label").or_else(|| own.get("id")));
-        if lowercase(own) != wanted {
+    if let Some(wanted_section) = section {
+        let field_section = field.get("section").and_then(|field_section| {
+            field_section.get("label").or_else(|| field_section.get("id"))
+        });
+        if lowercase(field_section) != wanted_section {
             return None;
         }
     } else if let Some(property) = field.get(name).filter(|value| value.truthy()) {

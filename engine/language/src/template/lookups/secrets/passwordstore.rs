@@ -65,12 +65,12 @@ pub(super) fn entries(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         if settings.flag("overwrite", false)? {
             return delegate("overwrite");
         }
-        let missing =
+        let on_missing =
             settings.choice(&[Argument("missing")], &["error", "warn", "empty", "create"])?;
         let creating_option = if settings.flag("create", false)? {
             Some("create")
         } else {
-            (missing == "create").then_some("missing")
+            (on_missing == "create").then_some("missing")
         };
         let subkey = settings.argument(&["subkey"])?.filter(|key| key != "password");
         let entry = read_entry(&settings, name)?;
@@ -80,16 +80,16 @@ pub(super) fn entries(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         if let Some(option) = creating_option.filter(|_| !is_complete) {
             return delegate(option);
         }
-        let absence = format!("the password store has no entry `{name}`");
+        let not_found_message = format!("the password store has no entry `{name}`");
         out.push(match entry {
             Some(entry) => select(&settings, name, &entry, subkey.as_deref())?,
-            None if missing == "error" => {
+            None if on_missing == "error" => {
                 let message =
                     format!("passwordstore: passname {name} not found and missing=error is set");
-                return Err(store_error(Failure::new(absence), Some(message)));
+                return Err(store_error(Failure::new(not_found_message), Some(message)));
             }
-            None if missing == "warn" => {
-                settings.warn(absence);
+            None if on_missing == "warn" => {
+                settings.warn(not_found_message);
                 Value::Null
             }
             None => Value::Null,
@@ -110,7 +110,7 @@ fn read_entry(settings: &Settings<'_>, name: &str) -> Result<Option<String>, Err
         Env("PASSWORD_STORE_DIR"),
         IniPath(SECTION, "directory"),
     ])?;
-    let directory = directory.unwrap_or_else(|| settings.around.path("~/.password-store"));
+    let directory = directory.unwrap_or_else(|| settings.environment.path("~/.password-store"));
     let file = directory.join(format!("{}.gpg", name.trim_start_matches('/')));
     let mut program = Program {
         request: settings.request,

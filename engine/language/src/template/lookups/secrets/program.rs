@@ -1,6 +1,6 @@
 //! Runs the command-line program of a password manager.
 
-use super::{Answer, cached_response};
+use super::{StoreResponse, cached_response};
 use crate::template::lookups::Request;
 use minijinja::Error;
 use protocol::byte_text;
@@ -24,7 +24,7 @@ pub(super) struct Program<'a> {
 impl Program<'_> {
     /// Runs the program and returns its stdout, which is cached for the run. A failure's note is
     /// its stderr.
-    pub(super) fn stdout(&self, args: &[&str]) -> Result<Answer, Error> {
+    pub(super) fn stdout(&self, args: &[&str]) -> Result<StoreResponse, Error> {
         let Program { request, name, variables, install_hint, state } = self;
         cached_response(request, &format!("{name} {args:?} {variables:?} {state}"), || {
             let mut command = Command::new(name);

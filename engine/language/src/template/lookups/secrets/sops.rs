@@ -47,7 +47,7 @@ pub(super) fn decrypt_files(request: &Request<'_>) -> Result<Vec<Value>, Error> 
         output: format("output_type")?,
         extract: settings.argument(&["extract"])?,
     };
-    let strips = settings.flag("rstrip", true)?;
+    let strip_right = settings.flag("rstrip", true)?;
     let mut out = Vec::new();
     for term in request.texts() {
         let Some(path) = find_file(request, &term, "files")? else {
@@ -60,17 +60,17 @@ pub(super) fn decrypt_files(request: &Request<'_>) -> Result<Vec<Value>, Error> 
         // A task may rewrite the file.
         let version =
             path.metadata().ok().map(|metadata| (metadata.modified().ok(), metadata.len()));
-        let question = format!("sops {} {version:?} {selection:?}", path.display());
-        let answer = cached_response(request, &question, || {
+        let cache_key = format!("sops {} {version:?} {selection:?}", path.display());
+        let response = cached_response(request, &cache_key, || {
             decrypt_file(&path, &selection, &options).map(|text| (Value::from(text), None))
         })?;
-        let text = answer.map_err(|failure| store_error(failure, None))?.to_string();
+        let text = response.map_err(|failure| store_error(failure, None))?.to_string();
         out.push(if settings.flag("base64", false)? {
             let bytes = byte_text::restored(&text);
-            let bytes = if strips { bytes.trim_ascii_end() } else { bytes.as_slice() };
+            let bytes = if strip_right { bytes.trim_ascii_end() } else { bytes.as_slice() };
             Value::from(data_encoding::BASE64.encode(bytes))
         } else {
-            Value::str(if strips { text.trim_end() } else { text.as_str() })
+            Value::str(if strip_right { text.trim_end() } else { text.as_str() })
         });
     }
     Ok(out)

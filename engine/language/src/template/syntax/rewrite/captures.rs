@@ -83,10 +83,10 @@ impl Rewriter<'_> {
     /// Lets a filter that needs a string take the empty output of a macro or block as an empty
     /// string.
     pub(super) fn accept_empty_output(&mut self, filter: &Filter<'_>, at: usize) {
-        let is_output = filter.expr.as_ref().is_none_or(
+        let is_captured_output = filter.expr.as_ref().is_none_or(
             |input| matches!(input, Expr::Call(call) if self.mutations.is_macro(&call.expr)),
         );
-        if is_output && STRING_FILTERS.contains(&unqualified_name(filter.name)) {
+        if is_captured_output && STRING_FILTERS.contains(&unqualified_name(filter.name)) {
             self.insert(at, 1, 0, format!("{NONE_AS_EMPTY} | "));
         }
     }

@@ -8,8 +8,8 @@
 //! unknown.
 
 use super::{
-    BEGIN_GAPS, Block, ENCLOSED, END_GAPS, Edit, FORGET, HAS_GAPS, KEEP_GAPS, LAST_KNOWN, OPEN,
-    Rewriter, UNKNOWN, end, start,
+    ABORT_PARTIAL_RENDER, BEGIN_GAPS, Block, CHECK_GAPS, END_ASSIGNMENT, END_CONDITION, END_GAPS,
+    END_MACRO_DEFINITION, Edit, LAST_KNOWN, Rewriter, UNKNOWN, end, start,
 };
 use crate::template::syntax::walk::{Visit, walk_expr, walk_stmt};
 use minijinja::machinery::Token;
@@ -41,7 +41,7 @@ pub(super) struct LocalNames {
     values: BTreeSet<String>,
     functions: BTreeSet<String>,
     /// The number of enclosing macros.
-    macros: usize,
+    macro_depth: usize,
 }
 
 impl LocalNames {
@@ -77,15 +77,15 @@ impl Visit for LocalNames {
             }
             _ => {}
         }
-        let encloses = matches!(stmt, Stmt::Macro(_) | Stmt::CallBlock(_));
-        self.macros += usize::from(encloses);
+        let is_macro = matches!(stmt, Stmt::Macro(_) | Stmt::CallBlock(_));
+        self.macro_depth += usize::from(is_macro);
         walk_stmt(self, stmt);
-        self.macros -= usize::from(encloses);
+        self.macro_depth -= usize::from(is_macro);
     }
 
     fn expr(&mut self, expr: &Expr<'_>) {
         match expr {
-            _ if self.macros == 0 => {}
+            _ if self.macro_depth == 0 => {}
             Expr::Var(v) => _ = self.values.insert(v.id.to_owned()),
             // The callee is a function, not a captured value.
             Expr::Call(c) if matches!(c.expr, Expr::Var(_)) => {
@@ -97,8 +97,10 @@ impl Visit for LocalNames {
 }
 
 /// Returns the argument expressions of a call.
-pub(super) fn arguments<'a, 's>(all: &'a [CallArg<'s>]) -> impl Iterator<Item = &'a Expr<'s>> {
-    all.iter().map(|argument| match argument {
+pub(super) fn arguments<'a, 's>(
+    call_args: &'a [CallArg<'s>],
+) -> impl Iterator<Item = &'a Expr<'s>> {
+    call_args.iter().map(|argument| match argument {
         CallArg::Pos(e) | CallArg::Kwarg(_, e) | CallArg::PosSplat(e) | CallArg::KwargSplat(e) => e,
     })
 }
@@ -120,12 +122,12 @@ fn assigned_variables(target: &Expr<'_>) -> Vec<String> {
 struct SideEffects<'s> {
     source: &'s str,
     /// The source text of their assignment targets.
-    sets: BTreeSet<String>,
+    assigned: BTreeSet<String>,
     /// The number of enclosing loops and blocks, whose variables are local.
-    inner: usize,
+    scope_depth: usize,
     /// Whether they have effects that cannot be marked unknown, such as mutating a list or changing
     /// the control flow of the enclosing loop.
-    is_lost: bool,
+    has_untrackable_effect: bool,
 }
 
 impl SideEffects<'_> {
@@ -134,8 +136,8 @@ impl SideEffects<'_> {
         match target {
             Expr::Tuple(t) => t.items.iter().for_each(|item| self.record_assignment(item)),
             Expr::List(l) => l.items.iter().for_each(|item| self.record_assignment(item)),
-            Expr::Var(_) if self.inner > 0 => {}
-            other => _ = self.sets.insert(self.source[start(other)..end(other)].to_owned()),
+            Expr::Var(_) if self.scope_depth > 0 => {}
+            other => _ = self.assigned.insert(self.source[start(other)..end(other)].to_owned()),
         }
     }
 }
@@ -151,24 +153,24 @@ impl Visit for SideEffects<'_> {
             | Stmt::Extends(_)
             | Stmt::Break(_)
             | Stmt::Continue(_) => {
-                self.is_lost = true;
+                self.has_untrackable_effect = true;
             }
             _ => {}
         }
-        let is_inner = matches!(
+        let opens_scope = matches!(
             stmt,
             Stmt::ForLoop(_) | Stmt::WithBlock(_) | Stmt::CallBlock(_) | Stmt::Block(_)
         );
-        self.inner += usize::from(is_inner);
+        self.scope_depth += usize::from(opens_scope);
         walk_stmt(self, stmt);
-        self.inner -= usize::from(is_inner);
+        self.scope_depth -= usize::from(opens_scope);
     }
 
     fn expr(&mut self, expr: &Expr<'_>) {
         if let Expr::Call(call) = expr
             && let Expr::GetAttr(method) = &call.expr
         {
-            self.is_lost |= MUTATING_METHODS.contains(&method.name);
+            self.has_untrackable_effect |= MUTATING_METHODS.contains(&method.name);
         }
         walk_expr(self, expr);
     }
@@ -178,13 +180,13 @@ impl<'s> Rewriter<'s> {
     /// Starts rewriting for partial rendering: wraps each `{{ … }}` so that it prints a placeholder
     /// if its value is unknown.
     pub(super) fn rewrite_partial(&mut self, template: &Stmt<'_>) {
-        let edges = self.tokens.iter().filter_map(|(token, start, end)| match token {
+        let delimiters = self.tokens.iter().filter_map(|(token, start, end)| match token {
             Token::VariableStart => Some((*end, true)),
             Token::VariableEnd => Some((*start, false)),
             _ => None,
         });
-        for (at, opens) in edges.collect::<Vec<_>>() {
-            match opens {
+        for (at, is_opening) in delimiters.collect::<Vec<_>>() {
+            match is_opening {
                 true => self.insert(at, 0, i64::MAX, format!("{END_GAPS}({BEGIN_GAPS}(), ")),
                 false => self.insert(at, 1, i64::MIN, ")"),
             }
@@ -227,12 +229,12 @@ impl<'s> Rewriter<'s> {
         }
     }
 
-    /// Wraps a use of a local variable or macro in `HAS_GAPS`, since it may hold a placeholder.
+    /// Wraps a use of a local variable or macro in `CHECK_GAPS`, since it may hold a placeholder.
     /// Does nothing outside partial rendering.
     pub(super) fn rewrite_partial_expr(&mut self, e: &Expr<'_>) {
         let Some(locals) = &self.locals else { return };
         let is_in = |names: &BTreeSet<String>, e: &Expr<'_>| matches!(e, Expr::Var(v) if names.contains(v.id));
-        let may_have = match e {
+        let may_have_gaps = match e {
             Expr::Var(_) => is_in(&locals.values, e),
             Expr::GetAttr(g) => is_in(&locals.values, &g.expr),
             Expr::GetItem(g) => is_in(&locals.values, &g.expr),
@@ -242,8 +244,8 @@ impl<'s> Rewriter<'s> {
             }
             _ => false,
         };
-        if may_have {
-            self.wrap(HAS_GAPS, start(e), end(e));
+        if may_have_gaps {
+            self.wrap(CHECK_GAPS, start(e), end(e));
             if let Expr::Call(c) = e {
                 self.wrap_macro_arguments(&c.args);
             }
@@ -251,8 +253,8 @@ impl<'s> Rewriter<'s> {
     }
 
     /// Wraps each macro argument, so that each can be unknown independently.
-    fn wrap_macro_arguments(&mut self, all: &[CallArg<'_>]) {
-        for argument in all {
+    fn wrap_macro_arguments(&mut self, call_args: &[CallArg<'_>]) {
+        for argument in call_args {
             if let CallArg::Pos(e) | CallArg::Kwarg(_, e) = argument {
                 self.wrap_macro_argument(e);
             }
@@ -262,7 +264,7 @@ impl<'s> Rewriter<'s> {
     /// Wraps a non-constant macro argument, so that it becomes a placeholder if it is unknown.
     fn wrap_macro_argument(&mut self, e: &Expr<'_>) {
         if !matches!(e, Expr::Const(_)) {
-            self.wrap_after(&format!("{KEEP_GAPS}({BEGIN_GAPS}(), "), start(e), end(e));
+            self.wrap_with_prefix(&format!("{END_ASSIGNMENT}({BEGIN_GAPS}(), "), start(e), end(e));
         }
     }
 
@@ -273,32 +275,33 @@ impl<'s> Rewriter<'s> {
             .tokens
             .iter()
             .find(|(token, start, _)| matches!(token, Token::BlockEnd) && *start >= to);
-        let (Some((first, last)), Some((_, sign, after))) = (self.tag(from), closing) else {
+        let (Some((first, last)), Some((_, close_start, close_end))) = (self.tag(from), closing)
+        else {
             return;
         };
-        let (sign, after) = (*sign, *after);
+        let (close_start, close_end) = (*close_start, *close_end);
         let ((_, from, to), (_, start, end)) = (&self.tokens[first], &self.tokens[last]);
         let (at, open, close) =
             (*from, &source[*from..*to], source[*start..*end].trim_start_matches(['-', '+']));
         let opening = format!("{open} set _around = {BEGIN_GAPS}() {close}");
         self.blocks.push(Block {
-            at: after,
+            at: close_end,
             open: *from..*to,
-            close: sign..after,
-            text: format!(" set _around = {ENCLOSED}() "),
+            close: close_start..close_end,
+            text: format!(" set _around = {END_MACRO_DEFINITION}() "),
         });
         self.insert(at, 1, 0, opening);
     }
 
     /// Wraps the value of an assignment, so that it becomes a placeholder if it is unknown.
     fn wrap_assigned_value(&mut self, target: &Expr<'_>, value: &Expr<'_>) {
-        let sign = self
+        let assign_end = self
             .tokens
             .iter()
             .find(|(token, at, _)| matches!(token, Token::Assign) && *at >= end(target))
             .map(|(_, _, end)| *end);
-        if let Some(sign) = sign {
-            self.begin_gaps(KEEP_GAPS, sign);
+        if let Some(assign_end) = assign_end {
+            self.begin_gaps(END_ASSIGNMENT, assign_end);
             self.insert(self.end_with_parentheses(value), 0, i64::MAX, ")");
         }
     }
@@ -352,18 +355,18 @@ impl<'s> Rewriter<'s> {
         );
         let mut effects = SideEffects { source, ..SideEffects::default() };
         body.into_iter().for_each(|stmt| effects.stmt(stmt));
-        let is_alone =
+        let is_on_own_line =
             before.trim_end_matches([' ', '\t']).chars().next_back().is_none_or(|c| c == '\n')
                 && after.starts_with('\n');
         let mut text = GAP.to_owned();
-        if is_alone {
+        if is_on_own_line {
             text.push('\n');
         }
-        for name in &effects.sets {
+        for name in &effects.assigned {
             text.push_str(&format!("{open} set {name} = {UNKNOWN} {close}"));
         }
-        if effects.is_lost {
-            text.push_str(&format!("{open} set _lost = {FORGET}() {close}"));
+        if effects.has_untrackable_effect {
+            text.push_str(&format!("{open} set _lost = {ABORT_PARTIAL_RENDER}() {close}"));
         }
         (open.to_owned(), text, close.to_owned())
     }
@@ -374,7 +377,7 @@ impl<'s> Rewriter<'s> {
         let Some(tag) = self.tag(start(&c.expr)) else { return };
         let (open, text, close) =
             self.skipped_body(tag, c.true_body.iter().chain(&c.false_body), source);
-        self.begin_gaps(OPEN, self.tokens[tag.0 + 1].2);
+        self.begin_gaps(END_CONDITION, self.tokens[tag.0 + 1].2);
         let at = self.tokens[tag.1].1;
         self.insert(at, 1, i64::MIN, format!(") {close}{text}{open} elif {LAST_KNOWN}() "));
     }
@@ -386,18 +389,18 @@ impl<'s> Rewriter<'s> {
         let is_in = |(token, at, _): &(Token<'_>, usize, usize)| {
             matches!(token, Token::Ident("in")) && *at <= start(&f.iter)
         };
-        let (Some(word), Some((_, to, from)), Some((first, last))) = (
+        let (Some(keyword), Some((_, to, from)), Some((first, last))) = (
             self.tokens.get(tag.0 + 1),
             self.tokens[tag.0..tag.1].iter().rfind(|token| is_in(token)),
             self.end_of_loop(tag.0),
         ) else {
             return;
         };
-        let (word, to, from) = (word.1, *to, *from);
-        let target = source[word..to].trim_start_matches("for").trim().to_owned();
+        let (keyword, to, from) = (keyword.1, *to, *from);
+        let target = source[keyword..to].trim_start_matches("for").trim().to_owned();
         let (open, text, close) = self.skipped_body(tag, f.body.iter().chain(&f.else_body), source);
-        self.edits.push(Edit { start: word, end: from, rank: 2, order: 0, text: "if".into() });
-        self.begin_gaps(OPEN, from);
+        self.edits.push(Edit { start: keyword, end: from, rank: 2, order: 0, text: "if".into() });
+        self.begin_gaps(END_CONDITION, from);
         let at = self.end_with_parentheses(&f.iter);
         let header = self
             .filtered_loop_variable(f)

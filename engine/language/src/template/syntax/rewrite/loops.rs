@@ -46,7 +46,7 @@ pub(super) struct Mutations {
     /// possibly by a macro that receives them.
     variables: Variables,
     macros: BTreeSet<String>,
-    has_change: bool,
+    has_mutation: bool,
 }
 
 impl Mutations {
@@ -67,20 +67,20 @@ impl Mutations {
     }
 
     fn record_mutation(&mut self, subject: &Expr<'_>) {
-        self.has_change = true;
+        self.has_mutation = true;
         self.variables.expr(subject);
     }
 
     /// Returns true if a loop's condition reads something that is changed, or calls a macro that
     /// may do so.
     fn affects_condition(&self, condition: &Expr<'_>, target: &Expr<'_>) -> bool {
-        let (mut read, mut own) = (Variables::default(), Variables::default());
-        read.expr(condition);
-        own.expr(target);
-        self.has_change
-            && read
+        let (mut condition_reads, mut loop_targets) = (Variables::default(), Variables::default());
+        condition_reads.expr(condition);
+        loop_targets.expr(target);
+        self.has_mutation
+            && condition_reads
                 .0
-                .difference(&own.0)
+                .difference(&loop_targets.0)
                 .any(|name| self.variables.0.contains(name) || self.macros.contains(name))
     }
 }
@@ -145,26 +145,28 @@ impl Rewriter<'_> {
     /// Rewrites the opening tag of such a loop.
     pub(super) fn filtered_loop(&mut self, f: &ForLoop<'_>, variable: &str) {
         let Some((first, last)) = self.tag(start(&f.iter)) else { return };
-        let span = |wanted: &str, from: usize| {
+        let span = |keyword: &str, from: usize| {
             let found = self.tokens[first..last].iter().find(|(token, at, _)| {
-                *at >= from && matches!(token, Token::Ident(w) if *w == wanted)
+                *at >= from && matches!(token, Token::Ident(w) if *w == keyword)
             });
             found.map(|(_, start, end)| *start..*end)
         };
-        let (Some(for_word), Some(in_word), Some(if_word)) =
+        let (Some(for_span), Some(in_span), Some(if_span)) =
             (span("for", 0), span("in", 0), span("if", end(&f.iter)))
         else {
             return;
         };
-        let target = self.source[for_word.end..in_word.start].replace('\n', " ");
-        let next = self.tag_boundary(first, last);
+        let target = self.source[for_span.end..in_span.start].replace('\n', " ");
+        let boundary = self.tag_boundary(first, last);
         // Partial rendering has already replaced these keywords.
         if self.locals.is_none() {
-            self.replace(for_word.start..in_word.end, Self::filtered_loop_start(variable));
+            self.replace(for_span.start..in_span.end, Self::filtered_loop_start(variable));
         }
         self.replace(
-            if_word,
-            format!("){next}macro {variable}_test(_item){next}set {target} = _item{next}if "),
+            if_span,
+            format!(
+                "){boundary}macro {variable}_test(_item){boundary}set {target} = _item{boundary}if "
+            ),
         );
         let statements = [
             &format!("set _ = {variable}.accept(_item)"),
@@ -176,7 +178,7 @@ impl Rewriter<'_> {
             "endif",
             &format!("set {target} = {variable}.item() "),
         ];
-        self.insert(self.tokens[last].1, 1, 0, format!("{next}{}", statements.join(&next)));
+        self.insert(self.tokens[last].1, 1, 0, format!("{boundary}{}", statements.join(&boundary)));
     }
 
     /// Rewrites `loop.NAME` in the body of such a loop.

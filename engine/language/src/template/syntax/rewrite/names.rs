@@ -1,7 +1,7 @@
 //! The names of the internal functions that only rewritten templates use.
 
 /// Wraps a list or dictionary expression to make its value mutable.
-pub(crate) const FRESH: &str = "_fresh";
+pub(crate) const MAKE_MUTABLE: &str = "_fresh";
 /// Replaces `%`.
 pub(crate) const MODULO: &str = "_modulo";
 /// Replaces `~`.
@@ -29,9 +29,9 @@ pub(crate) const NONE_AS_EMPTY: &str = "_none_as_empty";
 /// Creates the state of a loop whose condition is evaluated item by item.
 pub(crate) const FILTERED_LOOP: &str = "_filtered_loop";
 /// Marks a file that is imported without context.
-pub(crate) const IMPORTED: &str = "_imported";
+pub(crate) const MARK_IMPORTED: &str = "_imported";
 /// The object through which such a file reads outer variables. All of them are undefined.
-pub(crate) const FOREIGN: &str = "_foreign";
+pub(crate) const FOREIGN_NAMES: &str = "_foreign";
 /// Starts an `is defined` test.
 pub(crate) const BEGIN_DEFINED_TEST: &str = "_look";
 /// Ends the `is defined` test that its first argument started.
@@ -41,7 +41,7 @@ pub(crate) const BEGIN_ENCRYPTED: &str = "_seal";
 /// Ends the section that its first argument started.
 pub(crate) const END_ENCRYPTED: &str = "_sealed";
 /// Preserves the value of a single-expression template.
-pub(crate) const ALONE: &str = "_alone";
+pub(crate) const SINGLE_EXPRESSION: &str = "_alone";
 /// Replaces `-`.
 pub(crate) const SUBTRACT: &str = "_subtract";
 /// Replaces `+`.
@@ -69,31 +69,31 @@ pub(crate) const ITEMS: &str = "_items";
 /// Wraps a macro, so that its result keeps its type.
 pub(crate) const MACRO: &str = "_macro";
 /// Renders a template in a string literal that is a lookup argument.
-pub(crate) const RENDERED: &str = "_rendered";
+pub(crate) const RENDER_NESTED: &str = "_rendered";
 /// Starts an expression whose value may be unknown.
 pub(crate) const BEGIN_GAPS: &str = "_sketch";
 /// Ends the output expression that its first argument started.
 pub(crate) const END_GAPS: &str = "_sketched";
 /// Ends an assigned value or macro argument that may be unknown.
-pub(crate) const KEEP_GAPS: &str = "_kept";
+pub(crate) const END_ASSIGNMENT: &str = "_kept";
 /// Marks the current expression as unknown if a value is or contains a placeholder.
-pub(crate) const HAS_GAPS: &str = "_checked";
+pub(crate) const CHECK_GAPS: &str = "_checked";
 /// Ends a condition or a loop's iterable, and returns true if it is unknown.
-pub(crate) const OPEN: &str = "_open";
+pub(crate) const END_CONDITION: &str = "_open";
 /// Returns the value of that condition or iterable, if it is known.
 pub(crate) const LAST_KNOWN: &str = "_told";
 /// The placeholder for an unknown value.
 pub(crate) const UNKNOWN: &str = "_unknown";
 /// Ends a macro definition, whose captured variables may be unknown.
-pub(crate) const ENCLOSED: &str = "_enclosed";
+pub(crate) const END_MACRO_DEFINITION: &str = "_enclosed";
 /// Aborts partial rendering, because a possible side effect cannot be marked unknown.
-pub(crate) const FORGET: &str = "_forget";
+pub(crate) const ABORT_PARTIAL_RENDER: &str = "_forget";
 
 /// Calls a user's filter or test, whose name is its first argument.
-pub(crate) const BY_NAME: &str = "_plugin";
+pub(crate) const DISPATCH_PLUGIN: &str = "_plugin";
 
 const INTERNAL_NAMES: &[&str] = &[
-    FRESH,
+    MAKE_MUTABLE,
     MODULO,
     CONCATENATE,
     LESS,
@@ -111,13 +111,13 @@ const INTERNAL_NAMES: &[&str] = &[
     END_CAPTURE,
     NONE_AS_EMPTY,
     FILTERED_LOOP,
-    IMPORTED,
-    FOREIGN,
+    MARK_IMPORTED,
+    FOREIGN_NAMES,
     BEGIN_DEFINED_TEST,
     END_DEFINED_TEST,
     BEGIN_ENCRYPTED,
     END_ENCRYPTED,
-    ALONE,
+    SINGLE_EXPRESSION,
     SUBTRACT,
     ADD,
     MULTIPLY,
@@ -127,16 +127,16 @@ const INTERNAL_NAMES: &[&str] = &[
     MISSING_ELSE,
     ITEMS,
     MACRO,
-    RENDERED,
+    RENDER_NESTED,
     BEGIN_GAPS,
     END_GAPS,
-    KEEP_GAPS,
-    HAS_GAPS,
-    OPEN,
+    END_ASSIGNMENT,
+    CHECK_GAPS,
+    END_CONDITION,
     LAST_KNOWN,
     UNKNOWN,
-    ENCLOSED,
-    FORGET,
+    END_MACRO_DEFINITION,
+    ABORT_PARTIAL_RENDER,
 ];
 
 /// Returns true if a name is one of the internal helpers that the rewriter inserts into templates.

@@ -18,11 +18,11 @@ pub(crate) fn python_type_name(value: &Value) -> String {
 }
 
 /// Converts a value to the given type, or returns an error message.
-pub(crate) fn convert(wanted: &str, value: &Value) -> Result<Value, String> {
+pub(crate) fn convert(expected_type: &str, value: &Value) -> Result<Value, String> {
     let conversion_error =
-        |what: &str| format!("{} cannot be converted to {what}", python_type_name(value));
-    match wanted {
-        "str" | "path" | "raw" => Ok(match (wanted, value.reveal()) {
+        |type_name: &str| format!("{} cannot be converted to {type_name}", python_type_name(value));
+    match expected_type {
+        "str" | "path" | "raw" => Ok(match (expected_type, value.reveal()) {
             ("raw", _) | (_, Value::Null | Value::Str(_)) => value.clone(),
             _ => Value::from(value.to_string()),
         }),
@@ -42,7 +42,7 @@ pub(crate) fn convert(wanted: &str, value: &Value) -> Result<Value, String> {
         "json" | "jsonarg" => match value.reveal() {
             Value::Str(_) => Ok(value.clone()),
             Value::List(_) | Value::Map(_) => Ok(value.to_json().to_string().into()),
-            _ if wanted == "jsonarg" => Ok(value.clone()),
+            _ if expected_type == "jsonarg" => Ok(value.clone()),
             _ => Err(conversion_error("a json string")),
         },
         _ => Err("'NoneType' object is not callable".into()),
@@ -51,8 +51,9 @@ pub(crate) fn convert(wanted: &str, value: &Value) -> Result<Value, String> {
 
 /// Returns Ansible's error message for a value that is not a valid boolean.
 fn invalid_boolean_message(value: &Value) -> String {
-    let known = "'y', 1, '0', 'on', 'false', 0, 'off', 'f', 'no', 'true', 't', 'n', 'yes', '1'";
-    format!("The value '{value}' is not a valid boolean. Valid booleans include: {known}")
+    let valid_booleans =
+        "'y', 1, '0', 'on', 'false', 0, 'off', 'f', 'no', 'true', 't', 'n', 'yes', '1'";
+    format!("The value '{value}' is not a valid boolean. Valid booleans include: {valid_booleans}")
 }
 
 /// Converts a boolean, a whole float or a numeric string to an integer, or returns Ansible's error
@@ -102,7 +103,7 @@ fn to_list(value: &Value) -> Option<Value> {
 
 /// Converts a dictionary, a JSON string or `key=value` pairs to a dictionary.
 fn to_dict(value: &Value, conversion_error: &str) -> Result<Value, String> {
-    let unreadable = || "dictionary requested, could not parse JSON or key=value".to_owned();
+    let parse_error = || "dictionary requested, could not parse JSON or key=value".to_owned();
     match value.reveal() {
         Value::Map(_) => Ok(value.reveal().clone()),
         Value::Str(text) if text.trim_start().starts_with('{') => {
@@ -115,9 +116,9 @@ fn to_dict(value: &Value, conversion_error: &str) -> Result<Value, String> {
             let words = text.split([',', ' ']).map(str::trim).filter(|w| !w.is_empty());
             let pairs =
                 words.map(|w| w.split_once('=').map(|(k, v)| (Value::str(k), Value::str(v))));
-            pairs.collect::<Option<Map>>().map(Value::from).ok_or_else(unreadable)
+            pairs.collect::<Option<Map>>().map(Value::from).ok_or_else(parse_error)
         }
-        Value::Str(_) => Err(unreadable()),
+        Value::Str(_) => Err(parse_error()),
         _ => Err(conversion_error.to_owned()),
     }
 }
@@ -127,10 +128,10 @@ fn check_size(value: &Value) -> Option<Value> {
     let text = value.to_string();
     let number = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
     let unit = text[number.len()..].trim();
-    let known = unit.is_empty()
+    let is_valid_unit = unit.is_empty()
         || matches!(
             unit.chars().next().map(|c| c.to_ascii_uppercase()),
             Some('B' | 'K' | 'M' | 'G' | 'T' | 'P' | 'E' | 'Z' | 'Y')
         );
-    (known && number.trim().parse::<f64>().is_ok()).then(|| value.clone())
+    (is_valid_unit && number.trim().parse::<f64>().is_ok()).then(|| value.clone())
 }

@@ -21,7 +21,7 @@ pub(crate) fn set_fact(
     let cacheable =
         args.shift_remove("cacheable").is_some_and(|v| bool::from_value(&v).unwrap_or(false));
     let (owner, fact_owner) = match facts_owner(ctx, scope)? {
-        Some(other) => (other.clone(), FactOwner::Delegate(other)),
+        Some(delegate) => (delegate.clone(), FactOwner::Delegate(delegate)),
         None => (ctx.host.to_string(), FactOwner::Nobody),
     };
     if args.is_empty() {
@@ -50,10 +50,10 @@ pub(crate) fn set_fact(
     returns.insert("ansible_facts".into(), args.into());
     // The registered result lists these under `ansible_facts`, but they are host variables, not
     // gathered facts.
-    let mut performed = ActionResult::ok(returns);
-    performed.set = set;
-    performed.fact_owner = fact_owner;
-    Ok(performed)
+    let mut result = ActionResult::ok(returns);
+    result.set = set;
+    result.fact_owner = fact_owner;
+    Ok(result)
 }
 
 /// Renders the names of the variables, which may be templates. The inner `Err` is the task's failed
@@ -63,26 +63,26 @@ fn render_variable_names(
     scope: &HostScope,
     args: Map,
 ) -> Result<std::result::Result<Map, Box<ActionResult>>> {
-    let mut named = Map::default();
+    let mut rendered_args = Map::default();
     for (name, value) in args {
-        let written = name.to_string();
-        let given = ctx.task.action.args.iter().find(|(k, _)| *k == written);
-        let place = given.map_or(&ctx.task.action.place, |(_, n)| n.place());
-        let name = match written.contains("{{") {
+        let raw_name = name.to_string();
+        let source_argument = ctx.task.action.args.iter().find(|(k, _)| *k == raw_name);
+        let place = source_argument.map_or(&ctx.task.action.place, |(_, n)| n.place());
+        let name = match raw_name.contains("{{") {
             true => ctx.run.templates.value(
-                &Node::new(place.clone(), Data::Str(written.as_str().into())),
+                &Node::new(place.clone(), Data::Str(raw_name.as_str().into())),
                 &scope.shared(),
             )?,
             false => name,
         };
-        let wrong = match name.reveal() {
+        let name_error = match name.reveal() {
             Value::Str(text) if is_name(text) => None,
             Value::Str(text) => Some(format!("Invalid variable name '{text}'.")),
             other => {
                 Some(format!("Invalid variable name '{other}' of type '{}'.", other.python_type()))
             }
         };
-        if let Some(message) = wrong {
+        if let Some(message) = name_error {
             let error =
                 Diagnostic::input(format!("`{name}` cannot be the name of a variable")).at(place);
             let error = error.hint(
@@ -92,7 +92,7 @@ fn render_variable_names(
             returns.insert("msg".into(), message.into());
             return Ok(Err(Box::new(ActionResult {
                 returns,
-                broken: false,
+                is_task_error: false,
                 ..ActionResult::task_error(&error)
             })));
         }
@@ -103,17 +103,17 @@ fn render_variable_names(
             );
             ctx.run.compiler.loader.warn(Diagnostic::input(warning).at(place));
         }
-        named.insert(name, value);
+        rendered_args.insert(name, value);
     }
-    Ok(Ok(named))
+    Ok(Ok(rendered_args))
 }
 
 /// Returns true if `text` is a valid variable name.
 pub(crate) fn is_name(text: &str) -> bool {
-    let mut letters = text.chars();
-    let starts = letters.next().is_some_and(|c| c.is_ascii_alphabetic() || c == '_');
-    let literal = matches!(text, "true" | "false" | "none" | "True" | "False" | "None");
-    starts && !literal && letters.all(|c| c.is_ascii_alphanumeric() || c == '_')
+    let mut chars = text.chars();
+    let has_valid_start = chars.next().is_some_and(|c| c.is_ascii_alphabetic() || c == '_');
+    let is_literal = matches!(text, "true" | "false" | "none" | "True" | "False" | "None");
+    has_valid_start && !is_literal && chars.all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
 
 /// `setup`: gathers the host's facts, then loads the `vars_files` that depend on them.
@@ -131,20 +131,20 @@ pub(crate) async fn gather(
         .ok_or_else(|| Diagnostic::input("this build has no module `setup`"))?;
     (module.check)(&args).map_err(|e| at_argument(ctx, e))?;
     let response = send(ctx, scope, &target, "setup", args).await?;
-    let mut done = result_from_response(response, target.delegate.clone());
+    let mut result = result_from_response(response, target.delegate.clone());
     if let Some(gathered) =
-        done.returns.get_mut("ansible_facts").filter(|_| ctx.run.fleet.prediction.is_some())
+        result.returns.get_mut("ansible_facts").filter(|_| ctx.run.fleet.prediction.is_some())
         && let Some(mut facts) = gathered.as_map().cloned()
     {
         super::volatile_facts::mark_unknown(&mut facts);
         *gathered = facts.into();
     }
-    let other = facts_owner(ctx, scope)?;
-    if let Some(facts) = done.returns.get("ansible_facts").and_then(Value::as_map) {
+    let delegate = facts_owner(ctx, scope)?;
+    if let Some(facts) = result.returns.get("ansible_facts").and_then(Value::as_map) {
         // Store the facts now, because the `vars_files` paths below may depend on them.
-        ctx.run.fleet.store_reported_facts(other.as_deref().unwrap_or(ctx.host), facts);
+        ctx.run.fleet.store_reported_facts(delegate.as_deref().unwrap_or(ctx.host), facts);
     }
-    done.fact_owner = other.map_or(FactOwner::Own, FactOwner::Delegate);
+    result.fact_owner = delegate.map_or(FactOwner::Own, FactOwner::Delegate);
     vars_files(ctx.run, &ctx.batch.instance, Some(ctx.host))?;
-    Ok(done)
+    Ok(result)
 }

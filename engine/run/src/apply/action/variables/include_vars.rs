@@ -36,14 +36,14 @@ pub(crate) fn include_vars(
     scope: &HostScope,
     args: &Map,
 ) -> Result<ActionResult> {
-    if let Some(what) = args.values().find_map(Value::first_unknown) {
+    if let Some(cause) = args.values().find_map(Value::first_unknown) {
         ctx.run.fleet.add_uncertain(
             ctx.host,
             UncertainNames::Any,
-            format!("which may come of `include_vars` of {what}"),
+            format!("which may come of `include_vars` of {cause}"),
         );
         return Ok(ActionResult::unknown(format!(
-            "reads variables from a file that depends on {what}"
+            "reads variables from a file that depends on {cause}"
         )));
     }
     let (files, included) = match read(ctx, scope, args) {
@@ -63,13 +63,13 @@ pub(crate) fn include_vars(
         ctx.run.compiler.loader.warn_if_reserved(name, node.place());
     }
     let text = |name: &str| args.get(name).map(|v| v.reveal().to_string());
-    if let Some(inspector) = &ctx.run.more.inspector {
+    if let Some(inspector) = &ctx.run.more_settings.inspector {
         // The files of a directory may override each other, so record them one by one.
-        let all: Vars = match text("name") {
+        let recorded_vars: Vars = match text("name") {
             None => included.clone(),
             name => nest_under_name(ctx, name, included.clone()).into_iter().collect(),
         };
-        all.iter().for_each(|(name, node)| inspector.record_included(scope, name, node));
+        recorded_vars.iter().for_each(|(name, node)| inspector.record_included(scope, name, node));
     }
     let vars = nest_under_name(ctx, text("name"), included);
     let vars = if text("hash_behaviour").as_deref() == Some("merge") {
@@ -78,17 +78,17 @@ pub(crate) fn include_vars(
         vars
     };
     // One secret file hides the whole result, including variables from other files.
-    let hidden = vars.values().any(is_secret);
-    let shown = vars.iter().map(|(k, v)| (Value::str(k), v.raw())).collect::<Map>().into();
-    let shown = if hidden { Value::into_secret(shown) } else { shown };
+    let has_secret = vars.values().any(is_secret);
+    let facts = vars.iter().map(|(k, v)| (Value::str(k), v.raw())).collect::<Map>().into();
+    let facts = if has_secret { Value::into_secret(facts) } else { facts };
     ctx.run.fleet.include(ctx.host, vars);
     let mut returns = Map::default();
     returns.insert(
         "ansible_included_var_files".into(),
         Value::list(files.iter().map(|f| Value::str(f.display().to_string()))),
     );
-    returns.insert("ansible_facts".into(), shown);
-    if hidden {
+    returns.insert("ansible_facts".into(), facts);
+    if has_secret {
         returns.insert("censored".into(), CENSORED.into());
     }
     Ok(ActionResult { fact_owner: FactOwner::Nobody, ..ActionResult::ok(returns) })
@@ -97,8 +97,8 @@ pub(crate) fn include_vars(
 /// Returns the names of the variables that the task would set, for use when it is unknown at plan
 /// time whether the task runs. Returns `Any` if the names are unknown too.
 pub(crate) fn names(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Vec<UncertainNames> {
-    let known = args.values().all(|value| value.first_unknown().is_none());
-    match known.then(|| read(ctx, scope, args)) {
+    let are_arguments_known = args.values().all(|value| value.first_unknown().is_none());
+    match are_arguments_known.then(|| read(ctx, scope, args)) {
         Some(Ok(Ok((_, included)))) => {
             let name = args.get("name").map(|name| name.reveal().to_string());
             nest_under_name(ctx, name, included).into_keys().map(UncertainNames::Included).collect()
@@ -120,8 +120,8 @@ type Read = std::result::Result<(Vec<PathBuf>, Vars), Box<ActionResult>>;
 
 /// Reads the files specified by the arguments, without setting any variables.
 fn read(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Result<Read> {
-    if let Some(why) = argument_error(args) {
-        return Ok(Err(Box::new(ActionResult::failed(why))));
+    if let Some(reason) = argument_error(args) {
+        return Ok(Err(Box::new(ActionResult::failed(reason))));
     }
     let text = |name: &str| args.get(name).map(|v| v.reveal().to_string());
     let files = match (text("dir"), text("file").or_else(|| text("_raw_params"))) {
@@ -131,16 +131,18 @@ fn read(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Result<Read> {
         },
         (None, file) => {
             // A lookup that finds nothing returns an empty value.
-            let named = ["file", "_raw_params"]
+            let has_file_name = ["file", "_raw_params"]
                 .iter()
                 .find_map(|name| args.get(*name))
                 .is_some_and(Value::truthy);
-            let file = file.filter(|_| named).unwrap_or_default();
+            let file = file.filter(|_| has_file_name).unwrap_or_default();
             let file = file.trim();
             match planned::first(scope.search_path("vars").iter().map(|dir| dir.join(file)), true) {
                 Found::There(path) => vec![path],
                 Found::Missing => return Ok(Err(Box::new(missing_file_result(ctx, scope, file)))),
-                Found::Open(why) => return Err(Box::new(Diagnostic::new(Kind::Unknown, why))),
+                Found::Open(reason) => {
+                    return Err(Box::new(Diagnostic::new(Kind::Unknown, reason)));
+                }
             }
         }
     };
@@ -174,17 +176,18 @@ fn is_secret(node: &Node) -> bool {
 
 /// Returns an error message if the arguments are invalid.
 fn argument_error(args: &Map) -> Option<String> {
-    let given = |names: &[&str]| args.keys().filter_map(Value::as_str).any(|k| names.contains(&k));
-    if given(&FILE_ARGUMENTS) && given(&DIR_ARGUMENTS) {
+    let has_any =
+        |names: &[&str]| args.keys().filter_map(Value::as_str).any(|k| names.contains(&k));
+    if has_any(&FILE_ARGUMENTS) && has_any(&DIR_ARGUMENTS) {
         return Some(
             "You are mixing file only and dir only arguments, these are incompatible".into(),
         );
     }
-    let known = |k: &&str| {
+    let is_supported = |k: &&str| {
         FILE_ARGUMENTS.contains(k) || DIR_ARGUMENTS.contains(k) || COMMON_ARGUMENTS.contains(k)
     };
-    let wrong = args.keys().filter_map(Value::as_str).find(|k| !known(k))?;
-    Some(format!("{wrong} is not a valid option in include_vars"))
+    let unsupported = args.keys().filter_map(Value::as_str).find(|k| !is_supported(k))?;
+    Some(format!("{unsupported} is not a valid option in include_vars"))
 }
 
 /// Returns the variables keyed by name, or nested in a single dictionary if the task sets `name`.
@@ -208,8 +211,8 @@ fn nest_under_name(
 /// (`hash_behaviour: merge`).
 fn merged_with_existing(scope: &HostScope, vars: IndexMap<String, Node>) -> IndexMap<String, Node> {
     let merged = |(name, node): (String, Node)| {
-        let below = scope.lookup(&name);
-        match below.map(|below| merge::bindings(&below, Binding::Source(node.clone()))) {
+        let existing = scope.lookup(&name);
+        match existing.map(|existing| merge::bindings(&existing, Binding::Source(node.clone()))) {
             Some(Binding::Source(merged)) => (name, merged),
             _ => (name, node),
         }
@@ -218,32 +221,32 @@ fn merged_with_existing(scope: &HostScope, vars: IndexMap<String, Node>) -> Inde
 }
 
 /// Returns a failed result with the same keys as Ansible's.
-fn failed(message: &str, problem: Diagnostic) -> ActionResult {
-    let broken = ActionResult::task_error(&problem);
+fn failed(message: &str, error: Diagnostic) -> ActionResult {
+    let error_result = ActionResult::task_error(&error);
     let mut returns = Map::default();
     returns.insert("ansible_facts".into(), Map::default().into());
     returns.insert("ansible_included_var_files".into(), Value::list([]));
     returns.insert("message".into(), message.into());
     // `ignore_errors` and `rescue` apply to this failure.
-    ActionResult { returns, broken: false, ..broken }
+    ActionResult { returns, is_task_error: false, ..error_result }
 }
 
 /// Returns the failed result for a missing variables file, listing the directories that were
 /// searched.
 fn missing_file_result(ctx: &TaskContext<'_>, scope: &HostScope, file: &str) -> ActionResult {
     let action = &ctx.task.action;
-    let named = action
+    let file_node = action
         .args
         .iter()
         .find(|(name, _)| name == "file")
         .map(|(_, node)| node)
         .or(action.free_form.as_ref());
-    let folders = scope.search_path("vars");
+    let directories = scope.search_path("vars");
     let error = Diagnostic::input(format!("variables file `{file}` does not exist"))
-        .at(named.map_or(&action.place, Node::place));
-    let error = error.note(format!("looked in {}", language::files::listed(&folders)));
+        .at(file_node.map_or(&action.place, Node::place));
+    let error = error.note(format!("looked in {}", language::files::listed(&directories)));
     let searched: String =
-        folders.iter().map(|dir| format!("\n\t{}", dir.join(file).display())).collect();
+        directories.iter().map(|dir| format!("\n\t{}", dir.join(file).display())).collect();
     let message = match file {
         "" => format!("Could not find file {NOT_FOUND_SUFFIX}"),
         _ => {
@@ -260,9 +263,11 @@ fn files_in_dir(
     dir: &str,
     args: &Map,
 ) -> Result<Result<Vec<PathBuf>, Box<ActionResult>>> {
-    let folders = scope.search_path("vars");
-    let Some(root) = folders.iter().map(|base| base.join(dir)).find(|p| p.is_dir()) else {
-        if let Some(file) = folders.iter().map(|base| base.join(dir)).find(|path| path.is_file()) {
+    let directories = scope.search_path("vars");
+    let Some(root) = directories.iter().map(|base| base.join(dir)).find(|p| p.is_dir()) else {
+        if let Some(file) =
+            directories.iter().map(|base| base.join(dir)).find(|path| path.is_file())
+        {
             let message = format!("{} is not a directory", file.display());
             let error = Diagnostic::input(format!("`dir` must be a directory: {message}"))
                 .at(&ctx.task.action.place);
@@ -273,8 +278,8 @@ fn files_in_dir(
         }
         let error = Diagnostic::input(format!("the variables directory `{dir}` does not exist"))
             .at(&ctx.task.action.place);
-        let path = folders.last().map_or_else(|| PathBuf::from(dir), |base| base.join(dir));
-        let error = error.note(format!("looked in {}", language::files::listed(&folders)));
+        let path = directories.last().map_or_else(|| PathBuf::from(dir), |base| base.join(dir));
+        let error = error.note(format!("looked in {}", language::files::listed(&directories)));
         return Ok(Err(Box::new(failed(
             &format!("{} directory does not exist", path.display()),
             error,
@@ -290,21 +295,22 @@ fn files_in_dir(
             "The '{name}' option must be a list."
         )))));
     }
-    let texts = |name: &str| args.get(name).map(Vec::<String>::from_value).transpose();
-    let wrong = |why: String| {
+    let string_list = |name: &str| args.get(name).map(Vec::<String>::from_value).transpose();
+    let argument_error = |reason: String| {
         Box::new(
-            Diagnostic::input(format!("an argument of `include_vars` {why}"))
+            Diagnostic::input(format!("an argument of `include_vars` {reason}"))
                 .at(&ctx.task.action.place),
         )
     };
-    let endings = texts("extensions")
-        .map_err(wrong)?
+    let extensions = string_list("extensions")
+        .map_err(argument_error)?
         .unwrap_or_else(|| ["yaml", "yml", "json"].map(String::from).to_vec());
-    let ignored = texts("ignore_files").map_err(wrong)?.unwrap_or_default();
-    let matching =
+    let ignored = string_list("ignore_files").map_err(argument_error)?.unwrap_or_default();
+    let name_pattern =
         args.get("files_matching").map(|v| Pattern::new(&v.reveal().to_string(), Flags::default()));
-    let matching =
-        matching.transpose().map_err(|e| wrong(format!("is invalid: `files_matching` {e}")))?;
+    let name_pattern = name_pattern
+        .transpose()
+        .map_err(|e| argument_error(format!("is invalid: `files_matching` {e}")))?;
     let depth = args.get("depth").and_then(|v| i64::from_value(v).ok()).unwrap_or(0);
     let skips_unknown =
         args.get("ignore_unknown_extensions").is_some_and(|v| bool::from_value(v).unwrap_or(false));
@@ -312,40 +318,40 @@ fn files_in_dir(
     collect_files(&root, 1, depth, &mut files)?;
     let name = |file: &PathBuf| file.file_name().unwrap_or_default().to_string_lossy().into_owned();
     files.retain(|file| {
-        let matches = matching.as_ref().is_none_or(|m| m.found(&name(file)));
+        let matches = name_pattern.as_ref().is_none_or(|m| m.found(&name(file)));
         matches && !ignored.contains(&name(file))
     });
-    let allowed = |file: &PathBuf| {
-        endings.iter().any(|e| **e == *file.extension().unwrap_or_default().to_string_lossy())
+    let has_valid_extension = |file: &PathBuf| {
+        extensions.iter().any(|e| **e == *file.extension().unwrap_or_default().to_string_lossy())
     };
-    if let Some(invalid) = files.iter().find(|f| !skips_unknown && !allowed(f)) {
+    if let Some(invalid) = files.iter().find(|f| !skips_unknown && !has_valid_extension(f)) {
         let error =
             Diagnostic::input(format!("`{}` does not have a valid extension", invalid.display()))
                 .at(&ctx.task.action.place);
         let message = format!(
             "{} does not have a valid extension: {}",
             invalid.display(),
-            endings.join(", ")
+            extensions.join(", ")
         );
         return Ok(Err(Box::new(failed(&message, error))));
     }
-    files.retain(allowed);
+    files.retain(has_valid_extension);
     Ok(Ok(files))
 }
 
-/// Appends the sorted files of `dir`, then those of its subdirectories, to `into`. `level` is the
+/// Appends the sorted files of `dir`, then those of its subdirectories, to `files`. `level` is the
 /// depth of `dir`, starting at 1. A `depth` of 0 means `DEPTH_LIMIT`.
-fn collect_files(dir: &Path, level: i64, depth: i64, into: &mut Vec<PathBuf>) -> Result<()> {
+fn collect_files(dir: &Path, level: i64, depth: i64, files: &mut Vec<PathBuf>) -> Result<()> {
     let entries = std::fs::read_dir(dir).map_err(|e| {
         Diagnostic::input(format!("cannot read {}", dir.display())).note(e.to_string())
     })?;
     let mut paths: Vec<PathBuf> = entries.flatten().map(|e| e.path()).collect();
     paths.sort();
-    into.extend(paths.iter().filter(|p| p.is_file()).cloned());
-    for sub in
+    files.extend(paths.iter().filter(|p| p.is_file()).cloned());
+    for subdirectory in
         paths.iter().filter(|p| p.is_dir() && level < DEPTH_LIMIT && (depth == 0 || level < depth))
     {
-        collect_files(sub, level + 1, depth, into)?;
+        collect_files(subdirectory, level + 1, depth, files)?;
     }
     Ok(())
 }

@@ -8,8 +8,8 @@ use protocol::value::{Map, Value};
 
 /// Updates the run's statistics, or the host's if `per_host` is set.
 pub(crate) fn set_stats(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionResult> {
-    if let Some(what) = args.values().find_map(Value::first_unknown) {
-        return Ok(ActionResult::unknown(format!("counts what depends on {what}")));
+    if let Some(cause) = args.values().find_map(Value::first_unknown) {
+        return Ok(ActionResult::unknown(format!("counts what depends on {cause}")));
     }
     let empty = Value::from(Map::default());
     let data = args.get("data").unwrap_or(&empty);
@@ -30,14 +30,14 @@ pub(crate) fn set_stats(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionResul
     let (per_host, aggregate) = (flag("per_host", false), flag("aggregate", true));
     let owner = per_host.then(|| ctx.host.to_string());
     let mut stats = language::locks::lock(&ctx.run.stats);
-    let kept = stats.entry(owner).or_default();
+    let owner_stats = stats.entry(owner).or_default();
     for (name, value) in data {
-        match kept.get(name).filter(|_| aggregate) {
+        match owner_stats.get(name).filter(|_| aggregate) {
             Some(old) => {
-                let both = combine(old, value);
-                kept.insert(name.clone(), both);
+                let combined = combine(old, value);
+                owner_stats.insert(name.clone(), combined);
             }
-            None => drop(kept.insert(name.clone(), value.clone())),
+            None => drop(owner_stats.insert(name.clone(), value.clone())),
         }
     }
     let reported_stats = Value::map([
@@ -51,9 +51,9 @@ pub(crate) fn set_stats(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionResul
 /// Returns true if the text is a valid variable name: ASCII letters, digits and underscores, not
 /// starting with a digit.
 fn is_variable_name(name: &str) -> bool {
-    let mut letters = name.chars();
-    let starts = letters.next().is_some_and(|c| c.is_ascii_alphabetic() || c == '_');
-    starts && letters.all(|c| c.is_ascii_alphanumeric() || c == '_')
+    let mut chars = name.chars();
+    let has_valid_start = chars.next().is_some_and(|c| c.is_ascii_alphabetic() || c == '_');
+    has_valid_start && chars.all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
 
 /// Combines two values: adds numbers, concatenates strings and lists, and merges dictionaries.

@@ -23,7 +23,7 @@ use std::sync::Arc;
 impl Run {
     /// Returns true if this run is for [`Run::destroy`].
     pub fn is_destroy(&self) -> bool {
-        self.more.destroy.is_some()
+        self.more_settings.destroy.is_some()
     }
 
     /// Removes, or plans to remove, what the project has created. The playbooks supply only the
@@ -32,7 +32,8 @@ impl Run {
     /// # Errors
     /// Fails, before any host is contacted, if a playbook or a host's variables cannot be read.
     pub async fn destroy(self: &Arc<Run>, playbooks: &[PathBuf]) -> Result<(), Vec<Diagnostic>> {
-        let (Some(destroy), Some(options)) = (self.more.destroy.as_deref(), &self.settings.prune)
+        let (Some(destroy), Some(options)) =
+            (self.more_settings.destroy.as_deref(), &self.settings.prune)
         else {
             return Ok(());
         };
@@ -138,11 +139,11 @@ impl Run {
         host: &str,
         warnings: &GroupedWarnings,
     ) -> Result<Vec<LedgerOrphans>> {
-        let Some(mut report) = self.report_of(host) else { return Ok(Vec::new()) };
+        let Some(mut report) = self.run_report(host) else { return Ok(Vec::new()) };
         report.role.clone_from(&destroy.role);
         // Tags, such as `never`, protect no task from a destroy.
         report.skipped = SkippedTasks::default();
-        report.run.hosts.iter_mut().for_each(|own| own.complete = true);
+        report.run.hosts.iter_mut().for_each(|host_run| host_run.complete = true);
         let mut ledgers = self.search_ledgers(host, &report, warnings).await?;
         for ledger in &mut ledgers {
             // Another role may have orphans of its own.
@@ -168,13 +169,13 @@ impl Run {
             ledgers.iter().flat_map(|ledger| &ledger.roles).map(String::as_str).collect();
         if ledgers.iter().all(|ledger| ledger.managed == 0) {
             let names = ledgers.iter().flat_map(|ledger| &ledger.other_names);
-            let others: BTreeSet<&str> =
+            let other_projects: BTreeSet<&str> =
                 names.map(|name| name.project.as_str()).filter(|other| *other != project).collect();
             let mut warning =
                 Diagnostic::input(format!("no host has resources of the project `{project}`"));
-            if !others.is_empty() {
+            if !other_projects.is_empty() {
                 warning = warning
-                    .note(format!("these projects have resources: {}", list(&others)))
+                    .note(format!("these projects have resources: {}", list(&other_projects)))
                     .hint("to select a project, pass its playbook or `--project NAME`");
             }
             self.warn(warning);

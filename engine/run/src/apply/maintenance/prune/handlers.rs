@@ -40,9 +40,14 @@ impl Notifications {
 
     /// Returns the host's batch that defines a handler. Prefers the play that notified it, but that
     /// play may have been renamed since.
-    fn batch_of(&self, run: &Run, host: &str, (play, handler): &(String, String)) -> Option<usize> {
-        let own = self.batches_by_host.get(host)?.iter().copied();
-        let with_handler = own
+    fn find_handler_batch(
+        &self,
+        run: &Run,
+        host: &str,
+        (play, handler): &(String, String),
+    ) -> Option<usize> {
+        let host_batches = self.batches_by_host.get(host)?.iter().copied();
+        let with_handler = host_batches
             .filter(|index| !self.batches[*index].0.handlers_notified_by(run, handler).is_empty());
         with_handler.max_by_key(|index| self.batches[*index].0.instance.name == *play)
     }
@@ -53,7 +58,8 @@ impl Notifications {
         let handlers: IndexSet<&(String, String)> =
             orphans.iter().filter(|_| run.live).flat_map(|orphan| &orphan.handlers).collect();
         let pending = |handler: &(String, String)| {
-            let play = self.batches[self.batch_of(run, host, handler)?].0.instance.name.clone();
+            let play =
+                self.batches[self.find_handler_batch(run, host, handler)?].0.instance.name.clone();
             Some(PendingHandler {
                 host: host.to_owned(),
                 play,
@@ -74,14 +80,14 @@ impl Notifications {
     ) {
         for handler in &orphan.handlers {
             let (_, name) = handler;
-            if let Some(destroy) = &run.more.destroy {
+            if let Some(destroy) = &run.more_settings.destroy {
                 let text = format!(
                     "the handler `{name}` does not run: if its service stays, restart or reload it"
                 );
                 destroy.remains.add(host, text);
                 continue;
             }
-            match self.batch_of(run, host, handler) {
+            match self.find_handler_batch(run, host, handler) {
                 Some(index) => {
                     lock(&self.notified).entry(index).or_default().entry(host.to_owned()).or_default().insert(name.clone());
                 }

@@ -34,8 +34,8 @@ impl Run {
         host: &str,
         warnings: &GroupedWarnings,
     ) -> Vec<LedgerOrphans> {
-        let Some(report) = self.report_of(host) else { return Vec::new() };
-        if self.stopped() || report.run.hosts.iter().any(|own| !own.complete) {
+        let Some(report) = self.run_report(host) else { return Vec::new() };
+        if self.stopped() || report.run.hosts.iter().any(|host_run| !host_run.complete) {
             let has_unknown_tasks = !self.live
                 && self.progress.counts_of(host).is_some_and(|(counts, _)| counts.undecided > 0);
             let warning = if has_unknown_tasks {
@@ -70,32 +70,35 @@ impl Run {
         ledgers.sort_by_key(|(_, inspection)| (inspection.user == "root", inspection.user.clone()));
         // In a plan, an agent sees only the tasks that it planned itself, even if it shares its
         // ledger with another agent.
-        let read: Vec<Login> = ledgers.iter().map(|(login, _)| login.clone()).collect();
+        let inspected_logins: Vec<Login> = ledgers.iter().map(|(login, _)| login.clone()).collect();
         let is_available = |login: &Login| {
-            read.contains(login)
+            inspected_logins.contains(login)
                 || self
                     .remotes
                     .agent_targets(host)
                     .iter()
                     .any(|(connection, _)| *connection == login.0)
         };
-        let logins: IndexSet<Login> = read
+        let logins: IndexSet<Login> = inspected_logins
             .iter()
             .cloned()
             .chain(self.records.ledger_use.logins(host))
             .filter(is_available)
             .collect();
-        let mut all = Vec::new();
+        let mut results = Vec::new();
         for (login, Inspection { mut orphans, managed, secrets, other_names, roles, .. }) in ledgers
         {
             for other in logins.iter().filter(|other| **other != login) {
                 if !orphans.is_empty() {
-                    let needed: HashSet<usize> =
+                    let needed_indices: HashSet<usize> =
                         self.query(other, &Query::Needed(report.clone(), orphans.clone())).await?;
                     // An orphan that is kept for another reason is still reported.
                     let is_orphan = |(index, orphan): &(usize, Orphan)| {
-                        !needed.contains(index)
-                            || orphan.retention.as_ref().is_some_and(|kept| !kept.is_final)
+                        !needed_indices.contains(index)
+                            || orphan
+                                .retention
+                                .as_ref()
+                                .is_some_and(|retention| !retention.is_final)
                     };
                     orphans = orphans
                         .into_iter()
@@ -109,10 +112,10 @@ impl Run {
                 .iter()
                 .filter(|orphan| orphan.has_secret_name())
                 .map(|orphan| &orphan.change_name);
-            let redactor = Arc::new(Redactor::of_names(secrets.iter().chain(secret_names)));
-            all.push(LedgerOrphans { login, orphans, managed, redactor, other_names, roles });
+            let redactor = Arc::new(Redactor::for_names(secrets.iter().chain(secret_names)));
+            results.push(LedgerOrphans { login, orphans, managed, redactor, other_names, roles });
         }
-        Ok(all)
+        Ok(results)
     }
 
     async fn inspect_ledgers(
@@ -130,11 +133,12 @@ impl Run {
         let query = Query::Inspect(report.clone());
         let mut ledgers: Vec<(Login, Inspection)> = Vec::new();
         for login in logins {
-            if !ledgers.iter().any(|(known, inspection)| {
-                *known == login || login.1.as_ref().is_some_and(|user| user.user == inspection.user)
+            if !ledgers.iter().any(|(existing, inspection)| {
+                *existing == login
+                    || login.1.as_ref().is_some_and(|user| user.user == inspection.user)
             }) {
                 let inspection: Inspection = self.query(&login, &query).await?;
-                if ledgers.iter().all(|(_, known)| known.user != inspection.user) {
+                if ledgers.iter().all(|(_, existing)| existing.user != inspection.user) {
                     ledgers.push((login, inspection));
                 }
             }
@@ -159,7 +163,7 @@ impl Run {
             }
             let login = self.login_as(&connection, &user)?;
             match self.query::<Inspection>(&login, &query).await {
-                Ok(inspection) if ledgers.iter().all(|(_, known)| known.user != inspection.user) => {
+                Ok(inspection) if ledgers.iter().all(|(_, existing)| existing.user != inspection.user) => {
                     users.extend(inspection.users.iter().filter(|other| **other > user).cloned());
                     ledgers.push((login, inspection));
                 }

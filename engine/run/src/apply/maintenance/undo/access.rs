@@ -25,11 +25,11 @@ const POLICIES: [&str; 14] = [
 ];
 
 pub(super) fn may_grant_access(change: &Change) -> bool {
-    let is_in = |parts: &[&str]| parts.iter().any(|part| change.name.contains(part));
+    let path_contains_any = |parts: &[&str]| parts.iter().any(|part| change.name.contains(part));
     let is_removal = change.action == Action::Delete;
     match change.kind.as_str() {
-        "file" | "link" if is_in(&GRANT_LISTS) => !is_removal && may_add_lines(change),
-        "file" | "link" => is_in(&POLICIES),
+        "file" | "link" if path_contains_any(&GRANT_LISTS) => !is_removal && may_add_lines(change),
+        "file" | "link" => path_contains_any(&POLICIES),
         "user" => !is_removal && change.fields.iter().any(|field| field.name != "comment"),
         "port" | "firewalld" => !is_removal,
         "firewall" | "chain" => true,
@@ -44,8 +44,8 @@ fn may_add_lines(change: &Change) -> bool {
     let Some((before, after)) = content.before.as_str().zip(content.after.as_str()) else {
         return true;
     };
-    let known: HashSet<&str> = before.lines().collect();
-    after.lines().any(|line| !known.contains(line))
+    let old_lines: HashSet<&str> = before.lines().collect();
+    after.lines().any(|line| !old_lines.contains(line))
 }
 
 #[cfg(test)]

@@ -7,10 +7,10 @@ use crate::apply::run::records::undo::UndoTarget;
 use indexmap::IndexMap;
 use language::diagnostic::Diagnostic;
 
-/// What all hosts together know about a run.
+/// The merged records of all hosts about a run.
 #[derive(Default)]
 struct KnownRun<'a> {
-    /// In microseconds since 1970; 0 if only ledgers know the run.
+    /// In microseconds since 1970; 0 if the run is recorded only in ledgers.
     started: u64,
     is_undo: bool,
     is_unfinished_undo: bool,
@@ -45,25 +45,28 @@ fn merge<'a>(histories: &[&'a HostHistory]) -> IndexMap<&'a str, KnownRun<'a>> {
     runs
 }
 
-/// Returns the IDs of the runs to revert, oldest first. The `implicit` host serves all inventories,
+/// Returns the IDs of the runs to revert, oldest first. The implicit host serves all inventories,
 /// so its runs count only if no other host has any.
 ///
 /// # Errors
-/// Fails if there is no such run, or if a host that is `unread` may know a later one.
+/// Fails if there is no such run, or if one of `unread_hosts` may have a later one.
 pub(super) fn select(
     run: &Run,
     target: &UndoTarget,
     histories: &[HostHistory],
-    implicit: Option<&str>,
-    unread: &[(&str, Diagnostic)],
+    implicit_host: Option<&str>,
+    unread_hosts: &[(&str, Diagnostic)],
 ) -> Result<Vec<String>, Vec<Diagnostic>> {
-    let all: Vec<&HostHistory> = histories.iter().collect();
-    let listed: Vec<&HostHistory> =
-        histories.iter().filter(|history| Some(history.host.as_str()) != implicit).collect();
-    let runs = Some(merge(&listed)).filter(|runs| !runs.is_empty()).unwrap_or_else(|| merge(&all));
+    let all_histories: Vec<&HostHistory> = histories.iter().collect();
+    let inventory_histories: Vec<&HostHistory> =
+        histories.iter().filter(|history| Some(history.host.as_str()) != implicit_host).collect();
+    let runs = Some(merge(&inventory_histories))
+        .filter(|runs| !runs.is_empty())
+        .unwrap_or_else(|| merge(&all_histories));
     let project = run.settings.project.as_deref().unwrap_or_default();
     let unread_errors = || -> Vec<Diagnostic> {
-        let mut errors: Vec<Diagnostic> = unread.iter().map(|(_, error)| error.clone()).collect();
+        let mut errors: Vec<Diagnostic> =
+            unread_hosts.iter().map(|(_, error)| error.clone()).collect();
         if let Some(last) = errors.last_mut() {
             last.notes
                 .push("nothing was changed: each host may know runs that the others do not".into());
@@ -73,7 +76,7 @@ pub(super) fn select(
     };
     match target {
         UndoTarget::Runs(runs) => Ok(runs.clone()),
-        UndoTarget::LastApply if !unread.is_empty() => Err(unread_errors()),
+        UndoTarget::LastApply if !unread_hosts.is_empty() => Err(unread_errors()),
         UndoTarget::LastApply => {
             let last = runs.values().rposition(|run| run.is_significant && !run.is_undo);
             let Some(last) = last else {
@@ -85,13 +88,13 @@ pub(super) fn select(
                 )]);
             };
             // Reverting a finished undo is the job of `--to`.
-            let later =
+            let runs_to_revert =
                 runs.iter().skip(last).filter(|(_, run)| !run.is_undo || run.is_unfinished_undo);
-            Ok(later.map(|(id, _)| (*id).to_owned()).collect())
+            Ok(runs_to_revert.map(|(id, _)| (*id).to_owned()).collect())
         }
         UndoTarget::After(name) => match find(&runs, name).as_slice() {
             [only] => Ok(runs.keys().skip(only + 1).map(|id| (*id).to_owned()).collect()),
-            [] if !unread.is_empty() => Err(unread_errors()),
+            [] if !unread_hosts.is_empty() => Err(unread_errors()),
             [] => {
                 let error = Diagnostic::input(format!(
                     "these hosts know no run `{name}` of the project `{project}`"
@@ -99,7 +102,7 @@ pub(super) fn select(
                 Err(vec![error.hint("pass a time that `engine history` shows")])
             }
             several => {
-                let ids = several.iter().filter_map(|at| Some(*runs.get_index(*at)?.0));
+                let ids = several.iter().filter_map(|index| Some(*runs.get_index(*index)?.0));
                 let error = Diagnostic::input(format!("several runs started at {name}"));
                 let ids = ids.collect::<Vec<_>>().join(", ");
                 Err(vec![error.hint(format!("pass one of their IDs (oldest first): {ids}"))])
@@ -111,10 +114,9 @@ pub(super) fn select(
 /// Returns the positions of the runs that have this ID or start time.
 fn find(runs: &IndexMap<&str, KnownRun<'_>>, name: &str) -> Vec<usize> {
     let time = name.replace([':', '-'], "");
-    let is_named = |id: &str| id == name || id.split('-').next() == Some(time.as_str());
-    let named = runs
-        .iter()
-        .enumerate()
-        .filter(|(_, (id, run))| is_named(id) || run.aliases.iter().any(|alias| is_named(alias)));
-    named.map(|(at, _)| at).collect()
+    let matches_name = |id: &str| id == name || id.split('-').next() == Some(time.as_str());
+    let matching = runs.iter().enumerate().filter(|(_, (id, run))| {
+        matches_name(id) || run.aliases.iter().any(|alias| matches_name(alias))
+    });
+    matching.map(|(index, _)| index).collect()
 }

@@ -54,17 +54,17 @@ pub(super) fn convert_arguments(
     }
 }
 
-/// Converts a string containing a list or dictionary literal, with a warning. `what` names the
+/// Converts a string containing a list or dictionary literal, with a warning. `name` names the
 /// keyword or argument, which does not accept a string.
 pub(crate) fn convert_string(
     ctx: &TaskContext<'_>,
-    what: &str,
+    name: &str,
     value: &Value,
     place: &Place,
 ) -> Option<Value> {
     let converted = parse_collection_literal(value, place)?;
     let warning = Diagnostic::input(format!(
-        "the string in `{what}` is treated as a {}: {STRING_STAYS}",
+        "the string in `{name}` is treated as a {}: {STRING_STAYS}",
         converted.reveal().type_name()
     ));
     ctx.run.compiler.loader.warn(warning.at(place).hint(STRING_STAYS_HINT));

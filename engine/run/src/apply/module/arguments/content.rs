@@ -53,9 +53,11 @@ pub(crate) fn prepare(
             ));
         }
     }
-    if let Some((message, familiar)) = check_src_and_dest(name, &args) {
+    if let Some((message, ansible_message)) = check_src_and_dest(name, &args) {
         return Err(Box::new(
-            Diagnostic::input(message).at(&ctx.task.action.place).with_ansible_message(familiar),
+            Diagnostic::input(message)
+                .at(&ctx.task.action.place)
+                .with_ansible_message(ansible_message),
         ));
     }
     match name {
@@ -82,8 +84,8 @@ pub(crate) fn prepare(
     let sends_content = matches!(name, "copy" | "binary" | "uri")
         || name == "unarchive" && !source.as_deref().unwrap_or_default().contains("://");
     if let (Some(source), true, true) = (source, is_on_controller, sends_content) {
-        if let Some(what) = args.get("src").and_then(Value::first_unknown) {
-            return Ok(ModuleCall::Unknown(what.to_string()));
+        if let Some(cause) = args.get("src").and_then(Value::first_unknown) {
+            return Ok(ModuleCall::Unknown(cause.to_string()));
         }
         let path = find(ctx, scope, "files", &source)?;
         if attach_source(ctx, &mut args, &source, &path)? {
@@ -97,7 +99,7 @@ pub(crate) fn prepare(
             .action
             .args
             .iter()
-            .find(|(written, _)| written == "content")
+            .find(|(argument_name, _)| argument_name == "content")
             .filter(|_| name == "copy" && !scope.hidden);
         add_redacted_content(
             &mut args,
@@ -110,30 +112,30 @@ pub(crate) fn prepare(
 /// Checks for missing or conflicting `src`, `dest` and `content`. Returns the error as both the
 /// engine's message and Ansible's.
 fn check_src_and_dest(name: &str, args: &Map) -> Option<(String, &'static str)> {
-    let given = |key: &str| {
+    let is_set = |key: &str| {
         args.get(key).is_some_and(|v| !matches!(v.reveal(), Value::Null) && v.as_str() != Some(""))
     };
-    let content = args.get("content").is_some_and(|v| !matches!(v.reveal(), Value::Null));
+    let has_content = args.get("content").is_some_and(|v| !matches!(v.reveal(), Value::Null));
     match name {
-        "copy" if given("src") && content => Some((
+        "copy" if is_set("src") && has_content => Some((
             "`copy` takes either `src` or `content`, not both".into(),
             "src and content are mutually exclusive",
         )),
-        "copy" if !given("dest") => {
+        "copy" if !is_set("dest") => {
             Some(("`copy` needs the argument `dest`".into(), "dest is required"))
         }
-        "copy" if !given("src") && !content => {
+        "copy" if !is_set("src") && !has_content => {
             Some(("`copy` needs `src` or `content`".into(), "src (or content) is required"))
         }
-        "template" if !given("src") || !given("dest") => {
-            let missing = if given("src") { "dest" } else { "src" };
+        "template" if !is_set("src") || !is_set("dest") => {
+            let missing = if is_set("src") { "dest" } else { "src" };
             Some((
                 format!("`template` needs the argument `{missing}`"),
                 "src and dest are required",
             ))
         }
-        "unarchive" if !given("src") || !given("dest") => {
-            let missing = if given("src") { "dest" } else { "src" };
+        "unarchive" if !is_set("src") || !is_set("dest") => {
+            let missing = if is_set("src") { "dest" } else { "src" };
             Some((
                 format!("`unarchive` needs the argument `{missing}`"),
                 "src (or content) and dest are required",
@@ -168,32 +170,32 @@ pub(crate) fn find(
     let home = name
         .strip_prefix("~/")
         .and_then(|rest| std::env::var_os("HOME").map(|home| Path::new(&home).join(rest)));
-    let wanted = home.unwrap_or_else(|| PathBuf::from(name));
-    let folders = scope.search_path(kind);
+    let requested_path = home.unwrap_or_else(|| PathBuf::from(name));
+    let directories = scope.search_path(kind);
     let found = match planned::first(
-        folders.iter().map(|dir| dir.join(&wanted)).chain([wanted.clone()]),
+        directories.iter().map(|dir| dir.join(&requested_path)).chain([requested_path.clone()]),
         false,
     ) {
         Found::There(path)
             if planned::content(&path).is_ok_and(|content| content.is_none())
                 && planned::is_changed_below(&path) =>
         {
-            let why = format!("what is in {}, which tasks before it change", path.display());
-            return Err(Box::new(Diagnostic::new(Kind::Unknown, why)));
+            let reason = format!("what is in {}, which tasks before it change", path.display());
+            return Err(Box::new(Diagnostic::new(Kind::Unknown, reason)));
         }
         Found::There(path) => Some(path),
         Found::Missing => None,
-        Found::Open(why) => return Err(Box::new(Diagnostic::new(Kind::Unknown, why))),
+        Found::Open(reason) => return Err(Box::new(Diagnostic::new(Kind::Unknown, reason))),
     };
     found.ok_or_else(|| {
         let place = ctx.task.action.args.iter().find(|(k, _)| k == "src").map_or(&ctx.task.action.place, |(_, n)| n.place());
-        let what = if kind == "templates" { "template" } else { "file" };
-        let error = Diagnostic::input(format!("{what} `{name}` does not exist")).at(place);
-        let near = folders.iter().find_map(|dir| language::files::near(&dir.join(&wanted)));
-        let mut error = error.note(format!("looked in {}", language::files::listed(&folders)));
-        error.hints.extend(near.map(|near| format!("did you mean `{near}`?")));
-        let remote = "If you are using a module and expect the file to exist on the remote, see the remote_src option";
-        error.said = Some(format!("Could not find or access '{name}' on the Ansible Controller.\n{remote}"));
+        let noun = if kind == "templates" { "template" } else { "file" };
+        let error = Diagnostic::input(format!("{noun} `{name}` does not exist")).at(place);
+        let similar_name = directories.iter().find_map(|dir| language::files::near(&dir.join(&requested_path)));
+        let mut error = error.note(format!("looked in {}", language::files::listed(&directories)));
+        error.hints.extend(similar_name.map(|similar_name| format!("did you mean `{similar_name}`?")));
+        let remote_src_hint = "If you are using a module and expect the file to exist on the remote, see the remote_src option";
+        error.said = Some(format!("Could not find or access '{name}' on the Ansible Controller.\n{remote_src_hint}"));
         Box::new(error)
     })
 }
@@ -228,30 +230,28 @@ fn attach_form_files(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -
 
 /// Replaces `src` with the content hash of a controller file, or with a directory listing. Returns
 /// true if any content was encrypted.
-fn attach_source(
-    ctx: &TaskContext<'_>,
-    args: &mut Map,
-    written: &str,
-    path: &Path,
-) -> Result<bool> {
+fn attach_source(ctx: &TaskContext<'_>, args: &mut Map, source: &str, path: &Path) -> Result<bool> {
     let decrypt = args.get("decrypt").is_none_or(|v| bool::from_value(v).unwrap_or(true));
-    let mut keep = Uploads { ctx, decrypt, encrypted: false };
+    let mut uploads = Uploads { ctx, decrypt, encrypted: false };
     let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
     if path.is_dir() {
         // As in rsync and Ansible, `dir` copies the directory itself and `dir/` copies its
         // contents.
-        let prefix = if written.ends_with('/') { PathBuf::new() } else { PathBuf::from(&name) };
+        let prefix = if source.ends_with('/') { PathBuf::new() } else { PathBuf::from(&name) };
         let follow = flag(args, "local_follow", true);
-        args.insert("_listing".into(), folder::listing(&mut keep, path, &prefix, follow)?.into());
+        args.insert(
+            "_listing".into(),
+            folder::listing(&mut uploads, path, &prefix, follow)?.into(),
+        );
     } else {
-        args.insert("_blob".into(), keep.file(path)?.into());
+        args.insert("_blob".into(), uploads.file(path)?.into());
     }
     args.insert("_source_name".into(), name.into());
     if args.get("mode").and_then(Value::as_str) == Some("preserve") {
         args.insert("_mode".into(), format!("{:04o}", FileMetadata::of(path)?.mode).into());
     }
     args.shift_remove("src");
-    Ok(keep.encrypted)
+    Ok(uploads.encrypted)
 }
 
 /// The mode, owner and modification time of a file on the controller.
@@ -264,10 +264,10 @@ struct FileMetadata {
 impl FileMetadata {
     fn of(path: &Path) -> Result<FileMetadata> {
         match std::fs::metadata(path) {
-            Ok(found) => Ok(FileMetadata {
-                mode: found.permissions().mode() & 0o7777,
-                uid: found.uid(),
-                mtime: found.mtime(),
+            Ok(metadata) => Ok(FileMetadata {
+                mode: metadata.permissions().mode() & 0o7777,
+                uid: metadata.uid(),
+                mtime: metadata.mtime(),
             }),
             // The file exists only in the plan. It will be owned by the user who runs the plan.
             Err(_) if matches!(planned::content(path), Ok(Some(_))) => {
@@ -312,9 +312,9 @@ impl Uploads<'_> {
             return Ok((contents.keep_file(path)?, size));
         }
         let bytes = language::files::inputs::read(path).map_err(|e| unreadable(path, &e))?;
-        let plain = self.ctx.run.templates.vault().content(path, &bytes)?;
-        self.encrypted |= plain.is_some();
-        let content = plain.map_or(bytes, |plain| plain.to_vec());
+        let decrypted = self.ctx.run.templates.vault().content(path, &bytes)?;
+        self.encrypted |= decrypted.is_some();
+        let content = decrypted.map_or(bytes, |decrypted| decrypted.to_vec());
         let size = content.len() as u64;
         Ok((contents.keep(content), size))
     }
@@ -335,8 +335,8 @@ fn template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<M
             Diagnostic::input("`template` needs the argument `src`").at(&ctx.task.action.place),
         ));
     };
-    if let Some(what) = source.first_unknown() {
-        return Ok(ModuleCall::Unknown(what.to_string()));
+    if let Some(cause) = source.first_unknown() {
+        return Ok(ModuleCall::Unknown(cause.to_string()));
     }
     let source = source.reveal().to_string();
     let path = match find(ctx, scope, "templates", &source) {
@@ -344,12 +344,12 @@ fn template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<M
         found => found?,
     };
     let (mut rendered, partial_text) = render(ctx, scope, &source, &path, &mut args)?;
-    if let Some(what) = rendered.first_unknown() {
-        let Some(text) = partial_text else { return Ok(ModuleCall::Unknown(what.to_string())) };
+    if let Some(cause) = rendered.first_unknown() {
+        let Some(text) = partial_text else { return Ok(ModuleCall::Unknown(cause.to_string())) };
         if text.contains(REDACTED) {
             mark_content_secret("copy", &mut args);
         }
-        args.insert(PLACEHOLDERS_ARGUMENT.into(), what.into());
+        args.insert(PLACEHOLDERS_ARGUMENT.into(), cause.into());
         rendered = text.into();
     } else if rendered.has_secret() {
         add_redacted_content(&mut args, partial_text);
@@ -388,20 +388,21 @@ fn template_scope(
     args: &Map,
 ) -> Result<HostScope> {
     let mut locals = Map::default();
-    let shown = std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).display().to_string();
+    let absolute_path =
+        std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).display().to_string();
     for (name, value) in [
-        ("template_path", shown.clone()),
-        ("template_fullpath", shown),
-        ("template_destpath", text_of(args, "dest")),
+        ("template_path", absolute_path.clone()),
+        ("template_fullpath", absolute_path),
+        ("template_destpath", string_argument(args, "dest")),
     ] {
         locals.insert(name.into(), value.into());
     }
     if language::template::Scope::lookup(&**scope, "ansible_managed").is_none() {
         locals.insert("ansible_managed".into(), language::template::managed(source, path).into());
     }
-    let about = FileMetadata::of(path)?;
-    locals.insert("template_uid".into(), about.uid.into());
-    locals.insert("template_mtime".into(), about.mtime.into());
+    let metadata = FileMetadata::of(path)?;
+    locals.insert("template_uid".into(), metadata.uid.into());
+    locals.insert("template_mtime".into(), metadata.mtime.into());
     locals.insert(
         "template_host".into(),
         rustix::system::uname().nodename().to_string_lossy().into_owned().into(),
@@ -425,7 +426,7 @@ pub(crate) fn template_input(
     scope: &HostScope,
     mut args: Map,
 ) -> Result<(Input, HostScope)> {
-    let source = text_of(&args, "src");
+    let source = string_argument(&args, "src");
     let path = find(ctx, scope, "templates", &source)?;
     let file = ctx.run.templates.vault().source(&path)?;
     let scope = template_scope(ctx, scope, &source, &path, &args)?;
@@ -447,9 +448,10 @@ pub(crate) fn render(
     let options = template_options(ctx, args)?;
     let rendered = ctx.run.templates.file(&text, &options, &scope.shared())?;
     if !scope.hidden {
-        ctx.run
-            .host_secrets
-            .keep_values(ctx.host, &Redactor::of_parts([&rendered], ctx.run.templates.vault()));
+        ctx.run.host_secrets.remember_values(
+            ctx.host,
+            &Redactor::for_secret_parts([&rendered], ctx.run.templates.vault()),
+        );
     }
     let is_unknown = rendered.first_unknown().is_some();
     let may_render_partially = (is_unknown && !ctx.run.live || rendered.has_secret())
@@ -476,17 +478,17 @@ fn load_k8s_definition(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map)
     else {
         return Ok(());
     };
-    let is_given =
+    let has_definition =
         ["resource_definition", "definition", "inline"].iter().any(|name| args.contains_key(*name));
-    if is_given || name.is_empty() || name.starts_with(['/', '~']) || name.contains("://") {
+    if has_definition || name.is_empty() || name.starts_with(['/', '~']) || name.contains("://") {
         return Ok(());
     }
     let path = match planned::first(
-        scope.search_path("files").iter().map(|folder| folder.join(name)),
+        scope.search_path("files").iter().map(|directory| directory.join(name)),
         false,
     ) {
         Found::There(path) if path.is_file() => path,
-        Found::Open(why) => return Err(Box::new(Diagnostic::new(Kind::Unknown, why))),
+        Found::Open(reason) => return Err(Box::new(Diagnostic::new(Kind::Unknown, reason))),
         _ => return Ok(()),
     };
     let text = ctx.run.templates.vault().source(&path)?;
@@ -506,12 +508,13 @@ fn render_k8s_templates(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map
     else {
         return Ok(());
     };
-    let wrong = |message: &str| Box::new(Diagnostic::input(message).at(&ctx.task.action.place));
+    let input_error =
+        |message: &str| Box::new(Diagnostic::input(message).at(&ctx.task.action.place));
     if ["resource_definition", "definition", "inline", "src"]
         .iter()
         .any(|name| args.contains_key(*name))
     {
-        return Err(wrong("`k8s` takes one of `template`, `definition` and `src`"));
+        return Err(input_error("`k8s` takes one of `template`, `definition` and `src`"));
     }
     if templates.first_unknown().is_some() {
         // The task itself reports what it depends on.
@@ -519,26 +522,26 @@ fn render_k8s_templates(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map
         return Ok(());
     }
     let templates = templates.reveal();
-    let mut all = Vec::new();
+    let mut definitions = Vec::new();
     for template in templates.as_list().unwrap_or(std::slice::from_ref(templates)) {
         let mut options = template.reveal().as_map().cloned().unwrap_or_default();
         let source = if options.is_empty() {
             template.reveal().to_string()
         } else {
-            text_of(&options, "path")
+            string_argument(&options, "path")
         };
         if source.is_empty() {
-            return Err(wrong("`template` of `k8s` needs a `path`"));
+            return Err(input_error("`template` of `k8s` needs a `path`"));
         }
-        all.push(
+        definitions.push(
             render(ctx, scope, &source, &find(ctx, scope, "templates", &source)?, &mut options)?.0,
         );
     }
-    args.insert("definition".into(), Value::list(all));
+    args.insert("definition".into(), Value::list(definitions));
     Ok(())
 }
 
-fn text_of(args: &Map, name: &str) -> String {
+fn string_argument(args: &Map, name: &str) -> String {
     args.get(name).map(|v| v.reveal().to_string()).unwrap_or_default()
 }
 
@@ -547,8 +550,8 @@ fn template_options(ctx: &TaskContext<'_>, args: &mut Map) -> Result<Vec<(&'stat
     let mut options = Vec::new();
     for name in ["trim_blocks", "lstrip_blocks"] {
         if let Some(value) = args.shift_remove(name) {
-            let flag = bool::from_value(&value).map_err(|why| {
-                Diagnostic::input(format!("`{name}` {why}")).at(&ctx.task.action.place)
+            let flag = bool::from_value(&value).map_err(|reason| {
+                Diagnostic::input(format!("`{name}` {reason}")).at(&ctx.task.action.place)
             })?;
             options.push((name, flag.to_string()));
         }
@@ -577,7 +580,7 @@ fn script(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()
         .shift_remove("_raw_params")
         .or_else(|| args.shift_remove("cmd"))
         .unwrap_or_else(|| Value::str(""));
-    let (hidden, line) = (line.has_secret(), line.reveal().to_string());
+    let (is_secret, line) = (line.has_secret(), line.reveal().to_string());
     let words = transport::split_args(&line).map_err(|e| e.at(&ctx.task.action.place))?;
     let Some(file) = words.first() else {
         let error = Diagnostic::input("`script` needs a file").at(&ctx.task.action.place);
@@ -593,7 +596,7 @@ fn script(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()
     );
     args.insert(
         "_raw_params".into(),
-        if hidden { Value::from(line).into_secret() } else { line.into() },
+        if is_secret { Value::from(line).into_secret() } else { line.into() },
     );
     Ok(())
 }
@@ -605,8 +608,8 @@ fn assemble(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<M
     let Some(source) = args.get("src").filter(|_| !remote) else {
         return Ok(ModuleCall::Ready { module: "assemble".into(), args });
     };
-    if let Some(what) = source.first_unknown() {
-        return Ok(ModuleCall::Unknown(what.to_string()));
+    if let Some(cause) = source.first_unknown() {
+        return Ok(ModuleCall::Unknown(cause.to_string()));
     }
     let path = find(ctx, scope, "files", &source.reveal().to_string())?;
     let decrypt = args.get("decrypt").is_none_or(|v| bool::from_value(v).unwrap_or(true));

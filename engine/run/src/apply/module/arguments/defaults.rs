@@ -29,7 +29,7 @@ pub(crate) fn complete_arguments(
     if module == "shell" && !args.contains_key("executable") {
         let shell = variable_value(ctx, scope, "ansible_shell_executable")?
             .filter(|shell| shell.as_str() != Some(DEFAULT_SHELL));
-        let shell = shell.or_else(|| ctx.run.more.shell.as_deref().map(Value::str));
+        let shell = shell.or_else(|| ctx.run.more_settings.shell.as_deref().map(Value::str));
         args.extend(
             shell
                 .filter(|shell| shell.as_str() != Some(DEFAULT_SHELL))
@@ -41,29 +41,31 @@ pub(crate) fn complete_arguments(
         "service" => (None, "ansible_service_mgr"),
         _ => return Ok(args),
     };
-    let own = args
+    let use_argument = args
         .get("use")
         .filter(|v| !matches!(v, Value::Null) && v.as_str() != Some("auto"))
         .cloned();
-    let chosen = match (own, variable) {
-        (Some(own), _) => Some(own),
+    let selected_backend = match (use_argument, variable) {
+        (Some(use_argument), _) => Some(use_argument),
         (None, Some(variable)) => variable_value(ctx, scope, variable)?,
         (None, None) => None,
     };
-    if let Some(chosen) = &chosen {
-        args.insert("use".into(), chosen.clone());
+    if let Some(selected_backend) = &selected_backend {
+        args.insert("use".into(), selected_backend.clone());
     }
-    let Some(backing) =
-        chosen.map_or_else(|| variable_value(ctx, scope, fact), |chosen| Ok(Some(chosen)))?
+    let Some(backend) = selected_backend.map_or_else(
+        || variable_value(ctx, scope, fact),
+        |selected_backend| Ok(Some(selected_backend)),
+    )?
     else {
         return Ok(args);
     };
-    let mut all = Map::default();
-    for name in defaults_keys(playbook::short_name(&backing.to_string())) {
-        all.extend(defaults(ctx, scope, name)?);
+    let mut merged = Map::default();
+    for name in defaults_keys(playbook::short_name(&backend.to_string())) {
+        merged.extend(defaults(ctx, scope, name)?);
     }
-    all.extend(args);
-    Ok(all)
+    merged.extend(args);
+    Ok(merged)
 }
 
 /// Returns the names under which a module's defaults may be listed.
@@ -83,27 +85,28 @@ fn variable_value(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Resul
     }
 }
 
-/// Returns true if the `module_defaults` entry `name` applies to the module `called`.
-fn defaults_apply_to(name: &str, called: &str, near: &Path) -> bool {
-    let plain = plain_name(called);
-    if plain != called {
+/// Returns true if the `module_defaults` entry `name` applies to the module `module_name`.
+fn defaults_apply_to(name: &str, module_name: &str, task_path: &Path) -> bool {
+    let plain_module_name = plain_name(module_name);
+    if plain_module_name != module_name {
         // A user's own module overrides the short name, but not the `ansible.builtin` name.
-        return name.strip_prefix("ansible.legacy.").unwrap_or(name) == plain;
+        return name.strip_prefix("ansible.legacy.").unwrap_or(name) == plain_module_name;
     }
-    let is_full = |name: &str| name.split('.').count() > 2;
-    let are_different_modules = is_full(name)
-        && is_full(called)
-        && name != called
+    let is_fully_qualified = |name: &str| name.split('.').count() > 2;
+    let are_different_modules = is_fully_qualified(name)
+        && is_fully_qualified(module_name)
+        && name != module_name
         && !known_module(name)
-        && !known_module(called);
-    short_name(name) == short_name(called) && !are_different_modules || is_same(name, called, near)
+        && !known_module(module_name);
+    short_name(name) == short_name(module_name) && !are_different_modules
+        || is_same(name, module_name, task_path)
 }
 
 /// Returns a module's `module_defaults`. Entries under its own name override those under its
 /// groups, and inner entries override outer ones. An empty dictionary clears the outer entries.
-pub(crate) fn defaults(ctx: &TaskContext<'_>, scope: &HostScope, called: &str) -> Result<Map> {
-    let called = unmarked_name(called);
-    let (mut of_groups, mut own) = (IndexMap::<&str, Map>::new(), Map::default());
+pub(crate) fn defaults(ctx: &TaskContext<'_>, scope: &HostScope, module_name: &str) -> Result<Map> {
+    let module_name = unmarked_name(module_name);
+    let (mut group_defaults, mut module_defaults) = (IndexMap::<&str, Map>::new(), Map::default());
     let collections = ctx.inherited.collections();
     let nodes = ctx.inherited.others.get("module_defaults").into_iter().flatten();
     let dictionaries = nodes.flat_map(|node| node.as_list().unwrap_or(std::slice::from_ref(node)));
@@ -112,13 +115,13 @@ pub(crate) fn defaults(ctx: &TaskContext<'_>, scope: &HostScope, called: &str) -
         let Some(name) = key.as_str() else { continue };
         let defaults = match name.strip_prefix("group/") {
             Some(group)
-                if in_group_among(plain_name(called), group, &ctx.task.path, &collections) =>
+                if in_group_among(plain_name(module_name), group, &ctx.task.path, &collections) =>
             {
-                of_groups
+                group_defaults
                     .entry(group.strip_prefix("ansible.builtin.").unwrap_or(group))
                     .or_default()
             }
-            None if defaults_apply_to(name, called, &ctx.task.path) => &mut own,
+            None if defaults_apply_to(name, module_name, &ctx.task.path) => &mut module_defaults,
             _ => continue,
         };
         let rendered = ctx.run.templates.value(value, &scope.shared())?;
@@ -127,5 +130,5 @@ pub(crate) fn defaults(ctx: &TaskContext<'_>, scope: &HostScope, called: &str) -
             _ => defaults.clear(),
         }
     }
-    Ok(of_groups.into_values().flatten().chain(own).collect())
+    Ok(group_defaults.into_values().flatten().chain(module_defaults).collect())
 }

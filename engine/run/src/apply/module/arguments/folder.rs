@@ -19,7 +19,7 @@ struct Walk<'a, 'b> {
     root: &'a Path,
     follow: bool,
     /// The ancestors of the current directory. A symlink to one of them forms a cycle.
-    above: Vec<PathBuf>,
+    ancestors: Vec<PathBuf>,
     listing: ListingBuilder,
 }
 
@@ -27,25 +27,25 @@ struct Walk<'a, 'b> {
 /// otherwise kept as links. Dangling and cyclic links are always kept.
 pub(super) fn listing(
     uploads: &mut Uploads<'_>,
-    folder: &Path,
+    directory: &Path,
     prefix: &Path,
     follow: bool,
 ) -> Result<Listing> {
     let mut walk = Walk {
         uploads,
-        root: folder,
+        root: directory,
         follow,
-        above: Vec::new(),
+        ancestors: Vec::new(),
         listing: ListingBuilder::default(),
     };
-    walk.add_directory(folder, prefix)?;
+    walk.add_directory(directory, prefix)?;
     Ok(walk.listing.finish())
 }
 
 /// Makes the files under a directory available to hosts, and returns them as the list of `path` and
 /// `blob` (content hash) that `assemble` expects.
-pub(super) fn fragments(uploads: &mut Uploads<'_>, folder: &Path) -> Result<Value> {
-    let listing = listing(uploads, folder, Path::new(""), true)?;
+pub(super) fn fragments(uploads: &mut Uploads<'_>, directory: &Path) -> Result<Value> {
+    let listing = listing(uploads, directory, Path::new(""), true)?;
     let file = |listed: Listed<'_>| match listed.kind {
         ListedKind::File { hash, .. } => Some(Value::map([
             ("path", listed.path.display().to_string().into()),
@@ -58,47 +58,52 @@ pub(super) fn fragments(uploads: &mut Uploads<'_>, folder: &Path) -> Result<Valu
 
 impl Walk<'_, '_> {
     /// Adds a directory and its contents to the listing under the path `prefix`, files first.
-    fn add_directory(&mut self, folder: &Path, prefix: &Path) -> Result<()> {
-        let unread = |e: std::io::Error| unreadable(folder, &e);
+    fn add_directory(&mut self, directory: &Path, prefix: &Path) -> Result<()> {
+        let read_error = |e: std::io::Error| unreadable(directory, &e);
         if !prefix.as_os_str().is_empty() {
-            let mode = std::fs::metadata(folder).map_err(unread)?.permissions().mode() & 0o7777;
+            let mode =
+                std::fs::metadata(directory).map_err(read_error)?.permissions().mode() & 0o7777;
             self.add(&Listed { path: prefix.into(), mode, kind: ListedKind::Directory })?;
         }
-        self.above.push(folder.canonicalize().map_err(unread)?);
-        let mut all = Vec::new();
-        for entry in std::fs::read_dir(folder).map_err(unread)?.flatten() {
-            let (path, kind) = (entry.path(), entry.file_type().map_err(unread)?);
-            let is_folder = if kind.is_symlink() { path.is_dir() } else { kind.is_dir() };
-            all.push((is_folder, path, kind.is_symlink()));
+        self.ancestors.push(directory.canonicalize().map_err(read_error)?);
+        let mut entries = Vec::new();
+        for entry in std::fs::read_dir(directory).map_err(read_error)?.flatten() {
+            let (path, kind) = (entry.path(), entry.file_type().map_err(read_error)?);
+            let is_directory = if kind.is_symlink() { path.is_dir() } else { kind.is_dir() };
+            entries.push((is_directory, path, kind.is_symlink()));
         }
         // As in Ansible, files come before directories.
-        all.sort();
-        for (is_folder, path, is_link) in all {
-            let inner = prefix.join(path.file_name().unwrap_or_default());
+        entries.sort();
+        for (is_directory, path, is_link) in entries {
+            let entry_path = prefix.join(path.file_name().unwrap_or_default());
             if is_link && let Some(target) = self.preserved_link_target(&path) {
-                self.add(&Listed { path: inner, mode: 0o777, kind: ListedKind::Link(target) })?;
+                self.add(&Listed {
+                    path: entry_path,
+                    mode: 0o777,
+                    kind: ListedKind::Link(target),
+                })?;
                 continue;
             }
-            if is_folder {
-                self.add_directory(&path, &inner)?;
+            if is_directory {
+                self.add_directory(&path, &entry_path)?;
                 continue;
             }
-            let found = std::fs::metadata(&path).map_err(|e| unreadable(&path, &e))?;
-            if !found.is_file() {
+            let metadata = std::fs::metadata(&path).map_err(|e| unreadable(&path, &e))?;
+            if !metadata.is_file() {
                 let error = Diagnostic::input(format!(
                     "cannot copy `{}`: it is neither a file nor a folder",
                     path.display()
                 ));
                 return Err(Box::new(error));
             }
-            let (hash, size) = self.uploads.file_with_size(&path, found.len())?;
+            let (hash, size) = self.uploads.file_with_size(&path, metadata.len())?;
             self.add(&Listed {
-                path: inner,
-                mode: found.permissions().mode() & 0o7777,
+                path: entry_path,
+                mode: metadata.permissions().mode() & 0o7777,
                 kind: ListedKind::File { hash: &hash, size },
             })?;
         }
-        self.above.pop();
+        self.ancestors.pop();
         Ok(())
     }
 
@@ -106,10 +111,10 @@ impl Walk<'_, '_> {
     /// this one dangles or forms a cycle.
     fn preserved_link_target(&self, path: &Path) -> Option<PathBuf> {
         let target = std::fs::read_link(path).ok()?;
-        let is_kept = !self.follow
-            || path.canonicalize().is_ok_and(|canonical| self.above.contains(&canonical))
+        let is_preserved = !self.follow
+            || path.canonicalize().is_ok_and(|canonical| self.ancestors.contains(&canonical))
             || !path.exists();
-        is_kept.then_some(target)
+        is_preserved.then_some(target)
     }
 
     /// Adds an entry to the listing, and fails if that exceeds `MAX_ENTRIES` entries or

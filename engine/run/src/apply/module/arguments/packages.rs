@@ -8,7 +8,7 @@ const ARGUMENTS: [&str; 4] = ["name", "pkg", "package", "deb"];
 
 /// Returns the package names in a task's arguments.
 pub(crate) fn names(args: &Map) -> Vec<String> {
-    let words = |value: &Value| -> Vec<String> {
+    let split_names = |value: &Value| -> Vec<String> {
         let parts = value.as_list().map_or_else(
             || vec![value.to_string()],
             |list| list.iter().map(Value::to_string).collect(),
@@ -19,19 +19,20 @@ pub(crate) fn names(args: &Map) -> Vec<String> {
             .map(|word| word.trim().rsplit('/').next().unwrap_or_default().to_owned())
             .collect()
     };
-    ARGUMENTS.iter().filter_map(|name| args.get(*name)).flat_map(words).collect()
+    ARGUMENTS.iter().filter_map(|name| args.get(*name)).flat_map(split_names).collect()
 }
 
 /// Sets `needed` on newly installed packages that `names` does not list, as they are dependencies.
 /// If it lists none of them, the task may have named a virtual package, and none is marked.
 pub(crate) fn mark_dependencies(changes: &mut [Change], names: &[String]) {
-    let is_asked = |change: &Change| names.iter().any(|name| refers_to_package(name, &change.name));
+    let is_requested =
+        |change: &Change| names.iter().any(|name| refers_to_package(name, &change.name));
     let is_package = |change: &Change| change.kind == "package" && change.action == Action::Create;
-    if changes.iter().any(|change| is_package(change) && is_asked(change)) {
+    if changes.iter().any(|change| is_package(change) && is_requested(change)) {
         changes
             .iter_mut()
             .filter(|change| is_package(change))
-            .for_each(|change| change.needed = !is_asked(change));
+            .for_each(|change| change.needed = !is_requested(change));
     }
 }
 
@@ -42,13 +43,13 @@ fn refers_to_package(name: &str, package: &str) -> bool {
     let is_version = |rest: &str| {
         rest.strip_prefix('-').is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_digit()))
     };
-    let is_own = |rest: &str| {
+    let is_valid_suffix = |rest: &str| {
         rest.is_empty() || rest.starts_with([':', '=', '<', '>', ' ', '_', '.']) || is_version(rest)
     };
     // apt also accepts patterns.
     let is_pattern = name.contains('*')
         && Named { kind: String::new(), name: name.to_owned() }.is_called(package);
-    is_pattern || name.strip_prefix(package).is_some_and(is_own)
+    is_pattern || name.strip_prefix(package).is_some_and(is_valid_suffix)
 }
 
 #[cfg(test)]

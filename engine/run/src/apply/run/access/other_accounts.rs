@@ -44,11 +44,11 @@ impl Run {
         let (connection, _) = logins.first().filter(|_| !ports.is_empty())?;
         for account in self.accounts(logins).await {
             for port in ports {
-                let mut fresh = connection.with_own_master();
-                let ssh = fresh.kind.ssh_mut()?;
+                let mut new_connection = connection.with_own_master();
+                let ssh = new_connection.kind.ssh_mut()?;
                 (ssh.user, ssh.port) = (Some(account.name.clone()), port.or(ssh.port));
-                let is_usable = self.is_administrator(&fresh, &account, logins).await;
-                self.remotes.reset(&fresh).await;
+                let is_usable = self.is_administrator(&new_connection, &account, logins).await;
+                self.remotes.reset(&new_connection).await;
                 tracing::debug!(
                     host = connection.host,
                     user = account.name,
@@ -67,7 +67,7 @@ impl Run {
     /// Lists candidate accounts over a connection that is still open.
     async fn accounts(&self, logins: &[Login]) -> Vec<Account> {
         for (connection, user) in logins {
-            let own = connection.kind.ssh().and_then(|ssh| ssh.user.as_deref());
+            let login_user = connection.kind.ssh().and_then(|ssh| ssh.user.as_deref());
             let Ok(Ok(output)) = tokio::time::timeout(
                 ATTEMPT_TIMEOUT,
                 self.list_accounts(connection, user.as_ref()),
@@ -87,7 +87,7 @@ impl Run {
                     .parse::<u64>()
                     .is_ok_and(|age| age <= self.records.started.elapsed().as_secs() + 1);
                 let name = words.next().filter(|name| {
-                    Some(*name) != own
+                    Some(*name) != login_user
                         && !name.starts_with('-')
                         && (has_new_keys || declared.contains(name))
                 })?;
@@ -127,13 +127,13 @@ impl Run {
         account: &Account,
         logins: &[Login],
     ) -> bool {
-        let prints = async |user: Option<&Become>, line: &str, expected: &str| {
+        let prints_line = async |user: Option<&Become>, line: &str, expected: &str| {
             let output =
                 tokio::time::timeout(ATTEMPT_TIMEOUT, self.remotes.raw(connection, user, line))
                     .await;
             matches!(output, Ok(Ok(output)) if output.text().lines().any(|line| line.trim() == expected))
         };
-        if !prints(None, "id -un", &account.name).await {
+        if !prints_line(None, "id -un", &account.name).await {
             return false;
         }
         let escalation = logins
@@ -141,6 +141,6 @@ impl Run {
             .find_map(|(_, user)| user.clone())
             .or_else(|| self.configured_become_user(&connection.host).ok());
         let root = escalation.map(|escalation| Become { user: "root".into(), ..escalation });
-        account.has_sudo_password || prints(root.as_ref(), "id -u", "0").await
+        account.has_sudo_password || prints_line(root.as_ref(), "id -u", "0").await
     }
 }

@@ -105,7 +105,7 @@ impl HandlerTable {
                 (self.entries[*number].group, std::cmp::Reverse(self.entries[*number].position))
             })
         };
-        let mut found: Vec<usize> = self
+        let mut notified: Vec<usize> = self
             .by_name
             .get(name)
             .and_then(|numbers| first_of_last_group(numbers))
@@ -120,8 +120,8 @@ impl HandlerTable {
                 .or_default()
                 .push(number);
         }
-        found.extend(listeners.values().filter_map(|numbers| first_of_last_group(numbers)));
-        found
+        notified.extend(listeners.values().filter_map(|numbers| first_of_last_group(numbers)));
+        notified
     }
 
     fn push(&mut self, step: &Step) {

@@ -24,20 +24,21 @@ impl Batch {
         // A resumed run replays the steps up to the first unfinished one, and those notify their
         // handlers again. Later steps run from scratch, so they may find nothing to change and
         // notify nothing.
-        let waiting = run.resumed_run().filter(|_| !run.records.journal.is_past_resume_point(host));
-        for PendingHandler { handler, run: by, .. } in
-            run.remotes.take_pending_handlers(host, &self.instance.name, waiting)
+        let replayed_run =
+            run.resumed_run().filter(|_| !run.records.journal.is_past_resume_point(host));
+        for PendingHandler { handler, run: notifying_run, .. } in
+            run.remotes.take_pending_handlers(host, &self.instance.name, replayed_run)
         {
-            let found = self.handlers_notified_by(run, &handler);
-            if found.is_empty() {
+            let handler_numbers = self.handlers_notified_by(run, &handler);
+            if handler_numbers.is_empty() {
                 continue;
             }
-            if run.resumed_run() != Some(by.as_str()) {
+            if run.resumed_run() != Some(notifying_run.as_str()) {
                 run.warn(Diagnostic::input(format!(
                     "{host}: the handler `{handler}` was notified by an earlier run that ended before running it"
                 )));
             }
-            run.progress.notify(host, &handler, &found, true);
+            run.progress.notify(host, &handler, &handler_numbers, true);
         }
     }
 
@@ -59,14 +60,19 @@ impl Batch {
         }
     }
 
-    /// Removes the handlers that have run from one host's record of pending handlers. `whole` is
-    /// true if the host has finished the play.
-    pub(crate) async fn clear_finished_handlers_on(&self, run: &Run, host: &str, whole: bool) {
+    /// Removes the handlers that have run from one host's record of pending handlers.
+    /// `is_play_finished` is true if the host has finished the play.
+    pub(crate) async fn clear_finished_handlers_on(
+        &self,
+        run: &Run,
+        host: &str,
+        is_play_finished: bool,
+    ) {
         if run.live && run.settings.remembers {
             // A failed host may not have reached all the steps that notified them.
             let has_failed =
                 run.progress.exit_reason(host).is_some_and(|exit| exit != HostExit::Ended);
-            let resumed = run.resumed_run().filter(|_| whole && !has_failed);
+            let resumed = run.resumed_run().filter(|_| is_play_finished && !has_failed);
             run.remotes
                 .settle(
                     host,
@@ -110,26 +116,27 @@ impl Batch {
 
     /// Renders the name of a handler. If that fails, the handler can only be notified by a topic
     /// that it listens to.
-    fn render_handler_name(&self, run: &Run, step: &Step, warns: bool) -> Option<String> {
+    fn render_handler_name(&self, run: &Run, step: &Step, should_warn: bool) -> Option<String> {
         let task = step.task()?;
-        let written = task.name.as_ref()?;
+        let name_node = task.name.as_ref()?;
         let scope = HostScope::of_run(&run.fleet)
             .in_play(self.instance.clone())
             .in_context(step.context.clone());
-        match run.templates.value(written, &scope.shared()) {
+        match run.templates.value(name_node, &scope.shared()) {
             Ok(name) => Some(name.reveal().to_string()),
             Err(error) => {
-                if warns && task.listen.is_none() {
-                    let text = written.as_str().unwrap_or_default();
+                if should_warn && task.listen.is_none() {
+                    let text = name_node.as_str().unwrap_or_default();
                     let warning = Diagnostic::input(format!(
                         "the name of the handler `{text}` cannot be rendered, and the handler has no `listen` topic"
                     ));
-                    let why = "because it has no listen topics and the name could not be templated (host-specific variables are not \
+                    let reason = "because it has no listen topics and the name could not be templated (host-specific variables are not \
                                supported in handler names). The error";
-                    let message = format!("Handler '{text}' is unusable {why}: {}", error.summary);
+                    let message =
+                        format!("Handler '{text}' is unusable {reason}: {}", error.summary);
                     run.warn(
                         warning
-                            .at(written.place())
+                            .at(name_node.place())
                             .note(error.summary.clone())
                             .with_ansible_message(message),
                     );

@@ -17,7 +17,7 @@ pub(crate) type IncludeRequests = HashMap<Arc<str>, Vec<IncludeRequest>>;
 /// One host's request to include a file or role, for one loop item.
 #[derive(Debug, Clone)]
 pub(crate) struct IncludeRequest {
-    pub(crate) what: IncludeTarget,
+    pub(crate) include_target: IncludeTarget,
     pub(crate) context: Context,
     pub(crate) key: String,
     pub(crate) place: Place,
@@ -38,11 +38,11 @@ impl IncludeRequest {
             .locals
             .get("ansible_loop_var")
             .and_then(|name| self.context.locals.get(name));
-        let hidden = Value::str("(censored due to no_log)");
+        let censored = Value::str("(censored due to no_log)");
         let label = self.label.as_ref().map(Value::str);
         let item =
-            item.map(|item| if self.hidden { &hidden } else { label.as_ref().unwrap_or(item) });
-        let shown = match &self.what {
+            item.map(|item| if self.hidden { &censored } else { label.as_ref().unwrap_or(item) });
+        let shown = match &self.include_target {
             IncludeTarget::Role(call) => &call.name,
             IncludeTarget::Tasks(_) => &self.key,
         };
@@ -67,7 +67,7 @@ pub(crate) fn expand(
         trail: format!("{}[{}]", step.path, request.number).into(),
         ..request.context.clone()
     };
-    let unfolded = match &request.what {
+    let expansion = match &request.include_target {
         IncludeTarget::Tasks(path) => run
             .compiler
             .include_tasks(&run.fleet, &batch.instance, path, context)
@@ -77,6 +77,6 @@ pub(crate) fn expand(
             .include_role(&run.fleet, &batch.instance, call, context)
             .map_err(|e| e.at(&request.place))?,
     };
-    batch.add_handlers(run, &unfolded.handlers)?;
-    Ok(unfolded)
+    batch.add_handlers(run, &expansion.handlers)?;
+    Ok(expansion)
 }

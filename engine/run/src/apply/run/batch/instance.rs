@@ -17,14 +17,14 @@ use std::sync::{Arc, Mutex, RwLock};
 /// Creates a play's state for one batch of hosts: prompts for `vars_prompt` and reads `vars_files`.
 pub(crate) fn instance(
     run: &Run,
-    used: &PlayUse,
+    play_use: &PlayUse,
     dir: &Path,
     name: String,
     vars: Vars,
     all_hosts: Vec<String>,
     batch: Vec<String>,
 ) -> Result<Arc<PlayInstance>> {
-    let (prompted, rendered) = answers(run, used, &vars)?;
+    let (prompted, rendered) = answers(run, play_use, &vars)?;
     let vars = vars.into_iter().chain(rendered).collect();
     // Hosts that failed in an earlier batch or play are excluded. A host ended by `meta` is listed
     // again in the next batch.
@@ -34,7 +34,7 @@ pub(crate) fn instance(
         .cloned()
         .collect();
     let instance = PlayInstance {
-        play: used.play.clone(),
+        play: play_use.play.clone(),
         name,
         vars,
         files: RwLock::default(),
@@ -91,12 +91,12 @@ pub(crate) fn vars_files(run: &Run, play: &Arc<PlayInstance>, host: Option<&str>
         let paths = names.iter().flat_map(|n| [play.dir.join("vars").join(n), play.dir.join(n)]);
         let found =
             paths.map(|path| planned::at(&path, true)).find(|found| *found != Found::Missing);
-        if let Some(Found::Open(why)) = &found {
+        if let Some(Found::Open(reason)) = &found {
             for host in play.batch.iter().filter(|name| host.is_none_or(|host| host == *name)) {
                 run.fleet.add_uncertain(
                     host,
                     UncertainNames::Any,
-                    format!("which may come of {why}"),
+                    format!("which may come of {reason}"),
                 );
             }
             continue;

@@ -49,28 +49,28 @@ impl std::fmt::Debug for Prompts {
 
 /// Resolves a play's `vars_prompt`, except for names that extra variables set. Returns the answers
 /// that are plain data, and those that are still to be rendered as templates.
-pub(crate) fn answers(run: &Run, used: &PlayUse, vars: &Vars) -> Result<(Map, Vars)> {
-    let (mut data, mut sources) = (Map::default(), Vars::new());
-    for prompt in &used.play.vars_prompt {
+pub(crate) fn answers(run: &Run, play_use: &PlayUse, vars: &Vars) -> Result<(Map, Vars)> {
+    let (mut data, mut templates) = (Map::default(), Vars::new());
+    for prompt in &play_use.play.vars_prompt {
         let Some(name) = prompt.get("name").map(|n| n.raw().to_string()) else { continue };
         if run.fleet.extra.contains_key(&name) {
             continue;
         }
         let value = answer(run, prompt, &name, vars)?;
-        let private = flag(prompt, "private", true) && run.settings.prompts.covers;
-        let trusted = value.as_str().is_some_and(|text| text.contains("{{"))
+        let is_private = flag(prompt, "private", true) && run.settings.prompts.covers;
+        let is_template = value.as_str().is_some_and(|text| text.contains("{{"))
             && !flag(prompt, "unsafe", false);
         match value {
             // As in Ansible, an answer may be a template unless the prompt is marked `unsafe`.
-            Value::Str(text) if trusted && !private => {
-                sources.push((name, Node::new(prompt.place().clone(), Data::Str(text))))
+            Value::Str(text) if is_template && !is_private => {
+                templates.push((name, Node::new(prompt.place().clone(), Data::Str(text))))
             }
             value => {
-                data.insert(Value::str(name), if private { value.into_secret() } else { value });
+                data.insert(Value::str(name), if is_private { value.into_secret() } else { value });
             }
         }
     }
-    Ok((data, sources))
+    Ok((data, templates))
 }
 
 /// Returns a boolean option of a prompt, or `default` if it is missing or not a boolean.
@@ -83,8 +83,8 @@ fn flag(prompt: &Node, key: &str, default: bool) -> bool {
 fn answer(run: &Run, prompt: &Node, name: &str, vars: &Vars) -> Result<Value> {
     let prompts = &run.settings.prompts;
     let key = format!("{} {name}", prompt.place());
-    if let Some(known) = lock(&prompts.answers).get(&key) {
-        return Ok(known.clone());
+    if let Some(cached) = lock(&prompts.answers).get(&key) {
+        return Ok(cached.clone());
     }
     let context = Context { vars: vec![Arc::new(vars.clone())], ..Context::default() };
     let scope = HostScope::of_run(&run.fleet).in_context(Arc::new(context));
@@ -129,18 +129,18 @@ fn answer(run: &Run, prompt: &Node, name: &str, vars: &Vars) -> Result<Value> {
     Ok(value)
 }
 
-/// Prompts for a value. If `confirmed` is true, prompts twice and repeats until both entries match.
+/// Prompts for a value. If `confirm` is true, prompts twice and repeats until both entries match.
 /// An empty answer yields `default`, if there is one.
 fn read_answer(
     ask: Ask,
     text: &str,
     hidden: bool,
-    confirmed: bool,
+    confirm: bool,
     default: Option<Value>,
 ) -> Result<Value> {
     loop {
         let answer = ask(&format!("{}: ", terminal::legible::lines(text)), hidden)?;
-        if confirmed && ask(&format!("confirm {text}: "), hidden)? != answer {
+        if confirm && ask(&format!("confirm {text}: "), hidden)? != answer {
             terminal::output::eprint("***** VALUES ENTERED DO NOT MATCH ****\n");
             continue;
         }

@@ -23,10 +23,10 @@ use std::sync::Mutex;
 pub(crate) struct FormerNames {
     /// For each host, the former names whose entries are taken over.
     formerly: Mutex<HashMap<String, Vec<Name>>>,
-    left: Mutex<Vec<UndeclaredResources>>,
+    undeclared: Mutex<Vec<UndeclaredResources>>,
     /// Warnings about possible former names of the project, and about resources that other projects
     /// declare differently.
-    likely: GroupedWarnings,
+    rename_warnings: GroupedWarnings,
     /// The commits of the project's last runs on the hosts.
     last_commits: Mutex<Vec<Commit>>,
 }
@@ -40,19 +40,19 @@ impl FormerNames {
 
 /// Renames a host in these in-memory ledgers if it has been renamed in the inventory. Returns the
 /// former name and when it was last used.
-pub(crate) fn recognised(
+pub(crate) fn apply_host_rename(
     ledgers: &mut [&mut Ledger],
     host: &str,
     inventory: &Inventory,
 ) -> Option<(String, String)> {
-    let (name, last) = former_host_name(ledgers, host, inventory)?;
+    let (name, last_used) = former_host_name(ledgers, host, inventory)?;
     for ledger in ledgers {
-        let of_runs =
-            ledger.runs.iter_mut().flat_map(|run| &mut run.hosts).map(|own| &mut own.host);
-        let all = ledger.tasks.iter_mut().map(|task| &mut task.host).chain(of_runs);
-        all.filter(|own| **own == name).for_each(|own| host.clone_into(own));
+        let run_hosts =
+            ledger.runs.iter_mut().flat_map(|run| &mut run.hosts).map(|entry| &mut entry.host);
+        let recorded_hosts = ledger.tasks.iter_mut().map(|task| &mut task.host).chain(run_hosts);
+        recorded_hosts.filter(|entry| **entry == name).for_each(|entry| host.clone_into(entry));
     }
-    Some((name, last))
+    Some((name, last_used))
 }
 
 /// Returns a host's former name in its ledgers and when it was last used, or `None` if there is no
@@ -63,11 +63,12 @@ fn former_host_name(
     inventory: &Inventory,
 ) -> Option<(String, String)> {
     let ledgers = || ledgers.iter();
-    let of_runs = ledgers()
-        .flat_map(|ledger| &ledger.runs)
-        .flat_map(|run| run.hosts.iter().map(|own| (own.host.as_str(), run.began.as_str())));
-    let of_tasks = ledgers().flat_map(|ledger| &ledger.tasks).map(|task| (task.host.as_str(), ""));
-    let mut names: Vec<(&str, &str)> = of_runs.chain(of_tasks).collect();
+    let run_hosts = ledgers().flat_map(|ledger| &ledger.runs).flat_map(|run| {
+        run.hosts.iter().map(|host_run| (host_run.host.as_str(), run.began.as_str()))
+    });
+    let task_hosts =
+        ledgers().flat_map(|ledger| &ledger.tasks).map(|task| (task.host.as_str(), ""));
+    let mut names: Vec<(&str, &str)> = run_hosts.chain(task_hosts).collect();
     if names.iter().any(|(name, _)| *name == host) {
         return None;
     }
@@ -97,26 +98,24 @@ impl Run {
         if self.stopped() || self.settings.project.is_none() {
             return PendingAnswers::default();
         }
-        let hosts = self
-            .progress
-            .counts()
-            .into_iter()
-            .map(async |(host, ..)| self.recognise_on(&host).await.map(|asked| (host, asked)));
+        let hosts = self.progress.counts().into_iter().map(async |(host, ..)| {
+            self.inspect_host_ledgers(&host).await.map(|responses| (host, responses))
+        });
         PendingAnswers(futures::future::join_all(hosts).await.into_iter().flatten().collect())
     }
 
     /// Waits for the answers left pending by `begin_recognising`, and reports uncertain matches.
     pub async fn finish_recognising(&self, pending: PendingAnswers) {
-        for (host, asked) in pending.0 {
-            let found = inspections(&host, asked).await;
-            self.note_inspections(&host, &found, self.live).await;
+        for (host, responses) in pending.0 {
+            let ledger_inspections = inspections(&host, responses).await;
+            self.note_inspections(&host, &ledger_inspections, self.live).await;
         }
-        self.records.former_names.likely.emit(self);
+        self.records.former_names.rename_warnings.emit(self);
     }
 
     /// Returns the resources that remain on hosts although they are no longer declared.
     pub fn undeclared_resources(&self) -> Vec<UndeclaredResources> {
-        lock(&self.records.former_names.left).clone()
+        lock(&self.records.former_names.undeclared).clone()
     }
 
     /// Returns the distinct commits that the project was last applied from.
@@ -129,9 +128,9 @@ impl Run {
     /// Inspects a host's ledgers, and records the former names whose entries a complete run takes
     /// over. If no name can be taken over, only sends the queries and returns the pending
     /// responses.
-    async fn recognise_on(&self, host: &str) -> Option<Vec<PendingResponse>> {
+    async fn inspect_host_ledgers(&self, host: &str) -> Option<Vec<PendingResponse>> {
         let report = self
-            .report_of(host)
+            .run_report(host)
             .filter(|_| matches!(self.progress.exit_reason(host), None | Some(HostExit::Ended)))?;
         let inspect = async |mut report: RunReport| {
             // `prune` looks for orphans itself.
@@ -139,7 +138,7 @@ impl Run {
                 .run
                 .hosts
                 .iter_mut()
-                .for_each(|own| own.complete &= self.settings.prune.is_none());
+                .for_each(|host_run| host_run.complete &= self.settings.prune.is_none());
             self.query_running_agents(host, &Query::Inspect(report)).await
         };
         let has_no_former_name = async || {
@@ -151,63 +150,76 @@ impl Run {
         if !is_complete(&report) || has_no_former_name().await {
             return Some(inspect(report).await);
         }
-        let slot = self.limits.forks.acquire().await;
-        let mut found = inspections(host, inspect(report).await).await;
-        let own =
-            found.iter().flat_map(|found| &found.similar).filter(|known| self.is_own(host, known));
-        let own: Vec<Name> = own.map(|known| known.name.clone()).collect();
-        if !own.is_empty() {
-            lock(&self.records.former_names.formerly).insert(host.to_owned(), own);
-            found = inspections(host, inspect(self.report_of(host)?).await).await;
+        let permit = self.limits.forks.acquire().await;
+        let mut ledger_inspections = inspections(host, inspect(report).await).await;
+        let former_names = ledger_inspections
+            .iter()
+            .flat_map(|inspection| &inspection.similar)
+            .filter(|candidate| self.is_confirmed_former_name(host, candidate));
+        let former_names: Vec<Name> =
+            former_names.map(|candidate| candidate.name.clone()).collect();
+        if !former_names.is_empty() {
+            lock(&self.records.former_names.formerly).insert(host.to_owned(), former_names);
+            ledger_inspections = inspections(host, inspect(self.run_report(host)?).await).await;
         }
-        drop(slot);
-        self.note_inspections(host, &found, false).await;
+        drop(permit);
+        self.note_inspections(host, &ledger_inspections, false).await;
         None
     }
 
     /// Records the findings from a host's ledgers. `is_recorded` is true if the agents have already
     /// written this run to them.
-    async fn note_inspections(&self, host: &str, found: &[Inspection], is_recorded: bool) {
-        let Some(mut report) = self.report_of(host) else { return };
-        let formerly = self.records.former_names.formerly(host);
-        for inspection in found {
-            let similar = inspection
-                .similar
-                .iter()
-                .filter(|known| is_complete(&report) && !formerly.contains(&known.name));
-            similar.for_each(|known| self.warn_if_likely_renamed(host, known));
-            let redactor = Redactor::of_names(&inspection.secrets);
+    async fn note_inspections(
+        &self,
+        host: &str,
+        ledger_inspections: &[Inspection],
+        is_recorded: bool,
+    ) {
+        let Some(mut report) = self.run_report(host) else { return };
+        let former_names = self.records.former_names.formerly(host);
+        for inspection in ledger_inspections {
+            let similar = inspection.similar.iter().filter(|candidate| {
+                is_complete(&report) && !former_names.contains(&candidate.name)
+            });
+            similar.for_each(|candidate| self.warn_if_likely_renamed(host, candidate));
+            let redactor = Redactor::for_names(&inspection.secrets);
             inspection.conflicts.iter().for_each(|conflict| {
-                self.records.former_names.likely.add(host, redactor.text(conflict))
+                self.records.former_names.rename_warnings.add(host, redactor.text(conflict))
             });
             let mut commits = lock(&self.records.former_names.last_commits);
-            let new = inspection.last_commit.clone().filter(|commit| !commits.contains(commit));
-            commits.extend(new);
+            let new_commit =
+                inspection.last_commit.clone().filter(|commit| !commits.contains(commit));
+            commits.extend(new_commit);
         }
-        let is_left = |orphan: &&Orphan| {
+        let is_undeclared = |orphan: &&Orphan| {
             orphan.is_created
                 && !orphan.is_companion
                 && orphan.retention.as_ref().is_none_or(|retention| retention.is_final)
         };
-        let orphans: Vec<Orphan> =
-            found.iter().flat_map(|found| &found.orphans).filter(is_left).cloned().collect();
-        let mut needed: HashSet<usize> = HashSet::new();
-        if found.len() > 1 && !orphans.is_empty() {
+        let orphans: Vec<Orphan> = ledger_inspections
+            .iter()
+            .flat_map(|inspection| &inspection.orphans)
+            .filter(is_undeclared)
+            .cloned()
+            .collect();
+        let mut needed_indices: HashSet<usize> = HashSet::new();
+        if ledger_inspections.len() > 1 && !orphans.is_empty() {
             // A task may now declare the resource through another agent. After `Close`, agents no
             // longer have the run's declarations to merge.
-            report.run.hosts.iter_mut().for_each(|own| own.complete &= !is_recorded);
+            report.run.hosts.iter_mut().for_each(|host_run| host_run.complete &= !is_recorded);
             for pending in
                 self.query_running_agents(host, &Query::Needed(report, orphans.clone())).await
             {
-                needed.extend(
+                needed_indices.extend(
                     pending.answer().await.iter().flat_map(Query::answer::<Vec<usize>>).flatten(),
                 );
             }
         }
-        let left = orphans.into_iter().enumerate().filter(|(index, _)| !needed.contains(index));
-        let resources: IndexSet<String> = left.map(|(_, orphan)| orphan.label).collect();
+        let remaining =
+            orphans.into_iter().enumerate().filter(|(index, _)| !needed_indices.contains(index));
+        let resources: IndexSet<String> = remaining.map(|(_, orphan)| orphan.label).collect();
         if !resources.is_empty() {
-            lock(&self.records.former_names.left).push(UndeclaredResources {
+            lock(&self.records.former_names.undeclared).push(UndeclaredResources {
                 host: host.to_owned(),
                 resources: resources.into_iter().collect(),
             });
@@ -221,40 +233,41 @@ impl Run {
             (false, true) => {
                 !language::locks::read(&self.fleet.inventory).hosts.contains_key(&name.host)
             }
-            (true, false) => self.more.formerly.contains(&name.project),
+            (true, false) => self.more_settings.formerly.contains(&name.project),
             _ => false,
         }
     }
 
     /// Returns true if a name is definitely a former name of this project or host. A possible
     /// former host name is reported either way.
-    fn is_own(&self, host: &str, known: &Known) -> bool {
-        let Known { name, tasks, same, missing, last } = known;
+    fn is_confirmed_former_name(&self, host: &str, candidate: &Known) -> bool {
+        let Known { name, tasks, same, missing, last } = candidate;
         if !self.may_be_former_name(host, name) {
             return false;
         }
         // Both the declared and the recorded tasks would have to change at once for this to be
         // wrong.
-        let fits = (*missing == 0 || same == tasks) && same * 2 >= *tasks;
+        let is_match = (*missing == 0 || same == tasks) && same * 2 >= *tasks;
         if name.host != host {
-            let until = if last.is_empty() { String::new() } else { format!(" until {last}") };
-            let what = if fits {
+            let until_suffix =
+                if last.is_empty() { String::new() } else { format!(" until {last}") };
+            let consequence = if is_match {
                 "resources applied under that name are taken over"
             } else {
                 "resources applied under that name are left in place"
             };
             self.warn(Diagnostic::input(format!(
-                "{host} was known as {}{until}: {what}",
+                "{host} was known as {}{until_suffix}: {consequence}",
                 name.host
             )));
         }
-        fits
+        is_match
     }
 
     /// Adds a warning if another project, which is not taken over, is probably this one under a
     /// former name.
-    fn warn_if_likely_renamed(&self, host: &str, known: &Known) {
-        let Known { name, same, missing, .. } = known;
+    fn warn_if_likely_renamed(&self, host: &str, candidate: &Known) {
+        let Known { name, same, missing, .. } = candidate;
         let project = self.settings.project.as_deref().unwrap_or_default();
         let playbook = |project: &str| project.rsplit('/').next().map(str::to_owned);
         if name.host == host && same > missing && playbook(&name.project) == playbook(project) {
@@ -272,11 +285,11 @@ impl Run {
                     name.project
                 ),
             ];
-            self.records.former_names.likely.add_with_hints(host, text, hints);
+            self.records.former_names.rename_warnings.add_with_hints(host, text, hints);
         }
     }
 }
 
 fn is_complete(report: &RunReport) -> bool {
-    report.run.hosts.iter().any(|own| own.complete)
+    report.run.hosts.iter().any(|host_run| host_run.complete)
 }

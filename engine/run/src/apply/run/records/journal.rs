@@ -28,7 +28,7 @@ pub(crate) struct HostJournal {
     /// True once the host has reached a step that was not finished in the resumed run.
     pub(crate) is_past_resume: bool,
     /// The finished steps of the current task.
-    pub(crate) taken: Vec<FinishedStep>,
+    pub(crate) finished_steps: Vec<FinishedStep>,
 }
 
 /// A finished step, with the connection and user that it ran as.
@@ -61,22 +61,22 @@ impl StepReservation<'_> {
 
 impl Drop for StepReservation<'_> {
     fn drop(&mut self) {
-        self.step.iter().for_each(|step| self.journal.forget(step));
+        self.step.iter().for_each(|step| self.journal.release_occurrence(step));
     }
 }
 
 impl Journal {
     /// Wraps a step in a reservation that releases its occurrence number on drop, unless it is
     /// taken.
-    pub(crate) fn met(&self, step: Option<Box<Step>>) -> StepReservation<'_> {
+    pub(crate) fn reserve(&self, step: Option<Box<Step>>) -> StepReservation<'_> {
         StepReservation { journal: self, step }
     }
 
-    pub(crate) fn with<T>(&self, host: &str, change: impl FnOnce(&mut HostJournal) -> T) -> T {
+    pub(crate) fn with<T>(&self, host: &str, update: impl FnOnce(&mut HostJournal) -> T) -> T {
         let mut hosts = lock(&self.hosts);
         match hosts.get_mut(host) {
-            Some(known) => change(known),
-            None => change(hosts.entry(host.to_owned()).or_default()),
+            Some(journal) => update(journal),
+            None => update(hosts.entry(host.to_owned()).or_default()),
         }
     }
 
@@ -86,28 +86,29 @@ impl Journal {
     }
 
     /// Returns the number of steps that the current task has finished on a host.
-    pub(crate) fn taken(&self, host: &str) -> usize {
-        self.with(host, |journal| journal.taken.len())
+    pub(crate) fn finished_step_count(&self, host: &str) -> usize {
+        self.with(host, |journal| journal.finished_steps.len())
     }
 
     /// Discards the steps of the last attempt, because the task is being retried.
-    pub(crate) fn discard_attempt(&self, host: &str, taken: usize) {
-        self.with(host, |journal| journal.taken.truncate(taken));
+    pub(crate) fn discard_attempt(&self, host: &str, keep: usize) {
+        self.with(host, |journal| journal.finished_steps.truncate(keep));
     }
 
     /// Discards all but the first `keep` finished steps of the current task and releases their
     /// occurrence numbers, because they will run again.
     pub(crate) fn discard_steps_after(&self, host: &str, keep: usize) {
-        let void =
-            self.with(host, |journal| journal.taken.split_off(keep.min(journal.taken.len())));
-        void.iter().for_each(|taken| self.forget(&taken.step));
+        let discarded = self.with(host, |journal| {
+            journal.finished_steps.split_off(keep.min(journal.finished_steps.len()))
+        });
+        discarded.iter().for_each(|finished| self.release_occurrence(&finished.step));
     }
 
     /// Decrements the occurrence count of a step, so that it gets the same ID when it runs again.
-    fn forget(&self, step: &Step) {
-        let words = step.id.rsplit_once('-').map_or("", |(words, _)| words);
+    fn release_occurrence(&self, step: &Step) {
+        let digest = step.id.rsplit_once('-').map_or("", |(digest, _)| digest);
         self.with(&step.host, |journal| {
-            journal.occurrences.get_mut(words).into_iter().for_each(|count| *count -= 1)
+            journal.occurrences.get_mut(digest).into_iter().for_each(|count| *count -= 1)
         });
     }
 
@@ -120,12 +121,12 @@ impl Journal {
         module: &str,
         response: &Response,
     ) {
-        let reads = modules::registry::only_reads(module);
+        let is_read_only = modules::registry::only_reads(module);
         let failed = matches!(response.status, Status::Failed(_));
         self.with(&step.host.clone(), |journal| {
             journal.is_past_resume |=
-                !response.earlier.is_some_and(|earlier| earlier.finished) && !reads;
-            journal.taken.push(FinishedStep {
+                !response.earlier.is_some_and(|earlier| earlier.finished) && !is_read_only;
+            journal.finished_steps.push(FinishedStep {
                 connection: target.connection.clone(),
                 user: target.user.clone(),
                 step,
@@ -150,15 +151,15 @@ impl Run {
     /// Resumes this project's last interrupted run.
     pub(crate) async fn resume(&self, hosts: &IndexSet<String>) -> Result<(), Vec<Diagnostic>> {
         let project = self.settings.project.clone().unwrap_or_default();
-        let found = futures::future::join_all(
+        let runs_by_host = futures::future::join_all(
             hosts.iter().map(|host| self.interrupted_runs(host, &project)),
         )
         .await;
         // If a host is unreachable, its first task reports that. Run IDs start with a timestamp, so
         // the maximum is the latest.
-        let Some(last) = found.iter().flatten().flatten().max().cloned() else {
+        let Some(last) = runs_by_host.iter().flatten().flatten().max().cloned() else {
             let query_errors: Vec<Diagnostic> =
-                found.into_iter().filter_map(Result::err).map(|error| *error).collect();
+                runs_by_host.into_iter().filter_map(Result::err).map(|error| *error).collect();
             if !query_errors.is_empty() {
                 // A host that could not be queried may still have an interrupted run.
                 return Err(query_errors);
@@ -169,21 +170,22 @@ impl Run {
             );
             return Err(vec![error.hint("omit `--resume` to run all tasks")]);
         };
-        self.resume_run(last, project, hosts.iter().zip(&found));
+        self.resume_run(last, project, hosts.iter().zip(&runs_by_host));
         Ok(())
     }
 
-    /// Makes this run resume the run with ID `run`. `found` lists the hosts, each with the IDs of
-    /// its interrupted runs.
+    /// Makes this run resume the run with ID `run`. `runs_by_host` lists the hosts, each with the
+    /// IDs of its interrupted runs.
     pub(crate) fn resume_run<'a>(
         &self,
         run: String,
         project: String,
-        found: impl Iterator<Item = (&'a String, &'a Result<Vec<String>>)>,
+        runs_by_host: impl Iterator<Item = (&'a String, &'a Result<Vec<String>>)>,
     ) {
         let has_run =
             |runs: &Result<Vec<String>>| runs.as_ref().is_ok_and(|runs| runs.contains(&run));
-        let hosts = found.filter(|(_, runs)| has_run(runs)).map(|(host, _)| host.clone()).collect();
+        let hosts =
+            runs_by_host.filter(|(_, runs)| has_run(runs)).map(|(host, _)| host.clone()).collect();
         self.remotes.resume(ResumedRun { project, run: run.clone(), hosts });
         // This is only called once, so it cannot fail.
         let _ = self.records.journal.resumed.set(run);
@@ -199,9 +201,10 @@ impl Run {
     /// Ends a task's journal steps on a host. If something failed but the host continues
     /// (`continues`), marks them as final so that a resumed run does not repeat them.
     pub(crate) async fn end_task(&self, host: &str, continues: bool, failed: bool) {
-        let taken = self.records.journal.with(host, |journal| std::mem::take(&mut journal.taken));
-        if self.live && continues && (failed || taken.iter().any(|taken| taken.failed)) {
-            for FinishedStep { connection, user, step, .. } in taken {
+        let finished =
+            self.records.journal.with(host, |journal| std::mem::take(&mut journal.finished_steps));
+        if self.live && continues && (failed || finished.iter().any(|finished| finished.failed)) {
+            for FinishedStep { connection, user, step, .. } in finished {
                 self.remotes.mark_failure_final(&connection, user.as_ref(), step).await;
             }
         }

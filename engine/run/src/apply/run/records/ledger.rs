@@ -23,8 +23,8 @@ use std::time::{Duration, Instant, SystemTime};
 pub(crate) fn declarer(host: &str, name: &str, module: &str, place: &str) -> String {
     let (file, line) = place.rsplit_once(':').unwrap_or((place, ""));
     let file = std::path::Path::new(file).file_name().unwrap_or_default().to_string_lossy();
-    let own = name.rsplit(" : ").next().unwrap_or(name);
-    let line = if short_name(own) == short_name(module) { line } else { "" };
+    let name_without_role = name.rsplit(" : ").next().unwrap_or(name);
+    let line = if short_name(name_without_role) == short_name(module) { line } else { "" };
     format!("{:.8x}", Sha256::digest([host, name, &file, line].join("\n")))
 }
 
@@ -86,19 +86,25 @@ impl ReviewedPlan {
     }
 
     /// Returns the error for a plan that was already applied. Its kind is `Applied` if the plan
-    /// completed on all its hosts (`whole`), and `Stale` otherwise.
-    pub fn applied_before(&self, when: &str, by: &str, whole: bool) -> Diagnostic {
+    /// completed on all its hosts (`is_complete`), and `Stale` otherwise.
+    pub fn applied_before(
+        &self,
+        applied_at: &str,
+        applied_by: &str,
+        is_complete: bool,
+    ) -> Diagnostic {
         let plan = self.path.display();
-        let by = if by.is_empty() { String::new() } else { format!(" by {by}") };
-        if whole {
+        let applied_by =
+            if applied_by.is_empty() { String::new() } else { format!(" by {applied_by}") };
+        if is_complete {
             return Diagnostic::new(
                 Kind::Applied,
-                format!("the plan `{plan}` was applied on {when}{by}, all of it"),
+                format!("the plan `{plan}` was applied on {applied_at}{applied_by}, all of it"),
             );
         }
         let error = Diagnostic::new(Kind::Stale, format!("the plan `{plan}` has been applied"));
         error
-            .note(format!("on {when}{by}; a plan is applied once"))
+            .note(format!("on {applied_at}{applied_by}; a plan is applied once"))
             .hint("plan again; `--resume` continues an interrupted apply")
     }
 }
@@ -172,10 +178,12 @@ impl Run {
         )
         .await;
         let start_times: HashSet<String> =
-            uses.iter().flatten().flatten().map(|used| run_id_prefix(&used.when)).collect();
-        let is_of_plan = |run: &&String| start_times.iter().any(|time| run.starts_with(time));
-        let own_run = interrupted.iter().flatten().flatten().filter(is_of_plan).max().cloned();
-        if let Some(run) = own_run {
+            uses.iter().flatten().flatten().map(|plan_use| run_id_prefix(&plan_use.when)).collect();
+        let applied_this_plan =
+            |run: &&String| start_times.iter().any(|time| run.starts_with(time));
+        let plan_run =
+            interrupted.iter().flatten().flatten().filter(applied_this_plan).max().cloned();
+        if let Some(run) = plan_run {
             self.resume_run(run, project, hosts.iter().zip(&interrupted));
             return Ok(());
         }
@@ -185,8 +193,9 @@ impl Run {
         if !errors.is_empty() {
             Err(errors)
         } else if !start_times.is_empty() {
-            let refused = self.require_unapplied_plan(plan, hosts.iter().map(String::as_str)).await;
-            refused.map_err(|mut errors| {
+            let check_result =
+                self.require_unapplied_plan(plan, hosts.iter().map(String::as_str)).await;
+            check_result.map_err(|mut errors| {
                 for error in errors.iter_mut().filter(|error| error.kind == Kind::Stale) {
                     error.hints = vec!["a later apply has superseded that run; plan again".into()];
                 }
@@ -210,30 +219,32 @@ impl Run {
         hosts: impl Iterator<Item = &str>,
     ) -> Result<(), Vec<Diagnostic>> {
         let name = plan.name();
-        let lost: Vec<String> = self
+        let unreachable: Vec<String> = self
             .progress
             .counts()
             .into_iter()
             .filter(|(.., host_exit)| *host_exit == Some(HostExit::Unreachable))
             .map(|(host, ..)| host)
             .collect();
-        let find = async |host: &str| {
+        let find_use = async |host: &str| {
             // Skip hosts that were just found unreachable.
             let (connection, _) = self
                 .connection_and_user(host)
                 .ok()
-                .filter(|_| !lost.iter().any(|lost| lost == host))?;
+                .filter(|_| !unreachable.iter().any(|unreachable| unreachable == host))?;
             let _slot = self.limits.forks.acquire().await;
             self.remotes.find_plan(&connection, &name).await.ok()
         };
         // Unreachable hosts are ignored. A host that was rebuilt since has no record of the plan.
-        let found: Vec<Option<PlanUse>> =
-            futures::future::join_all(hosts.map(find)).await.into_iter().flatten().collect();
-        let whole = found.iter().all(|used| used.as_ref().is_some_and(|used| used.whole));
-        let Some(PlanUse { when, by, .. }) = found.into_iter().flatten().next() else {
+        let plan_uses: Vec<Option<PlanUse>> =
+            futures::future::join_all(hosts.map(find_use)).await.into_iter().flatten().collect();
+        let is_complete = plan_uses
+            .iter()
+            .all(|plan_use| plan_use.as_ref().is_some_and(|plan_use| plan_use.whole));
+        let Some(PlanUse { when, by, .. }) = plan_uses.into_iter().flatten().next() else {
             return Ok(());
         };
-        Err(vec![plan.applied_before(&when, &by, whole)])
+        Err(vec![plan.applied_before(&when, &by, is_complete)])
     }
 
     /// Returns this run's ledger entry as if it ended now, or `None` if the run is not recorded.
@@ -247,17 +258,21 @@ impl Run {
             .collect();
         if self.settings.prune.is_some() {
             // Nothing is declared for a host without a play.
-            let own: HashSet<String> = run.hosts.iter().map(|own| own.host.clone()).collect();
-            let all = language::locks::read(&self.fleet.inventory);
-            let more = all.hosts.keys().filter(|host| !own.contains(*host));
-            run.hosts.extend(more.map(|host| self.host_run(host.clone(), Counts::default(), None)));
+            let recorded: HashSet<String> =
+                run.hosts.iter().map(|recorded| recorded.host.clone()).collect();
+            let inventory = language::locks::read(&self.fleet.inventory);
+            let hosts_without_play =
+                inventory.hosts.keys().filter(|host| !recorded.contains(*host));
+            run.hosts.extend(
+                hosts_without_play.map(|host| self.host_run(host.clone(), Counts::default(), None)),
+            );
         }
         Some(run)
     }
 
     /// Like `ledger_run`, but includes only one host. Sending every host the full list would need
     /// memory quadratic in the number of hosts.
-    pub(crate) fn ledger_run_of(&self, host: &str) -> Option<ledger::Run> {
+    pub(crate) fn ledger_run_for_host(&self, host: &str) -> Option<ledger::Run> {
         let mut run = self.ledger_run_without_hosts()?;
         let counts = self
             .progress
@@ -273,7 +288,8 @@ impl Run {
     /// Returns the ledger entry of this run without its hosts, or `None` if the run has no project.
     fn ledger_run_without_hosts(&self) -> Option<ledger::Run> {
         let project = self.settings.project.clone()?;
-        let (RunStart { id, began, .. }, clone) = (&self.records.started, self.more.clone.clone());
+        let (RunStart { id, began, .. }, clone) =
+            (&self.records.started, self.more_settings.clone.clone());
         let (id, began, ended) = (id.clone(), began.clone(), plan::saved::now());
         Some(ledger::Run {
             id,
@@ -289,11 +305,12 @@ impl Run {
     /// Builds a host's part of the run's ledger entry: its counts, its former names, and whether
     /// the whole project was applied to it.
     fn host_run(&self, host: String, counts: Counts, host_exit: Option<HostExit>) -> HostRun {
-        let undone = counts.failed + counts.unreachable + counts.undecided + counts.rescued;
+        let incomplete_count =
+            counts.failed + counts.unreachable + counts.undecided + counts.rescued;
         let complete = self.settings.whole
             && !self.stopped()
             && matches!(host_exit, None | Some(HostExit::Ended))
-            && undone == 0;
+            && incomplete_count == 0;
         let formerly = self.records.former_names.formerly(&host);
         HostRun {
             host,
@@ -315,39 +332,45 @@ impl Run {
                 .all(|(_, _, host_exit)| matches!(host_exit, None | Some(HostExit::Ended)))
     }
 
-    /// Renames a project in the hosts' ledgers, or removes it if `to` is `None`. Returns the number
-    /// of its tasks on each host, summed over the login user and the `become` user.
+    /// Renames a project in the hosts' ledgers, or removes it if `new_name` is `None`. Returns the
+    /// number of its tasks on each host, summed over the login user and the `become` user.
     pub async fn rename_project(
         &self,
         hosts: &[String],
         project: &str,
-        to: Option<&str>,
+        new_name: Option<&str>,
     ) -> Vec<(String, language::diagnostic::Result<usize>)> {
-        let one = async |host: &String| {
+        let rename_on_host = async |host: &String| {
             let rename = async {
                 let (connection, user) = self.connection_and_user(host)?;
                 let _slot = self.limits.forks.acquire().await;
-                let count = self.remotes.rename_project(&connection, None, project, to).await?;
+                let count =
+                    self.remotes.rename_project(&connection, None, project, new_name).await?;
                 // Also rename what plays did as root, even if the command line does not enable
                 // `become`.
-                let Some(other) = user.clone().or_else(|| self.configured_become_user(host).ok())
+                let Some(become_user) =
+                    user.clone().or_else(|| self.configured_become_user(host).ok())
                 else {
                     return Ok(count);
                 };
-                match self.remotes.rename_project(&connection, Some(&other), project, to).await {
-                    Ok(more) => Ok(count + more),
+                match self
+                    .remotes
+                    .rename_project(&connection, Some(&become_user), project, new_name)
+                    .await
+                {
+                    Ok(become_count) => Ok(count + become_count),
                     Err(error) if user.is_some() => Err(error),
                     Err(_) => Ok(count),
                 }
             };
             (host.clone(), rename.await)
         };
-        futures::future::join_all(hosts.iter().map(one)).await
+        futures::future::join_all(hosts.iter().map(rename_on_host)).await
     }
 
     /// Sends a host's agents what they need to record the run.
     async fn send_report(&self, host: &str) {
-        let Some(mut report) = self.report_of(host) else { return };
+        let Some(mut report) = self.run_report(host) else { return };
         report.commit = self.commit.get();
         report.recording = self.recording(host);
         self.records.ledger_use.add_irreversible(host, &mut report);
@@ -373,15 +396,18 @@ impl Run {
         drop(self.query_running_agents(host, &query).await);
     }
 
-    /// Records the end of this run in its hosts' ledgers. If `well` is true, nothing is left to do,
-    /// and a saved plan is marked as fully applied.
-    pub async fn record_run_end(&self, well: bool) {
+    /// Records the end of this run in its hosts' ledgers. If `is_complete` is true, nothing is left
+    /// to do, and a saved plan is marked as fully applied.
+    pub async fn record_run_end(&self, is_complete: bool) {
         let Some(run) = self.ledger_run() else { return };
-        futures::future::join_all(run.hosts.iter().map(|own| self.send_report(&own.host))).await;
-        for problem_text in self.remotes.record_run_end(&run, well).await {
-            self.warn(language::diagnostic::Diagnostic::input(problem_text));
+        futures::future::join_all(
+            run.hosts.iter().map(|host_run| self.send_report(&host_run.host)),
+        )
+        .await;
+        for warning in self.remotes.record_run_end(&run, is_complete).await {
+            self.warn(language::diagnostic::Diagnostic::input(warning));
         }
-        let Some(plan) = self.more.plan.as_ref().filter(|_| well) else { return };
+        let Some(plan) = self.more_settings.plan.as_ref().filter(|_| is_complete) else { return };
         let (name, hosts) = (plan.name(), self.progress.counts());
         let finish = async |host: &str| {
             let (connection, _) = self.connection_and_user(host).ok()?;

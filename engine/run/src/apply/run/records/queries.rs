@@ -41,15 +41,15 @@ impl LedgerUse {
     /// Records that a task of `host` may declare resources on `target`.
     pub(crate) fn note_task(&self, host: &str, task: &str, target: &Target) {
         let mut hosts = lock(&self.0);
-        let Some(own) = hosts.get_mut(host) else { return };
+        let Some(usage) = hosts.get_mut(host) else { return };
         if target.connection.host != host {
-            own.delegated_tasks.insert(task.to_owned());
-        } else if !own
+            usage.delegated_tasks.insert(task.to_owned());
+        } else if !usage
             .logins
             .iter()
             .any(|(connection, user)| *connection == target.connection && *user == target.user)
         {
-            own.logins.push((target.connection.clone(), target.user.clone()));
+            usage.logins.push((target.connection.clone(), target.user.clone()));
         }
     }
 
@@ -64,56 +64,59 @@ impl LedgerUse {
     /// Adds the tasks that an undo cannot revert to the report of a host.
     pub(crate) fn add_irreversible(&self, host: &str, report: &mut RunReport) {
         let hosts = lock(&self.0);
-        let Some(own) = hosts.get(host) else { return };
-        let listed: BTreeSet<&String> = own.irreversible.iter().map(|(task, _)| task).collect();
-        report.irreversible = own.irreversible.iter().cloned().collect();
+        let Some(usage) = hosts.get(host) else { return };
+        let listed: BTreeSet<&String> = usage.irreversible.iter().map(|(task, _)| task).collect();
+        report.irreversible = usage.irreversible.iter().cloned().collect();
         report.unreported =
-            own.commands.iter().filter(|task| !listed.contains(task)).cloned().collect();
+            usage.commands.iter().filter(|task| !listed.contains(task)).cloned().collect();
     }
 
     pub(crate) fn logins(&self, host: &str) -> Vec<Login> {
-        lock(&self.0).get(host).map(|own| own.logins.clone()).unwrap_or_default()
+        lock(&self.0).get(host).map(|usage| usage.logins.clone()).unwrap_or_default()
     }
 }
 
 /// Extracts the answer to a query from a host's response.
-pub(crate) fn answer_of<T: DeserializeOwned>(host: &str, response: &Response) -> Result<T> {
-    Query::answer(response).map_err(|why| remote::unreadable_ledger(host, &why))
+pub(crate) fn parse_answer<T: DeserializeOwned>(host: &str, response: &Response) -> Result<T> {
+    Query::answer(response).map_err(|reason| remote::unreadable_ledger(host, &reason))
 }
 
 /// Waits for the inspections of one host, one for each agent. A ledger that cannot be read is
 /// reported when the run is recorded.
 pub(crate) async fn inspections(host: &str, pending: Vec<PendingResponse>) -> Vec<Inspection> {
-    let mut all: Vec<Inspection> = Vec::new();
+    let mut inspections: Vec<Inspection> = Vec::new();
     for response in pending {
-        match response.answer().await.and_then(|response| answer_of::<Inspection>(host, &response))
+        match response
+            .answer()
+            .await
+            .and_then(|response| parse_answer::<Inspection>(host, &response))
         {
-            Ok(inspection) => all.push(inspection),
+            Ok(inspection) => inspections.push(inspection),
             Err(error) => {
                 tracing::debug!(host, error = error.summary, "a ledger was not inspected")
             }
         }
     }
-    all
+    inspections
 }
 
 impl Run {
     /// Returns the report of this run on one host, or `None` if the run is not recorded there.
-    pub(crate) fn report_of(&self, host: &str) -> Option<RunReport> {
-        let mut report = RunReport::of(self.ledger_run_of(host)?);
+    pub(crate) fn run_report(&self, host: &str) -> Option<RunReport> {
+        let mut report = RunReport::of(self.ledger_run_for_host(host)?);
         let mut skipped = self.progress.declared(host);
         lock(&self.compiler.left_out).iter().for_each(|task| skipped.add_unrendered_task(task));
         (report.skipped, report.is_interrupted) = (skipped.0, self.stopped());
-        if let Some(own) = lock(&self.records.ledger_use.0).get(host) {
-            report.users = own
+        if let Some(usage) = lock(&self.records.ledger_use.0).get(host) {
+            report.users = usage
                 .logins
                 .iter()
                 .filter_map(|(_, user)| Some(user.as_ref()?.user.clone()))
                 .collect();
-            report.delegated_tasks.clone_from(&own.delegated_tasks);
-            report.plays.clone_from(&own.plays);
+            report.delegated_tasks.clone_from(&usage.delegated_tasks);
+            report.plays.clone_from(&usage.plays);
             report.has_several_connections =
-                own.logins.iter().any(|(connection, _)| *connection != own.logins[0].0);
+                usage.logins.iter().any(|(connection, _)| *connection != usage.logins[0].0);
         }
         Some(report)
     }
@@ -129,7 +132,7 @@ impl Run {
             .remotes
             .run(connection, user.as_ref(), query.request(self.request_id(), self.live))
             .await?;
-        answer_of(&connection.host, &response)
+        parse_answer(&connection.host, &response)
     }
 
     /// Sends a query to every running agent of a host, without waiting for the answers.

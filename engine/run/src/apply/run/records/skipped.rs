@@ -66,9 +66,9 @@ fn unrendered(task: &Task) -> (&str, String) {
 }
 
 fn argument<'t>(task: &'t Task, names: &[&str]) -> Option<&'t str> {
-    names
-        .iter()
-        .find_map(|wanted| task.action.args.iter().find(|(name, _)| name == wanted)?.1.as_str())
+    names.iter().find_map(|candidate| {
+        task.action.args.iter().find(|(name, _)| name == candidate)?.1.as_str()
+    })
 }
 
 fn describe(task: &Task, name: &str, place: &str) -> SkippedTask {

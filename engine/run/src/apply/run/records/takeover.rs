@@ -24,7 +24,7 @@ impl Run {
             return;
         };
         let warning_text = "if this machine fails, no standby controller will resume this run";
-        let Some(command) = &self.more.command else { return };
+        let Some(command) = &self.more_settings.command else { return };
         if !command.is_whole || self.settings.prompts.were_answered() {
             return self.warn(
                 Diagnostic::input(warning_text)
@@ -34,7 +34,7 @@ impl Run {
         // A standby that dies in turn must not pass on its own environment as the original.
         let inputs = match self.records.original_inputs.get() {
             Some(original) => original.clone(),
-            None => match self.hosts_of(playbooks) {
+            None => match self.playbook_hosts(playbooks) {
                 Ok(hosts) => self.takeover_inputs(&hosts),
                 Err(errors) => {
                     let notes = errors.into_iter().map(|error| error.summary);
@@ -55,7 +55,7 @@ impl Run {
             inputs: Some(inputs),
         };
         match bus.keep(record).await {
-            Ok(kept) => *self.records.heartbeat.lock().await = kept,
+            Ok(heartbeat) => *self.records.heartbeat.lock().await = heartbeat,
             Err(error) => self.warn(error.note(warning_text)),
         }
     }
@@ -102,8 +102,8 @@ impl Run {
     /// Removes this run's record from the message bus so that no other controller takes it over.
     /// Used when the run has finished or the user has stopped it.
     pub async fn forget_on_bus(&self) {
-        if let Some(kept) = self.records.heartbeat.lock().await.take() {
-            kept.forget().await;
+        if let Some(heartbeat) = self.records.heartbeat.lock().await.take() {
+            heartbeat.forget().await;
         }
     }
 
@@ -120,20 +120,24 @@ impl Run {
     ) -> Result<(), Vec<Diagnostic>> {
         let has_inputs = self.require_original_inputs(run, hosts).await.map_err(|e| vec![*e])?;
         let project = self.settings.project.clone().unwrap_or_default();
-        let found = futures::future::join_all(
+        let runs_by_host = futures::future::join_all(
             hosts.iter().map(|host| self.interrupted_runs(host, &project)),
         )
         .await;
-        if !found.iter().flatten().flatten().any(|known| known == run) {
+        if !runs_by_host.iter().flatten().flatten().any(|interrupted| interrupted == run) {
             let query_errors: Vec<Diagnostic> =
-                found.into_iter().filter_map(Result::err).map(|error| *error).collect();
-            let nothing = || {
+                runs_by_host.into_iter().filter_map(Result::err).map(|error| *error).collect();
+            let no_record_error = || {
                 Diagnostic::new(
                     Kind::Applied,
                     format!("no host has a record of the run {run}, or the run is complete"),
                 )
             };
-            return Err(if query_errors.is_empty() { vec![nothing()] } else { query_errors });
+            return Err(if query_errors.is_empty() {
+                vec![no_record_error()]
+            } else {
+                query_errors
+            });
         }
         if !has_inputs {
             let summary = format!("the bus has no record of the inputs of the run {run}");
@@ -142,7 +146,7 @@ impl Run {
                 .hint("to finish the run, use `engine apply --resume` with its original inputs");
             return Err(vec![error]);
         }
-        self.resume_run(run.to_owned(), project, hosts.iter().zip(&found));
+        self.resume_run(run.to_owned(), project, hosts.iter().zip(&runs_by_host));
         Ok(())
     }
 }

@@ -31,38 +31,38 @@ pub(super) fn collect(hosts: &BTreeSet<String>) -> RunInputs {
     let listing = git(&["ls-files", "-z", ":/"]);
     let tracked: HashSet<&Path> =
         listing.split(|byte| *byte == 0).map(|path| Path::new(OsStr::from_bytes(path))).collect();
-    let mut own = RunInputs::default();
-    own.environment = std::env::vars_os()
+    let mut local = RunInputs::default();
+    local.environment = std::env::vars_os()
         .map(|(name, value)| (name.to_string_lossy().into_owned(), digest(value.as_bytes())))
         .collect();
-    own.untracked_files = inputs::recorded_digests()
+    local.untracked_files = inputs::recorded_digests()
         .into_iter()
         .filter(|(path, _)| !tracked.contains(path.as_path()))
         .map(|(path, content)| (path, digest(content.as_bytes())))
         .collect();
-    own.uncommitted_changes = digest(&git(&["diff-index", "--binary", "--full-index", "HEAD"]));
-    own.hosts = digest(format!("{hosts:?}").as_bytes());
-    own
+    local.uncommitted_changes = digest(&git(&["diff-index", "--binary", "--full-index", "HEAD"]));
+    local.hosts = digest(format!("{hosts:?}").as_bytes());
+    local
 }
 
 /// Returns the names of the environment variables that differ, which templates must not read.
 ///
 /// # Errors
 /// Kind `Stale` if anything differs that is certain to affect the run.
-pub(super) fn compare(original: &RunInputs, own: &RunInputs) -> Result<BTreeSet<String>> {
-    let names = original.environment.keys().chain(own.environment.keys());
+pub(super) fn compare(original: &RunInputs, local: &RunInputs) -> Result<BTreeSet<String>> {
+    let names = original.environment.keys().chain(local.environment.keys());
     let changed: BTreeSet<String> = names
-        .filter(|name| original.environment.get(*name) != own.environment.get(*name))
+        .filter(|name| original.environment.get(*name) != local.environment.get(*name))
         .cloned()
         .collect();
     if let Some(name) = changed.iter().find(|name| is_setting(name)) {
         return Err(Box::new(changed_variable_error(name)));
     }
-    let difference = if original.uncommitted_changes != own.uncommitted_changes {
+    let difference = if original.uncommitted_changes != local.uncommitted_changes {
         "different uncommitted changes".to_owned()
-    } else if let Some(path) = changed_file(original, own) {
+    } else if let Some(path) = changed_file(original, local) {
         format!("a different `{}`", path.display())
-    } else if original.hosts != own.hosts {
+    } else if original.hosts != local.hosts {
         "different hosts, addresses or login users".to_owned()
     } else {
         return Ok(changed);
@@ -80,10 +80,10 @@ fn is_setting(name: &str) -> bool {
 }
 
 /// Returns an untracked file whose content only one of the controllers has.
-fn changed_file<'a>(original: &'a RunInputs, own: &'a RunInputs) -> Option<&'a PathBuf> {
+fn changed_file<'a>(original: &'a RunInputs, local: &'a RunInputs) -> Option<&'a PathBuf> {
     // Roles and collections may be installed under another path here.
-    let [original_contents, own_contents] =
-        [original, own].map(|side| side.untracked_files.values().collect::<HashSet<&String>>());
+    let [original_contents, local_contents] =
+        [original, local].map(|side| side.untracked_files.values().collect::<HashSet<&String>>());
     // The original may have read more files so far, because it has shown a plan.
     let is_on_disk = |path: &Path, expected: &str| {
         std::fs::read(path).is_ok_and(|bytes| {
@@ -93,9 +93,9 @@ fn changed_file<'a>(original: &'a RunInputs, own: &'a RunInputs) -> Option<&'a P
     let missing = original
         .untracked_files
         .iter()
-        .find(|&(path, content)| !own_contents.contains(content) && !is_on_disk(path, content));
+        .find(|&(path, content)| !local_contents.contains(content) && !is_on_disk(path, content));
     let additional =
-        own.untracked_files.iter().find(|&(_, content)| !original_contents.contains(content));
+        local.untracked_files.iter().find(|&(_, content)| !original_contents.contains(content));
     missing.or(additional).map(|(path, _)| path)
 }
 
@@ -123,13 +123,13 @@ mod tests {
         original.environment.insert("RELEASE".into(), "1".into());
         original.untracked_files.insert("/nowhere/ann/role.yaml".into(), "role".into());
         let compare_after = |change: &dyn Fn(&mut RunInputs)| {
-            let mut own = original.clone();
-            change(&mut own);
-            compare(&original, &own).map(Vec::from_iter).map_err(|error| error.summary.clone())
+            let mut local = original.clone();
+            change(&mut local);
+            compare(&original, &local).map(Vec::from_iter).map_err(|error| error.summary.clone())
         };
         let set = |name: &str| {
-            compare_after(&|own| {
-                own.environment.insert(name.into(), "2".into());
+            compare_after(&|local| {
+                local.environment.insert(name.into(), "2".into());
             })
         };
         for name in ["RELEASE", "NEW", "ANSIBLE_FORCE_COLOR", "ANSIBLE_VAULT_PASSWORD_FILE"] {
@@ -138,17 +138,17 @@ mod tests {
         for name in ["ANSIBLE_SKIP_TAGS", "VAULT_ADDR"] {
             assert!(set(name).unwrap_err().contains(name));
         }
-        let moved = compare_after(&|own| {
-            own.untracked_files = [("/nowhere/bob/role.yaml".into(), "role".into())].into();
+        let moved = compare_after(&|local| {
+            local.untracked_files = [("/nowhere/bob/role.yaml".into(), "role".into())].into();
         });
         assert_eq!(moved, Ok(Vec::new()));
         for (refused, expected) in [
-            (compare_after(&|own| own.untracked_files.clear()), "ann/role.yaml"),
-            (compare_after(&|own| own.hosts.push('x')), "different hosts"),
-            (compare_after(&|own| own.uncommitted_changes.push('x')), "uncommitted"),
+            (compare_after(&|local| local.untracked_files.clear()), "ann/role.yaml"),
+            (compare_after(&|local| local.hosts.push('x')), "different hosts"),
+            (compare_after(&|local| local.uncommitted_changes.push('x')), "uncommitted"),
             (
-                compare_after(&|own| {
-                    own.untracked_files.insert("host_vars/web".into(), "more".into());
+                compare_after(&|local| {
+                    local.untracked_files.insert("host_vars/web".into(), "more".into());
                 }),
                 "host_vars/web",
             ),

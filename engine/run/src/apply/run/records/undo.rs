@@ -63,7 +63,7 @@ impl Undo {
 impl Run {
     /// Returns true if this run is for [`Run::undo`].
     pub fn is_undo(&self) -> bool {
-        self.more.undo.is_some()
+        self.more_settings.undo.is_some()
     }
 
     /// Returns the ID under which hosts keep this run's undo data. A resumed run adds to the data of
@@ -75,14 +75,14 @@ impl Run {
     /// Returns how a host records this run's changes; `None` if it does not.
     pub(crate) fn recording(&self, host: &str) -> Option<Recording> {
         // A destroy is meant to leave nothing behind.
-        let is_recorded = self.live && self.more.destroy.is_none();
+        let is_recorded = self.live && self.more_settings.destroy.is_none();
         let project = self.settings.project.clone().filter(|_| is_recorded)?;
         Some(Recording::new(
             Name { project, host: host.to_owned() },
             self.undo_id().to_owned(),
             self.records.started.microseconds(),
             self.is_undo(),
-            self.more.undo_limits,
+            self.more_settings.undo_limits,
         ))
     }
 
@@ -95,8 +95,8 @@ impl Run {
 
     /// Notes it if the host could not keep the undo data for a request of this task.
     pub(crate) fn check_undo_data(&self, host: &str, task: &str, response: &mut Response) {
-        if let Some(why) = Recording::take_failure(response) {
-            self.note_irreversible(host, task, &format!("no undo data was kept: {why}"));
+        if let Some(reason) = Recording::take_failure(response) {
+            self.note_irreversible(host, task, &format!("no undo data was kept: {reason}"));
         }
     }
 

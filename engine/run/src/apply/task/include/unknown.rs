@@ -4,7 +4,7 @@
 use super::resolve_include;
 use crate::apply::context::{TaskContext, UncertainInclude};
 use crate::apply::module::arguments::arguments;
-use crate::apply::module::leave_open;
+use crate::apply::module::mark_changes_unknown;
 use crate::apply::run::batch::includes::{IncludeRequest, IncludeTarget, expand};
 use crate::apply::task::loops::Items;
 use crate::apply::task::{offline, unknown};
@@ -38,32 +38,35 @@ pub(crate) async fn plan_uncertain_include(
 /// Marks all the host's variables and resources as unknown, for an include whose content is unknown
 /// at plan time. Returns that marker with its origin.
 async fn mark_all_unknown(ctx: &TaskContext<'_>) -> Vec<(UncertainNames, String)> {
-    if ctx.run.more.offline.is_some() {
+    if ctx.run.more_settings.offline.is_some() {
         offline::declare_unknown_include(ctx);
         offline::commit(ctx);
-        return ctx.leave_open(vec![(UncertainNames::Any, "which an include may set".into())]);
+        return ctx.mark_variables_unknown(vec![(
+            UncertainNames::Any,
+            "which an include may set".into(),
+        )]);
     }
-    let what = format!("the task `{}`", ctx.name.name);
-    leave_open(ctx, &ctx.scope, &Map::default(), &what).await;
-    ctx.leave_open(vec![(UncertainNames::Any, format!("which {what} may set"))])
+    let task_label = format!("the task `{}`", ctx.name.name);
+    mark_changes_unknown(ctx, &ctx.scope, &Map::default(), &task_label).await;
+    ctx.mark_variables_unknown(vec![(UncertainNames::Any, format!("which {task_label} may set"))])
 }
 
 /// Returns every request that the include may make, or `None` if it could include any file or role.
 fn possible_requests(ctx: &TaskContext<'_>, step: &Step) -> Option<Vec<IncludeRequest>> {
-    let each: Vec<(HostScope, Map)> = match &ctx.task.looped {
+    let item_scopes: Vec<(HostScope, Map)> = match &ctx.task.looped {
         None => vec![(ctx.scope.clone(), Map::default())],
-        Some(looped) => {
+        Some(task_loop) => {
             let control = ctx.read_loop_control().ok()?;
-            let items = match ctx.items(looped).ok()? {
+            let items = match ctx.items(task_loop).ok()? {
                 Items::Known(items) => items,
-                Items::Unknown(what) => vec![Value::unknown(what)],
+                Items::Unknown(cause) => vec![Value::unknown(cause)],
             };
             let locals = (0..items.len()).map(|number| control.locals(&items, number));
             locals.map(|locals| (ctx.scope.with_locals(locals.clone()), locals)).collect()
         }
     };
     let mut requests = Vec::new();
-    for (scope, locals) in each {
+    for (scope, locals) in item_scopes {
         if matches!(ctx.evaluate_conditions(&ctx.inherited.when, &scope), Ok((Condition::False, _)))
         {
             continue;
@@ -92,35 +95,36 @@ fn arguments_per_candidate(
     if short_name(&ctx.task.action.module) == "include_role" {
         return None;
     }
-    let written =
+    let name_node =
         ctx.task.action.args.iter().find(|(key, _)| key == name).map(|(_, node)| node).or(ctx
             .task
             .action
             .free_form
             .as_ref())?;
-    let pattern = pattern(ctx, scope, written)?;
+    let pattern = pattern(ctx, scope, name_node)?;
     let role = ctx.inherited.role.as_ref().map(|role| role.role.path.as_path());
-    let folders = search::task_folders(role, &ctx.inherited.dirs, &ctx.batch.instance.dir);
-    let files = folders
+    let directories = search::task_folders(role, &ctx.inherited.dirs, &ctx.batch.instance.dir);
+    let files = directories
         .iter()
-        .map(|folder| language::template::glob(&folder.join(&pattern)))
+        .map(|directory| language::template::glob(&directory.join(&pattern)))
         .find(|files| !files.is_empty())?;
-    let with = |file: PathBuf| {
+    let args_for_file = |file: PathBuf| {
         let mut args = args.clone();
         args.insert(name.into(), file.display().to_string().into());
         args
     };
-    Some(files.into_iter().map(with).collect())
+    Some(files.into_iter().map(args_for_file).collect())
 }
 
 /// Returns a glob for a file name, with `*` for its unknown parts, or `None` if no part is known.
-fn pattern(ctx: &TaskContext<'_>, scope: &HostScope, written: &Node) -> Option<String> {
-    let (mut pattern, mut rest) = (String::new(), written.as_str()?);
-    while let Some((before, (inner, after))) =
+fn pattern(ctx: &TaskContext<'_>, scope: &HostScope, name_node: &Node) -> Option<String> {
+    let (mut pattern, mut rest) = (String::new(), name_node.as_str()?);
+    while let Some((before, (expression, after))) =
         rest.split_once("{{").and_then(|(before, after)| Some((before, after.split_once("}}")?)))
     {
         pattern.push_str(before);
-        let part = Node::new(written.place().clone(), Data::Str(format!("{{{{{inner}}}}}").into()));
+        let part =
+            Node::new(name_node.place().clone(), Data::Str(format!("{{{{{expression}}}}}").into()));
         let value = ctx.run.templates.value(&part, &scope.shared()).ok()?;
         match value.first_unknown() {
             Some(_) => pattern.push('*'),
@@ -139,37 +143,41 @@ async fn expand_possible_include(
     step: &Step,
     request: &IncludeRequest,
 ) -> Vec<(UncertainNames, String)> {
-    if std::iter::successors(ctx.uncertain_include.as_ref(), |inclusion| inclusion.parent.as_ref())
-        .any(|inclusion| inclusion.key == request.key)
+    if std::iter::successors(ctx.uncertain_include.as_ref(), |uncertain_include| {
+        uncertain_include.parent.as_ref()
+    })
+    .any(|uncertain_include| uncertain_include.key == request.key)
     {
         // The file includes itself and has already been processed.
         return Vec::new();
     }
-    let name = match &request.what {
+    let name = match &request.include_target {
         IncludeTarget::Tasks(path) => {
             format!("the included {}", path.file_name().unwrap_or_default().to_string_lossy())
         }
         IncludeTarget::Role(call) => format!("the included role {}", call.name),
     };
     let roles = &ctx.batch.instance.roles;
-    let before: Vec<Arc<RoleInstance>> = read(roles).clone();
-    let Ok(unfolded) = expand(ctx.run, ctx.batch, step, request) else {
+    let roles_before: Vec<Arc<RoleInstance>> = read(roles).clone();
+    let Ok(expansion) = expand(ctx.run, ctx.batch, step, request) else {
         return mark_all_unknown(ctx).await;
     };
     let is_included_role = |role: &Arc<RoleInstance>| {
-        let called = matches!(&request.what, IncludeTarget::Role(call) if call.name == role.name);
-        let within = || {
-            unfolded
-                .steps
-                .iter()
-                .any(|step| step.context.role.as_ref().is_some_and(|own| Arc::ptr_eq(own, role)))
+        let is_target =
+            matches!(&request.include_target, IncludeTarget::Role(call) if call.name == role.name);
+        let has_expanded_step = || {
+            expansion.steps.iter().any(|step| {
+                step.context.role.as_ref().is_some_and(|step_role| Arc::ptr_eq(step_role, role))
+            })
         };
-        !before.iter().any(|known| Arc::ptr_eq(known, role)) && (called || within())
+        !roles_before.iter().any(|earlier| Arc::ptr_eq(earlier, role))
+            && (is_target || has_expanded_step())
     };
     let mut may_set = Vec::new();
     // A role's variables are visible to the play. This role's are uncertain, so remove them again.
     // `engine diff` keeps them, because it must notice changes to their values.
-    let keeps_roles = ctx.run.more.offline.is_some() && ctx.run.more.inspector.is_none();
+    let keeps_roles =
+        ctx.run.more_settings.offline.is_some() && ctx.run.more_settings.inspector.is_none();
     write(roles).retain(|role| {
         let is_included_role = is_included_role(role) && !keeps_roles;
         if is_included_role {
@@ -187,15 +195,15 @@ async fn expand_possible_include(
     });
     let may_set =
         may_set.into_iter().map(|names| (names, format!("which {name} may set"))).collect();
-    let mut may_set = ctx.leave_open(may_set);
-    let inclusion = Arc::new(UncertainInclude {
+    let mut may_set = ctx.mark_variables_unknown(may_set);
+    let uncertain_include = Arc::new(UncertainInclude {
         name,
         key: request.key.clone(),
         parent: ctx.uncertain_include.clone(),
-        conditions: offline::of_possible_include(ctx, request),
+        conditions: offline::possible_include_conditions(ctx, request),
     });
-    for step in &unfolded.steps {
-        may_set.extend(unknown::plan_possibly_included_task(ctx, step, &inclusion).await);
+    for step in &expansion.steps {
+        may_set.extend(unknown::plan_possibly_included_task(ctx, step, &uncertain_include).await);
     }
     may_set
 }

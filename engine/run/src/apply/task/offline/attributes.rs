@@ -32,7 +32,7 @@ impl Setting {
             (Some(shown), _) => shown.clone(),
             (None, Value::Str(text)) => text.clone(),
             (None, Value::Map(_)) => {
-                language::yaml::to_yaml(&with_gaps(&self.value.redacted())).into()
+                language::yaml::to_yaml(&with_placeholders(&self.value.redacted())).into()
             }
             (None, Value::Secret(hidden)) if hidden.first_unknown().is_some() => {
                 protocol::value::GAP.into()
@@ -81,7 +81,7 @@ impl Setting {
     }
 }
 
-/// Returns the arguments under their main names and in one spelling each, without those that have
+/// Returns the arguments under their main names and in canonical form, without those that have
 /// their default values.
 pub(super) fn normalize(
     ctx: &TaskContext<'_>,
@@ -92,15 +92,17 @@ pub(super) fn normalize(
     let module = modules::registry::find(if module == "template" { "copy" } else { module });
     let declared = module.map(|module| (module.arguments)()).unwrap_or_default();
     let mut settings = Vec::with_capacity(args.len());
-    for (written, value) in args.into_iter().filter(|(_, value)| !matches!(value, Value::Null)) {
-        let written = written.as_str().unwrap_or_default();
-        let argument =
-            declared.iter().find(|one| one.name == written || one.aliases.contains(&written));
-        let mut setting = Setting::new(argument.map_or(written, |one| one.name), value);
+    for (raw_name, value) in args.into_iter().filter(|(_, value)| !matches!(value, Value::Null)) {
+        let raw_name = raw_name.as_str().unwrap_or_default();
+        let argument = declared
+            .iter()
+            .find(|candidate| candidate.name == raw_name || candidate.aliases.contains(&raw_name));
+        let mut setting =
+            Setting::new(argument.map_or(raw_name, |candidate| candidate.name), value);
         if setting.value.first_unknown().is_some() || setting.value.has_secret() {
-            setting.shown = sketch(ctx, scope, written, &setting.value);
+            setting.shown = sketch(ctx, scope, raw_name, &setting.value);
         } else {
-            setting.value = in_one_spelling(argument, setting.value);
+            setting.value = canonical_value(argument, setting.value);
             if argument.is_some_and(|argument| is_default(argument, &setting.value)) {
                 continue;
             }
@@ -113,8 +115,8 @@ pub(super) fn normalize(
 /// Renders an argument with placeholders for its unknown and secret parts.
 fn sketch(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, value: &Value) -> Option<Arc<str>> {
     let action = &ctx.task.action;
-    let named = action.args.iter().find(|(key, _)| key == name).map(|(_, node)| node);
-    let node = action.free_form.as_ref().filter(|_| name == "_raw_params").or(named)?;
+    let named_node = action.args.iter().find(|(key, _)| key == name).map(|(_, node)| node);
+    let node = action.free_form.as_ref().filter(|_| name == "_raw_params").or(named_node)?;
     let text = ctx.run.templates.sketch(node, &scope.shared())?;
     // A password argument is secret by its name, even if it is rendered from public values.
     let is_hidden = !value.has_secret() || text.contains(REDACTED);
@@ -122,7 +124,7 @@ fn sketch(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, value: &Value) -
     (is_hidden && is_scalar).then(|| text.into())
 }
 
-fn in_one_spelling(argument: Option<&Argument>, value: Value) -> Value {
+fn canonical_value(argument: Option<&Argument>, value: Value) -> Value {
     let kind = argument.map(|argument| argument.kind);
     match &value {
         _ if kind == Some(bool::KIND) => {
@@ -141,12 +143,13 @@ fn in_one_spelling(argument: Option<&Argument>, value: Value) -> Value {
 }
 
 /// Replaces the unknown parts of a value with a placeholder.
-fn with_gaps(value: &Value) -> Value {
+fn with_placeholders(value: &Value) -> Value {
     match value {
         Value::Unknown(_) => protocol::value::GAP.into(),
-        Value::List(items) => Value::list(items.iter().map(with_gaps)),
+        Value::List(items) => Value::list(items.iter().map(with_placeholders)),
         Value::Map(entries) => {
-            let entries = entries.iter().map(|(key, item)| (with_gaps(key), with_gaps(item)));
+            let entries =
+                entries.iter().map(|(key, item)| (with_placeholders(key), with_placeholders(item)));
             entries.collect::<Map>().into()
         }
         scalar => scalar.clone(),

@@ -4,7 +4,7 @@ use crate::apply::context::TaskContext;
 use crate::apply::module::arguments::arguments;
 use crate::apply::run::batch::includes::IncludeRequest;
 use crate::apply::task::loops::Items;
-use crate::declarations::{Declaration, listed};
+use crate::declarations::{Declaration, join_causes};
 use crate::graph::Part;
 use crate::vars::HostScope;
 use language::confinement::{Identity, IdentityBuilder};
@@ -20,29 +20,30 @@ impl Conditions {
     /// Collects the conditions of a task for one loop item. `is_when_true` says that `when` is known
     /// to be true.
     pub(super) fn of(ctx: &TaskContext<'_>, scope: &HostScope, is_when_true: bool) -> Conditions {
-        let mut all: Vec<Identity> =
+        let mut conditions: Vec<Identity> =
             ctx.uncertain_include.iter().flat_map(|include| include.conditions.clone()).collect();
         if ctx.inherited.sections.iter().any(|section| section.part == Part::Rescue) {
-            all.push(Identity::of_input("a failure in its block", b"rescue"));
+            conditions.push(Identity::of_input("a failure in its block", b"rescue"));
         }
         for node in ctx.inherited.when.iter().filter(|_| !is_when_true) {
             match ctx.run.templates.condition(node, &scope.shared()) {
                 Ok(Condition::True | Condition::False) => {}
-                Ok(Condition::Unknown(label)) => all.push(Identity::of_label(&label)),
+                Ok(Condition::Unknown(label)) => conditions.push(Identity::of_label(&label)),
                 // An apply may never evaluate a condition that follows an unknown one.
-                Err(_) if !all.is_empty() => {
-                    all.push(Identity::of_input("an error", node.raw().to_string().as_bytes()));
+                Err(_) if !conditions.is_empty() => {
+                    conditions
+                        .push(Identity::of_input("an error", node.raw().to_string().as_bytes()));
                 }
                 Err(_) => {}
             }
         }
         // The scope of an unknown item lacks this variable.
         if !scope.locals.contains_key("ansible_loop_var") {
-            all.extend(unknown_items(ctx));
+            conditions.extend(unknown_items(ctx));
         }
-        all.sort_by(|one, other| one.digest().cmp(other.digest()));
-        all.dedup_by(|one, other| one.digest() == other.digest());
-        Conditions(all)
+        conditions.sort_by(|a, b| a.digest().cmp(b.digest()));
+        conditions.dedup_by(|a, b| a.digest() == b.digest());
+        Conditions(conditions)
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -58,42 +59,44 @@ impl Conditions {
             return;
         }
         let causes = || self.0.iter().flat_map(Identity::causes);
-        declaration.conditions.extend(self.0.iter().map(|one| one.digest().to_owned()));
+        declaration.conditions.extend(self.0.iter().map(|condition| condition.digest().to_owned()));
         declaration.causes.extend(causes().map(|(digest, text)| (digest.clone(), text.clone())));
         declaration
             .doubt
-            .get_or_insert_with(|| format!("may run, depending on {}", listed(causes())));
+            .get_or_insert_with(|| format!("may run, depending on {}", join_causes(causes())));
     }
 }
 
 /// Identifies the items of the task's loop, unless they are known.
 fn unknown_items(ctx: &TaskContext<'_>) -> Option<Identity> {
-    let looped = ctx.task.looped.as_ref()?;
-    match ctx.items(looped) {
+    let task_loop = ctx.task.looped.as_ref()?;
+    match ctx.items(task_loop) {
         Ok(Items::Known(_)) => None,
         Ok(Items::Unknown(label)) => Some(Identity::of_label(&label)),
-        Err(_) => Some(Identity::of_input("its loop", looped.items.raw().to_string().as_bytes())),
+        Err(_) => {
+            Some(Identity::of_input("its loop", task_loop.items.raw().to_string().as_bytes()))
+        }
     }
 }
 
 /// In an offline run, returns the conditions under which an include task makes this request.
-pub(crate) fn of_possible_include(
+pub(crate) fn possible_include_conditions(
     ctx: &TaskContext<'_>,
     request: &IncludeRequest,
 ) -> Vec<Identity> {
-    if ctx.run.more.offline.is_none() {
+    if ctx.run.more_settings.offline.is_none() {
         return Vec::new();
     }
     let scope = ctx.scope.with_locals(request.context.locals.clone());
-    let Conditions(mut all) = Conditions::of(ctx, &scope, false);
-    all.extend(unknown_items(ctx));
+    let Conditions(mut conditions) = Conditions::of(ctx, &scope, false);
+    conditions.extend(unknown_items(ctx));
     let args = arguments(ctx, &scope).ok().map(Value::from);
     if let Some(label) = args.as_ref().and_then(Value::first_unknown) {
         // The request is for one of several files that the name may resolve to.
         let mut builder = IdentityBuilder::default();
         builder.identity(&Identity::of_label(label));
         builder.text(&Path::new(&request.key).file_name().unwrap_or_default().to_string_lossy());
-        all.push(builder.finish());
+        conditions.push(builder.finish());
     }
-    all
+    conditions
 }

@@ -33,7 +33,7 @@ pub(super) fn locate(
     if source.first_unknown().is_some() {
         let mut directories = scope.search_path(kind);
         directories.retain(|directory| directory.ends_with(kind));
-        return Err(unknown_from(ctx, scope, source, &directories));
+        return Err(unknown_from_files(ctx, scope, source, &directories));
     }
     let name = source.reveal().to_string();
     find(ctx, scope, kind, &name).map_err(|problem| {
@@ -46,7 +46,7 @@ pub(super) fn locate(
 }
 
 /// Returns an unknown value that `input`, these files and the variables in them determine.
-fn unknown_from(
+fn unknown_from_files(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     input: &Value,
@@ -59,8 +59,8 @@ fn unknown_from(
 }
 
 /// Returns the content of a file that is copied as it is.
-pub(super) fn of_file(ctx: &TaskContext<'_>, path: &Path) -> Setting {
-    let cache = ctx.run.more.offline.as_ref().map(|collector| &collector.files);
+pub(super) fn file_content(ctx: &TaskContext<'_>, path: &Path) -> Setting {
+    let cache = ctx.run.more_settings.offline.as_ref().map(|collector| &collector.files);
     let cached = cache.and_then(|cache| lock(cache).get(path).cloned());
     let (value, shown) = cached.unwrap_or_else(|| {
         let content =
@@ -84,8 +84,8 @@ fn read(ctx: &TaskContext<'_>, path: &Path) -> Result<FileContent> {
     if let Some(identity) = vault.undecryptable(path, &bytes) {
         return Ok((Value::unknown(identity.label()), None));
     }
-    if let Some(plain) = vault.content(path, &bytes)? {
-        return Ok((Value::str(protocol::byte_text::lossless(&plain)).into_secret(), None));
+    if let Some(decrypted) = vault.content(path, &bytes)? {
+        return Ok((Value::str(protocol::byte_text::lossless(&decrypted)).into_secret(), None));
     }
     Ok(match std::str::from_utf8(&bytes) {
         Ok(text) if !text.contains('\0') => (Value::str(text), None),
@@ -94,14 +94,14 @@ fn read(ctx: &TaskContext<'_>, path: &Path) -> Result<FileContent> {
 }
 
 /// Renders a template file, and removes the Jinja options from `args`.
-pub(super) fn of_template(
+pub(super) fn template_content(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     path: &Path,
     args: &mut Map,
     error: &mut Option<Box<Diagnostic>>,
 ) -> Setting {
-    if let Value::Unknown(label) = of_file(ctx, path).value {
+    if let Value::Unknown(label) = file_content(ctx, path).value {
         // An encrypted template may use any variable.
         let mut builder = IdentityBuilder::default();
         builder.identity(&Identity::of_label(&label));
@@ -118,22 +118,24 @@ pub(super) fn of_template(
         Err(problem) => {
             error.get_or_insert(problem);
             let input = unknown_input("a template that cannot be rendered", "");
-            Setting::new("content", unknown_from(ctx, scope, &input, &[path.to_owned()]))
+            Setting::new("content", unknown_from_files(ctx, scope, &input, &[path.to_owned()]))
         }
     }
 }
 
 /// Returns everything below a directory as relative paths, each directory before its content.
 pub(super) fn entries(directory: &Path) -> BTreeSet<PathBuf> {
-    let (mut found, mut pending) = (BTreeSet::new(), vec![PathBuf::new()]);
-    while let Some(below) = pending.pop() {
-        for entry in std::fs::read_dir(directory.join(&below)).into_iter().flatten().flatten() {
-            let relative = below.join(entry.file_name());
+    let (mut entries, mut pending) = (BTreeSet::new(), vec![PathBuf::new()]);
+    while let Some(subdirectory) = pending.pop() {
+        for entry in
+            std::fs::read_dir(directory.join(&subdirectory)).into_iter().flatten().flatten()
+        {
+            let relative = subdirectory.join(entry.file_name());
             // A link to a directory that contains it would be followed forever.
             let is_cycle = || {
-                let (target, own) =
-                    (entry.path().canonicalize(), directory.join(&below).canonicalize());
-                target.is_ok_and(|target| own.is_ok_and(|own| own.starts_with(target)))
+                let (target, current) =
+                    (entry.path().canonicalize(), directory.join(&subdirectory).canonicalize());
+                target.is_ok_and(|target| current.is_ok_and(|current| current.starts_with(target)))
             };
             if entry.path().is_dir()
                 && confinement::may_read(&entry.path())
@@ -142,10 +144,10 @@ pub(super) fn entries(directory: &Path) -> BTreeSet<PathBuf> {
             {
                 pending.push(relative.clone());
             }
-            found.insert(relative);
+            entries.insert(relative);
         }
     }
-    found
+    entries
 }
 
 /// If an argument names a file or directory of the project, makes its content part of the value.
@@ -158,8 +160,8 @@ pub(super) fn attach_project_file(ctx: &TaskContext<'_>, scope: &HostScope, sett
     };
     // The path may include the name of a role, which makes no difference to the host.
     let file_name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    let ending = if name.ends_with('/') { "/" } else { "" };
+    let suffix = if name.ends_with('/') { "/" } else { "" };
     let identity = ctx.run.templates.identify_paths(&[path], &scope.shared());
-    setting.value = format!("{file_name}{ending} {}", identity.digest()).into();
-    setting.shown = Some(format!("{file_name}{ending}").into());
+    setting.value = format!("{file_name}{suffix} {}", identity.digest()).into();
+    setting.shown = Some(format!("{file_name}{suffix}").into());
 }

@@ -16,7 +16,7 @@ pub(super) fn notified(ctx: &TaskContext<'_>, scope: &HostScope) -> Vec<usize> {
     if !ctx.may_notify() || ctx.changes_nothing() {
         return Vec::new();
     }
-    // A name that cannot be rendered fails the task, which `conclude` reports.
+    // A name that cannot be rendered fails the task, which `finish_task` reports.
     let names = ctx.notified_handlers(scope).unwrap_or_default();
     names.iter().flat_map(|(name, _)| ctx.batch.handlers_notified_by(ctx.run, name)).collect()
 }

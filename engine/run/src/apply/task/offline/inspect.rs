@@ -3,7 +3,7 @@
 
 use super::{render_arguments, resources};
 use crate::apply::action::argument_spec;
-use crate::apply::context::{TaskContext, scope_of};
+use crate::apply::context::{TaskContext, step_scope};
 use crate::apply::module::arguments::content::template_input;
 use crate::apply::module::subject::may_change_host;
 use crate::apply::outcome::TaskOutcome;
@@ -32,12 +32,12 @@ pub(crate) enum Reach<'a> {
 
 /// Shows a task to the inspector before it is evaluated.
 pub(crate) fn begin_task(ctx: &TaskContext<'_>, step: &Step, reach: Reach<'_>) {
-    let Some(inspector) = ctx.run.more.inspector.as_deref() else { return };
+    let Some(inspector) = ctx.run.more_settings.inspector.as_deref() else { return };
     note_secret_arguments(inspector, step);
     if !inspector.covers(ctx.host) {
         return;
     }
-    inspector.reach(ctx.host, &step.path);
+    inspector.mark_reached(ctx.host, &step.path);
     // The start of a play is after its implicit tasks, so that it has the facts.
     if !ctx.task.own {
         start_play(ctx.run, inspector, &ctx.batch.instance, ctx.host);
@@ -50,14 +50,14 @@ pub(crate) fn begin_task(ctx: &TaskContext<'_>, step: &Step, reach: Reach<'_>) {
 
 fn inspect_task(ctx: &TaskContext<'_>, inspector: &Inspector, step: &Step, reach: Reach<'_>) {
     let question = inspector.question();
-    let whole = ctx.scope.with_no_log(ctx.evaluate_no_log(&ctx.scope));
+    let task_scope = ctx.scope.with_no_log(ctx.evaluate_no_log(&ctx.scope));
     let (templates, task, name) = (&*ctx.run.templates, &**ctx.task, ctx.name.name.as_str());
     if let (Subject::Variable(reference), None) = (&question.subject, &question.task) {
         if matches!(reach, Reach::Never(_)) {
             return;
         }
         // The variable may refer to the loop variable, which only the items' scopes define.
-        let scopes = if task.looped.is_some() { ctx.possible_items() } else { vec![whole] };
+        let scopes = if task.looped.is_some() { ctx.possible_items() } else { vec![task_scope] };
         for (index, scope) in scopes.iter().enumerate() {
             let item = task.looped.is_some().then(|| item_label(ctx, scope, index));
             inspector
@@ -69,14 +69,14 @@ fn inspect_task(ctx: &TaskContext<'_>, inspector: &Inspector, step: &Step, reach
     let has_items = !scopes.is_empty();
     let reach = if has_items { reach } else { Reach::Never("its loop has no items") };
     if !has_items {
-        scopes.push(whole);
+        scopes.push(task_scope);
     }
     for (index, scope) in scopes.iter().enumerate() {
         let item = (has_items && task.looped.is_some()).then(|| item_label(ctx, scope, index));
         let visit = TaskVisit { templates, scope, task, name, item };
         if let Subject::Variable(reference) = &question.subject {
-            if let Reach::Never(why) = reach {
-                inspector.notes.add(format!("`{name}` does not run, because {why}"));
+            if let Reach::Never(reason) = reach {
+                inspector.notes.add(format!("`{name}` does not run, because {reason}"));
             }
             inspector.explain_in_task(&visit, reference);
         } else if let Some(rendered) = render(ctx, step, scope, reach, &question.subject) {
@@ -90,9 +90,9 @@ fn is_password(module: &str, argument: &str) -> bool {
     let is_declared = modules::registry::traits(module).secret_arguments.contains(&argument);
     // Options such as `update_password` only say what to do with it.
     let is_option = || {
-        let known = modules::registry::find(module).map(|known| (known.arguments)());
-        let mut declared = known.into_iter().flatten();
-        declared.any(|known| known.name == argument && !known.choices.is_empty())
+        let definition = modules::registry::find(module).map(|definition| (definition.arguments)());
+        let mut declared = definition.into_iter().flatten();
+        declared.any(|definition| definition.name == argument && !definition.choices.is_empty())
     };
     is_declared || PASSWORDS.iter().any(|part| argument.contains(part)) && !is_option()
 }
@@ -132,32 +132,35 @@ fn render(
         Vec::new()
     };
     if let Subject::Resource(resource) = subject {
-        declarations
-            .retain(|one| one.nature != Nature::Probe && resource.covers(&one.kind, &one.name));
+        declarations.retain(|candidate| {
+            candidate.nature != Nature::Probe && resource.covers(&candidate.kind, &candidate.name)
+        });
         if declarations.is_empty() {
             return None;
         }
     }
-    let verdict = ctx.evaluate_conditions(&ctx.inherited.when, scope);
-    let (runs, reason) = match (&verdict, reach) {
+    let condition_result = ctx.evaluate_conditions(&ctx.inherited.when, scope);
+    let (runs, reason) = match (&condition_result, reach) {
         (_, Reach::Never(why)) => (Runs::No, Some(why.to_owned())),
         (Ok((Condition::False, condition)), _) => {
             (Runs::No, Some(format!("`{}` is false", condition.as_deref().unwrap_or_default())))
         }
         (_, Reach::Possible(why)) => (Runs::Maybe, Some(why.to_owned())),
-        (Ok((Condition::Unknown(what), _)), _) => {
-            (Runs::Maybe, Some(format!("its condition depends on {what}")))
+        (Ok((Condition::Unknown(cause), _)), _) => {
+            (Runs::Maybe, Some(format!("its condition depends on {cause}")))
         }
         _ if ctx.may_not_be_notified => {
             (Runs::Maybe, Some("it runs only if a task that notifies it changes something".into()))
         }
         _ => (Runs::Yes, None),
     };
-    let loop_error = ctx.task.looped.as_ref().and_then(|looped| ctx.items(looped).err());
-    let error = loop_error.or(verdict.err()).or(error).map(|error| error.summary);
-    let error = error.or_else(|| declarations.iter().find_map(|one| one.error.clone()));
+    let loop_error = ctx.task.looped.as_ref().and_then(|task_loop| ctx.items(task_loop).err());
+    let error = loop_error.or(condition_result.err()).or(error).map(|error| error.summary);
+    let error = error.or_else(|| declarations.iter().find_map(|candidate| candidate.error.clone()));
     let content = match declarations.as_slice() {
-        [Declaration { attributes, .. }] => attributes.iter().find(|one| one.name == "content"),
+        [Declaration { attributes, .. }] => {
+            attributes.iter().find(|candidate| candidate.name == "content")
+        }
         _ => None,
     };
     let (inputs, scope) = inputs(ctx, scope, &args);
@@ -184,7 +187,9 @@ fn inputs(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> (Vec<Input>, 
         if is_secret { Input::Secret(node.clone()) } else { Input::Value(node.clone()) }
     };
     let mut inputs: Vec<Input> = Vec::new();
-    inputs.extend(ctx.task.looped.iter().map(|looped| value(&looped.items, takes_password(ctx))));
+    inputs.extend(
+        ctx.task.looped.iter().map(|task_loop| value(&task_loop.items, takes_password(ctx))),
+    );
     inputs.extend(action.args.iter().map(|(name, node)| value(node, is_password(module, name))));
     inputs.extend(action.free_form.iter().map(|node| value(node, false)));
     let has_password = args.keys().any(|name| is_password(module, &name.to_string()));
@@ -267,7 +272,7 @@ pub(crate) fn end_play(run: &Run, inspector: &Inspector, play: &Arc<PlayInstance
 
 /// Shows the tasks and handlers that the hosts of a batch have not reached, and completes the play.
 pub(crate) async fn end_batch(run: &Arc<Run>, batch: &Arc<Batch>, steps: &[Arc<Step>]) {
-    let Some(inspector) = run.more.inspector.as_deref() else { return };
+    let Some(inspector) = run.more_settings.inspector.as_deref() else { return };
     let handlers: Vec<Arc<Step>> = lock(&batch.handlers).steps().cloned().collect();
     for host in &batch.instance.batch {
         inspector.add_secret_names(read(&run.fleet.memory(host).no_log_variables).clone());
@@ -277,13 +282,13 @@ pub(crate) async fn end_batch(run: &Arc<Run>, batch: &Arc<Batch>, steps: &[Arc<S
         let slot = run.queues.push(&Arc::from(host.as_str()), None, None, 1);
         let snapshot = slot.snapshot(false, false).await;
         for step in steps.iter().chain(&handlers) {
-            let (task, why) = match &step.kind {
+            let (task, reason) = match &step.kind {
                 StepKind::Task(task) => (task, "the host does not reach it"),
                 StepKind::Handler(task, _) => (task, "no task notifies it"),
                 StepKind::Flush(_) | StepKind::BlockEnd(_) => continue,
             };
-            if inspector.reach(host, &step.path) {
-                let scope = scope_of(run, batch, step, host, &snapshot);
+            if inspector.mark_reached(host, &step.path) {
+                let scope = step_scope(run, batch, step, host, &snapshot);
                 let ctx = TaskContext::new(
                     (run, batch),
                     (&**step, task),
@@ -291,7 +296,7 @@ pub(crate) async fn end_batch(run: &Arc<Run>, batch: &Arc<Batch>, steps: &[Arc<S
                     scope,
                     (&slot, &snapshot),
                 );
-                begin_task(&ctx, step, Reach::Never(why));
+                begin_task(&ctx, step, Reach::Never(reason));
             }
         }
         end_play(run, inspector, &batch.instance, host);
@@ -304,7 +309,7 @@ pub(crate) fn record_assignments(
     (host, registered): (&str, &[(String, Value)]),
     (owner, outcome): (&str, &TaskOutcome),
 ) {
-    let Some(inspector) = ctx.run.more.inspector.as_deref() else { return };
+    let Some(inspector) = ctx.run.more_settings.inspector.as_deref() else { return };
     let record = |host: &str, name: &str, kind: AssignmentKind, value: Value| {
         let (place, binding) = (ctx.task.place.clone(), Binding::Value(value));
         inspector.history.record(host, name, Assignment { kind, place, binding });
@@ -327,7 +332,9 @@ pub(crate) fn record_assignments(
 
 /// Notes a failure that would stop the host in an apply. `message` holds no secret.
 pub(super) fn note_failure(ctx: &TaskContext<'_>, message: &str) {
-    if let Some(inspector) = ctx.run.more.inspector.as_deref().filter(|one| one.covers(ctx.host)) {
+    if let Some(inspector) =
+        ctx.run.more_settings.inspector.as_deref().filter(|one| one.covers(ctx.host))
+    {
         let (name, place) = (&ctx.name.name, &ctx.name.place);
         inspector.notes.add(format!("an apply would stop at `{name}` ({place}): {message}"));
     }

@@ -6,7 +6,7 @@ use super::{content, public_message};
 use crate::apply::action::recording::reports_facts;
 use crate::apply::context::TaskContext;
 use crate::apply::module::target::delegate;
-use crate::declarations::{BECOME_USER, Declaration, Nature, listed};
+use crate::declarations::{BECOME_USER, Declaration, Nature, join_causes};
 use crate::vars::HostScope;
 use contract::module::Foresight;
 use language::diagnostic::Diagnostic;
@@ -58,13 +58,13 @@ pub(super) fn declare(
     if module == "template" {
         let source = args.get("src").cloned().unwrap_or_default();
         template = Some(match content::locate(ctx, scope, "templates", &source, &mut error) {
-            Ok(path) => content::of_template(ctx, scope, &path, &mut args, &mut error),
+            Ok(path) => content::template_content(ctx, scope, &path, &mut args, &mut error),
             Err(unknown) => Setting::new("content", unknown),
         });
     }
     let settings = attributes::normalize(ctx, scope, module, args);
     let mut task = Declarer { ctx, scope, module, settings, error, declarations: Vec::new() };
-    let known = modules::registry::find(module);
+    let definition = modules::registry::find(module);
     if reports_facts(module) || modules::registry::only_reads(module) {
         task.declare_probe();
         return task.declarations;
@@ -77,7 +77,9 @@ pub(super) fn declare(
         _ if traits(module).installs_packages => task.declare_packages(),
         _ if traits(module).manages_service => task.declare_service(),
         _ if traits(module).manages_paths => task.declare_path(),
-        _ if known.is_some_and(|known| known.foresight == Foresight::Edits) => task.declare_edit(),
+        _ if definition.is_some_and(|definition| definition.foresight == Foresight::Edits) => {
+            task.declare_edit()
+        }
         _ => task.declare_by_name(),
     }
     task.declarations
@@ -123,7 +125,7 @@ impl Declarer<'_> {
         let (ctx, defaults) = (self.ctx, &self.ctx.run.settings);
         let user = match self.option("ansible_become", "become") {
             Some(unknown) if unknown.first_unknown().is_some() => Some(unknown),
-            given if given.as_ref().map_or(defaults.becomes, is_true) => Some(
+            become_flag if become_flag.as_ref().map_or(defaults.becomes, is_true) => Some(
                 self.option("ansible_become_user", "become_user")
                     .unwrap_or_else(|| defaults.become_user.as_deref().unwrap_or("root").into()),
             ),
@@ -157,20 +159,20 @@ impl Declarer<'_> {
         }
     }
 
-    /// Adds a declaration with the remaining arguments and `more` as its attributes. Declarations
-    /// with the same `family` and name concern the same resource.
+    /// Adds a declaration with the remaining arguments and `extra_settings` as its attributes.
+    /// Declarations with the same `family` and name concern the same resource.
     fn push(
         &mut self,
         (nature, action): (Nature, Action),
         (family, kind): (&str, &str),
         name: &Setting,
-        more: &[Setting],
+        extra_settings: &[Setting],
     ) {
         let mut declaration = Declaration::new(nature, kind, name.text().to_string());
         declaration.action = action;
         let identity = name.digest(&mut declaration);
         if name.value.first_unknown().is_some() {
-            let causes = listed(declaration.causes.iter());
+            let causes = join_causes(declaration.causes.iter());
             declaration.doubt = Some(format!("acts on something that depends on {causes}"));
         }
         let target = delegate(self.ctx, self.scope).unwrap_or_else(|error| Some(error.summary));
@@ -180,11 +182,11 @@ impl Declarer<'_> {
         declaration.delegate =
             target.map(|target| public_message(self.ctx, &self.scope.with_no_log(false), &target));
         if kind == "unit" && declaration.delegate.is_none() {
-            let collector = self.ctx.run.more.offline.as_deref();
+            let collector = self.ctx.run.more_settings.offline.as_deref();
             declaration.real_name = collector
                 .and_then(|collector| collector.aliased_unit(self.ctx.host, &declaration.name));
         }
-        for setting in self.settings.iter().chain(more) {
+        for setting in self.settings.iter().chain(extra_settings) {
             if self.scope.hidden {
                 let mut setting = setting.clone();
                 setting.hide();
@@ -193,13 +195,13 @@ impl Declarer<'_> {
                 setting.add_to(&mut declaration);
             }
         }
-        declaration.attributes.sort_by(|one, other| one.name.cmp(&other.name));
+        declaration.attributes.sort_by(|a, b| a.name.cmp(&b.name));
         declaration.error =
             self.error.as_ref().map(|error| public_message(self.ctx, self.scope, &error.summary));
         if family == PATH_FAMILY && declaration.delegate.as_deref() == Some("localhost") {
             // A later task may read the file on the controller.
-            let written = declaration.identity().described_as("a task on the controller");
-            planned::mark_content_unknown(Path::new(&declaration.name), &written.label());
+            let planned_content = declaration.identity().described_as("a task on the controller");
+            planned::mark_content_unknown(Path::new(&declaration.name), &planned_content.label());
         }
         self.declarations.push(declaration);
     }
@@ -251,7 +253,7 @@ impl Declarer<'_> {
         };
         let content = match content::locate(self.ctx, self.scope, "files", &source, &mut self.error)
         {
-            Ok(path) => content::of_file(self.ctx, &path),
+            Ok(path) => content::file_content(self.ctx, &path),
             Err(unknown) => Setting::new("content", unknown),
         };
         self.settings.push(content);
@@ -261,11 +263,11 @@ impl Declarer<'_> {
     }
 
     fn declare_packages(&mut self) {
-        let mut lists = Vec::new();
+        let mut cache_settings = Vec::new();
         while let Some(setting) = self.take(&PACKAGE_LIST_ARGUMENTS) {
-            lists.push(setting);
+            cache_settings.push(setting);
         }
-        if lists.iter().any(|setting| setting.value.as_str() != Some("false")) {
+        if cache_settings.iter().any(|setting| setting.value.as_str() != Some("false")) {
             // How often the lists are updated is not a property of any package.
             let arguments = std::mem::take(&mut self.settings);
             let name = Setting::new("name", "".into());
@@ -282,7 +284,7 @@ impl Declarer<'_> {
             self.take(&["state"]);
         }
         let action = self.creation_or_removal();
-        for name in each_name(names) {
+        for name in split_names(names) {
             let text = name.value.as_str().filter(|_| !name.value.has_secret());
             let pinned = text.and_then(|text| text.split_once('='));
             let (name, version) = match pinned.filter(|(name, _)| !name.contains(['<', '>', '/'])) {
@@ -345,9 +347,9 @@ impl Declarer<'_> {
             if matches!(self.module, "user" | "group") { Nature::State } else { Nature::Rule };
         let is_event = traits(self.module).only_runs || self.module == "reboot";
         let action = if is_event { Action::Run } else { self.creation_or_removal() };
-        let known = modules::registry::find(self.module);
-        let kind = known.map_or(self.module, |known| known.name);
-        for name in each_name(names) {
+        let definition = modules::registry::find(self.module);
+        let kind = definition.map_or(self.module, |definition| definition.name);
+        for name in split_names(names) {
             self.push((nature, action), (kind, kind), &name, &[]);
         }
     }
@@ -373,48 +375,56 @@ impl Declarer<'_> {
             return;
         };
         let kind = if template.is_some() { "templates" } else { "files" };
-        let found = content::locate(self.ctx, self.scope, kind, &source.value, &mut self.error);
-        let written = source.text();
-        let file_name = Path::new(&*written).file_name().unwrap_or_default();
+        let located = content::locate(self.ctx, self.scope, kind, &source.value, &mut self.error);
+        let source_text = source.text();
+        let file_name = Path::new(&*source_text).file_name().unwrap_or_default();
         let into_directory = destination.text().ends_with('/');
-        let own = if into_directory {
-            below(&destination, Path::new(file_name))
+        let file_destination = if into_directory {
+            child_path(&destination, Path::new(file_name))
         } else {
             destination.clone()
         };
-        let path = match found {
+        let path = match located {
             Ok(path) => path,
             Err(unknown) => {
-                self.push(FILE, (PATH_FAMILY, "file"), &own, &[Setting::new("content", unknown)]);
+                self.push(
+                    FILE,
+                    (PATH_FAMILY, "file"),
+                    &file_destination,
+                    &[Setting::new("content", unknown)],
+                );
                 return;
             }
         };
         let mode = self.take(&["mode"]);
-        let mode_of = |path: &Path| match &mode {
+        let mode_setting = |path: &Path| match &mode {
             Some(mode) if mode.value.as_str() == Some("preserve") => {
-                let bits = path.metadata().map_or(0, |found| found.permissions().mode() & 0o7777);
+                let bits =
+                    path.metadata().map_or(0, |metadata| metadata.permissions().mode() & 0o7777);
                 Some(Setting::new("mode", format!("{bits:04o}").into()))
             }
             other => other.clone(),
         };
         if !path.is_dir() {
-            let content = template.unwrap_or_else(|| content::of_file(self.ctx, &path));
-            let more: Vec<Setting> = [content].into_iter().chain(mode_of(&path)).collect();
-            self.push(FILE, (PATH_FAMILY, "file"), &own, &more);
+            let content = template.unwrap_or_else(|| content::file_content(self.ctx, &path));
+            let extra_settings: Vec<Setting> =
+                [content].into_iter().chain(mode_setting(&path)).collect();
+            self.push(FILE, (PATH_FAMILY, "file"), &file_destination, &extra_settings);
             return;
         }
         // `dir` copies the directory itself, and `dir/` copies its content.
-        let prefix = Path::new(if written.ends_with('/') { OsStr::new("") } else { file_name });
+        let prefix = Path::new(if source_text.ends_with('/') { OsStr::new("") } else { file_name });
         for relative in content::entries(&path) {
             let (name, entry) =
-                (below(&destination, &prefix.join(&relative)), path.join(&relative));
+                (child_path(&destination, &prefix.join(&relative)), path.join(&relative));
             if entry.is_dir() {
                 let state = Setting::new("state", "directory".into());
                 self.push(FILE, (PATH_FAMILY, "directory"), &name, &[state]);
             } else {
-                let content = content::of_file(self.ctx, &entry);
-                let more: Vec<Setting> = [content].into_iter().chain(mode_of(&entry)).collect();
-                self.push(FILE, (PATH_FAMILY, "file"), &name, &more);
+                let content = content::file_content(self.ctx, &entry);
+                let extra_settings: Vec<Setting> =
+                    [content].into_iter().chain(mode_setting(&entry)).collect();
+                self.push(FILE, (PATH_FAMILY, "file"), &name, &extra_settings);
             }
         }
     }
@@ -426,11 +436,12 @@ fn is_true(value: &Value) -> bool {
 
 fn has_unit_suffix(name: &str) -> bool {
     const TYPES: &str = "automount device mount path scope service slice socket swap target timer";
-    name.rsplit_once('.').is_some_and(|(_, suffix)| TYPES.split(' ').any(|known| known == suffix))
+    name.rsplit_once('.')
+        .is_some_and(|(_, suffix)| TYPES.split(' ').any(|definition| definition == suffix))
 }
 
 /// Splits an argument that lists several resources.
-fn each_name(names: Setting) -> Vec<Setting> {
+fn split_names(names: Setting) -> Vec<Setting> {
     match &names.value {
         Value::List(items) => items.iter().map(|item| Setting::new("name", item.clone())).collect(),
         _ => vec![names],
@@ -447,7 +458,7 @@ fn without_trailing_slash(path: Setting) -> Setting {
 }
 
 /// Returns the path of an entry in a directory, whose own path may be unknown or secret.
-fn below(directory: &Setting, relative: &Path) -> Setting {
+fn child_path(directory: &Setting, relative: &Path) -> Setting {
     let text = format!("{}/{}", directory.text().trim_end_matches('/'), relative.display());
     if matches!(directory.value, Value::Str(_)) {
         return Setting::new("name", text.into());

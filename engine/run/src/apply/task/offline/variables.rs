@@ -57,7 +57,7 @@ pub(super) fn evaluate(
         _ => {}
     }
     // The next loop item may use them.
-    let may_set = ctx.leave_open(may_set);
+    let may_set = ctx.mark_variables_unknown(may_set);
     Some(TaskOutcome { may_set, ..unknown_outcome(ctx, Changed::No, 0) })
 }
 
@@ -67,12 +67,17 @@ fn declare_control(
     scope: &HostScope,
     conditions: &Conditions,
     args: &Map,
-    why: &str,
+    reason: &str,
 ) {
     let mut builder = IdentityBuilder::default();
     builder.value(&args.clone().into());
     let module = short_name(&ctx.task.action.module);
-    add(ctx, scope, conditions, Declaration::opaque(module, String::new(), &builder.finish(), why));
+    add(
+        ctx,
+        scope,
+        conditions,
+        Declaration::opaque(module, String::new(), &builder.finish(), reason),
+    );
 }
 
 /// Adds a variable's current value, which it keeps if the task does not run.
@@ -146,9 +151,9 @@ fn possible_included_variables(
     } else {
         declare_control(ctx, scope, conditions, args, "may set any variable");
         let action = &ctx.task.action;
-        let named = action.args.iter().find(|(name, _)| name == "file" || name == "dir");
-        let written = named.map(|(_, node)| node).or(action.free_form.as_ref());
-        candidate_files(ctx, scope, written)
+        let file_argument = action.args.iter().find(|(name, _)| name == "file" || name == "dir");
+        let name_node = file_argument.map(|(_, node)| node).or(action.free_form.as_ref());
+        candidate_files(ctx, scope, name_node)
     };
     possible_variables_of(ctx, scope, &files, args.get("name"), builder)
 }
@@ -185,12 +190,13 @@ fn candidate_directories(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     kind: &str,
-    written: Option<&Node>,
+    name_node: Option<&Node>,
 ) -> Vec<PathBuf> {
-    let sketch = written.and_then(|node| ctx.run.templates.sketch(node, &scope.shared()));
-    let known = sketch.as_deref().and_then(|name| name.split(GAP).next()?.rsplit_once('/'));
+    let partial_name = name_node.and_then(|node| ctx.run.templates.sketch(node, &scope.shared()));
+    let known_prefix =
+        partial_name.as_deref().and_then(|name| name.split(GAP).next()?.rsplit_once('/'));
     let search_path = scope.search_path(kind).into_iter();
-    let directories: BTreeSet<PathBuf> = match known {
+    let directories: BTreeSet<PathBuf> = match known_prefix {
         Some((directory, _)) => search_path.map(|base| base.join(directory)).collect(),
         None => search_path.filter(|directory| directory.ends_with(kind)).collect(),
     };
@@ -201,9 +207,9 @@ fn candidate_directories(
 fn candidate_files(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
-    written: Option<&Node>,
+    name_node: Option<&Node>,
 ) -> Vec<PathBuf> {
-    let directories = candidate_directories(ctx, scope, "vars", written);
+    let directories = candidate_directories(ctx, scope, "vars", name_node);
     let patterns = directories.iter().flat_map(|base| ["*", "*/*"].map(|name| base.join(name)));
     let paths = patterns.flat_map(|pattern| language::template::glob(&pattern));
     // A role's `main.yml` is loaded in any case.
@@ -216,8 +222,9 @@ fn candidate_files(
 pub(crate) fn declare_unknown_include(ctx: &TaskContext<'_>) {
     let (scope, action) = (&ctx.scope, &ctx.task.action);
     let directories = if short_name(&action.module) == "include_role" {
-        let beside = ctx.inherited.role.as_ref().and_then(|role| role.role.path.parent());
-        beside
+        let sibling_roles_dir =
+            ctx.inherited.role.as_ref().and_then(|role| role.role.path.parent());
+        sibling_roles_dir
             .map(PathBuf::from)
             .into_iter()
             .chain([ctx.batch.instance.dir.join("roles")])
@@ -225,9 +232,10 @@ pub(crate) fn declare_unknown_include(ctx: &TaskContext<'_>) {
     } else if let Some(role) = &ctx.inherited.role {
         vec![role.role.path.clone()]
     } else {
-        let named = action.args.iter().find(|(name, _)| name == "file").map(|(_, node)| node);
+        let file_argument =
+            action.args.iter().find(|(name, _)| name == "file").map(|(_, node)| node);
         let mut directories =
-            candidate_directories(ctx, scope, "tasks", named.or(action.free_form.as_ref()));
+            candidate_directories(ctx, scope, "tasks", file_argument.or(action.free_form.as_ref()));
         if directories.is_empty() {
             directories.push(PathBuf::from(".").join(&ctx.batch.instance.dir));
         }
@@ -236,28 +244,32 @@ pub(crate) fn declare_unknown_include(ctx: &TaskContext<'_>) {
     let mut builder = IdentityBuilder::default();
     builder.value(&render_arguments(ctx, scope).0.into());
     builder.identity(&ctx.run.templates.identify_paths(&directories, &scope.shared()));
-    let why = "what it includes is unknown, and files or variables that it may use have changed";
-    let declaration = Declaration::opaque("include", String::new(), &builder.finish(), why);
+    let reason = "what it includes is unknown, and files or variables that it may use have changed";
+    let declaration = Declaration::opaque("include", String::new(), &builder.finish(), reason);
     add(ctx, scope, &Conditions::of(ctx, scope, false), declaration);
 }
 
 /// Stores the facts in a task's outcome, or marks them as unknown. Then loads the `vars_files` whose
 /// names depend on them.
-pub(super) fn learn_facts(ctx: &TaskContext<'_>, scope: &HostScope, outcome: &TaskOutcome) {
+pub(super) fn store_outcome_facts(ctx: &TaskContext<'_>, scope: &HostScope, outcome: &TaskOutcome) {
     let fleet = &ctx.run.fleet;
     if outcome.status == Status::Unknown {
         let traits = modules::registry::traits(short_name(&ctx.task.action.module));
-        let named =
+        let fact_variables =
             traits.fact_variables.iter().map(|name| UncertainNames::Set((*name).to_owned()));
         // `getent` names its variable after the database.
         let database = ctx.task.action.args.iter().find(|(name, _)| name == "database");
-        let table = database.map(|(_, node)| UncertainNames::Set(format!("getent_{}", node.raw())));
+        let getent_variable =
+            database.map(|(_, node)| UncertainNames::Set(format!("getent_{}", node.raw())));
         // `engine explain` gathers facts before the run, or takes them from the fact cache.
-        let is_explaining = ctx.run.more.inspector.is_some();
+        let is_explaining = ctx.run.more_settings.inspector.is_some();
         let is_complete =
             is_explaining && ctx.task.own && fleet.memory(ctx.host).has_gathered_facts();
         let origin = if is_explaining { MISSING_FACT } else { "a fact that no snapshot records" };
-        for names in named.chain(table).chain((!is_complete).then_some(UncertainNames::Facts)) {
+        for names in fact_variables
+            .chain(getent_variable)
+            .chain((!is_complete).then_some(UncertainNames::Facts))
+        {
             fleet.add_uncertain(ctx.host, names, origin.into());
         }
     } else if let Some(facts) =
@@ -277,7 +289,7 @@ pub(super) fn learn_facts(ctx: &TaskContext<'_>, scope: &HostScope, outcome: &Ta
             let mut builder = IdentityBuilder::default();
             builder.value(&name);
             let files = candidate_files(ctx, scope, Some(node));
-            ctx.leave_open(possible_variables_of(ctx, scope, &files, None, builder));
+            ctx.mark_variables_unknown(possible_variables_of(ctx, scope, &files, None, builder));
         }
     }
 }

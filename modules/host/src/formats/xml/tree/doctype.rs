@@ -15,9 +15,9 @@ pub(super) struct Entities {
     /// The replacement text of each entity, or `None` for an external entity.
     known: Rc<HashMap<String, Option<String>>>,
     /// True if more entities may be declared externally, so that an unknown entity is not an error.
-    more: bool,
+    allows_undeclared: bool,
     /// The total number of bytes expanded, including nested expansions.
-    grown: Rc<Cell<usize>>,
+    expanded_bytes: Rc<Cell<usize>>,
     /// The entity nesting depth of the text being parsed.
     depth: usize,
 }
@@ -34,7 +34,7 @@ impl Entities {
     pub(super) fn read(&mut self, text: &str) -> Result<usize, String> {
         let unclosed = || "the document type is not closed".to_string();
         let (head, mut at) = declaration(text, &['[', '>']).ok_or_else(unclosed)?;
-        self.more |= ["SYSTEM", "PUBLIC"]
+        self.allows_undeclared |= ["SYSTEM", "PUBLIC"]
             .iter()
             .any(|word| head.split_whitespace().any(|part| part == *word));
         if !text[..at].ends_with('[') {
@@ -52,7 +52,7 @@ impl Entities {
             } else if rest.starts_with("<?") {
                 2 + rest.find("?>").ok_or_else(unclosed)?
             } else if rest.starts_with('%') {
-                self.more = true;
+                self.allows_undeclared = true;
                 1 + rest.find(';').ok_or_else(unclosed)?
             } else {
                 let (inner, length) = declaration(rest, &['>']).ok_or_else(unclosed)?;
@@ -83,7 +83,7 @@ impl Entities {
             parts.fold(first, |text, part| {
                 match part.split_once(';').and_then(|(digits, rest)| Some((number(digits)?, rest)))
                 {
-                    Some((sign, rest)) => format!("{text}{sign}{rest}"),
+                    Some((character, rest)) => format!("{text}{character}{rest}"),
                     None => format!("{text}&#{part}"),
                 }
             })
@@ -105,7 +105,7 @@ impl Entities {
         attribute: bool,
         depth: usize,
     ) -> Result<Resolved, String> {
-        let (mut text, mut written, mut own) =
+        let (mut text, mut written, mut uses_custom_entity) =
             (String::with_capacity(raw.len()), String::new(), false);
         let mut rest = raw;
         while let Some(at) = rest.find('&') {
@@ -113,7 +113,7 @@ impl Entities {
             text.push_str(&rest[..at]);
             written.push_str(&escaped(&rest[..at], attribute));
             rest = after;
-            let sign = match name {
+            let character = match name {
                 "amp" => Some('&'),
                 "lt" => Some('<'),
                 "gt" => Some('>'),
@@ -124,18 +124,18 @@ impl Entities {
                     None => None,
                 },
             };
-            if let Some(sign) = sign {
-                text.push(sign);
-                written.push_str(&escaped(sign.encode_utf8(&mut [0; 4]), attribute));
+            if let Some(character) = character {
+                text.push(character);
+                written.push_str(&escaped(character.encode_utf8(&mut [0; 4]), attribute));
                 continue;
             }
             text.push_str(&self.expand_entity(name, attribute, depth)?);
             written.push_str(&format!("&{name};"));
-            own = true;
+            uses_custom_entity = true;
         }
         text.push_str(rest);
         written.push_str(&escaped(rest, attribute));
-        Ok(Resolved { text, written: own.then_some(written) })
+        Ok(Resolved { text, written: uses_custom_entity.then_some(written) })
     }
 
     /// Returns the expanded text of an entity; empty if it is external or may be declared
@@ -144,11 +144,11 @@ impl Entities {
         let value = match self.known.get(name) {
             Some(Some(value)) => value.clone(),
             Some(None) => return Ok(String::new()),
-            None if self.more => return Ok(String::new()),
+            None if self.allows_undeclared => return Ok(String::new()),
             None => return Err(format!("Entity '{name}' not defined")),
         };
-        self.grown.set(self.grown.get() + value.len());
-        if depth >= MAX_ENTITY_DEPTH || self.grown.get() > MAX_EXPANDED_BYTES {
+        self.expanded_bytes.set(self.expanded_bytes.get() + value.len());
+        if depth >= MAX_ENTITY_DEPTH || self.expanded_bytes.get() > MAX_EXPANDED_BYTES {
             return Err(format!("Entity '{name}' grows without end"));
         }
         let markup = value.contains('<');
@@ -172,19 +172,19 @@ fn number(digits: &str) -> Option<char> {
         Some(hex) => u32::from_str_radix(hex, 16).ok(),
         None => digits.parse().ok(),
     };
-    number.and_then(char::from_u32).filter(|sign| *sign != '\0')
+    number.and_then(char::from_u32).filter(|character| *character != '\0')
 }
 
-/// Returns the text before the first unquoted character of `ends`, and the byte offset after that
-/// character.
-fn declaration<'a>(text: &'a str, ends: &[char]) -> Option<(&'a str, usize)> {
+/// Returns the text before the first unquoted character of `terminators`, and the byte offset after
+/// that character.
+fn declaration<'a>(text: &'a str, terminators: &[char]) -> Option<(&'a str, usize)> {
     let mut quote = None;
-    for (at, sign) in text.char_indices() {
+    for (at, character) in text.char_indices() {
         match quote {
-            Some(open) if open == sign => quote = None,
+            Some(open) if open == character => quote = None,
             Some(_) => {}
-            None if matches!(sign, '"' | '\'') => quote = Some(sign),
-            None if ends.contains(&sign) => return Some((&text[..at], at + 1)),
+            None if matches!(character, '"' | '\'') => quote = Some(character),
+            None if terminators.contains(&character) => return Some((&text[..at], at + 1)),
             None => {}
         }
     }

@@ -10,7 +10,7 @@ pub(super) struct Reader<'a> {
     pub(super) tree: Tree,
     /// The stack of open elements, outermost first.
     open: Vec<Id>,
-    reading: ParseOptions,
+    options: ParseOptions,
     entities: Entities,
     /// The whitespace since the last top-level node.
     gap: String,
@@ -20,10 +20,10 @@ impl<'a> Reader<'a> {
     pub(super) fn of(
         text: &'a str,
         tree: Tree,
-        reading: ParseOptions,
+        options: ParseOptions,
         entities: Entities,
     ) -> Reader<'a> {
-        Reader { text, at: 0, tree, open: vec![0], reading, entities, gap: String::new() }
+        Reader { text, at: 0, tree, open: vec![0], options, entities, gap: String::new() }
     }
 
     fn rest(&self) -> &'a str {
@@ -76,7 +76,7 @@ impl<'a> Reader<'a> {
             } else if rest.starts_with("<![CDATA[") && self.open.len() > 1 {
                 self.at += 9;
                 let text = self.read_until("]]>", "a CDATA section")?.to_string();
-                if self.reading.no_cdata {
+                if self.options.no_cdata {
                     self.append_text(text, None);
                 } else {
                     self.append_node(Kind::Cdata(text));
@@ -141,11 +141,11 @@ impl<'a> Reader<'a> {
         let children = &self.tree.nodes[self.top()].children;
         // Whitespace counts as formatting unless it is an element's only content or has sibling
         // text.
-        let between = match (children.first(), children.last()) {
+        let is_between_elements = match (children.first(), children.last()) {
             (Some(first), Some(last)) => !self.tree.is_text(*first) && !self.tree.is_text(*last),
             _ => !self.rest().starts_with("</"),
         };
-        if !(self.reading.no_blanks && between && text.trim().is_empty()) {
+        if !(self.options.no_blanks && is_between_elements && text.trim().is_empty()) {
             self.append_text(text, written);
         }
         Ok(())
@@ -185,11 +185,11 @@ impl<'a> Reader<'a> {
         }
         self.at += 1;
         let name = self.name()?;
-        let (mut spaces, mut attributes) = (Vec::new(), Vec::<(Name, String)>::new());
+        let (mut namespaces, mut attributes) = (Vec::new(), Vec::<(Name, String)>::new());
         let id = self.append_node(Kind::Document);
         let closed = loop {
-            let blank = self.rest().len() - self.rest().trim_start().len();
-            self.at += blank;
+            let whitespace_length = self.rest().len() - self.rest().trim_start().len();
+            self.at += whitespace_length;
             let rest = self.rest();
             if rest.starts_with("/>") {
                 self.at += 2;
@@ -199,7 +199,7 @@ impl<'a> Reader<'a> {
                 self.at += 1;
                 break false;
             }
-            if blank == 0 {
+            if whitespace_length == 0 {
                 return Err(format!("attributes of {name} construct error"));
             }
             let attribute = self.name()?;
@@ -225,9 +225,9 @@ impl<'a> Reader<'a> {
                 written.map(|written| ((id, attribute.to_string()), (value.clone(), written))),
             );
             match attribute.strip_prefix("xmlns") {
-                Some("") => spaces.push((String::new(), value)),
+                Some("") => namespaces.push((String::new(), value)),
                 Some(prefix) if prefix.starts_with(':') => {
-                    spaces.push((prefix[1..].to_string(), value))
+                    namespaces.push((prefix[1..].to_string(), value))
                 }
                 _ if attributes.iter().any(|(known, _)| known.written() == attribute) => {
                     return Err(format!("Attribute {attribute} redefined"));
@@ -243,8 +243,11 @@ impl<'a> Reader<'a> {
         };
         let (prefix, local) = name.split_once(':').unwrap_or(("", name));
         let mut name = Name { prefix: prefix.into(), local: local.into(), space: None };
-        self.tree.nodes[id].kind =
-            Kind::Element { name: name.clone(), spaces: spaces.clone(), attributes: Vec::new() };
+        self.tree.nodes[id].kind = Kind::Element {
+            name: name.clone(),
+            spaces: namespaces.clone(),
+            attributes: Vec::new(),
+        };
         name.space = self.tree.resolve_prefix(id, prefix);
         for (name, _) in attributes.iter_mut().filter(|(name, _)| !name.prefix.is_empty()) {
             name.space = self.tree.resolve_prefix(id, &name.prefix);
@@ -258,7 +261,7 @@ impl<'a> Reader<'a> {
                 unknown.prefix, unknown.local
             ));
         }
-        self.tree.nodes[id].kind = Kind::Element { name, spaces, attributes };
+        self.tree.nodes[id].kind = Kind::Element { name, spaces: namespaces, attributes };
         if !closed {
             self.open.push(id);
         }

@@ -16,7 +16,7 @@ impl Attempt<'_> {
         history: &ResourceHistory,
     ) -> Restored {
         let Resource::Group(name) = resource else { return Ok(()) };
-        let (current, target) = self.locate(resource, history)?;
+        let (current, target) = self.current_and_target(resource, history)?;
         if let Some(wanted) = target.state.as_ref().filter(|_| target.state != current) {
             let gid = field(wanted, "gid").parse().ok();
             self.host
@@ -32,7 +32,7 @@ impl Attempt<'_> {
         history: &ResourceHistory,
     ) -> Restored {
         let Resource::Group(name) = resource else { return Ok(()) };
-        let (current, target) = self.locate(resource, history)?;
+        let (current, target) = self.current_and_target(resource, history)?;
         if current.is_none() || target.state.is_some() {
             return Ok(());
         }
@@ -49,7 +49,7 @@ impl Attempt<'_> {
         history: &ResourceHistory,
     ) -> Restored {
         let Resource::User(name) = resource else { return Ok(()) };
-        let (current, target) = self.locate(resource, history)?;
+        let (current, target) = self.current_and_target(resource, history)?;
         if target.state == current {
             return require_original(&target);
         }
@@ -99,8 +99,8 @@ impl Attempt<'_> {
 
     pub(super) fn remove_user(&mut self, name: &str) -> Restored {
         let (history, user) = (self.history, Resource::User(name.to_owned()));
-        let Some(own) = history.resources.get(&user) else { return Ok(()) };
-        let (_, target) = self.locate(&user, own)?;
+        let Some(user_history) = history.resources.get(&user) else { return Ok(()) };
+        let (_, target) = self.current_and_target(&user, user_history)?;
         if target.state.is_some() {
             return require_original(&target);
         }

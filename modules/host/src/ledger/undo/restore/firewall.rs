@@ -20,9 +20,9 @@ impl Attempt<'_> {
     pub(super) fn restore_firewall(&mut self, reloads: bool) -> Result<(), ModuleError> {
         if reloads && self.history.restarts.contains_key(&Resource::Ufw) {
             let result = self.reload_ufw();
-            self.note(&Resource::Ufw.label(), result)?;
+            self.report_result(&Resource::Ufw.label(), result)?;
         }
-        self.each(&mut |attempt, resource, history| match resource {
+        self.restore_each(&mut |attempt, resource, history| match resource {
             Resource::Iptables(program) => attempt.restore_iptables(program, resource, history),
             Resource::Port { name, backend, zone } => {
                 attempt.restore_port(name, backend, zone.as_deref(), history)
@@ -127,7 +127,7 @@ fn with_emptied_tables(wanted: &str, current: &str) -> String {
     let (mut input, mut is_obsolete) = (String::new(), false);
     for line in current.lines() {
         if line.starts_with('*') {
-            is_obsolete = wanted.lines().all(|own| own != line);
+            is_obsolete = wanted.lines().all(|input_line| input_line != line);
         }
         let chain = line.split_once(' ').filter(|_| line.starts_with(':'));
         match chain {

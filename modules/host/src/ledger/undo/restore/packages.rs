@@ -31,10 +31,12 @@ struct Package<'a> {
 fn installed_version(facts: &Value, name: &str) -> Option<String> {
     let architecture = name.split_once(':').map(|(_, architecture)| architecture);
     let versions = facts.get("packages")?.get(without_architecture(name))?.as_list()?;
-    let is_own = |version: &&Value| {
-        architecture.is_none_or(|own| version.get("arch").and_then(Value::as_str) == Some(own))
+    let matches_architecture = |version: &&Value| {
+        architecture.is_none_or(|wanted_architecture| {
+            version.get("arch").and_then(Value::as_str) == Some(wanted_architecture)
+        })
     };
-    Some(versions.iter().find(is_own)?.get("version")?.to_string())
+    Some(versions.iter().find(matches_architecture)?.get("version")?.to_string())
 }
 
 impl PackagePlan {
@@ -53,11 +55,11 @@ impl PackagePlan {
         let recorded: Vec<_> = history
             .resources
             .iter()
-            .filter_map(|(resource, own)| match resource {
-                Resource::Package(name) => Some((name.as_str(), own)),
+            .filter_map(|(resource, package_history)| match resource {
+                Resource::Package(name) => Some((name.as_str(), package_history)),
                 _ => None,
             })
-            .filter(|(_, own)| own.original().is_none() == is_removal)
+            .filter(|(_, package_history)| package_history.original().is_none() == is_removal)
             .collect();
         if recorded.is_empty() {
             return plan;
@@ -69,7 +71,7 @@ impl PackagePlan {
             return plan;
         };
         let mut packages = Vec::new();
-        for (name, own) in recorded {
+        for (name, package_history) in recorded {
             let version = installed_version(&facts, name);
             if is_removal {
                 if version.is_none() {
@@ -84,7 +86,7 @@ impl PackagePlan {
                 }
             } else if Manager::detect() == Some(Manager::Apt) {
                 let current = version.map(|version| fields([("version", version)]));
-                let target = own.target(&current);
+                let target = package_history.target(&current);
                 target.obstacle.into_iter().for_each(|reason| plan.keep(name, reason));
                 if let Some(wanted) = target.state.as_ref().filter(|_| target.state != current) {
                     let argument = format!("{name}={}", field(wanted, "version"));
@@ -156,6 +158,6 @@ impl Attempt<'_> {
         self.answer.remains.extend(plan.remains.iter().cloned());
         let Some((module, arguments)) = &plan.call else { return Ok(()) };
         let result = (modules.run)(self.host, module, arguments).map(drop);
-        self.note("packages", result.map_err(Obstacle::Error))
+        self.report_result("packages", result.map_err(Obstacle::Error))
     }
 }

@@ -18,10 +18,13 @@ impl<'a> Attempt<'a> {
     /// Returns the paths and mounts, with each directory before its mount and its content.
     fn paths_top_down(&self) -> Vec<(PathBuf, &'a Resource, &'a ResourceHistory)> {
         let history = self.history;
-        let located = history.resources.iter().filter_map(|(resource, own)| match resource {
-            Resource::Path(path) | Resource::Mount(path) => Some((to_path(path), resource, own)),
-            _ => None,
-        });
+        let located =
+            history.resources.iter().filter_map(|(resource, path_history)| match resource {
+                Resource::Path(path) | Resource::Mount(path) => {
+                    Some((to_path(path), resource, path_history))
+                }
+                _ => None,
+            });
         let mut all: Vec<_> = located.collect();
         let is_mount = |resource: &Resource| matches!(resource, Resource::Mount(_));
         all.sort_by(|a, b| (&a.0, is_mount(a.1)).cmp(&(&b.0, is_mount(b.1))));
@@ -34,7 +37,7 @@ impl<'a> Attempt<'a> {
                 Resource::Mount(_) => self.unmount(resource, history),
                 _ => self.remove_new_path(&path, resource, history),
             };
-            self.note(&resource.label(), result)?;
+            self.report_result(&resource.label(), result)?;
         }
         Ok(())
     }
@@ -48,7 +51,7 @@ impl<'a> Attempt<'a> {
                 Resource::Mount(_) => self.restore_setting(resource, history),
                 _ => self.restore_path(&path, resource, history),
             };
-            self.note(&resource.label(), result)?;
+            self.report_result(&resource.label(), result)?;
         }
         Ok(())
     }
@@ -73,7 +76,7 @@ impl<'a> Attempt<'a> {
         // This keeps the current content out of the undo's own undo data.
         self.host.secret = history.is_secret;
         if self.has_real_parent(path)? {
-            self.locate(resource, history)
+            self.current_and_target(resource, history)
         } else {
             Ok((None, history.target(&None)))
         }
@@ -106,7 +109,9 @@ impl<'a> Attempt<'a> {
         let Resource::Path(path) = resource else { return Ok(()) };
         let Some(key) = path.strip_suffix(".pub") else { return Ok(()) };
         let key = Resource::Path(key.to_owned());
-        let is_unsaved = |own: &ResourceHistory| own.unsaved.is_some() && own.original().is_some();
+        let is_unsaved = |path_history: &ResourceHistory| {
+            path_history.unsaved.is_some() && path_history.original().is_some()
+        };
         if self.history.resources.get(&key).is_some_and(is_unsaved)
             || self.history.irreversible.iter().any(|(label, _)| *label == key.label())
         {
@@ -120,10 +125,10 @@ impl<'a> Attempt<'a> {
         let kind = field(current, "kind");
         if kind == "directory" {
             let mut names = self.host.files().list(path)?.unwrap_or_default();
-            let more = if names.len() > MAX_NAMED_ENTRIES { ", …" } else { "" };
+            let ellipsis = if names.len() > MAX_NAMED_ENTRIES { ", …" } else { "" };
             names.truncate(MAX_NAMED_ENTRIES);
             if !names.is_empty() {
-                return Err(Obstacle::Reason(format!("it holds {}{more}", names.join(", "))));
+                return Err(Obstacle::Reason(format!("it holds {}{ellipsis}", names.join(", "))));
             }
         }
         self.require_removable(kind, &shown_path(path))?;
@@ -153,7 +158,7 @@ impl<'a> Attempt<'a> {
             return require_original(&target);
         };
         // A command may have created it in a temporary directory, which a task then removed.
-        if matches!(resource, Resource::Path(own) if current.is_none() && self.history.is_in_new_directory(own))
+        if matches!(resource, Resource::Path(state_fields) if current.is_none() && self.history.is_in_new_directory(state_fields))
         {
             return Ok(());
         }
@@ -174,8 +179,9 @@ impl<'a> Attempt<'a> {
             _ => None,
         };
         if let Some(current) = &current {
-            let has_directory =
-                [current, wanted].iter().any(|own| field(own, "kind") == "directory");
+            let has_directory = [current, wanted]
+                .iter()
+                .any(|state_fields| field(state_fields, "kind") == "directory");
             if differs("kind") && has_directory {
                 self.remove(path, current)?;
             } else {

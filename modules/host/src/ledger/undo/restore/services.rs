@@ -72,18 +72,20 @@ impl Attempt<'_> {
         let history = self.history;
         if restarts {
             let result = self.reload_managers();
-            self.note("the unit files of systemd", result)?;
+            self.report_result("the unit files of systemd", result)?;
         }
-        for (resource, own) in &history.resources {
-            let result = self.start_service(resource, own);
-            self.note(&resource.label(), result)?;
+        for (resource, service_history) in &history.resources {
+            let result = self.start_service(resource, service_history);
+            self.report_result(&resource.label(), result)?;
         }
         for (resource, is_reload) in history.restarts.iter().filter(|_| restarts) {
             // A service that is started or stopped by this undo needs no restart.
-            let own = history.resources.get(resource);
-            if own.is_none_or(|own| !own.flags_to_restore().contains_key("running")) {
+            let service_history = history.resources.get(resource);
+            if service_history.is_none_or(|service_history| {
+                !service_history.flags_to_restore().contains_key("running")
+            }) {
                 let result = self.restart_service(resource, *is_reload);
-                self.note(&resource.label(), result)?;
+                self.report_result(&resource.label(), result)?;
             }
         }
         Ok(())

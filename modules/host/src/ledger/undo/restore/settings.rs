@@ -31,7 +31,7 @@ impl Attempt<'_> {
         history: &ResourceHistory,
     ) -> Restored {
         let Resource::Crontab(user) = resource else { return Ok(()) };
-        let (current, target) = self.locate(resource, history)?;
+        let (current, target) = self.current_and_target(resource, history)?;
         if current.is_some() && target.state.is_none() {
             let crontab = Crontab::User(user.clone());
             self.write_crontab(&crontab, "", history.is_secret)?;
@@ -53,7 +53,7 @@ impl Attempt<'_> {
 
     pub(super) fn unmount(&mut self, resource: &Resource, history: &ResourceHistory) -> Restored {
         let Resource::Mount(path) = resource else { return Ok(()) };
-        let (current, target) = self.locate(resource, history)?;
+        let (current, target) = self.current_and_target(resource, history)?;
         if let Some(current) = current.filter(|_| target.state.is_none()) {
             self.host.mounts().unmount(&mount_line(path, &current))?;
         }
@@ -68,7 +68,7 @@ impl Attempt<'_> {
         if !matches!(resource, Resource::Crontab(_) | Resource::Mount(_) | Resource::Parameter(_)) {
             return Ok(());
         }
-        let (current, target) = self.locate(resource, history)?;
+        let (current, target) = self.current_and_target(resource, history)?;
         let Some(wanted) = target.state.as_ref().filter(|_| target.state != current) else {
             return require_original(&target);
         };
@@ -88,7 +88,7 @@ impl Attempt<'_> {
                 if let Some(output) = self.host.set_parameter(name, old, new, true)? {
                     output.require(&format!("cannot set {name}"))?;
                     // `sysctl` may succeed although the kernel has rejected the value.
-                    if self.locate(resource, history)?.0 != target.state {
+                    if self.current_and_target(resource, history)?.0 != target.state {
                         return Err("the kernel does not accept its previous value".into());
                     }
                 }
@@ -104,10 +104,12 @@ impl Attempt<'_> {
         }
         let mut line = mount_line(path, wanted);
         for (option, opposite) in STICKY_OPTIONS {
-            let has = |state: &Fields| {
-                field(state, "options").split(',').any(|own| own.starts_with(option))
+            let has_option = |state: &Fields| {
+                field(state, "options")
+                    .split(',')
+                    .any(|mount_option| mount_option.starts_with(option))
             };
-            if has(current) && !has(wanted) {
+            if has_option(current) && !has_option(wanted) {
                 line.options = format!("{},{opposite}", line.options);
             }
         }

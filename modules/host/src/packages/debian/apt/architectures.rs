@@ -17,22 +17,23 @@ impl Packages<'_> {
         options: &AptOptions,
     ) -> Result<(), ModuleError> {
         let installed = self.dpkg()?;
-        let mut open: Vec<&mut Spec> = specs
+        let mut unresolved: Vec<&mut Spec> = specs
             .iter_mut()
             .filter(|spec| {
                 spec.installed(&installed).is_none() && self.planned(&spec.name).is_none()
             })
             .collect();
-        if open.is_empty() {
+        if unresolved.is_empty() {
             return Ok(());
         }
         let expected = self.predicted_database()?;
-        open.retain(|spec| expected.foreign.contains(&spec.name));
-        if open.is_empty() {
+        unresolved.retain(|spec| expected.foreign.contains(&spec.name));
+        if unresolved.is_empty() {
             return Ok(());
         }
-        let known = self.policy(&open.iter().map(|spec| &**spec).collect::<Vec<_>>(), options)?;
-        for spec in open {
+        let known =
+            self.policy(&unresolved.iter().map(|spec| &**spec).collect::<Vec<_>>(), options)?;
+        for spec in unresolved {
             if let Some(name) = known.keys().find(|name| without_architecture(name) == spec.name) {
                 spec.name.clone_from(name);
             }
@@ -50,8 +51,8 @@ impl Packages<'_> {
             .versions
             .keys()
             .filter(|name| name.contains(':') && installed.name_of(name) == *name);
-        let unmade = foreign.filter(|name| find(name).is_none_or(|resource| !resource.made));
-        let twins: Vec<(&String, &Resource)> = unmade
+        let preexisting = foreign.filter(|name| find(name).is_none_or(|resource| !resource.made));
+        let name_pairs: Vec<(&String, &Resource)> = preexisting
             .filter_map(|name| {
                 Some((name, find(without_architecture(name)).filter(|resource| resource.made)?))
             })
@@ -59,9 +60,10 @@ impl Packages<'_> {
         let is_installed = |resource: &Resource| installed.versions.contains_key(&resource.name);
         // Such an entry is detected by a package that the task requested with its architecture, or
         // that is installed only for the foreign architecture.
-        let is_misnamed =
-            twins.iter().any(|(name, resource)| find(name).is_some() || !is_installed(resource));
-        twins
+        let is_misnamed = name_pairs
+            .iter()
+            .any(|(name, resource)| find(name).is_some() || !is_installed(resource));
+        name_pairs
             .into_iter()
             .map(|(_, resource)| resource)
             .filter(|resource| is_misnamed && is_installed(resource))

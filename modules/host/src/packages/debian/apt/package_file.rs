@@ -13,21 +13,21 @@ impl Packages<'_> {
     /// Installs a package file from a path on the host or from a URL.
     pub fn converge_deb_from(
         &mut self,
-        place: &str,
+        location: &str,
         options: &AptOptions,
     ) -> Result<Option<Output>, ModuleError> {
-        if !place.contains("://") {
-            return self.converge_deb(Path::new(place), options);
+        if !location.contains("://") {
+            return self.converge_deb(Path::new(location), options);
         }
         if !self.host.is_live() {
             return Err(ModuleError::Unknown(format!(
                 "what the package file {} holds",
-                without_password(place)
+                without_password(location)
             )));
         }
-        let content = self.host.download(place)?;
+        let content = self.host.download(location)?;
         let folder = PrivateFolder::new()?;
-        let name = place
+        let name = location
             .split(['?', '#'])
             .next()
             .and_then(|p| p.rsplit('/').next())
@@ -78,9 +78,9 @@ impl Packages<'_> {
         if installed.as_deref() == Some(version) {
             return Ok(None);
         }
-        if let Some(newer) = installed
-            .filter(|has| !downgrade && crate::packages::others::compare(has, version).is_gt())
-        {
+        if let Some(newer) = installed.filter(|installed_version| {
+            !downgrade && crate::packages::others::compare(installed_version, version).is_gt()
+        }) {
             let hint = format!(
                 "{name} {newer} is installed and the file has {version}; to downgrade, set `allow_downgrade: true`"
             );
@@ -97,7 +97,13 @@ impl Packages<'_> {
             &[format!("{name}={version}")],
             false,
         )?;
-        if self.host.is_live() && self.dpkg()?.versions.get(name).is_none_or(|has| has != version) {
+        if self.host.is_live()
+            && self
+                .dpkg()?
+                .versions
+                .get(name)
+                .is_none_or(|installed_version| installed_version != version)
+        {
             return Err(did_not_converge(&[name.to_string()], Wanted::Present));
         }
         Ok(output)

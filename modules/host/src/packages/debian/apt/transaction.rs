@@ -13,15 +13,15 @@ use protocol::outcome::{Failure, ModuleError};
 
 impl Packages<'_> {
     /// Records the steps of the apt-get command `words` as changes, and runs it unless this is a
-    /// plan. `asked` are the names as the task gives them. Returns the output (in a plan the
+    /// plan. `requested` are the names as the task gives them. Returns the output (in a plan the
     /// simulation's), or `None` if the plan cannot simulate it yet.
     pub(super) fn transaction(
         &mut self,
         words: &[String],
         options: &AptOptions,
-        todo: &[Spec],
-        asked: &[String],
-        lists_to_come: bool,
+        pending: &[Spec],
+        requested: &[String],
+        is_list_update_planned: bool,
     ) -> Result<Option<Output>, ModuleError> {
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         let (verb, simulation) = (words[0], self.simulation(options, &words)?);
@@ -33,27 +33,27 @@ impl Packages<'_> {
         }
         if self.may_hook()
             && let Some(output) =
-                self.apply_without_simulation(verb, (&command, &simulation), todo, asked)?
+                self.apply_without_simulation(verb, (&command, &simulation), pending, requested)?
         {
             return Ok(Some(output));
         }
-        let apt_output = self.simulate_install(&simulation, todo)?;
+        let apt_output = self.simulate_install(&simulation, pending)?;
         // A pending list update or an earlier command may make the package available.
         if !apt_output.success()
             && !self.host.is_live()
-            && (lists_to_come || self.simulation_may_differ())
+            && (is_list_update_planned || self.simulation_may_differ())
         {
             let unknown =
                 |spec: &Spec| Step { name: spec.name.clone(), unknown: true, ..Step::default() };
-            self.record(&todo.iter().map(unknown).collect::<Vec<_>>());
+            self.record(&pending.iter().map(unknown).collect::<Vec<_>>());
             return Ok(None);
         }
-        let steps = self.reviewed_steps(verb, &require_success(&apt_output, todo)?, todo)?;
-        self.record_with_requested(&steps, asked);
+        let steps = self.reviewed_steps(verb, &require_success(&apt_output, pending)?, pending)?;
+        self.record_with_requested(&steps, requested);
         self.record_planned_steps(&apt_output.text());
-        self.predict_marks(&steps, todo)?;
+        self.predict_marks(&steps, pending)?;
         // A plan returns the simulation's output.
-        Ok(self.run_recorded(&command, verb, &steps, todo)?.or(Some(apt_output)))
+        Ok(self.run_recorded(&command, verb, &steps, pending)?.or(Some(apt_output)))
     }
 
     /// Runs `command` without simulating it first, and records the steps that its hook reports.
@@ -62,58 +62,58 @@ impl Packages<'_> {
         &mut self,
         verb: &str,
         (command, simulation): (&Command, &Command),
-        todo: &[Spec],
-        asked: &[String],
+        pending: &[Spec],
+        requested: &[String],
     ) -> Result<Option<Output>, ModuleError> {
         // apt runs packages' configuration scripts before the hook, so steps that are missing from
         // a saved plan must be rejected earlier.
         if self.host.reviewed.is_some() || self.host.is_restricted() {
-            let apt_output = self.simulate_install(simulation, todo)?;
-            self.reviewed_steps(verb, &require_success(&apt_output, todo)?, todo)?;
+            let apt_output = self.simulate_install(simulation, pending)?;
+            self.reviewed_steps(verb, &require_success(&apt_output, pending)?, pending)?;
         }
         let mut steps = Vec::new();
         let ran = self.run_hooked(command, |packages, apt_output| {
-            steps = packages.reviewed_steps(verb, apt_output, todo)?;
-            packages.record_with_requested(&steps, asked);
+            steps = packages.reviewed_steps(verb, apt_output, pending)?;
+            packages.record_with_requested(&steps, requested);
             Ok(true)
         })?;
         match ran {
             Some((GateOutcome::Passed, output)) if !output.success() => {
-                self.tolerate_unrelated_failure(verb, output, &steps, todo).map(Some)
+                self.tolerate_unrelated_failure(verb, output, &steps, pending).map(Some)
             }
             // A simulation shows whether apt rejects the packages, or failed because of its lock or
             // a download.
             Some((_, output)) if !output.success() => {
-                require_success(&self.predict_apt(simulation)?, todo)
+                require_success(&self.predict_apt(simulation)?, pending)
                     .and(Err(apt_failed(verb, &output)))
             }
             ran => Ok(ran.map(|(_, output)| output)),
         }
     }
 
-    /// Returns the output of `simulation`, which ends with the packages `todo`. If possible, it is
-    /// derived from a simulation that also covers later tasks.
+    /// Returns the output of `simulation`, which ends with the packages `pending`. If possible, it
+    /// is derived from a simulation that also covers later tasks.
     fn simulate_install(
         &mut self,
         simulation: &Command,
-        todo: &[Spec],
+        pending: &[Spec],
     ) -> Result<Output, ModuleError> {
-        self.simulation_from_batch(simulation, todo)?
+        self.simulation_from_batch(simulation, pending)?
             .map_or_else(|| self.predict_apt(simulation), Ok)
     }
 
-    /// Returns this task's steps from apt's output `apt_output`. Fails if one of them is missing from a
-    /// saved plan.
+    /// Returns this task's steps from apt's output `apt_output`. Fails if one of them is missing
+    /// from a saved plan.
     fn reviewed_steps(
         &mut self,
         verb: &str,
         apt_output: &str,
-        todo: &[Spec],
+        pending: &[Spec],
     ) -> Result<Vec<Step>, ModuleError> {
         let mut steps = parse_simulation(apt_output);
         // A simulation has no step for a package that is unpacked and only needs configuring.
         for (name, version) in self.dpkg()?.unfinished.iter().filter(|_| verb != "remove") {
-            if todo.iter().any(|spec| spec.name == *name)
+            if pending.iter().any(|spec| spec.name == *name)
                 && !steps.iter().any(|step| step.name == *name)
             {
                 steps.push(Step {
@@ -125,7 +125,7 @@ impl Packages<'_> {
         }
         // apt is unaware of packages that an earlier task of the plan installs from a file, or from
         // a repository that has not been added yet.
-        for spec in todo.iter().filter(|_| verb == "remove") {
+        for spec in pending.iter().filter(|_| verb == "remove") {
             if let Some(Some(version)) = self
                 .planned(&spec.name)
                 .filter(|_| !steps.iter().any(|step| step.name == spec.name))
@@ -156,11 +156,11 @@ impl Packages<'_> {
         command: &Command,
         verb: &str,
         steps: &[Step],
-        todo: &[Spec],
+        pending: &[Spec],
     ) -> Result<Option<Output>, ModuleError> {
         match self.host.perform(command)? {
             Some(output) if !output.success() => {
-                self.tolerate_unrelated_failure(verb, output, steps, todo).map(Some)
+                self.tolerate_unrelated_failure(verb, output, steps, pending).map(Some)
             }
             output => Ok(output),
         }
@@ -173,29 +173,32 @@ impl Packages<'_> {
         verb: &str,
         output: Output,
         steps: &[Step],
-        todo: &[Spec],
+        pending: &[Spec],
     ) -> Result<Output, ModuleError> {
         let installed = self.dpkg()?;
-        let names: Vec<&str> = todo.iter().map(|spec| spec.name_in_steps(steps)).collect();
-        let own: Vec<&Step> =
+        let names: Vec<&str> = pending.iter().map(|spec| spec.name_in_steps(steps)).collect();
+        let requested_steps: Vec<&Step> =
             steps.iter().filter(|step| names.contains(&step.name.as_str())).collect();
         let is_done = |step: &&Step| installed.versions.get(&step.name) == step.after.as_ref();
-        let others = failure::broken_packages(&output);
-        if others.is_empty() || own.len() < todo.len() || !own.iter().all(is_done) {
+        let broken_packages = failure::broken_packages(&output);
+        if broken_packages.is_empty()
+            || requested_steps.len() < pending.len()
+            || !requested_steps.iter().all(is_done)
+        {
             return Err(apt_failed(verb, &output));
         }
-        others.iter().for_each(|other| self.warn_of_unrelated_package(other));
+        broken_packages.iter().for_each(|other| self.warn_of_unrelated_package(other));
         Ok(Output { code: 0, ..output })
     }
 }
 
 /// Returns true if apt-get failed because it has no installable package of this name.
 pub(in crate::packages) fn is_missing(name: &str, output: &Output) -> bool {
-    let ends = [
+    let messages = [
         format!("Unable to locate package {name}"),
         format!("'{name}' has no installation candidate"),
     ];
-    output.errors().lines().any(|line| ends.iter().any(|end| line.ends_with(end)))
+    output.errors().lines().any(|line| messages.iter().any(|end| line.ends_with(end)))
 }
 
 /// Returns true if apt-get failed because of this package: it is missing, or has unmet
@@ -208,17 +211,17 @@ pub(in crate::packages) fn is_refused(name: &str, output: &Output) -> bool {
 
 /// Returns the output of `apt-get --simulate`. If it failed, the error names the unknown package or
 /// version, or contains apt's own message.
-fn require_success(output: &Output, todo: &[Spec]) -> Result<String, ModuleError> {
+fn require_success(output: &Output, pending: &[Spec]) -> Result<String, ModuleError> {
     if output.success() {
         return Ok(output.text());
     }
     let stderr = output.errors();
-    let missing = todo.iter().find(|spec| is_missing(&spec.name, output));
-    let unfit =
-        todo.iter().find(|spec| stderr.contains(&format!("for '{}' was not found", spec.name)));
+    let missing = pending.iter().find(|spec| is_missing(&spec.name, output));
+    let missing_version =
+        pending.iter().find(|spec| stderr.contains(&format!("for '{}' was not found", spec.name)));
     // Ansible detects these two errors before it runs any program, so roles recognise them by the
     // missing `rc`.
-    Err(match (missing, unfit) {
+    Err(match (missing, missing_version) {
         (Some(spec), _) => no_such_package(&spec.name).into(),
         (None, Some(spec)) => no_candidate(spec).into(),
         (None, None) => {

@@ -11,12 +11,12 @@ impl Packages<'_> {
     /// Upgrades all installed packages.
     pub fn upgrade_apt(
         &mut self,
-        how: Upgrade,
+        mode: Upgrade,
         options: &AptOptions,
     ) -> Result<Option<Output>, ModuleError> {
-        let verb = if how == Upgrade::Full { "dist-upgrade" } else { "upgrade" };
+        let verb = if mode == Upgrade::Full { "dist-upgrade" } else { "upgrade" };
         let mut words = vec![verb.to_string()];
-        words.extend((how == Upgrade::Safe).then(|| "--with-new-pkgs".to_string()));
+        words.extend((mode == Upgrade::Safe).then(|| "--with-new-pkgs".to_string()));
         words.extend(options.autoremove.then(|| "--auto-remove".to_string()));
         self.run_system_wide(&words, options)
     }

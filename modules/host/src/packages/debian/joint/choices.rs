@@ -46,8 +46,8 @@ fn parse_offers(apt_output: &str) -> HashMap<String, Offer> {
 impl BatchTransaction {
     /// Returns apt's default choice for an unsatisfied dependency: the offer for the first
     /// alternative that has one. `None` if it was not looked up.
-    fn first_offer(&self, need: &Dependency) -> Option<Offer> {
-        for relation in &need.any {
+    fn default_offer(&self, dependency: &Dependency) -> Option<Offer> {
+        for relation in &dependency.any {
             match self
                 .index_of(&relation.name)
                 .map(|_| Offer::Only(relation.name.clone()))
@@ -68,25 +68,26 @@ impl BatchTransaction {
         share: &Share,
         is_done: impl Fn(&str) -> bool,
     ) -> bool {
-        let gone = &self.touched[at];
+        let removed = &self.affected[at];
         let mut others = self
-            .touched
+            .affected
             .iter()
             .enumerate()
-            .filter(|(other, touched)| !share.contains(other) && !is_done(&touched.name));
-        gone.after.is_none()
+            .filter(|(other, affected)| !share.contains(other) && !is_done(&affected.name));
+        removed.after.is_none()
             && others.any(|(_, other)| {
-                self.displaces(other, gone, &|name| {
-                    name != gone.name && self.index_of(name).is_some()
+                self.displaces(other, removed, &|name| {
+                    name != removed.name && self.index_of(name).is_some()
                 })
             })
     }
 
-    /// Returns true if a task that requests `own` has this `share` regardless of the other packages
-    /// in the batch. `is_done` identifies the packages that earlier tasks have processed.
+    /// Returns true if a task that requests `task_packages` has this `share` regardless of the
+    /// other packages in the batch. `is_done` identifies the packages that earlier tasks have
+    /// processed.
     pub(in crate::packages::debian) fn is_share_independent(
         &self,
-        own: &[&str],
+        task_packages: &[&str],
         share: &Share,
         is_done: impl Fn(&str) -> bool,
     ) -> bool {
@@ -95,31 +96,37 @@ impl BatchTransaction {
         }
         // The packages that the task names are always installed, and so are the upgrades that it
         // causes.
-        let is_given = |at: &usize| {
-            own.contains(&self.touched[*at].name.as_str()) || self.touched[*at].before.is_some()
+        let is_fixed = |at: &usize| {
+            task_packages.contains(&self.affected[*at].name.as_str())
+                || self.affected[*at].before.is_some()
         };
-        let given: Share = share.iter().copied().filter(is_given).collect();
-        let (mut certain, mut left, mut choices) =
-            (given.clone(), given.iter().copied().collect::<Vec<_>>(), Vec::new());
-        while let Some(at) = left.pop() {
-            for need in self
-                .dependencies_of(&self.touched[at])
-                .filter(|need| !self.is_satisfied(need, &is_done))
+        let fixed: Share = share.iter().copied().filter(is_fixed).collect();
+        let (mut certain, mut unvisited, mut choices) =
+            (fixed.clone(), fixed.iter().copied().collect::<Vec<_>>(), Vec::new());
+        while let Some(at) = unvisited.pop() {
+            for dependency in self
+                .dependencies_of(&self.affected[at])
+                .filter(|dependency| !self.is_satisfied(dependency, &is_done))
             {
-                let able: Vec<usize> =
-                    self.indexes_satisfying(&need.any).intersection(share).copied().collect();
+                let providers: Vec<usize> =
+                    self.indexes_satisfying(&dependency.any).intersection(share).copied().collect();
                 // apt starts with the named packages, and prefers upgrading an installed package to
                 // installing a new one.
-                let may_upgrade = need.any.len() > 1
-                    && need.any.iter().any(|relation| self.installed.contains_key(&relation.name));
-                match self.first_offer(need) {
-                    _ if able.iter().any(|at| own.contains(&self.touched[*at].name.as_str())) => {}
-                    Some(Offer::Nothing) if able.is_empty() => {}
+                let may_upgrade = dependency.any.len() > 1
+                    && dependency
+                        .any
+                        .iter()
+                        .any(|relation| self.installed.contains_key(&relation.name));
+                match self.default_offer(dependency) {
+                    _ if providers
+                        .iter()
+                        .any(|at| task_packages.contains(&self.affected[*at].name.as_str())) => {}
+                    Some(Offer::Nothing) if providers.is_empty() => {}
                     Some(Offer::Only(name)) => {
-                        match self.index_of(&name).filter(|first| able.contains(first)) {
-                            Some(first) if may_upgrade && !given.contains(&first) => return false,
-                            Some(first) if able.len() == 1 => {
-                                left.extend(certain.insert(first).then_some(first))
+                        match self.index_of(&name).filter(|first| providers.contains(first)) {
+                            Some(first) if may_upgrade && !fixed.contains(&first) => return false,
+                            Some(first) if providers.len() == 1 => {
+                                unvisited.extend(certain.insert(first).then_some(first))
                             }
                             Some(first) => choices.push(first),
                             None => return false,
@@ -139,21 +146,26 @@ impl Packages<'_> {
     /// Looks up the offers for the names in the transaction's unresolved dependencies.
     pub(in crate::packages::debian) fn load_offers(
         &mut self,
-        joint: &mut BatchTransaction,
+        batch: &mut BatchTransaction,
     ) -> Result<(), ModuleError> {
-        let is_open = |need: &&Dependency| {
-            !joint.is_satisfied(need, &|_| false) && joint.first_offer(need).is_none()
+        let is_unresolved = |dependency: &&Dependency| {
+            !batch.is_satisfied(dependency, &|_| false) && batch.default_offer(dependency).is_none()
         };
-        let open =
-            joint.touched.iter().flat_map(|touched| joint.dependencies_of(touched)).filter(is_open);
-        let names: BTreeSet<String> =
-            open.flat_map(|need| &need.any).map(|relation| relation.name.clone()).collect();
+        let unresolved = batch
+            .affected
+            .iter()
+            .flat_map(|affected| batch.dependencies_of(affected))
+            .filter(is_unresolved);
+        let names: BTreeSet<String> = unresolved
+            .flat_map(|dependency| &dependency.any)
+            .map(|relation| relation.name.clone())
+            .collect();
         if !names.is_empty() {
             let argv = ["apt-cache".to_string()]
                 .into_iter()
                 .chain(self.private_apt_list_options()?)
                 .chain(["showpkg".into(), "--".into()]);
-            joint.offers = parse_offers(
+            batch.offers = parse_offers(
                 &self
                     .host
                     .query(&Command {

@@ -15,7 +15,7 @@ const PARAGRAPHS: &str = "Package: shop\nVersion: 2.0\nDepends: libx (>= 1), lib
 pub(in crate::packages) fn joint(
     said: &str,
     shown: &str,
-    asked: &[&str],
+    requested: &[&str],
     there: &[&str],
 ) -> BatchTransaction {
     let versions = there
@@ -25,10 +25,10 @@ pub(in crate::packages) fn joint(
         .collect();
     let mut joint = BatchTransaction {
         recommends: true,
-        ..BatchTransaction::parse(said, asked, &Installed { versions, ..Installed::default() })
+        ..BatchTransaction::parse(said, requested, &Installed { versions, ..Installed::default() })
     };
     joint.load_relationships(shown.split("\n\n"));
-    joint.require_reasons();
+    joint.discard_if_unexplained();
     joint
 }
 

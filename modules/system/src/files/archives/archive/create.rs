@@ -71,14 +71,14 @@ struct Sources {
     /// The directory that member names are relative to, with a trailing slash.
     root: Vec<u8>,
     /// True if there is a single file that is only compressed.
-    single: bool,
+    compress_only: bool,
 }
 
 fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, ModuleError> {
     let sources = Sources::from_args(args, added.format, host)?;
     let dest = match &args.dest {
         Some(dest) => host.resolve(dest)?,
-        None if sources.single
+        None if sources.compress_only
             || sources.expanded.len() == 1
                 && !args.force_archive
                 && !sources.has_directory(host)? =>
@@ -93,7 +93,7 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
             ));
         }
     };
-    let CollectedMembers { members, left } = sources.collect_members(args, &dest, host)?;
+    let CollectedMembers { members, skipped } = sources.collect_members(args, &dest, host)?;
     let existing = host.files().stat_followed(&dest)?.is_some();
     if args.remove {
         sources.require_removable(&dest, host)?;
@@ -106,7 +106,7 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
         let content = desired_archive_bytes(&sources, &members, &dest, host)?;
         host.edit(&dest, Content::of(content), args.desired(), false, None)?;
         if args.remove {
-            remove::remove_archived(&sources.targets, &members, &left, host)?;
+            remove::remove_archived(&sources.targets, &members, &skipped, host)?;
         }
     } else if existing {
         host.files().converge(&dest, &args.desired())?;
@@ -125,7 +125,7 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
             _ => "compress",
         },
         (false, _) if !sources.missing.is_empty() => "incomplete",
-        (false, _) if sources.single => "compress",
+        (false, _) if sources.compress_only => "compress",
         (false, _) => "archive",
     };
     // Like Ansible, do not list the directories of a zip archive.
@@ -159,7 +159,7 @@ impl Sources {
             targets: Vec::new(),
             missing: Vec::new(),
             root: Vec::new(),
-            single: false,
+            compress_only: false,
         };
         sources.expanded = expand_globs(&args.path, host)?;
         if let Some(dest) = &args.dest {
@@ -195,12 +195,13 @@ impl Sources {
             }
         }
         sources.root = common_parent(&sources.expanded);
-        let several = args.path.len() > 1
+        let has_multiple_sources = args.path.len() > 1
             || sources.expanded.len() > 1
             || args.path.iter().any(|path| is_pattern(path));
-        let archives =
-            matches!(sources.format, Packing::Tar | Packing::Zip) || args.force_archive || several;
-        sources.single = !archives && !sources.has_directory(host)?;
+        let needs_archive = matches!(sources.format, Packing::Tar | Packing::Zip)
+            || args.force_archive
+            || has_multiple_sources;
+        sources.compress_only = !needs_archive && !sources.has_directory(host)?;
         Ok(sources)
     }
 
@@ -228,11 +229,11 @@ impl Sources {
         let mut all = CollectedMembers::default();
         let dest = host.files().followed(dest)?;
         for target in &self.targets {
-            let inside = match host.files().stat_followed(target)? {
+            let descendants = match host.files().stat_followed(target)? {
                 Some(stat) if stat.kind == FileKind::Directory => list_recursively(target, host)?,
                 _ => vec![target.clone()],
             };
-            for path in inside {
+            for path in descendants {
                 let bytes = path.as_os_str().as_bytes();
                 let name = bytes.strip_prefix(self.root.as_slice()).unwrap_or(bytes);
                 let name = Path::new(OsStr::from_bytes(
@@ -247,12 +248,17 @@ impl Sources {
                         .iter()
                         .any(|pattern| wildcard::matches(pattern, &text));
                 match if wanted {
-                    read_member(self.format == Packing::Zip || self.single, &path, name, host)?
+                    read_member(
+                        self.format == Packing::Zip || self.compress_only,
+                        &path,
+                        name,
+                        host,
+                    )?
                 } else {
                     None
                 } {
                     Some(member) => all.members.push((path, member)),
-                    None => drop(all.left.insert(path)),
+                    None => drop(all.skipped.insert(path)),
                 }
             }
         }
@@ -264,7 +270,7 @@ impl Sources {
         let dest = host.files().followed(dest)?;
         for target in self.targets.iter().map(|target| without_trailing_slash(target)) {
             let at = match (target.parent(), target.file_name()) {
-                (Some(above), Some(name)) => host.files().followed(above)?.join(name),
+                (Some(ancestor), Some(name)) => host.files().followed(ancestor)?.join(name),
                 _ => host.files().followed(&target)?,
             };
             let is_dir =
@@ -284,7 +290,9 @@ impl Sources {
                     .into());
             }
             // The same directory can be visible at several paths.
-            if dest.starts_with(&at) || is_dir && dest.ancestors().any(|above| is_one(above, &at)) {
+            if dest.starts_with(&at)
+                || is_dir && dest.ancestors().any(|ancestor| is_one(ancestor, &at))
+            {
                 let message = format!(
                     "the archive {} would be inside {}, which `remove` deletes",
                     dest.display(),
@@ -306,7 +314,7 @@ struct CollectedMembers {
     /// The members, each with its path on the host.
     members: Vec<(PathBuf, Member)>,
     /// The skipped paths: excluded by the task, or sockets and devices.
-    left: HashSet<PathBuf>,
+    skipped: HashSet<PathBuf>,
 }
 
 /// Strips trailing slashes, so that the path names a symlink itself and not its target.
@@ -361,24 +369,27 @@ pub(super) fn list_recursively(dir: &Path, host: &mut Host) -> Result<Vec<PathBu
     Ok(all)
 }
 
-/// Reads `path` as the archive member `name`; with `follows`, a symlink to a file is dereferenced.
-/// `None` for sockets, devices and missing paths.
+/// Reads `path` as the archive member `name`; with `follow_links`, a symlink to a file is
+/// dereferenced. `None` for sockets, devices and missing paths.
 fn read_member(
-    follows: bool,
+    follow_links: bool,
     path: &Path,
     name: &Path,
     host: &mut Host,
 ) -> Result<Option<Member>, ModuleError> {
-    let stat = if follows { host.files().stat_followed(path)? } else { host.files().stat(path)? };
+    let stat =
+        if follow_links { host.files().stat_followed(path)? } else { host.files().stat(path)? };
     // A symlink to a directory is not traversed, so store the symlink itself.
     let stat = match stat {
-        Some(stat) if follows && stat.kind == FileKind::Directory => host.files().stat(path)?,
+        Some(stat) if follow_links && stat.kind == FileKind::Directory => {
+            host.files().stat(path)?
+        }
         stat => stat,
     };
     let Some(stat) = stat else { return Ok(None) };
-    let gone = || Failure::new(format!("{} cannot be read: it is gone", path.display()));
+    let vanished_error = || Failure::new(format!("{} cannot be read: it is gone", path.display()));
     let kind = match stat.kind {
-        FileKind::File => Kind::File(host.files().bulk(path)?.ok_or_else(gone)?),
+        FileKind::File => Kind::File(host.files().bulk(path)?.ok_or_else(vanished_error)?),
         FileKind::Directory => Kind::Directory,
         FileKind::Link => Kind::Link(stat.target.clone().unwrap_or_default()),
         _ => return Ok(None),
@@ -422,7 +433,7 @@ fn desired_archive_bytes(
     {
         return Ok(existing);
     }
-    if sources.single {
+    if sources.compress_only {
         let content = members.iter().find_map(|member| {
             if let Kind::File(content) = &member.kind { Some(content.clone()) } else { None }
         });
@@ -443,7 +454,7 @@ fn desired_archive_bytes(
 fn has_same_members(sources: &Sources, members: &[&Member], old: &Unpacked) -> bool {
     let old = match old {
         Unpacked::File(content) => {
-            return sources.single
+            return sources.compress_only
                 && matches!(members, [Member { kind: Kind::File(own), .. }] if own == content);
         }
         Unpacked::Archive(old) => old,
@@ -457,19 +468,19 @@ fn has_same_members(sources: &Sources, members: &[&Member], old: &Unpacked) -> b
         Packing::Zip => "ZipArchive",
     };
     // Zip archives store neither owners nor exact times.
-    let same = |one: &Member, other: &Member| {
-        let exact = sources.format == Packing::Zip
+    let members_match = |one: &Member, other: &Member| {
+        let metadata_matches = sources.format == Packing::Zip
             || one.owner == other.owner && one.modified == other.modified && one.mode == other.mode;
-        one.path == other.path && one.kind == other.kind && exact
+        one.path == other.path && one.kind == other.kind && metadata_matches
     };
-    let mut ours: Vec<&Member> = members.to_vec();
-    let mut theirs: Vec<&Member> = old.members.iter().collect();
-    ours.sort_by(|a, b| a.path.cmp(&b.path));
-    theirs.sort_by(|a, b| a.path.cmp(&b.path));
-    !sources.single
+    let mut new_members: Vec<&Member> = members.to_vec();
+    let mut old_members: Vec<&Member> = old.members.iter().collect();
+    new_members.sort_by(|a, b| a.path.cmp(&b.path));
+    old_members.sort_by(|a, b| a.path.cmp(&b.path));
+    !sources.compress_only
         && old.handler == handler
-        && ours.len() == theirs.len()
-        && ours.iter().zip(theirs).all(|(one, other)| same(one, other))
+        && new_members.len() == old_members.len()
+        && new_members.iter().zip(old_members).all(|(one, other)| members_match(one, other))
 }
 
 #[cfg(test)]

@@ -44,25 +44,25 @@ const NAMES: [&[u8]; 14] = [
 ];
 
 /// Builds a random tar archive with escaping member names, links to other places and wrong sizes.
-fn random_hostile_tar(numbers: &mut Rng) -> Vec<u8> {
+fn random_hostile_tar(rng: &mut Rng) -> Vec<u8> {
     let mut bytes = Vec::new();
-    for _ in 0..=numbers.below(5) {
+    for _ in 0..=rng.below(5) {
         let mut header = tar::Header::new_gnu();
-        let name = numbers.choose(&NAMES);
+        let name = rng.choose(&NAMES);
         header.as_old_mut().name[..name.len()].copy_from_slice(name);
-        let target = numbers.choose(&NAMES);
+        let target = rng.choose(&NAMES);
         header.as_old_mut().linkname[..target.len()].copy_from_slice(target);
-        header.as_old_mut().linkflag = [numbers.choose(b"0125340SLKxg7V")];
-        let content = vec![b'x'; numbers.below(700)];
-        header.set_size(if numbers.below(4) == 0 {
-            numbers.next() >> numbers.below(60)
+        header.as_old_mut().linkflag = [rng.choose(b"0125340SLKxg7V")];
+        let content = vec![b'x'; rng.below(700)];
+        header.set_size(if rng.below(4) == 0 {
+            rng.next() >> rng.below(60)
         } else {
             content.len() as u64
         });
-        header.set_mode(numbers.next() as u32 & 0o7777);
+        header.set_mode(rng.next() as u32 & 0o7777);
         header.set_uid(0);
         header.set_gid(0);
-        header.set_mtime(numbers.next() >> 30);
+        header.set_mtime(rng.next() >> 30);
         header.set_cksum();
         bytes.extend_from_slice(header.as_bytes());
         bytes.extend_from_slice(&content);
@@ -73,12 +73,12 @@ fn random_hostile_tar(numbers: &mut Rng) -> Vec<u8> {
 }
 
 /// Builds a random zip archive with hostile member names and symlinks that point outside it.
-fn random_hostile_zip(numbers: &mut Rng) -> Vec<u8> {
+fn random_hostile_zip(rng: &mut Rng) -> Vec<u8> {
     let mut writer = zip::ZipWriter::new(std::io::Cursor::new(Vec::new()));
-    for at in 0..=numbers.below(4) {
-        let name = format!("{}{at}", String::from_utf8_lossy(numbers.choose(&NAMES)));
+    for at in 0..=rng.below(4) {
+        let name = format!("{}{at}", String::from_utf8_lossy(rng.choose(&NAMES)));
         let options = zip::write::SimpleFileOptions::default();
-        let added = match numbers.below(3) {
+        let added = match rng.below(3) {
             0 => writer.add_symlink(name, "../..", options),
             1 => writer.add_directory(name, options),
             _ => writer.start_file(name, options).and_then(|()| Ok(writer.write_all(b"content")?)),
@@ -90,14 +90,14 @@ fn random_hostile_zip(numbers: &mut Rng) -> Vec<u8> {
 }
 
 /// Randomly changes, duplicates or truncates some bytes.
-fn corrupt(bytes: &mut Vec<u8>, numbers: &mut Rng) {
-    for _ in 0..numbers.below(4) {
-        let at = numbers.below(bytes.len());
-        match numbers.below(6) {
+fn corrupt(bytes: &mut Vec<u8>, rng: &mut Rng) {
+    for _ in 0..rng.below(4) {
+        let at = rng.below(bytes.len());
+        match rng.below(6) {
             0 => bytes.truncate(at),
             1 => bytes.extend_from_within(at..),
             _ => {
-                let byte = numbers.next() as u8;
+                let byte = rng.next() as u8;
                 bytes.get_mut(at).into_iter().for_each(|old| *old = byte);
             }
         }
@@ -106,15 +106,15 @@ fn corrupt(bytes: &mut Vec<u8>, numbers: &mut Rng) {
 
 #[test]
 fn readers_terminate_and_stay_inside() {
-    let mut numbers = Rng(7);
+    let mut rng = Rng(7);
     let good = tarball(&[("d/", "", 0o755), ("d/f", "text", 0o600)]);
     for round in 0..400 {
         let mut bytes = match round % 3 {
-            0 => random_hostile_tar(&mut numbers),
-            1 => random_hostile_zip(&mut numbers),
+            0 => random_hostile_tar(&mut rng),
+            1 => random_hostile_zip(&mut rng),
             _ => good.clone(),
         };
-        corrupt(&mut bytes, &mut numbers);
+        corrupt(&mut bytes, &mut rng);
         let mut bench = Bench::new();
         if let Ok(Unpacked::Archive(archive)) = unpack(bytes.clone().into(), "x", &mut bench.host) {
             let escapes_root = |path: &std::path::Path| {

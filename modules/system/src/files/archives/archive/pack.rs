@@ -45,7 +45,7 @@ pub(super) fn build_tar(members: &[&Member]) -> std::io::Result<LargeContent> {
 /// Builds a zip archive.
 pub(super) fn build_zip(members: &[&Member], host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     let utc_offset = host.time_zone().0;
-    let broken = |e: zip::result::ZipError| ModuleError::failed(format!("cannot pack: {e}"));
+    let pack_error = |e: zip::result::ZipError| ModuleError::failed(format!("cannot pack: {e}"));
     let mut writer = zip::ZipWriter::new(Cursor::new(Vec::new()));
     for member in members {
         let at = Moment::at(
@@ -76,10 +76,10 @@ pub(super) fn build_zip(members: &[&Member], host: &mut Host) -> Result<Vec<u8>,
         };
         match &member.kind {
             Kind::File(content) => {
-                writer.start_file(name, options).map_err(broken)?;
-                writer.write_all(content).map_err(|e| broken(e.into()))?;
+                writer.start_file(name, options).map_err(pack_error)?;
+                writer.write_all(content).map_err(|e| pack_error(e.into()))?;
             }
-            Kind::Directory => writer.add_directory(name, options).map_err(broken)?,
+            Kind::Directory => writer.add_directory(name, options).map_err(pack_error)?,
             Kind::Link(target) | Kind::Hard(target) => {
                 let Some(target) = target.to_str() else {
                     let shown = shown_path(&member.path);
@@ -89,38 +89,42 @@ pub(super) fn build_zip(members: &[&Member], host: &mut Host) -> Result<Vec<u8>,
                 };
                 writer
                     .add_symlink(name, target, options.unix_permissions(0o777))
-                    .map_err(broken)?;
+                    .map_err(pack_error)?;
             }
         }
     }
-    Ok(writer.finish().map_err(broken)?.into_inner())
+    Ok(writer.finish().map_err(pack_error)?.into_inner())
 }
 
 /// Compresses the bytes with gzip, xz, zstd or bzip2; for the formats tar and zip, returns them
 /// unchanged.
 pub(super) fn compress(
     format: Packing,
-    plain: LargeContent,
+    uncompressed: LargeContent,
     host: &mut Host,
 ) -> Result<LargeContent, ModuleError> {
-    let broken = |e: std::io::Error| ModuleError::failed(format!("cannot compress: {e}"));
+    let compress_error = |e: std::io::Error| ModuleError::failed(format!("cannot compress: {e}"));
     match format {
         Packing::Gz => {
             let mut encoder =
                 flate2::write::GzEncoder::new(Gathering::default(), flate2::Compression::default());
-            encoder.write_all(&plain).map_err(broken)?;
-            encoder.finish().and_then(Gathering::finish).map_err(broken)
+            encoder.write_all(&uncompressed).map_err(compress_error)?;
+            encoder.finish().and_then(Gathering::finish).map_err(compress_error)
         }
         Packing::Xz => {
             let mut encoder = liblzma::write::XzEncoder::new(Gathering::default(), 6);
-            encoder.write_all(&plain).map_err(broken)?;
-            encoder.finish().and_then(Gathering::finish).map_err(broken)
+            encoder.write_all(&uncompressed).map_err(compress_error)?;
+            encoder.finish().and_then(Gathering::finish).map_err(compress_error)
         }
         Packing::Zstd => {
             let mut packed = Gathering::default();
-            zstd::stream::copy_encode(&plain[..], &mut packed, zstd::DEFAULT_COMPRESSION_LEVEL)
-                .map_err(broken)?;
-            packed.finish().map_err(broken)
+            zstd::stream::copy_encode(
+                &uncompressed[..],
+                &mut packed,
+                zstd::DEFAULT_COMPRESSION_LEVEL,
+            )
+            .map_err(compress_error)?;
+            packed.finish().map_err(compress_error)
         }
         Packing::Bz2 => {
             if !host.has_program("bzip2") {
@@ -130,9 +134,9 @@ pub(super) fn compress(
                 ));
             }
             let command =
-                Command { stdin: Some(plain.into_vec()), ..Command::new(["bzip2", "-c"]) };
+                Command { stdin: Some(uncompressed.into_vec()), ..Command::new(["bzip2", "-c"]) };
             Ok(host.query(&command)?.require("packing with bzip2")?.stdout.into())
         }
-        Packing::Tar | Packing::Zip => Ok(plain),
+        Packing::Tar | Packing::Zip => Ok(uncompressed),
     }
 }

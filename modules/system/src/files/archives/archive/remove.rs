@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 pub(super) fn remove_archived(
     targets: &[PathBuf],
     members: &[(PathBuf, Member)],
-    left: &HashSet<PathBuf>,
+    skipped: &HashSet<PathBuf>,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     let members: HashMap<&Path, &Member> =
@@ -27,14 +27,13 @@ pub(super) fn remove_archived(
         let target: PathBuf = target.components().collect();
         let is_dir =
             host.files().stat(&target)?.is_some_and(|stat| stat.kind == FileKind::Directory);
-        let inside = if is_dir { list_recursively(&target, host)? } else { Vec::new() };
-        all.push((target, is_dir, inside));
+        let descendants = if is_dir { list_recursively(&target, host)? } else { Vec::new() };
+        all.push((target, is_dir, descendants));
     }
-    for path in all
-        .iter()
-        .flat_map(|(target, is_dir, inside)| inside.iter().chain((!is_dir).then_some(target)))
-    {
-        if !left.contains(path)
+    for path in all.iter().flat_map(|(target, is_dir, descendants)| {
+        descendants.iter().chain((!is_dir).then_some(target))
+    }) {
+        if !skipped.contains(path)
             && !is_archived_unchanged(path, members.get(path.as_path()).copied(), host)?
         {
             let failure = Failure::new(format!(
@@ -45,14 +44,16 @@ pub(super) fn remove_archived(
         }
     }
     // Keep the directories that contain excluded paths.
-    let kept: HashSet<&Path> = left.iter().flat_map(|path| path.ancestors()).collect();
-    let gone = Desired { entry: Some(Entry::Absent), ..Desired::default() };
-    for (target, _, inside) in &all {
-        let mut last: Option<&Path> = None;
-        for path in [target].into_iter().chain(inside) {
-            if !kept.contains(path.as_path()) && !last.is_some_and(|last| path.starts_with(last)) {
-                host.files().converge(path, &gone)?;
-                last = Some(path);
+    let paths_to_keep: HashSet<&Path> = skipped.iter().flat_map(|path| path.ancestors()).collect();
+    let absent = Desired { entry: Some(Entry::Absent), ..Desired::default() };
+    for (target, _, descendants) in &all {
+        let mut last_removed: Option<&Path> = None;
+        for path in [target].into_iter().chain(descendants) {
+            if !paths_to_keep.contains(path.as_path())
+                && !last_removed.is_some_and(|last_removed| path.starts_with(last_removed))
+            {
+                host.files().converge(path, &absent)?;
+                last_removed = Some(path);
             }
         }
     }

@@ -80,9 +80,9 @@ impl Options {
                 })?;
             }
             "--transform" | "--xform" => {
-                let invalid = |why| {
+                let invalid = |reason| {
                     ModuleError::failed(format!(
-                        "the expression `{value}` of {name} in `extra_opts` is invalid: {why}"
+                        "the expression `{value}` of {name} in `extra_opts` is invalid: {reason}"
                     ))
                 };
                 self.transforms.extend(Transform::parse_all(value).map_err(invalid)?);

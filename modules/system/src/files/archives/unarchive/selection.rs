@@ -98,8 +98,8 @@ fn rename(
 
 fn transform(name: String, kind: NameKind, options: &Options) -> Result<String, ModuleError> {
     options.transforms.iter().try_fold(name, |name, transform| {
-        transform.apply(&name, kind).map_err(|why| {
-            ModuleError::failed(format!("cannot apply --transform to {name}: {why}"))
+        transform.apply(&name, kind).map_err(|reason| {
+            ModuleError::failed(format!("cannot apply --transform to {name}: {reason}"))
         })
     })
 }

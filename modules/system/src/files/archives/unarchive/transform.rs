@@ -91,8 +91,8 @@ impl Transform {
             self.pattern.captures_iter(name).skip(self.occurrence.saturating_sub(1)).take(count)
         {
             let captures = captures.map_err(|error| error.to_string())?;
-            let Some(whole) = captures.get(0) else { continue };
-            result.push_str(&name[copied..whole.start()]);
+            let Some(full_match) = captures.get(0) else { continue };
+            result.push_str(&name[copied..full_match.start()]);
             for piece in &self.replacement {
                 match piece {
                     ReplacementPart::Literal(c) => result.push(*c),
@@ -101,7 +101,7 @@ impl Transform {
                     }
                 }
             }
-            copied = whole.end();
+            copied = full_match.end();
             if result.len() > MAX_NAME_BYTES {
                 return Err("the new name is too long".into());
             }

@@ -64,7 +64,7 @@ pub(super) fn parse_entries(text: &str) -> (Vec<Entry>, &'static str) {
         if let Some(setting) = entry.option.as_mut().filter(|setting| !setting.inactive) {
             let mut last = line;
             // Blank lines and comments belong to the value only if it continues below them.
-            let mut held = Vec::new();
+            let mut pending_lines = Vec::new();
             let mut rest = lines.clone();
             while let Some(next) = rest.next() {
                 // A blank line ends a backslash continuation.
@@ -72,13 +72,13 @@ pub(super) fn parse_entries(text: &str) -> (Vec<Entry>, &'static str) {
                     break;
                 }
                 if is_blank_or_comment(next) {
-                    held.push(next.to_string());
+                    pending_lines.push(next.to_string());
                     continue;
                 }
                 if !is_continuation(line, last, next) {
                     break;
                 }
-                entry.lines.append(&mut held);
+                entry.lines.append(&mut pending_lines);
                 entry.lines.push(next.to_string());
                 let value = setting.value.get_or_insert_default();
                 value.push('\n');
@@ -97,19 +97,23 @@ pub(super) fn parse_entries(text: &str) -> (Vec<Entry>, &'static str) {
 /// indent their options, a line that looks like an option is treated as one.
 fn is_continuation(first: &str, last: &str, next: &str) -> bool {
     let indent = |line: &str| line.len() - line.trim_start().len();
-    let named = |name: &str| {
+    let is_option_name = |name: &str| {
         name.starts_with(char::is_alphabetic)
             && name.chars().all(|c| c.is_alphanumeric() || " ._-".contains(c))
     };
-    let section = heading(next).is_some();
-    let own = section || next.split_once('=').is_some_and(|(name, _)| named(name.trim()));
-    let open = last.trim_end();
-    if let Some(text) = open.strip_suffix('\\') {
+    let is_heading = heading(next).is_some();
+    let starts_entry =
+        is_heading || next.split_once('=').is_some_and(|(name, _)| is_option_name(name.trim()));
+    let last_trimmed = last.trim_end();
+    if let Some(text) = last_trimmed.strip_suffix('\\') {
         // A Windows directory path can also end with a backslash.
-        return !(section && indent(next) == 0) && (!own || text.ends_with(char::is_whitespace));
+        return !(is_heading && indent(next) == 0)
+            && (!starts_entry || text.ends_with(char::is_whitespace));
     }
     indent(next) > indent(first)
-        && (!own || open.ends_with(['=', ',']) || first != last && !has_value(first))
+        && (!starts_entry
+            || last_trimmed.ends_with(['=', ','])
+            || first != last && !has_value(first))
 }
 
 /// Returns false only if the line has a `=` with nothing after it.

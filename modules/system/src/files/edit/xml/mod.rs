@@ -79,37 +79,35 @@ module! {
 
 /// The kind of operation that a task performs.
 enum Task {
-    Look,
+    Query,
     Change,
     /// Only the formatting may change.
-    Layout,
+    Reformat,
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     validate_args(args)?;
-    let spaces: Vec<(String, String)> = args
-        .namespaces
-        .iter()
-        .map(|(prefix, space)| (prefix.to_string(), space.to_string()))
-        .collect();
+    let namespace_uris: Vec<(String, String)> =
+        args.namespaces.iter().map(|(prefix, uri)| (prefix.to_string(), uri.to_string())).collect();
     let (path, before) = read_source(args, host)?;
-    let reading = ParseOptions { no_blanks: args.pretty_print, no_cdata: args.strip_cdata_tags };
+    let parse_options =
+        ParseOptions { no_blanks: args.pretty_print, no_cdata: args.strip_cdata_tags };
     let what = args
         .path
         .as_ref()
         .map_or_else(|| "xmlstring".to_string(), |path| path.display().to_string());
-    let tree = Tree::parse(&before, reading).map_err(|why| {
-        ModuleError::failed(format!("Error while parsing document: {what} ({why})"))
+    let tree = Tree::parse(&before, parse_options).map_err(|reason| {
+        ModuleError::failed(format!("Error while parsing document: {what} ({reason})"))
     })?;
     let shown = args.xpath.as_deref().unwrap_or_default();
     let expression = args.xpath.as_deref().map(|text| {
-        host::formats::xml::xpath::parse(text).map_err(|why| {
-            ModuleError::failed(format!("Syntax error in xpath expression: {text} ({why})"))
+        host::formats::xml::xpath::parse(text).map_err(|reason| {
+            ModuleError::failed(format!("Syntax error in xpath expression: {text} ({reason})"))
         })
     });
     let expression = expression.transpose()?;
-    let was = tree.write(args.pretty_print);
-    let mut editor = Editor { tree, spaces: &spaces, shown };
+    let original_xml = tree.write(args.pretty_print);
+    let mut editor = Editor { tree, spaces: &namespace_uris, shown };
     let outcome = Outcome::new().with(
         "actions",
         Value::map([
@@ -121,12 +119,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let (outcome, task) = run_operation(args, expression.as_ref(), &mut editor, outcome)
         .map_err(ModuleError::failed)?;
     let after = editor.tree.write(args.pretty_print);
-    let differs = matches!(task, Task::Change) && after != was;
+    let differs = matches!(task, Task::Change) && after != original_xml;
     let after = if end_of(&before) == "\r\n" { after.replace('\n', "\r\n") } else { after };
     let differs = match task {
-        Task::Look => false,
+        Task::Query => false,
         Task::Change => differs,
-        Task::Layout => after != before,
+        Task::Reformat => after != before,
     };
     let Some(path) = path else {
         if differs {
@@ -140,7 +138,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         return Ok(outcome.with("xmlstring", after));
     };
-    let kept = match differs {
+    let backup_path = match differs {
         true => host.edit(
             &path,
             Content::of(after.into_bytes()),
@@ -150,22 +148,23 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         )?,
         false => None,
     };
-    Ok(host.with_copy(outcome, kept))
+    Ok(host.with_copy(outcome, backup_path))
 }
 
 fn validate_args(args: &Args) -> Result<(), ModuleError> {
-    let both = |given: &[bool], names: &str| match given.iter().filter(|is| **is).count() > 1 {
-        true => Err(ModuleError::failed(format!("parameters are mutually exclusive: {names}"))),
-        false => Ok(()),
-    };
+    let require_exclusive =
+        |given: &[bool], names: &str| match given.iter().filter(|is_set| **is_set).count() > 1 {
+            true => Err(ModuleError::failed(format!("parameters are mutually exclusive: {names}"))),
+            false => Ok(()),
+        };
     let (add, set, value) =
         (args.add_children.is_some(), args.set_children.is_some(), args.value.is_some());
-    both(
+    require_exclusive(
         &[add, args.content.is_some(), args.count, args.print_match, set, value],
         "add_children|content|count|print_match|set_children|value",
     )?;
-    both(&[args.path.is_some(), args.xmlstring.is_some()], "path|xmlstring")?;
-    both(&[args.insertbefore, args.insertafter], "insertbefore|insertafter")?;
+    require_exclusive(&[args.path.is_some(), args.xmlstring.is_some()], "path|xmlstring")?;
+    require_exclusive(&[args.insertbefore, args.insertafter], "insertbefore|insertafter")?;
     if args.path.is_none() && args.xmlstring.is_none() {
         return Err(ModuleError::failed("one of the following is required: path, xmlstring"));
     }
@@ -199,8 +198,8 @@ fn read_source(args: &Args, host: &mut Host) -> Result<(Option<PathBuf>, String)
     };
     let missing =
         || Failure::new(format!("The target XML source '{}' does not exist.", path.display()));
-    let real = host.resolve(path)?;
-    let bytes = host.files().read(&real)?.ok_or_else(missing)?;
+    let resolved_path = host.resolve(path)?;
+    let bytes = host.files().read(&resolved_path)?.ok_or_else(missing)?;
     // Everything before the encoding name must be ASCII.
     let head = String::from_utf8_lossy(&bytes[..bytes.len().min(200)]).into_owned();
     let declaration = head
@@ -220,7 +219,7 @@ fn read_source(args: &Args, host: &mut Host) -> Result<(Option<PathBuf>, String)
             name.unwrap_or("UTF-8")
         ))
     })?;
-    Ok((Some(real), text))
+    Ok((Some(resolved_path), text))
 }
 
 /// Runs the task's query or edit on the document. Returns the result and whether it was a query, an
@@ -233,29 +232,29 @@ fn run_operation(
 ) -> Result<(Outcome, Task), String> {
     let Some(expression) = expression else {
         return match args.pretty_print {
-            true => Ok((outcome, Task::Layout)),
+            true => Ok((outcome, Task::Reformat)),
             false => Err("Don't know what to do".into()),
         };
     };
     if args.print_match {
-        let places: Vec<String> =
+        let locations: Vec<String> =
             editor.items(expression)?.iter().map(|item| xpath_location(editor, item)).collect();
         let msg = format!(
             "selector '{}' match: {}",
             editor.shown,
-            serde_json::json!(places).to_string().replace("\",\"", "\", \"")
+            serde_json::json!(locations).to_string().replace("\",\"", "\", \"")
         );
-        return Ok((outcome.with("matches", Value::list([])).with("msg", msg), Task::Look));
+        return Ok((outcome.with("matches", Value::list([])).with("msg", msg), Task::Query));
     }
     if args.count {
         let count = editor.items(expression)?.len() as i64;
         return Ok((
             outcome.with("count", count).with("msg", format!("found {count} nodes")),
-            Task::Look,
+            Task::Query,
         ));
     }
     if let Some(shown) = args.content {
-        return Ok((add_matched_content(shown, editor, expression, outcome)?, Task::Look));
+        return Ok((add_matched_content(shown, editor, expression, outcome)?, Task::Query));
     }
     if args.state == State::Absent {
         editor.delete(expression)?;
@@ -325,11 +324,11 @@ fn build_children(
     given: &[Value],
     editor: &mut Editor<'_>,
 ) -> Result<Vec<host::formats::xml::tree::Id>, String> {
-    let one = |child: &Value| match args.input_type {
+    let build_child = |child: &Value| match args.input_type {
         Input::Yaml => editor.child(child),
         Input::Xml => editor.literal(&child.reveal().to_string()),
     };
-    given.iter().map(one).collect()
+    given.iter().map(build_child).collect()
 }
 
 fn set_value(

@@ -406,7 +406,7 @@ fn terminates_on_any_input() {
             if let Ok(tree) = Tree::parse(&text, ParseOptions::default()) {
                 let written = tree.write(false);
                 let again = Tree::parse(&written, ParseOptions::default())
-                    .unwrap_or_else(|why| panic!("{why}: {text:?} {written:?}"));
+                    .unwrap_or_else(|reason| panic!("{reason}: {text:?} {written:?}"));
                 assert_eq!(again.write(false), written, "{text:?}");
             }
         }

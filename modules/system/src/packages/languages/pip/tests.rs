@@ -39,10 +39,10 @@ fn versions_that_satisfy() {
 #[test]
 fn lists_split_at_commas_are_rejoined() {
     let found = requested_specs(&args(json!({"name": "django>1.11.0,<1.12.0,bottle>0.10"})));
-    let written: Vec<&str> = found.iter().map(|s| s.written.as_str()).collect();
-    assert_eq!(written, ["django>1.11.0,<1.12.0", "bottle>0.10"]);
+    let requirement: Vec<&str> = found.iter().map(|s| s.requirement.as_str()).collect();
+    assert_eq!(requirement, ["django>1.11.0,<1.12.0", "bottle>0.10"]);
     assert_eq!(
-        requested_specs(&args(json!({"name": "bottle", "version": "0.11"})))[0].written,
+        requested_specs(&args(json!({"name": "bottle", "version": "0.11"})))[0].requirement,
         "bottle==0.11"
     );
 }

@@ -40,12 +40,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let path = args.path.display().to_string();
     let existing = super::current_diversion(&path, host)?;
-    let ending = if args.package == "LOCAL" { "dpkg-divert" } else { "distrib" };
-    let divert = args.divert.clone().unwrap_or_else(|| PathBuf::from(format!("{path}.{ending}")));
+    let suffix = if args.package == "LOCAL" { "dpkg-divert" } else { "distrib" };
+    let divert = args.divert.clone().unwrap_or_else(|| PathBuf::from(format!("{path}.{suffix}")));
     if let Some(existing) = &existing {
-        let elsewhere = existing.divert != divert.display().to_string()
+        let divert_differs = existing.divert != divert.display().to_string()
             && (args.state == State::Present || args.divert.is_some());
-        if !args.force && (existing.holder != args.package || elsewhere) {
+        if !args.force && (existing.holder != args.package || divert_differs) {
             let failure = Failure::new(format!(
                 "{path} is diverted to {} by {} already",
                 existing.divert, existing.holder

@@ -62,11 +62,12 @@ fn tokenize(text: &str) -> Result<Vec<Token>, Error> {
                 &rest[end..]
             }
             other => {
-                let mark = PUNCTUATION.iter().find(|m| rest.starts_with(**m)).ok_or_else(|| {
-                    template_error(format!("json_query cannot read `{other}` in {text}"))
-                })?;
-                out.push(Token::Mark(mark));
-                &rest[mark.len()..]
+                let symbol =
+                    PUNCTUATION.iter().find(|m| rest.starts_with(**m)).ok_or_else(|| {
+                        template_error(format!("json_query cannot read `{other}` in {text}"))
+                    })?;
+                out.push(Token::Mark(symbol));
+                &rest[symbol.len()..]
             }
         };
         rest = tail.trim_start();
@@ -76,13 +77,13 @@ fn tokenize(text: &str) -> Result<Vec<Token>, Error> {
 
 struct Parser {
     tokens: Vec<Token>,
-    at: usize,
+    cursor: usize,
 }
 
 pub(super) fn parse(text: &str) -> Result<Query, Error> {
-    let mut parser = Parser { tokens: tokenize(text)?, at: 0 };
+    let mut parser = Parser { tokens: tokenize(text)?, cursor: 0 };
     let query = parser.pipe()?;
-    match parser.tokens.get(parser.at) {
+    match parser.tokens.get(parser.cursor) {
         None => Ok(query),
         Some(left) => Err(template_error(format!("json_query cannot read {text} after {left:?}"))),
     }
@@ -90,22 +91,22 @@ pub(super) fn parse(text: &str) -> Result<Query, Error> {
 
 impl Parser {
     /// Consumes the next token if it is this punctuation, and returns whether it was.
-    fn take(&mut self, mark: &str) -> bool {
-        let found = matches!(self.tokens.get(self.at), Some(Token::Mark(m)) if *m == mark);
-        self.at += usize::from(found);
+    fn consume(&mut self, symbol: &str) -> bool {
+        let found = matches!(self.tokens.get(self.cursor), Some(Token::Mark(m)) if *m == symbol);
+        self.cursor += usize::from(found);
         found
     }
-    fn expect(&mut self, mark: &str) -> Result<(), Error> {
-        if self.take(mark) {
+    fn expect(&mut self, symbol: &str) -> Result<(), Error> {
+        if self.consume(symbol) {
             Ok(())
         } else {
-            Err(template_error(format!("json_query expected `{mark}`")))
+            Err(template_error(format!("json_query expected `{symbol}`")))
         }
     }
     fn number(&mut self) -> Option<i64> {
-        match self.tokens.get(self.at) {
+        match self.tokens.get(self.cursor) {
             Some(Token::Number(n)) => {
-                self.at += 1;
+                self.cursor += 1;
                 Some(*n)
             }
             _ => None,
@@ -113,39 +114,39 @@ impl Parser {
     }
     fn pipe(&mut self) -> Result<Query, Error> {
         let mut left = self.or()?;
-        while self.take("|") {
-            left = Query::Then(Box::new(left), Box::new(self.or()?));
+        while self.consume("|") {
+            left = Query::Pipe(Box::new(left), Box::new(self.or()?));
         }
         Ok(left)
     }
     fn or(&mut self) -> Result<Query, Error> {
         let mut left = self.and()?;
-        while self.take("||") {
+        while self.consume("||") {
             left = Query::Or(Box::new(left), Box::new(self.and()?));
         }
         Ok(left)
     }
     fn and(&mut self) -> Result<Query, Error> {
         let mut left = self.comparison()?;
-        while self.take("&&") {
+        while self.consume("&&") {
             left = Query::And(Box::new(left), Box::new(self.comparison()?));
         }
         Ok(left)
     }
     fn comparison(&mut self) -> Result<Query, Error> {
         let left = self.unary()?;
-        for how in ["==", "!=", "<=", ">=", "<", ">"] {
-            if self.take(how) {
-                return Ok(Query::Compare(how, Box::new(left), Box::new(self.unary()?)));
+        for operator in ["==", "!=", "<=", ">=", "<", ">"] {
+            if self.consume(operator) {
+                return Ok(Query::Compare(operator, Box::new(left), Box::new(self.unary()?)));
             }
         }
         Ok(left)
     }
     fn unary(&mut self) -> Result<Query, Error> {
-        if self.take("!") {
+        if self.consume("!") {
             return Ok(Query::Not(Box::new(self.unary()?)));
         }
-        if self.take("&") {
+        if self.consume("&") {
             return Ok(Query::Reference(Box::new(self.or()?)));
         }
         let first = self.primary()?;
@@ -153,24 +154,24 @@ impl Parser {
     }
 
     fn primary(&mut self) -> Result<Query, Error> {
-        if matches!(self.tokens.get(self.at), Some(Token::Mark("[" | "[?" | "[]")))
-            && !matches!(self.tokens.get(self.at + 1), Some(Token::Name(_) | Token::Literal(_)))
-            || matches!(self.tokens.get(self.at), Some(Token::Mark("[?" | "[]")))
+        if matches!(self.tokens.get(self.cursor), Some(Token::Mark("[" | "[?" | "[]")))
+            && !matches!(self.tokens.get(self.cursor + 1), Some(Token::Name(_) | Token::Literal(_)))
+            || matches!(self.tokens.get(self.cursor), Some(Token::Mark("[?" | "[]")))
         {
             return Ok(Query::Current);
         }
         let token = self
             .tokens
-            .get(self.at)
+            .get(self.cursor)
             .cloned()
             .ok_or_else(|| template_error("json_query: unexpected end of expression"))?;
-        self.at += 1;
+        self.cursor += 1;
         match token {
-            Token::Name(name) if self.take("(") => {
+            Token::Name(name) if self.consume("(") => {
                 let mut args = Vec::new();
-                while !self.take(")") {
+                while !self.consume(")") {
                     args.push(self.or()?);
-                    self.take(",");
+                    self.consume(",");
                 }
                 Ok(Query::Call(name, args))
             }
@@ -178,7 +179,7 @@ impl Parser {
             Token::Literal(v) => Ok(Query::Literal(v)),
             Token::Mark("@") => Ok(Query::Current),
             Token::Mark("*") => {
-                self.at -= 1;
+                self.cursor -= 1;
                 self.object_projection(Query::Current)
             }
             Token::Mark("(") => {
@@ -194,58 +195,58 @@ impl Parser {
 
     fn list(&mut self) -> Result<Query, Error> {
         let mut items = Vec::new();
-        while !self.take("]") {
+        while !self.consume("]") {
             items.push(self.pipe()?);
-            self.take(",");
+            self.consume(",");
         }
         Ok(Query::List(items))
     }
 
     fn dict(&mut self) -> Result<Query, Error> {
         let mut pairs = Vec::new();
-        while !self.take("}") {
-            let Some(Token::Name(name)) = self.tokens.get(self.at).cloned() else {
+        while !self.consume("}") {
+            let Some(Token::Name(name)) = self.tokens.get(self.cursor).cloned() else {
                 return Err(template_error("json_query expected a name in {…}"));
             };
-            self.at += 1;
+            self.cursor += 1;
             self.expect(":")?;
             pairs.push((name, self.pipe()?));
-            self.take(",");
+            self.consume(",");
         }
         Ok(Query::Dict(pairs))
     }
 
-    /// Parses `*`, the projection over the values of the object `of`, and what follows it.
-    fn object_projection(&mut self, of: Query) -> Result<Query, Error> {
+    /// Parses `*`, the projection over the values of the object `source`, and what follows it.
+    fn object_projection(&mut self, source: Query) -> Result<Query, Error> {
         self.expect("*")?;
-        self.projection_tail(Query::Values(Box::new(of)))
+        self.projection_tail(Query::Values(Box::new(source)))
     }
 
     /// Parses what follows a projection, and returns the query that applies it to each item of
-    /// `of`.
-    fn projection_tail(&mut self, of: Query) -> Result<Query, Error> {
+    /// `source`.
+    fn projection_tail(&mut self, source: Query) -> Result<Query, Error> {
         let rest = self.postfix(Query::Current, true)?;
-        Ok(Query::Each(Box::new(of), Box::new(rest)))
+        Ok(Query::Projection(Box::new(source), Box::new(rest)))
     }
 
-    /// Parses the `.name`, `[…]`, `[?…]` and `[]` suffixes of `left`. If `inside` a projection,
-    /// stops at `[]`, which flattens the result of the whole projection.
-    fn postfix(&mut self, mut left: Query, inside: bool) -> Result<Query, Error> {
+    /// Parses the `.name`, `[…]`, `[?…]` and `[]` suffixes of `left`. If `in_projection` a
+    /// projection, stops at `[]`, which flattens the result of the whole projection.
+    fn postfix(&mut self, mut left: Query, in_projection: bool) -> Result<Query, Error> {
         loop {
-            if self.take(".") {
-                if matches!(self.tokens.get(self.at), Some(Token::Mark("*"))) {
+            if self.consume(".") {
+                if matches!(self.tokens.get(self.cursor), Some(Token::Mark("*"))) {
                     left = self.object_projection(left)?;
                     continue;
                 }
-                let next = if self.take("[") { self.list()? } else { self.primary()? };
-                left = Query::Then(Box::new(left), Box::new(next));
-            } else if self.take("[?") {
+                let next = if self.consume("[") { self.list()? } else { self.primary()? };
+                left = Query::Pipe(Box::new(left), Box::new(next));
+            } else if self.consume("[?") {
                 let test = self.pipe()?;
                 self.expect("]")?;
                 left = self.projection_tail(Query::Filter(Box::new(left), Box::new(test)))?;
-            } else if !inside && self.take("[]") {
+            } else if !in_projection && self.consume("[]") {
                 left = self.projection_tail(Query::Flatten(Box::new(left)))?;
-            } else if self.take("[") {
+            } else if self.consume("[") {
                 left = self.bracket(left)?;
             } else {
                 return Ok(left);
@@ -255,21 +256,21 @@ impl Parser {
 
     /// Parses an index, a slice or `*` after `[`, and applies it to `left`.
     fn bracket(&mut self, left: Query) -> Result<Query, Error> {
-        if self.take("*") {
+        if self.consume("*") {
             self.expect("]")?;
             return self.projection_tail(left);
         }
         let first = self.number();
         if let Some(index) = first
-            && self.take("]")
+            && self.consume("]")
         {
-            return Ok(Query::Then(Box::new(left), Box::new(Query::Index(index))));
+            return Ok(Query::Pipe(Box::new(left), Box::new(Query::Index(index))));
         }
         self.expect(":")?;
         let stop = self.number();
-        let step = if self.take(":") { self.number() } else { None };
+        let step = if self.consume(":") { self.number() } else { None };
         self.expect("]")?;
-        self.projection_tail(Query::Then(
+        self.projection_tail(Query::Pipe(
             Box::new(left),
             Box::new(Query::Slice(first, stop, step.filter(|s| *s != 0).unwrap_or(1))),
         ))

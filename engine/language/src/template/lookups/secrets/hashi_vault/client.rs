@@ -80,7 +80,7 @@ fn option(settings: &Settings<'_>, name: &str, fallbacks: &[&str]) -> Result<Opt
         _ => origins.push(Ini(SECTION, name)),
     }
     let value = settings.value(&origins)?;
-    let value = value.or_else(|| settings.around.first(fallbacks).map(Value::str));
+    let value = value.or_else(|| settings.environment.first(fallbacks).map(Value::str));
     Ok(value.filter(|value| value.as_str() != Some("")))
 }
 
@@ -99,8 +99,8 @@ fn choice(
     name: &str,
     choices: &[&'static str],
 ) -> Result<&'static str, Error> {
-    let given = text(settings, name, &[])?;
-    let is_chosen = |choice: &&str| given.as_deref().is_none_or(|given| given == *choice);
+    let supplied = text(settings, name, &[])?;
+    let is_chosen = |choice: &&str| supplied.as_deref().is_none_or(|supplied| supplied == *choice);
     choices.iter().copied().find(is_chosen).ok_or_else(|| {
         template_error(format!("the option `{name}` must be one of {}", choices.join(", ")))
     })
@@ -132,8 +132,9 @@ fn apply_proxies(settings: &mut Settings<'_>) -> Result<(), Error> {
     for (scheme, proxy) in &proxies {
         let (scheme, proxy) = (scheme.to_string(), proxy.as_str().unwrap_or_default());
         // The HTTP client would bypass a proxy that it cannot parse.
-        let is_http =
-            proxy.split_once("://").is_none_or(|(own, _)| matches!(own, "http" | "https"));
+        let is_http = proxy
+            .split_once("://")
+            .is_none_or(|(proxy_scheme, _)| matches!(proxy_scheme, "http" | "https"));
         let is_url =
             proxy.chars().all(|c| c.is_ascii_alphanumeric() || "-._~:/@[]%!$&'()*+,;=".contains(c));
         if !matches!(scheme.as_str(), "http" | "https") || !is_http || !is_url {
@@ -142,8 +143,8 @@ fn apply_proxies(settings: &mut Settings<'_>) -> Result<(), Error> {
             ));
         }
         for (name, value) in [(format!("{scheme}_proxy"), proxy), ("no_proxy".to_owned(), "")] {
-            settings.around.set(&name, value);
-            settings.around.set(&name.to_uppercase(), value);
+            settings.environment.set(&name, value);
+            settings.environment.set(&name.to_uppercase(), value);
         }
     }
     Ok(())
@@ -157,8 +158,10 @@ fn server(settings: &Settings<'_>) -> Result<Server, Error> {
             None,
         )
     })?;
-    let skips_verification =
-        || settings.around.flag("VAULT_SKIP_VERIFY") || settings.around.flag("BAO_SKIP_VERIFY");
+    let skips_verification = || {
+        settings.environment.flag("VAULT_SKIP_VERIFY")
+            || settings.environment.flag("BAO_SKIP_VERIFY")
+    };
     let path = |name: &str, fallbacks: &[&str]| {
         Ok::<_, Error>(text(settings, name, fallbacks)?.map(|path| expand_path(&path)))
     };
@@ -264,20 +267,20 @@ impl<'a> VaultClient<'a> {
                 fields.push(("password", required("password")?));
             }
         }
-        let question = format!("login {} {path} {fields:?}", self.identity());
-        let answer = cached_response(self.settings.request, &question, || {
+        let cache_key = format!("login {} {path} {fields:?}", self.identity());
+        let response = cached_response(self.settings.request, &cache_key, || {
             let path = super::encode_name(&path);
             let (token, time_to_live) =
                 self.with_retries("POST", |session| session.log_in(&path, &fields))?;
             Ok((Value::from(token), time_to_live))
         })?;
-        answer.map(|token| token.to_string()).map_err(|failure| store_error(failure, None))
+        response.map(|token| token.to_string()).map_err(|failure| store_error(failure, None))
     }
 
     /// Returns the part of a cache key that identifies the server and the credentials.
     fn identity(&self) -> String {
         let Server { url, namespace, ca, unchecked, certificate, timeout: _ } = &self.server;
-        let proxies = ["http_proxy", "https_proxy"].map(|name| self.settings.around.get(name));
+        let proxies = ["http_proxy", "https_proxy"].map(|name| self.settings.environment.get(name));
         format!(
             "{url} {namespace:?} {ca:?} {unchecked} {certificate:?} {proxies:?} {:?}",
             self.token
@@ -292,7 +295,7 @@ impl<'a> VaultClient<'a> {
         let session = Session {
             server: &self.server,
             token: self.token.as_deref(),
-            around: &self.settings.around,
+            around: &self.settings.environment,
         };
         self.retries.run(
             method,
