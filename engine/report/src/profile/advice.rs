@@ -134,7 +134,7 @@ mod tests {
         let at = Duration::from_millis;
         Span {
             host: host.into(),
-            suggestion: String::new(),
+            what: String::new(),
             place: Some(format!("site.yaml:{from}")),
             module: module.into(),
             items,
