@@ -29,6 +29,7 @@ import apt_proxy
 from comparison import compare
 from disposable_host import Host, HostError
 from snapshot import WORK_DIR, Snapshot, changed_paths
+from undo_leftovers import LIST_FIREWALL, leftovers
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 PROJECT_DIR = f"{WORK_DIR}/project"
@@ -36,6 +37,7 @@ APT_PROXY_PORT = 31420
 # Long enough to expose a timestamp that was planned as certain.
 REVIEW_SECONDS = 2
 MAX_PRINTED_LINES = 10
+PARTIAL_UNDO_EXIT_CODE = 2
 # A saved plan records every option except these.
 PASSWORD_OPTIONS = ("--vault-password-file", "--vault-id", "--become-password-file")
 HEADINGS = {
@@ -46,6 +48,8 @@ HEADINGS = {
     "unplanned_packages": "Packages that the plan does not list",
     "not_verified": "Planned changes that could not be verified",
     "side_effects": "Possibly from approved commands, package scripts or services",
+    "not_restored": "FAILURE: differences that the undo does not list",
+    "listed_by_undo": "Differences that the undo lists",
 }
 
 
@@ -73,6 +77,7 @@ def parse_arguments(argv: list[str]) -> argparse.Namespace:
     add("--timeout", type=int, default=900, metavar="SECONDS", help="timeout of each stage (default: %(default)s)")
     add("--plain", action="store_true", help="run `engine apply --yes` without a plan, to check that the playbook works")
     add("--prune", action="store_true", help="finally apply again with `--prune`; apply-prune.log shows what it removed")
+    add("--undo", action="store_true", help="instead, apply and undo, and compare /etc, crontabs and the firewall with their original state")
     add("--keep", action="store_true", help="leave the host running; apt cannot download in it after this command exits")
     add("--down", type=Path, metavar="DIR", help="remove the host that --keep left running, and no other")
     separator = argv.index("--") if "--" in argv else len(argv)
@@ -173,12 +178,35 @@ class Verification:
         command = ["./prepare.sh"] if os.access(prepare, os.X_OK) else ["bash", "-e", "prepare.sh"]
         if prepare.is_file() and self.run_stage(host, "prepare", command) != 0:
             self.fail("prepare")
+        elif self.args.undo:
+            self.verify_undo(host)
+            return
         elif not self.args.plain:
             self.verify_saved_plan(host)
         elif self.engine(host, "apply", "apply", "--yes", *self.target, self.args.playbook, *self.args.engine_args) != 0:
             self.fail("apply")
         if self.result["stages"].get("apply", {}).get("exit_code") == 0:
             self.verify_ledger(host)
+
+    def firewall_rules(self, host: Host, stage: str) -> str:
+        if self.run_stage(host, stage, LIST_FIREWALL) != 0:
+            raise HostError(f"cannot list the firewall rules, which needs the package iptables; see {stage}.log")
+        return (self.output / f"{stage}.log").read_text()
+
+    def verify_undo(self, host: Host) -> None:
+        original, original_rules = Snapshot(host.root), self.firewall_rules(host, "firewall-before")
+        if self.engine(host, "apply", "apply", "--yes", *self.target, self.args.playbook, *self.args.engine_args) != 0:
+            self.fail("apply")
+            return
+        if self.engine(host, "undo", "undo", "--yes", "-v", *self.target, self.args.playbook) not in (0, PARTIAL_UNDO_EXIT_CODE):
+            self.fail("undo")
+            return
+        listed, unlisted = leftovers(original, Snapshot(host.root), (self.output / "undo.log").read_text(errors="replace"))
+        if self.firewall_rules(host, "firewall-after") != original_rules:
+            unlisted["firewall"] = "firewall-before.log and firewall-after.log differ"
+        self.result.update(listed_by_undo=listed, not_restored=unlisted)
+        if unlisted:
+            self.fail("compare")
 
     def verify_ledger(self, host: Host) -> None:
         drift = ["drift", "-v", *self.target, *password_arguments(self.args.engine_args)]
@@ -243,7 +271,8 @@ class Verification:
         counts["drift_exit"] = stages.get("drift", {}).get("exit_code")
         details = " ".join(f"{name}={'-' if count is None else count}" for name, count in counts.items())
         verdict = "ok" if result["ok"] else f"FAILED stage={result['failed_stage']}"
-        print(f"{verdict} {self.args.project / self.args.playbook} {'(plain apply)' if self.args.plain else details}")
+        mode = "(undo)" if self.args.undo else "(plain apply)" if self.args.plain else None
+        print(f"{verdict} {self.args.project / self.args.playbook} {mode or details}")
 
 
 def main() -> int:
