@@ -27,6 +27,7 @@ pub struct Live {
     paint: Paint,
     verbosity: u8,
     quiet: bool,
+    is_plan: bool,
     started: Instant,
     /// The progress bars, if stderr is a terminal.
     bars: Option<MultiProgress>,
@@ -79,7 +80,12 @@ impl Live {
                 }
             });
         }
-        Live { paint, verbosity, quiet, started: Instant::now(), bars, state }
+        Live { paint, verbosity, quiet, is_plan: quiet, started: Instant::now(), bars, state }
+    }
+
+    /// Creates the output for an apply that shows only progress and failures.
+    pub fn for_quiet_apply(verbosity: u8) -> Live {
+        Live { is_plan: false, ..Live::new(verbosity, true) }
     }
 
     /// Lists each task's changes below its result, as `-v` does.
@@ -188,7 +194,9 @@ impl Live {
                 Status::Unreachable => (Paint::red, "unreachable", true),
                 Status::Unknown => (Paint::cyan, "unknown", result.changed != Changed::No),
                 Status::Skipped => (Paint::dim, "skipped", false),
-                Status::Ok if result.changed != Changed::No => (Paint::yellow, "changed", true),
+                Status::Ok if result.changed != Changed::No => {
+                    (Paint::yellow, if self.is_plan { "planned" } else { "changed" }, true)
+                }
                 Status::Ok => (Paint::green, "ok", debug),
             };
         if !is_always_shown && self.verbosity == 0 {

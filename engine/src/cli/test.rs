@@ -253,7 +253,7 @@ impl TestRun<'_> {
 /// its failures.
 fn apply_quietly(session: &Session) -> Result<(Plan, Arc<Run>, String), Vec<Diagnostic>> {
     let (recorder, live) =
-        (Arc::new(Recorder::default()), Arc::new(Live::new(session.verbosity, true)));
+        (Arc::new(Recorder::default()), Arc::new(Live::for_quiet_apply(session.verbosity)));
     let observers: Vec<Arc<dyn Observer>> = vec![recorder.clone(), live.clone()];
     let run = session.run(true, Arc::new(Observers(observers)))?;
     run.claim_hosts();

@@ -23,6 +23,17 @@ fn the_cause_of_a_failure_is_printed_once() {
 }
 
 #[test]
+fn a_verbose_plan_does_not_report_changes_as_made() {
+    let project = Project::with_tasks("\n    - copy: {dest: file, content: x}\n");
+    for (command, status) in
+        [("plan", "planned"), ("apply --yes", "changed"), ("undo --check", "planned")]
+    {
+        let output = shell(&project, &format!("$ENGINE {command} -v 2>&1"));
+        assert!(output.contains(&format!("{status}  localhost")), "{command}: {output}");
+    }
+}
+
+#[test]
 fn a_log_has_no_line_for_each_retry() {
     let task = "\n    - {command: 'true', until: false, retries: 3, delay: 0}\n";
     let project = Project::with_tasks(task);
