@@ -107,6 +107,26 @@ fn install_fetches_the_library_that_modules_need() {
 }
 
 #[test]
+fn a_plugin_that_cannot_import_ansible_explains_what_it_needs() {
+    let project = Project::with_tasks("\n    - debug: {msg: \"{{ lookup('setting') }}\"}\n");
+    project.write("lookup_plugins/setting.py", "import no_such_library\n");
+    let text = run(&project, 3, "apply --yes site.yaml", "off");
+    assert!(text.contains("no_such_library") && !text.contains("engine install"), "{text}");
+
+    project.write("lookup_plugins/setting.py", "import ansible.config.manager\n");
+    let text = run(&project, 3, "apply --yes site.yaml", "off");
+    assert!(text.contains("run `engine install`"), "{text}");
+
+    lock_wheel(&project);
+    run(&project, 0, "install", "wheels");
+    let version_check = "import sys; sys.exit(sys.version_info >= (3, 12))";
+    let is_old = Command::new("/usr/bin/python3").args(["-c", version_check]).status().unwrap();
+    let text = run(&project, 3, "apply --yes site.yaml", "off");
+    assert_eq!(text.contains("needs Python 3.12"), is_old.success(), "{text}");
+    assert!(!text.contains("engine install"), "{text}");
+}
+
+#[test]
 fn a_wheel_with_another_digest_is_not_installed() {
     let project = project_with_module();
     project.write(&format!("wheels/{WHEEL}"), "something else");

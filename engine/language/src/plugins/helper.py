@@ -480,13 +480,24 @@ def done(word, kind, path, name=None, args=(), named=None):
     return bool(result) if kind == 'test' else result
 
 
+def import_advice(error: BaseException) -> str:
+    """Explains how to get a part of ansible-core that the stand-ins lack."""
+    if not isinstance(error, ImportError) or (error.name or '').partition('.')[0] != 'ansible':
+        return ''
+    if fetched and sys.version_info < (3, 12):
+        return '; this part of ansible-core needs Python 3.12 or later on the controller, which has %d.%d' % sys.version_info[:2]
+    if not importlib.machinery.PathFinder.find_spec('ansible'):
+        return '; run `engine install` to fetch ansible-core'
+    return ''
+
+
 def reply(word, request):
     try:
         return ['value', encoded(done(word, *request))]
     except BaseException as error:
         lines = [frame.lineno for frame in traceback.extract_tb(error.__traceback__) if frame.filename == request[1]]
         words = str(getattr(error, 'message', None) or error) or type(error).__name__
-        return ['error', without_secrets(words), lines[-1] if lines else getattr(error, 'lineno', None)]
+        return ['error', without_secrets(words) + import_advice(error), lines[-1] if lines else getattr(error, 'lineno', None)]
 
 
 class StandIns:
