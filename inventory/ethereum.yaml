@@ -1,4 +1,4 @@
-# Three hosts. Set their addresses; the client is packed by playbooks/ethereum/pack ethereumjs.tar.gz
+# Three hosts. Set their addresses, and build the client archive: playbooks/ethereum/pack ethereumjs.tar.gz
 #   engine plan  -i inventory/ethereum.yaml playbooks/ethereum/site.yaml
 #   engine apply -i inventory/ethereum.yaml playbooks/ethereum/site.yaml
 ethereum:
@@ -9,7 +9,7 @@ ethereum:
     ethereum-0:
       ansible_host: 203.0.113.40
       private_ip: 10.0.0.40
-      # The key of its account, for each host: one that is rebuilt without it seals no more. Encrypt it: ansible-vault encrypt_string
+      # Each host's account key. A host that is rebuilt without it can no longer seal. Encrypt it: ansible-vault encrypt_string
       # ethereum_account: !vault …
     ethereum-1:
       ansible_host: 203.0.113.41

@@ -1,4 +1,4 @@
-# Three hosts: an ensemble of ZooKeeper, and a Jubatus cluster on the same hosts. Set their addresses, and where the programs come from.
+# Three hosts that run both a ZooKeeper ensemble and a Jubatus cluster. Set their addresses and the location of the binaries.
 #   engine plan  -i inventory/jubatus.yaml playbooks/jubatus/site.yaml
 #   engine apply -i inventory/jubatus.yaml playbooks/jubatus/site.yaml
 zookeeper:
@@ -15,7 +15,7 @@ zookeeper:
 jubatus:
   vars:
     jubatus_name: demo
-    # A folder of this machine with jubavisor, jubaclassifier and jubaclassifier_proxy; leave it out where the hosts have them.
+    # A controller directory with jubavisor, jubaclassifier and jubaclassifier_proxy. Omit it if the hosts already have them.
     jubatus_programs: "{{ inventory_dir }}/.."
   children:
     zookeeper:

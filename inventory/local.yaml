@@ -1,4 +1,4 @@
-# Four nodes as folders and processes of this machine, without root; the binary is the stand-in that `cargo build --release` makes.
+# Four nodes as local directories and processes, without root. The binary is the mock that `cargo build --release` builds.
 #   engine apply -i inventory/local.yaml
 #   engine apply -i inventory/local.yaml -e loom_state=absent
 loom:
@@ -10,7 +10,7 @@ loom:
     loom_binary: "{{ lookup('first_found', [
         loom_target ~ '/x86_64-unknown-linux-gnu/release/loom', loom_target ~ '/aarch64-unknown-linux-gnu/release/loom'
       ]) }}"
-    # Where the nodes live, and the first of the ports they take.
+    # The nodes' directory, and the first port that they use.
     loom_root: "{{ lookup('env', 'HOME') }}/.local/share/loom"
     loom_home: "{{ loom_root }}/{{ inventory_hostname }}"
     loom_path: "{{ loom_home }}/loom"

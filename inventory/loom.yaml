@@ -1,10 +1,10 @@
-# Four hosts, as in Loom's guide for a multi-node cluster. Set their addresses, and where the binary comes from.
+# Four hosts, as in Loom's guide for a multi-node cluster. Set their addresses and the location of the binary.
 #   engine plan  -i inventory/loom.yaml
 #   engine apply -i inventory/loom.yaml
 loom:
   vars:
     ansible_user: ubuntu
-    # The binary on this machine, or loom_url and loom_checksum.
+    # The binary on the controller. Alternatively, set loom_url and loom_checksum.
     loom_binary: "{{ inventory_dir }}/../loom"
   hosts:
     loom-0:

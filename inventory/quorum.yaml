@@ -1,10 +1,10 @@
-# Three hosts. Set their addresses, and where the programs come from.
+# Three hosts. Set their addresses and the location of the binaries.
 #   engine plan  -i inventory/quorum.yaml playbooks/quorum/site.yaml
 #   engine apply -i inventory/quorum.yaml playbooks/quorum/site.yaml
 quorum:
   vars:
     ansible_user: ubuntu
-    # GoQuorum's programs on this machine.
+    # The GoQuorum binaries on the controller.
     quorum_binary: "{{ inventory_dir }}/../geth"
     quorum_bootnode_binary: "{{ inventory_dir }}/../bootnode"
   hosts:

@@ -1,2 +1,2 @@
-# What `engine apply -i inventory/…` brings up when no playbook is named.
+# The playbook that `engine apply -i inventory/…` runs if none is given.
 - import_playbook: ../playbooks/loom/site.yaml

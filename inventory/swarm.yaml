@@ -5,7 +5,7 @@ swarm:
   vars:
     ansible_user: ubuntu
     stack_image: registry.example.com/app:1
-    # The parts' passwords come from it: a long random text, encrypted by `engine vault encrypt-string -J -p -n cluster_secret`.
+    # The source of the components' passwords: a long random string, encrypted by `engine vault encrypt-string -J -p -n cluster_secret`.
     # cluster_secret: !vault |
   hosts:
     swarm-0:

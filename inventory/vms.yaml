@@ -9,7 +9,7 @@ machines:
     image: debian-13
     memory: 768M
     vars:
-      # The stand-in that `cargo build --release` makes on Linux. On macOS, pass a Linux build: -e loom_binary=PATH
+      # The mock that `cargo build --release` builds on Linux. On macOS, pass a Linux build: -e loom_binary=PATH
       loom_target: "{{ inventory_dir }}/../target"
       loom_binary: "{{ lookup('first_found', [
           loom_target ~ '/x86_64-unknown-linux-gnu/release/loom', loom_target ~ '/aarch64-unknown-linux-gnu/release/loom'

@@ -1,15 +1,15 @@
-# Where the arguments of modules are meant to differ from those that Ansible documents, by the line that
-# `cargo run -p tests --bin arguments` prints; `*` stands for anything.
+# Intentional differences between module arguments and Ansible's documentation, keyed by the line that
+# `cargo run -p tests --bin arguments` prints; `*` is a wildcard.
 
-# Written before the module's name or as its text, not as an argument.
-"* free*form is missing": free-form text stands after the module's name
-"set_fact key_value is missing": stands for any name
+# Written before the module's name or as free-form text, not as an argument.
+"* free*form is missing": free-form text follows the module's name
+"set_fact key_value is missing": a placeholder for any name
 "set_fact cacheable is missing": accepted; set_fact takes any name, so none is listed
 "add_host groups is missing": accepted; add_host takes any name, so none is listed
 "add_host name is missing": accepted; add_host takes any name, so none is listed
-"synchronize _* is missing": set by ansible-playbook for itself
+"synchronize _* is missing": set internally by ansible-playbook
 
-# Names that the documentation forgets, but Ansible accepts.
+# Names that Ansible accepts but does not document.
 "assert fail_msg aliases: *": the action has both names
 "assert msg is no alias": the action has both names
 "command executable is not documented": accepted by both, without effect in command
@@ -19,90 +19,90 @@
 "copy force aliases: *": the old name is still accepted
 "docker_container ignore_image is not documented": older releases had it
 "docker_container purge_networks is not documented": older releases had it
-"docker_image_build * is not documented": arguments of the connection, as in the other modules for Docker
-"docker_stack * is not documented": arguments of the connection, as in the other modules for Docker
+"docker_image_build * is not documented": connection arguments, as in the other Docker modules
+"docker_stack * is not documented": connection arguments, as in the other Docker modules
 "deb822_repository install_python_debian is not documented": newer releases have it
 "deb822_repository exclude is not documented": newer releases have it
 "deb822_repository include is not documented": newer releases have it
 "blockinfile encoding is not documented": newer releases have it
 "stat get_selinux_context is not documented": newer releases have it
 "reboot *_sec is not documented": accepted by the action
-"podman_pod * aliases: *": what containers and pods are both told has the same names
-"import_role role is not documented": another name of name
-"include_role role is not documented": another name of name
-"import_role apply is not documented": refused when the role is imported, with a place
-"dnf use is not documented": another name of use_backend, from package
-"pam_limits * is not documented": attributes of files, which the original takes without naming them
+"podman_pod * aliases: *": options shared by containers and pods have the same names
+"import_role role is not documented": an alias of name
+"include_role role is not documented": an alias of name
+"import_role apply is not documented": rejected when the role is imported, with the source location
+"dnf use is not documented": an alias of use_backend, from package
+"pam_limits * is not documented": file attributes, which Ansible accepts without documenting them
 "package * is not documented": passed on to the host's package manager, as the action does
 "package name aliases: *": the managers' own aliases
 "package name type: *": the managers take lists
 "package state *: *": the managers' own choices and default
 "service * is not documented": passed on to systemd, as the action does
 
-# Gone from Ansible since 2.14, and still in playbooks: accepted with a warning.
+# Removed from Ansible as of 2.14, but still used in playbooks: accepted with a warning.
 "command warn is not documented": without effect
 "shell warn is not documented": without effect
-"stat get_md5 is not documented": returns md5 as it did
+"stat get_md5 is not documented": returns md5 as it previously did
 "get_url sha256sum is not documented": the older form of checksum
 
-# Required or not: files and text are found before the module runs.
-"git dest required: *": not needed where clone is false, which the original checks later too
+# Required arguments: files and content are resolved before the module runs.
+"git dest required: *": not needed if clone is false; Ansible also checks this later
 "unarchive src required: *": the controller fills it in
-"postgresql_query query required: *": without one there is nothing to do
+"postgresql_query query required: *": without a query there is nothing to do
 "template attr*": one list of names for the controller's own actions
-"uri remote_src *": the controller's part
+"uri remote_src *": handled by the controller
 
-# Choices. Where none are listed, the program on the host that is handed the word refuses it, with its own words.
-"virt_net state choices: *": "`undefined` is documented in words only"
-"apt state choices: *": another name of present, as in the other package managers
-"apt upgrade choices: *": truth values are spelled out
-"uri follow_redirects choices: *": truth values are spelled out
-"docker_container pull choices: *": truth values are spelled out
-"ufw logging choices: *": truth values are spelled out
-"htpasswd hash_scheme choices: *": documented in words only
-"openssl_privatekey cipher choices: *": others are refused, the documentation says so in words
-"dnf use_backend *: *": chosen by what is on the host
-"filesystem fstype choices: *": an unknown one is refused by the module
-"hostname use choices: *": accepted; chosen by what is on the host
+# Choices. If none are listed, the program on the host rejects an invalid value with its own error message.
+"virt_net state choices: *": "`undefined` is documented only in the description"
+"apt state choices: *": an alias of present, as in the other package managers
+"apt upgrade choices: *": boolean values are listed explicitly
+"uri follow_redirects choices: *": boolean values are listed explicitly
+"docker_container pull choices: *": boolean values are listed explicitly
+"ufw logging choices: *": boolean values are listed explicitly
+"htpasswd hash_scheme choices: *": documented only in the description
+"openssl_privatekey cipher choices: *": other values are rejected, as the description states
+"dnf use_backend *: *": detected on the host
+"filesystem fstype choices: *": the module rejects an unknown type
+"hostname use choices: *": accepted; detected on the host
 "iptables * choices: *": iptables checks it
 "mysql_db master_data choices: *": mysqldump checks it
-"openssl_* choices: *": accepted; the host's openssl does it
-"x509_certificate * choices: *": accepted; the host's openssl does it
+"openssl_* choices: *": accepted; the host's openssl is used
+"x509_certificate * choices: *": accepted; the host's openssl is used
 "podman_* choices: *": podman checks it
 "nmcli * choices: *": nmcli checks it
 "cloudflare_dns * choices: *": Cloudflare checks it
 "ufw * choices: *": ufw checks it
 "yum_repository * choices: *": written to the repository's file, where dnf checks it
 
-# Defaults that are found, not written.
-"docker_* api_version default: *": asked from the engine
-"docker_* docker_host default: *": the same, after DOCKER_HOST
-"docker_* timeout default: *": the same, after DOCKER_TIMEOUT
-"docker_* tls default: *": the same, after DOCKER_TLS
-"docker_* validate_certs default: *": the same, after DOCKER_TLS_VERIFY
-"docker_login config_path default: *": the same, after DOCKER_CONFIG
+# Defaults that are determined at run time, not declared.
+"docker_* api_version default: *": queried from the Docker daemon
+"docker_* docker_host default: *": the same default, unless DOCKER_HOST is set
+"docker_* timeout default: *": the same default, unless DOCKER_TIMEOUT is set
+"docker_* tls default: *": the same default, unless DOCKER_TLS is set
+"docker_* validate_certs default: *": the same default, unless DOCKER_TLS_VERIFY is set
+"docker_login config_path default: *": the same default, unless DOCKER_CONFIG is set
 "pacman * default: *": without effect unless given
 "podman_container delete_* default: *": without effect unless given
-"sefcontext ftype default: *": "`a`, by its name in the source"
-"postgresql_* login_db default: *": what the original connects to without one
-"user ssh_key_comment default: *": made with the host's name
+"sefcontext ftype default: *": "`a`, listed under its name in the source code"
+"postgresql_* login_db default: *": the database that Ansible connects to if none is given
+"user ssh_key_comment default: *": generated from the host name
 
 # Types.
-"expect timeout type: *": no limit is written as a number below 0; null is not told from one that is not given
-"git umask type: *": a mode may be a number or text
-"docker_container pull type: *": truth values are among its choices
-"capabilities path type: *": "`~` is expanded here"
-"mount_facts mount_binary type: *": null is not told from one that is not given
-"podman_container * type: *": handed to podman as it is written
-"podman_image path type: *": "`~` is expanded here"
-"rabbitmq_* type: *": the original takes text alone
-"sudoers sudoers_path type: *": "`~` is expanded here"
-"selinux configfile type: *": "`~` is expanded here"
-"pacman executable type: *": "`~` is expanded here"
-"pam_limits dest type: *": "`~` is expanded here"
-"copy content type: *": values that are no text are written as JSON
-"* type: \"str\", documented \"path\"": "not there yet: `~` and variables are expanded only in some of these"
+"expect timeout type: *": a negative number means no limit; null is treated as omitted
+"git umask type: *": a mode may be a number or a string
+"docker_container pull type: *": its choices include boolean values
+"capabilities path type: *": engine expands `~`
+"mount_facts mount_binary type: *": null is treated as omitted
+"podman_container * type: *": passed to podman unchanged
+"podman_image path type: *": engine expands `~`
+"rabbitmq_* type: *": Ansible accepts only strings
+"sudoers sudoers_path type: *": engine expands `~`
+"selinux configfile type: *": engine expands `~`
+"pacman executable type: *": engine expands `~`
+"pam_limits dest type: *": engine expands `~`
+"copy content type: *": non-string values are written as JSON
+"* type: \"str\", documented \"path\"": "not implemented yet: `~` and variables are expanded only in some of these arguments"
 
-# Not there yet.
-"podman_* quadlet_* is missing": not there yet
-"uri unix_socket is missing": not there yet
+# Not implemented yet.
+"podman_* quadlet_* is missing": not implemented yet
+"uri unix_socket is missing": not implemented yet

@@ -1,4 +1,4 @@
-# Jubatus' machines are its ZooKeeper ensemble too.
+# The Jubatus machines also form the ZooKeeper ensemble.
 zookeeper:
   children:
     jubatus:

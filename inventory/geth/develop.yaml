@@ -1,4 +1,4 @@
-# develop: a small node of a test network, with JSON-RPC on a port of every machine of the cluster.
+# develop: a small testnet node, with JSON-RPC on a NodePort of every machine in the cluster.
 #   engine plan  -i inventory/geth/develop.yaml playbooks/geth/site.yaml
 #   engine apply -i inventory/geth/develop.yaml playbooks/geth/site.yaml
 geth:
@@ -12,5 +12,5 @@ geth:
       geth_memory: 4Gi
       geth_rpc_service: NodePort
       geth_rpc_api: [eth, net, web3, txpool, debug]
-      # Better from a vault.
+      # Preferably store this secret in a vault.
       geth_jwt: "{{ lookup('env', 'GETH_JWT') }}"

@@ -1,10 +1,10 @@
-# nodetest: a chain of its own on one small node, which only the cluster itself reaches.
+# nodetest: a private chain on one small node, reachable only from inside the cluster.
 #   engine plan  -i inventory/geth/nodetest.yaml playbooks/geth/site.yaml
 #   engine apply -i inventory/geth/nodetest.yaml playbooks/geth/site.yaml
 geth:
   hosts:
     nodetest:
-      # This machine talks to the cluster, by this context of its kubeconfig.
+      # The controller connects to the cluster with this kubeconfig context.
       ansible_connection: local
       geth_context: test
       geth_network: dev

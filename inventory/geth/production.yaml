@@ -1,4 +1,4 @@
-# production: three nodes of the main network, for clients of these networks, and for peers on the internet.
+# production: three mainnet nodes, open to clients in the networks listed below and to peers on the internet.
 #   engine plan  -i inventory/geth/production.yaml playbooks/geth/site.yaml
 #   engine apply -i inventory/geth/production.yaml playbooks/geth/site.yaml
 geth:
@@ -16,5 +16,5 @@ geth:
       geth_rpc_service: LoadBalancer
       geth_rpc_sources: [10.0.0.0/8, 203.0.113.0/24]
       geth_p2p_service: NodePort
-      # Better from a vault.
+      # Preferably store this secret in a vault.
       geth_jwt: "{{ lookup('env', 'GETH_JWT') }}"

@@ -1,4 +1,4 @@
-# qa: two nodes of a test network behind a load balancer that the company's network reaches.
+# qa: two testnet nodes behind a load balancer that is reachable from the company network.
 #   engine plan  -i inventory/geth/qa.yaml playbooks/geth/site.yaml
 #   engine apply -i inventory/geth/qa.yaml playbooks/geth/site.yaml
 geth:
@@ -11,5 +11,5 @@ geth:
       geth_storage: 500Gi
       geth_rpc_service: LoadBalancer
       geth_rpc_sources: [10.0.0.0/8]
-      # Better from a vault.
+      # Preferably store this secret in a vault.
       geth_jwt: "{{ lookup('env', 'GETH_JWT') }}"

@@ -1,4 +1,4 @@
-# staging: one node of the main network, as production has them, which only the cluster itself reaches.
+# staging: one mainnet node, configured as in production, reachable only from inside the cluster.
 #   engine plan  -i inventory/geth/staging.yaml playbooks/geth/site.yaml
 #   engine apply -i inventory/geth/staging.yaml playbooks/geth/site.yaml
 geth:
@@ -12,5 +12,5 @@ geth:
       geth_cpu: "4"
       geth_memory: 16Gi
       geth_options: [--cache=8192]
-      # Better from a vault.
+      # Preferably store this secret in a vault.
       geth_jwt: "{{ lookup('env', 'GETH_JWT') }}"

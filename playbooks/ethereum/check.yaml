@@ -1,4 +1,4 @@
-# Proves that the nodes of the group `ethereum` are connected, have one genesis, and seal one chain.
+# Verifies that the nodes of the `ethereum` group are connected, share a genesis, and seal the same chain.
 - name: Check the Ethereum chain
   hosts: ethereum
   gather_facts: false

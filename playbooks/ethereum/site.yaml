@@ -1,4 +1,4 @@
-# An Ethereum chain that the hosts of the group `ethereum` seal themselves; see README.md beside this file.
+# Deploys an Ethereum chain sealed by the hosts of the `ethereum` group; see README.md in this directory.
 - name: Ethereum chain
   hosts: ethereum
   become: true

@@ -1,4 +1,4 @@
-# Proves that every environment of the group `geth` has the nodes that it shall have, and that they are ready.
+# Verifies that every environment in the `geth` group has the expected nodes, and that they are ready.
 - name: Check geth on Kubernetes
   hosts: geth
   gather_facts: false

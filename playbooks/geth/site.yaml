@@ -1,4 +1,4 @@
-# geth on Kubernetes, an environment for each host of the group `geth`; see README.md beside this file.
+# Deploys geth on Kubernetes, one environment per host of the `geth` group; see README.md in this directory.
 - name: Run geth on Kubernetes
   hosts: geth
   gather_facts: false

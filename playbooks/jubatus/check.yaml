@@ -1,4 +1,4 @@
-# Proves that the ensemble agrees and that the cluster answers.
+# Verifies that the ensemble is consistent and that the cluster responds.
 - name: Check the ZooKeeper ensemble
   hosts: zookeeper
   gather_facts: false

@@ -1,4 +1,4 @@
-# Jubatus on a ZooKeeper ensemble: groups `zookeeper` and `jubatus`; see README.md beside this file.
+# Deploys Jubatus on a ZooKeeper ensemble (groups `zookeeper` and `jubatus`); see README.md in this directory.
 - name: ZooKeeper ensemble
   hosts: zookeeper
   become: true

@@ -1,4 +1,4 @@
-# Tells who is registered in ZooKeeper: the cluster's servers, their proxies and supervisors.
+# Lists the cluster's servers, proxies and supervisors that are registered in ZooKeeper.
 - name: Find the ensemble
   hosts: zookeeper
   gather_facts: false

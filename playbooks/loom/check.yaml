@@ -1,4 +1,4 @@
-# Proves that every node of the group `loom` listens and is connected to all others.
+# Verifies that every node of the `loom` group is listening and connected to all other nodes.
 - name: Check the Loom cluster
   hosts: "{{ 'all' if 'loom' not in groups and groups['all'] | map('extract', hostvars) | selectattr('loom_build', 'defined') | list else 'loom' }}"
   become: true

@@ -1,4 +1,4 @@
-# A Loom cluster out of the hosts of the group `loom`; see README.md beside this file.
+# Deploys a Loom cluster on the hosts of the `loom` group; see README.md in this directory.
 # The inventory of loomnetwork/loom-playbooks has no groups, and is recognised by `loom_build`.
 - name: Loom cluster
   hosts: "{{ 'all' if 'loom' not in groups and groups['all'] | map('extract', hostvars) | selectattr('loom_build', 'defined') | list else 'loom' }}"
@@ -7,7 +7,7 @@
   roles:
     - loom
 
-# One after the other, each waiting for its peers: the cluster stays up when nodes get another build.
+# One node at a time, each waiting for its peers, so that the cluster stays up during an upgrade.
 - name: Run the nodes
   hosts: "{{ 'all' if 'loom' not in groups and groups['all'] | map('extract', hostvars) | selectattr('loom_build', 'defined') | list else 'loom' }}"
   become: true

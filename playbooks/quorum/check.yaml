@@ -1,4 +1,4 @@
-# Proves that the cluster of the group `quorum` works; with a signed transaction, that it makes blocks.
+# Verifies that the cluster in the `quorum` group works and, given a signed transaction, that it produces blocks.
 - name: Check the Quorum cluster
   hosts: quorum
   gather_facts: false

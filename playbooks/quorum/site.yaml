@@ -1,4 +1,4 @@
-# A Quorum cluster on Raft out of the hosts of the group `quorum`; see README.md beside this file.
+# Deploys a Raft-based Quorum cluster on the hosts of the `quorum` group; see README.md in this directory.
 - name: Quorum cluster
   hosts: quorum
   become: true

@@ -1,4 +1,4 @@
-# Proves that the parts of the cluster work, not that they are there.
+# Verifies that the cluster's components work, not just that they are installed.
 - name: Check the enterprise cluster
   hosts: swarm
   become: true

@@ -1,4 +1,4 @@
-# An enterprise cluster on Docker Swarm out of the hosts of the group `swarm`; see README.md beside this file.
+# Deploys an enterprise Docker Swarm cluster on the hosts of the `swarm` group; see README.md in this directory.
 - name: Take down what is to be absent
   hosts: swarm
   become: true
@@ -15,7 +15,7 @@
         - ansible_play_hosts | map('extract', hostvars) | map(attribute='cluster_state', default='present') | select('equalto', 'absent')
           | list | length > 0
 
-    # Who leaves the swarm ends its containers, which use all else.
+    # Leaving the swarm stops the host's containers, which depend on all other components.
     - name: Remove the parts
       include_role:
         name: "{{ item }}"

@@ -1,58 +1,58 @@
-# What stays different between ansible-core and engine in the tables of `modules/`, and why.
+# Known differences between ansible-core and engine in the tables of `modules/`, with their reasons.
 - module: "*"
   keys: ["*.exception"]
   reason: A failure's Python traceback; engine has no Python.
 - module: "*"
   keys: ["*.start", "*.end", "*.delta", "*.atime", "*.mtime", "*.ctime", "*.inode", "*.dev", "*.elapsed"]
-  reason: When and where it ran.
+  reason: These values depend on when and where the task ran.
 - module: "*"
   keys: ["*.diff", "*.diff.*"]
-  reason: What people look at. engine returns `diff` where `--diff` or the keyword asks for it, and in its own words.
+  reason: Diffs are for display. engine returns `diff` in its own format, if `--diff` or the keyword requests it.
 - module: "*"
   keys: ["*.msg", "*.stdout", "*.stderr", "*.stdout_lines*", "*.stderr_lines*", "*.rc", "*.cmd"]
   failing: true
-  reason: Failures are told in engine's words, with what a program said beside them; what is compared is that both fail.
+  reason: engine uses its own error messages and includes the program's output; the test only checks that both fail.
 - module: "*"
   keys: ["check.*"]
   failing: true
-  reason: A plan finds what will fail, where ansible-core's check mode says that all will be well or does not get so far.
+  reason: A plan predicts failures for which ansible-core's check mode reports success or stops earlier.
 - module: "*"
   keys: ["check.*"]
   only: engine
-  reason: A plan knows what will be there, where ansible-core's check mode leaves values out.
+  reason: A plan predicts values that ansible-core's check mode omits.
 - module: "*"
   keys: ["*"]
   failing: true
   only: engine
-  reason: A failure carries what was found out until then.
+  reason: A failed result includes the values gathered before the failure.
 - module: "*"
   keys: ["*.warnings*"]
   only: ansible
-  reason: Warnings about Python interpreters, temporary folders of other users and the wording of tasks.
+  reason: Warnings about Python interpreters, other users' temporary directories and task syntax.
 - module: "*"
   keys: ["check.gid", "check.group", "check.mode", "check.owner", "check.size", "check.state", "check.uid"]
-  reason: A plan tells what a file will be; ansible-core's check mode tells what it is.
+  reason: A plan reports a file's future state; ansible-core's check mode reports its current state.
 - module: "*"
   keys: ["*.gid", "*.group", "*.mode", "*.owner", "*.size", "*.state", "*.uid", "*.details", "*.path", "*.dest", "*.checksum", "*.exit_status"]
   failing: true
   only: ansible
-  reason: A failure's message says where it happened; what the file was like before is not repeated.
+  reason: The error message gives the location; the file's previous state is not returned.
 - module: "*"
   keys: ["*.md5sum", "*.msg", "*.path"]
   only: engine
-  reason: engine returns them whether or not something changed, ansible-core only at times.
+  reason: engine returns these keys whether or not something changed, ansible-core only sometimes.
 - module: "*"
   keys: ["*.src"]
-  reason: The controller's temporary file; engine makes none.
+  reason: The controller's temporary file; engine creates none.
 - module: "stat"
   keys: ["*.stat.mimetype", "*.stat.charset"]
-  reason: ansible-core asks the program `file`, which the hosts do not have; engine looks itself.
+  reason: ansible-core runs `file`, which the hosts do not have; engine inspects the file itself.
 - module: "stat"
   keys: ["*.stat.attr_flags", "*.stat.attributes*", "*.stat.version"]
-  reason: ansible-core asks `lsattr`, which does not work on the hosts' overlay; engine asks the kernel. `version` is not looked up.
+  reason: ansible-core runs `lsattr`, which does not work on the hosts' overlay; engine queries the kernel. `version` is not looked up.
 - module: "apt"
   keys: ["*.stdout*", "*.stderr*", "*.cache_update_time", "*.cache_updated"]
-  reason: What apt prints names sizes and times; ansible-core fetches lists through Python.
+  reason: apt's output includes sizes and times; ansible-core fetches package lists through Python.
 - module: "apt"
   keys: ["*.msg"]
   only: ansible
@@ -63,18 +63,18 @@
 - module: "*"
   keys: ["*.gid", "*.group", "*.mode", "*.owner", "*.size", "*.state", "*.uid"]
   only: engine
-  reason: engine describes the file also where ansible-core returns nothing of it.
+  reason: engine returns the file's attributes even if ansible-core returns none.
 - module: "package"
   keys: ["*.stdout*", "*.stderr*", "*.cache_update_time", "*.cache_updated"]
-  reason: The same as of `apt`, which it calls.
+  reason: The same as for `apt`, which this module calls.
 - module: "apt"
   case: 22
   keys: ["*"]
-  reason: engine takes the path of a .deb as a name too, as apt-get does; ansible-core wants `deb`.
+  reason: engine also accepts the path of a .deb as a name, as apt-get does; ansible-core requires `deb`.
 - module: "apt"
   case: 23
   keys: ["*.changed"]
-  reason: engine tells of every fetch of package lists; ansible-core only where a time stamp of apt moved.
+  reason: engine reports every package list update; ansible-core only if an apt timestamp changed.
 - module: "cron"
   case: 15
   keys: ["*.backup_file"]
@@ -82,43 +82,43 @@
 - module: "apt"
   case: 20
   keys: ["host"]
-  reason: What a local package needs is marked as installed automatically, as apt-get does by itself.
+  reason: A local package's dependencies are marked as automatically installed, as apt-get does.
 - module: "role ssh_hardening"
   keys: ["after.*/etc/ssh/ssh_host_rsa_key*"]
-  reason: The role has a new key made.
+  reason: The role generates a new key.
 - module: "role ssh_hardening"
   keys: ["after.*/etc/pam.d/sshd*"]
-  reason: engine leaves the lines of other rules as they are, and writes no time into the file.
+  reason: engine leaves other rules' lines unchanged, and writes no timestamp to the file.
 - module: "role hardening"
   keys: ["after.*/etc/ssh/ssh_host_*_key*", "after.*/var/lib/rkhunter/db/*", "after.*/etc/pam.d/sshd*"]
-  reason: The role has new keys made; rkhunter writes down times and inodes; `pamd` writes a time into its file, which engine does not.
+  reason: The role generates new keys; rkhunter records times and inodes; `pamd` writes a timestamp to its file, which engine does not.
 - module: "role hardening"
   keys: ["after.*/etc/postfix/main.cf: 100644 0:0 *", "after.*/var/lib/postfix/*", "after.*/var/spool/postfix/*", "after.*/etc/aliases.db*"]
-  reason: Postfix is configured with the host's name, and has a certificate, databases and process numbers of its own.
+  reason: Postfix is configured with the host name, and its certificate, databases and PIDs differ between hosts.
 - module: "role postfix"
   keys: ["after.*/etc/postfix/main.cf: 100644 0:0 *", "after.*/var/lib/postfix/*", "after.*/var/spool/postfix/*", "after.*/etc/aliases.db*"]
-  reason: Postfix is configured with the host's name, and has a certificate, databases and process numbers of its own.
+  reason: Postfix is configured with the host name, and its certificate, databases and PIDs differ between hosts.
 - module: "role samba"
   keys: ["after.*/var/lib/samba/private/secrets.tdb*"]
-  reason: Samba makes its keys anew.
+  reason: Samba generates new keys.
 - module: "role fail2ban"
   keys: ["after.*/var/lib/fail2ban/fail2ban.sqlite3*"]
-  reason: A database with times.
+  reason: The database contains timestamps.
 - module: "role users"
   keys: ["after.*/etc/shadow-*"]
-  reason: engine sets passwords in a step of its own, so that no hash stands on a command line; the older copy is the one before it.
+  reason: engine sets passwords in a separate step, so that no hash appears on a command line; the backup file predates that step.
 - module: "role ntp"
   keys: ["after.*/etc/timezone*"]
-  reason: engine keeps /etc/timezone in step with the zone set, which timedatectl leaves behind.
+  reason: engine updates /etc/timezone to match the time zone; timedatectl does not.
 - module: "apt"
   case: 35
   keys: ["*.changed"]
-  reason: engine looks whether there is anything to clean; ansible-core says changed each time.
+  reason: engine checks whether there is anything to clean; ansible-core always reports changed.
 - module: "apt_repository"
   case: 9
   keys: ["*.changed"]
   failing: true
-  reason: Both fail to fetch lists; engine tells that it had added the repository, and has taken it out again.
+  reason: Both fail to fetch package lists; engine reports that it added the repository and removed it again.
 - module: "blockinfile"
   case: 17
   keys: ["check.*"]
@@ -126,113 +126,113 @@
 - module: "blockinfile"
   case: 14
   keys: ["*.msg"]
-  reason: What a file is made with is no change of its attributes to engine.
+  reason: engine does not report a new file's initial attributes as a change.
 - module: "community.general.timezone"
   keys: ["host", "*.changed", "*.msg"]
-  reason: engine keeps /etc/timezone in step with the zone set, which timedatectl leaves behind, and runs no program for it.
+  reason: engine updates /etc/timezone to match the time zone, which timedatectl does not, and runs no program to do so.
 - module: "community.general.filesystem"
   keys: ["*.msg", "*.err"]
   only: ansible
-  reason: What the programs print that make and resize file systems.
+  reason: The output of the programs that create and resize file systems.
 - module: "community.general.modprobe"
   keys: ["*"]
-  reason: The hosts have no modules, not even /proc/modules, without which the original fails.
+  reason: The hosts have no kernel modules and no /proc/modules, without which Ansible fails.
 - module: "community.general.pamd"
   keys: ["host"]
-  reason: engine leaves the lines of other rules as they are, and writes no time into the file.
+  reason: engine leaves other rules' lines unchanged, and writes no timestamp to the file.
 - module: "community.general.archive"
   keys: ["check.archived*", "check.dest_state"]
-  reason: A plan tells what will be packed; ansible-core's check mode tells nothing of it.
+  reason: A plan reports what will be archived; ansible-core's check mode does not.
 - module: "community.general.archive"
   keys: ["*.archived.*", "*.expanded_paths.*", "*.size"]
-  reason: engine packs by name, ansible-core in the order the folder happens to have; tar of Python fills up to 10 KiB.
+  reason: engine archives in name order, ansible-core in directory order; Python's tar pads to 10 KiB.
 - module: "community.general.xml"
   keys: ["*.actions.*"]
   only: engine
-  reason: engine tells what it was asked for each time; ansible-core not where only the layout changes.
+  reason: engine always returns the requested actions; ansible-core omits them if only the formatting changes.
 - module: "community.general.xml"
   case: 25
   keys: ["*"]
-  reason: engine takes the prefixes of `namespaces` in names of children, which the original refuses.
+  reason: engine accepts prefixes from `namespaces` in child names, which Ansible rejects.
 - module: "community.general.xml"
   case: 27
   keys: ["check.*"]
-  reason: A text is no part of the host; that the task answers another one shows when it runs.
+  reason: A string is not host state; the task reports the modified string only when it runs.
 - module: "add_host"
   case: 2
   keys: ["*.host_vars*"]
-  reason: ansible-core leaves the other name `group` of its argument among the host's variables.
+  reason: ansible-core leaves the argument alias `group` in the host's variables.
 - module: "async_status"
   keys: ["*.results_file", "*.erased"]
   only: ansible
-  reason: engine keeps what became of a job in one place of its own, and names no file.
+  reason: engine stores job results in its own single location, and returns no file name.
 - module: "community.crypto.openssh_keypair"
   keys: ["*.fingerprint", "*.public_key"]
   reason: Keys are random.
 - module: "community.crypto.openssh_keypair"
   keys: ["check.comment"]
-  reason: A plan tells the comment that the key will have; the original's check mode the one it has.
+  reason: A plan reports the key's future comment; Ansible's check mode reports the current comment.
 - module: "community.crypto.openssh_keypair"
   case: 1
   keys: ["second.*"]
-  reason: The original cannot read a key again that it has made readable for others; engine can.
+  reason: Ansible cannot reread a key that it has made readable by others; engine can.
 - module: "community.crypto.openssh_keypair"
   case: 12
   keys: ["second.*", "host"]
-  reason: The original leaves the new key with the mode of the file that it replaces, and then refuses to read it; engine closes it.
+  reason: Ansible gives the new key the mode of the replaced file, and then refuses to read it; engine restricts the mode.
 - module: "community.crypto.openssh_keypair"
   case: 16
   keys: ["*.name"]
-  reason: A failure's message names the folder.
+  reason: The error message names the directory.
 - module: "community.general.filesize"
   keys: ["*.cmd", "*.rc", "*.stderr*", "*.stdout*"]
-  reason: What `dd` says, which engine runs only where something is to be written.
+  reason: The output of `dd`, which engine runs only if there is data to write.
 - module: "include_vars"
   keys: ["*.ansible_facts.three"]
-  reason: engine shows variables as they are written in the file; their templates are filled in where they are used.
+  reason: engine returns variables as written in the file; their templates are rendered on use.
 - module: "include_vars"
   keys: ["*.ansible_facts.inside"]
   failing: true
-  reason: A failure includes nothing.
+  reason: A failed task includes no variables.
 - module: "include_vars"
   keys: ["*.message"]
   failing: true
-  reason: The folders that were searched are listed in engine's order, each once.
+  reason: The searched directories are listed in engine's order, without duplicates.
 - module: "mount_facts"
   keys: ["*.warnings*"]
-  reason: Warnings of mounts at the same place are told in engine's words.
+  reason: engine words its warnings about duplicate mount points differently.
 - module: "pause"
   keys: ["*.stop", "*.stdout*", "*.stderr_lines"]
-  reason: When it ended and how long it took; ansible-core waits a second where none is asked for.
+  reason: The end time and duration; ansible-core waits one second if zero is requested.
 - module: "pause"
   keys: ["check.*"]
   only: ansible
   reason: A plan does not wait.
 - module: "raw"
   keys: ["*.stdout", "*.stderr*"]
-  reason: ansible-core runs it in a terminal, which ends lines with a carriage return and says that the connection was closed.
+  reason: ansible-core uses a terminal, which adds carriage returns and a message that the connection was closed.
 - module: "setup"
   keys: ["*.ansible_virtualization_tech_guest.*"]
-  reason: ansible-core also names systemd-nspawn, which the hosts run in, by a file of systemd.
+  reason: ansible-core also detects systemd-nspawn, which the hosts run in, from a systemd file.
 - module: "subversion"
   keys: ["check.*"]
-  reason: A plan looks into the repository and tells what would change; ansible-core's check mode guesses it from the revisions.
+  reason: A plan queries the repository and reports what would change; ansible-core's check mode guesses from the revisions.
 - module: "subversion"
   case: 6
   keys: ["*.changed"]
-  reason: ansible-core says unchanged after it has switched to another folder of the same revision.
+  reason: ansible-core reports no change after switching to another directory at the same revision.
 - module: "subversion"
   case: 11
   keys: ["first.*"]
-  reason: ansible-core takes the files that a folder had before `in_place` for changes to the working copy.
+  reason: ansible-core treats files that existed before `in_place` as modifications to the working copy.
 - module: "subversion"
   case: 12
   keys: ["first.*"]
-  reason: ansible-core says unchanged though it has made the folder a working copy.
+  reason: ansible-core reports no change although it turned the directory into a working copy.
 - module: "subversion"
   case: 16
   keys: ["*"]
-  reason: ansible-core does not find its own working copy again in a folder with an @ in its name.
+  reason: ansible-core does not recognise its own working copy in a directory with an @ in its name.
 - module: "wait_for_connection"
   keys: ["check.skipped"]
   only: ansible
@@ -244,18 +244,18 @@
 - module: "yum_repository"
   case: 15
   keys: ["*.state"]
-  reason: ansible-core hides a password of one letter wherever that letter stands.
+  reason: ansible-core redacts a one-letter password wherever that letter appears.
 - module: "yum_repository"
   case: 16
   keys: ["second.changed"]
-  reason: ansible-core sets attributes each time where the file system keeps none.
+  reason: ansible-core sets attributes on every run if the file system does not store them.
 - module: "dnf"
   keys: ["check.msg"]
-  reason: ansible-core's check mode says there that it is one.
+  reason: ansible-core returns a check mode notice in this key.
 - module: "dnf"
   keys: ["*.failures.0"]
   failing: true
-  reason: What the host's dnf finds wrong stands in the message.
+  reason: The message includes the error from the host's dnf.
 - module: "dnf"
   case: 31
   keys: ["*.results*"]
@@ -263,7 +263,7 @@
 - module: "dnf"
   case: 40
   keys: ["*.results*"]
-  reason: ansible-core also lists groups, whether or not it installed something of them.
+  reason: ansible-core also lists groups, whether or not it installed any of their packages.
 - module: "dnf"
   case: 46
   keys: ["*.results*"]
@@ -271,110 +271,110 @@
 - module: "dnf"
   case: 56
   keys: ["second.*"]
-  reason: engine fetches a package into a folder once; ansible-core says each time that it did.
+  reason: engine downloads a package to a directory once; ansible-core reports a download on every run.
 - module: "*"
   keys: ["*.changed"]
   failing: true
-  reason: What engine had begun to change when it failed counts as changed.
+  reason: engine reports changed if it fails after a partial change.
 - module: "*"
   keys: ["*.name", "*.url", "*.checksum_dest", "*.checksum_src", "*.after", "*.before", "*.age"]
   failing: true
   only: ansible
-  reason: A failure does not repeat what it was asked for.
+  reason: A failed result does not repeat the arguments.
 - module: "get_url"
   keys: ["check.checksum_src"]
-  reason: ansible-core's check mode asks for headers alone, and tells the checksum of nothing.
+  reason: ansible-core's check mode requests only the headers, and returns the checksum of empty content.
 - module: "get_url"
   keys: ["check.changed", "check.failed", "check.dest", "check.checksum_dest", "check.url"]
-  reason: A plan does not fail for a server that does not answer yet.
+  reason: A plan does not fail if a server is not responding yet.
 - module: "uri"
   keys: ["check.*"]
-  reason: A plan sends requests that only ask, and shows the others; ansible-core's check mode sends none.
+  reason: A plan sends read-only requests and displays the others; ansible-core's check mode sends none.
 - module: "uri"
   keys: ["second.changed"]
-  reason: ansible-core says changed each time it downloads, also where the file is the same.
+  reason: ansible-core reports changed for every download, even if the file is identical.
 - module: "uri"
   keys: ["*.cookies", "*.cookies_string"]
   only: engine
-  reason: ansible-core leaves them out where the status is an error that was expected.
+  reason: ansible-core omits these keys for an expected error status.
 - module: "uri"
   case: 3
   keys: ["*.json.body", "*.json.headers.content-length", "*.content_length", "*.msg"]
-  reason: engine writes JSON without blanks.
+  reason: engine writes JSON without spaces.
 - module: "copy"
   keys: ["check.changed", "check.failed"]
-  reason: A plan validates what it would write, and sees folders that are missing; ansible-core's check mode does not.
+  reason: A plan validates what it would write, and detects missing directories; ansible-core's check mode does not.
 - module: "copy"
   keys: ["*.checksum", "*.md5sum"]
   only: ansible
-  reason: Of folders ansible-core returns them without a value.
+  reason: For directories, ansible-core returns these keys without a value.
 - module: "copy"
   case: 25
   keys: ["second.changed", "host"]
-  reason: ansible-core leaves out links that stand beside the files of a folder it copies on the host, and says changed each time.
+  reason: ansible-core skips symlinks next to the files of a directory that it copies on the host, and always reports changed.
 - module: "copy"
   case: 28
   keys: ["host"]
-  reason: ansible-core writes the file before it reads the mode that is wrong.
+  reason: ansible-core writes the file before it parses the invalid mode.
 - module: "copy"
   case: 32
   keys: ["second.changed"]
   reason: ansible-core sets attributes each time, as `lsattr` does not work on the hosts.
 - module: "find"
   keys: ["*.warnings*", "*.msg", "*.skipped_paths*"]
-  reason: What could not be read is told in engine's words.
+  reason: engine words its read errors differently.
 - module: "git"
   keys: ["*.submodules_changed"]
   only: ansible
-  reason: Submodules are changes of their own.
+  reason: Submodules are reported as separate changes.
 - module: "git"
   keys: ["check.*"]
-  reason: A plan asks the repository for the version.
+  reason: A plan queries the repository for the version.
 - module: "git"
   case: 4
   keys: ["host"]
-  reason: engine clones nothing where the version is not to be had.
+  reason: engine clones nothing if the version is unavailable.
 - module: "git"
   keys: ["after.*known_hosts*"]
-  reason: Each host has keys of its own.
+  reason: Each host has its own keys.
 - module: "copy"
   keys: ["*.dest"]
-  reason: Of folders ansible-core repeats the path as the task writes it, engine where it has copied to.
+  reason: For directories, ansible-core returns the path as given in the task; engine returns the actual destination.
 - module: "pip"
   keys: ["*.cmd*", "*.stdout*", "*.stderr*"]
-  reason: engine runs pip only where something is to change, as pip instead of pip3, from another folder.
+  reason: engine runs pip only if a change is needed, as pip instead of pip3, and from a different directory.
 - module: "s*"
   keys: ["*.status.*Timestamp*", "*.status.*PID", "*.status.ExecStart*", "*.status.ControlGroupId", "*.status.InvocationID"]
-  reason: When a service began, and as which process.
+  reason: The service's start time and PID.
 - module: "s*"
   keys: ["*.status.After", "*.status.Before", "*.status.Requires", "*.status.Wants*"]
-  reason: systemd tells them in another order each time.
+  reason: systemd lists these values in a different order each time.
 - module: "service"
   case: 11
   keys: ["*"]
-  reason: A service that ends as soon as it has started is a failure to engine; ansible-core believes that it runs.
+  reason: engine fails if a service exits immediately after starting; ansible-core reports it as running.
 - module: "lineinfile"
   keys: ["check.*", "*.found", "*.msg"]
-  reason: A plan validates, and names the copy it would keep; what a new file is made with is no change of its attributes.
+  reason: A plan validates and names the backup it would create; a new file's initial attributes are not a change.
 - module: "systemd"
   case: 21
   keys: ["*.status.Job"]
-  reason: Each host counts its own jobs.
+  reason: Job IDs differ between hosts.
 - module: "command"
   case: 18
   keys: ["*.warnings.0"]
-  reason: The same warning in other words.
+  reason: The same warning, worded differently.
 - module: "blockinfile"
   case: 20
   keys: ["*.changed", "*.failed", "*.msg", "host"]
-  reason: With markers that are alike, ansible-core inserts the block again at each run; engine refuses them.
+  reason: With identical markers, ansible-core inserts the block again on every run; engine rejects them.
 - module: "blockinfile"
   case: 21
   keys: ["check.msg"]
-  reason: Who writes a file anew that is another user's owns it afterwards; a plan says so.
+  reason: Rewriting another user's file makes the writer its owner; a plan reports this.
 - module: "template"
   keys: ["check.changed", "check.failed"]
-  reason: A plan validates what it would write, and sees folders that are missing; ansible-core's check mode does not.
+  reason: A plan validates what it would write, and detects missing directories; ansible-core's check mode does not.
 - module: "gather_facts"
   keys: ["*.failed_modules*", "*.ansible_facts"]
   failing: true
@@ -382,47 +382,47 @@
 - module: "cron"
   case: 9
   keys: ["first.envs", "first.jobs", "first.state"]
-  reason: Of a crontab's last job engine lists what is left; ansible-core says that the file is gone.
+  reason: After removing a crontab's last job, engine lists what remains; ansible-core reports that the file was removed.
 - module: "iptables"
   keys: ["*.wait"]
   only: ansible
-  reason: It has no value unless it is given.
+  reason: The key has no value unless the argument is given.
 - module: "iptables"
   case: 11
   keys: ["second.changed"]
-  reason: An empty chain is not emptied again.
+  reason: An empty chain is not flushed again.
 - module: "iptables"
   case: 26
   keys: ["check.*"]
-  reason: What iptables refuses shows when it runs.
+  reason: iptables errors appear only when the task runs.
 - module: "community.docker.docker_container"
   keys: ["*.container", "*.container.*"]
-  reason: What `docker inspect` says is compared on the host, without its names and times.
+  reason: The output of `docker inspect` is compared on the host, excluding names and times.
 - module: "community.docker.docker_container"
   keys: ["check.*"]
-  reason: The original's check mode lists what it would send to the engine.
+  reason: Ansible's check mode lists what it would send to the Docker daemon.
 - module: "reboot"
   keys: ["*.rebooted", "*.reboot"]
   failing: true
-  reason: engine says that a host has rebooted once it has seen it back.
+  reason: engine reports a host as rebooted only once it is reachable again.
 - module: "reboot"
   case: 11
   keys: ["*"]
-  reason: engine takes the older names of these arguments, which ansible-core refuses.
+  reason: engine accepts the older names of these arguments, which ansible-core rejects.
 - module: "user"
   keys: ["*.stderr*", "*.stdout*"]
   only: ansible
-  reason: What useradd, usermod and userdel say.
+  reason: The output of useradd, usermod and userdel.
 - module: "user"
   keys: ["check.comment", "check.home", "check.shell"]
-  reason: A plan tells what the user will be; ansible-core's check mode tells what it is.
+  reason: A plan reports the user's future state; ansible-core's check mode reports the current state.
 - module: "user"
   keys: ["*.ssh_fingerprint", "*.ssh_public_key"]
-  reason: Keys are random, and their comment names who made them.
+  reason: Keys are random, and their comment names the tool that generated them.
 - module: "user"
   case: 27
   keys: ["*"]
-  reason: ansible-core needs the programs of libuser for `local`; engine always writes the host's own files.
+  reason: ansible-core needs the libuser tools for `local`; engine always writes the host's local files.
 - module: "user"
   case: 29
   keys: ["second.changed"]
@@ -430,38 +430,38 @@
 - module: "file"
   case: 6
   keys: ["check.changed"]
-  reason: Linux keeps no mode for a link; ansible-core's check mode says that it would change.
+  reason: Linux stores no mode for a symlink; ansible-core's check mode reports a change.
 - module: "file"
   case: 15
   keys: ["check.*"]
-  reason: A plan sees folders that are missing; ansible-core's check mode does not.
+  reason: A plan detects missing directories; ansible-core's check mode does not.
 - module: "file"
   case: 31
   keys: ["*"]
-  reason: engine makes the file that a link leads to; ansible-core fails to touch what is not there.
+  reason: engine creates the symlink's target; ansible-core fails to touch a missing target.
 - module: "file"
   case: 35
   keys: ["*.changed"]
-  reason: ansible-core sets attributes each time, as `lsattr` does not tell them on the hosts' overlay.
+  reason: ansible-core sets attributes on every run, as `lsattr` does not report them on the hosts' overlay.
 - module: "community.docker.docker_network"
   keys: ["*.network", "*.network.*", "*.actions", "*.actions.*"]
-  reason: What `docker network inspect` says is compared on the host, without its names and times.
+  reason: The output of `docker network inspect` is compared on the host, excluding names and times.
 - module: "blockinfile"
   case: 36
   keys: ["host", "*.msg"]
-  reason: Who writes a file anew that is another group's gives it his own, and a plan says so; ansible-core also takes away what others may read.
+  reason: Rewriting another group's file gives it the writer's group, which a plan reports; ansible-core also removes read access for others.
 - module: "lineinfile"
   case: 21
   keys: ["second.changed", "host"]
-  reason: engine finds a text of several lines again; ansible-core adds it at each run.
+  reason: engine recognises an existing multi-line string; ansible-core adds it on every run.
 - module: "lineinfile"
   case: 46
   keys: ["host"]
-  reason: ansible-core takes away what others may read when the group changes.
+  reason: ansible-core removes read access for others when the group changes.
 - module: "lineinfile"
   case: 45
   keys: ["first.backup"]
-  reason: The copy stands beside the file that a link leads to.
+  reason: The backup is created next to the symlink's target.
 - module: "lineinfile"
   case: 48
   keys: ["host"]
@@ -469,7 +469,7 @@
 - module: "copy"
   case: 49
   keys: ["host", "*.mode"]
-  reason: ansible-core changes what others may do with the file when its group changes.
+  reason: ansible-core changes the permissions for others when the file's group changes.
 - module: "copy"
   case: 53
   keys: ["host"]
@@ -477,31 +477,31 @@
 - module: "file"
   case: 47
   keys: ["second.changed"]
-  reason: ansible-core sets attributes each time, as `lsattr` does not tell them on the hosts' overlay.
+  reason: ansible-core sets attributes on every run, as `lsattr` does not report them on the hosts' overlay.
 - module: "file"
   case: 49
   keys: ["second.changed"]
-  reason: ansible-core sets attributes each time, as `lsattr` does not tell them on the hosts' overlay.
+  reason: ansible-core sets attributes on every run, as `lsattr` does not report them on the hosts' overlay.
 - module: "file"
   case: 50
   keys: ["second.changed"]
-  reason: ansible-core sets attributes each time, as `lsattr` does not tell them on the hosts' overlay.
+  reason: ansible-core sets attributes on every run, as `lsattr` does not report them on the hosts' overlay.
 - module: "file"
   case: 51
   keys: ["second.changed"]
-  reason: ansible-core sets attributes each time, as `lsattr` does not tell them on the hosts' overlay.
+  reason: ansible-core sets attributes on every run, as `lsattr` does not report them on the hosts' overlay.
 - module: "file"
   case: 52
   keys: ["check.*"]
-  reason: A plan knows the letters that attributes have.
+  reason: A plan validates attribute letters.
 - module: "find"
   case: 21
   keys: ["*.examined"]
-  reason: engine has looked at one file more when it has found enough.
+  reason: engine has examined one more file when it reaches the limit.
 - module: "find"
   case: 36
   keys: ["*"]
-  reason: ansible-core finds nothing by an expression that cannot be read; engine says what is wrong with it.
+  reason: ansible-core finds nothing for an invalid expression; engine reports the error.
 - module: "cron"
   case: 31
   keys: ["*.backup_file"]
@@ -509,7 +509,7 @@
 - module: "apt_repository"
   case: 12
   keys: ["check.*"]
-  reason: A plan does not fail for a server that does not answer yet.
+  reason: A plan does not fail if a server is not responding yet.
 - module: "debconf"
   case: 6
   keys: ["*.current.*"]
@@ -520,15 +520,15 @@
   reason: ansible-core fails to write a number.
 - module: "get_url"
   keys: ["check.msg"]
-  reason: A plan tells what it has seen of the server, and does not fail for it yet.
+  reason: A plan reports the server's response, and does not fail because of it yet.
 - module: "get_url"
   case: 10
   keys: ["second.checksum*"]
-  reason: A file that is left alone is not read again.
+  reason: An unchanged file is not read again.
 - module: "get_url"
   case: 18
   keys: ["*"]
-  reason: The server answers with the names of headers as they came; engine sends them as they are written.
+  reason: The server echoes header names as received; engine sends them as written.
 - module: "get_url"
   case: 26
   keys: ["*"]
@@ -536,97 +536,97 @@
 - module: "git"
   case: 12
   keys: ["first.msg"]
-  reason: engine shows what it took away as changes.
+  reason: engine reports what it discarded as changes.
 - module: "group"
   case: 9
   keys: ["*"]
-  reason: ansible-core needs the programs of libuser for `local`; engine always writes the host's own files.
+  reason: ansible-core needs the libuser tools for `local`; engine always writes the host's local files.
 - module: "group"
   case: 17
   keys: ["check.*"]
-  reason: A plan knows the numbers that groups have.
+  reason: A plan checks the existing GIDs.
 - module: "group"
   case: 20
   keys: ["*"]
-  reason: ansible-core needs the programs of libuser for `local`; engine always writes the host's own files.
+  reason: ansible-core needs the libuser tools for `local`; engine always writes the host's local files.
 - module: "group"
   case: 21
   keys: ["*"]
-  reason: ansible-core needs the programs of libuser for `local`; engine always writes the host's own files.
+  reason: ansible-core needs the libuser tools for `local`; engine always writes the host's local files.
 - module: "s*"
   keys: ["*.status.ExecReload*"]
-  reason: When a service was told to read its configuration again.
+  reason: The time of the service's reload.
 - module: "systemd"
   case: 16
   keys: ["*"]
-  reason: A service that ends as soon as it has started is a failure to engine; ansible-core believes that it runs.
+  reason: engine fails if a service exits immediately after starting; ansible-core reports it as running.
 - module: "hostname"
   keys: ["check.*"]
-  reason: A plan tells the names that the host will have, and which are none.
+  reason: A plan reports the host's future names, and detects invalid names.
 - module: "hostname"
   case: 4
   keys: ["*"]
-  reason: engine sets the name in one way, whatever `use` says; ansible-core's generic one cannot.
+  reason: engine always sets the name the same way, regardless of `use`; ansible-core's generic strategy cannot set it.
 - module: "hostname"
   case: 5
   keys: ["host"]
-  reason: engine refuses what cannot be a name; systemd leaves out its blanks.
+  reason: engine rejects an invalid name; systemd strips its spaces.
 - module: "replace"
   keys: ["check.*"]
-  reason: A plan validates what it would write, and says that a file that is written anew becomes the user's own.
+  reason: A plan validates what it would write, and reports that the user will own the rewritten file.
 - module: "replace"
   case: 26
   keys: ["first.msg", "host"]
-  reason: Who writes a file anew that is another group's gives it his own; ansible-core also takes away what others may read.
+  reason: Rewriting another group's file gives it the writer's group; ansible-core also removes read access for others.
 - module: "stat"
   case: 15
   keys: ["*"]
-  reason: What lies beneath a file is not there.
+  reason: A path below a regular file does not exist.
 - module: "template"
   case: 16
   keys: ["second.changed"]
-  reason: ansible-core sets attributes each time, as `lsattr` does not tell them on the hosts' overlay.
+  reason: ansible-core sets attributes on every run, as `lsattr` does not report them on the hosts' overlay.
 - module: "template"
   case: 20
   keys: ["host"]
-  reason: ansible-core writes the file before it reads the mode that is wrong.
+  reason: ansible-core writes the file before it parses the invalid mode.
 - module: "template"
   case: 24
   keys: ["*.mode", "host"]
-  reason: ansible-core changes what others may do with the file when its group changes.
+  reason: ansible-core changes the permissions for others when the file's group changes.
 - module: "expect"
   keys: ["check.*", "*.stderr*"]
-  reason: A plan says that it runs nothing, and why, in engine's words.
+  reason: A plan reports that it runs nothing, and why, in its own wording.
 - module: "debconf"
   case: 11
   keys: ["check.current*"]
-  reason: A plan tells several choices as debconf keeps them.
+  reason: A plan reports multiple choices as debconf stores them.
 - module: "unarchive"
   keys: ["*.extract_results*", "*.handler"]
-  reason: engine unpacks archives itself, and names how they are packed.
+  reason: engine extracts archives itself, and returns their format.
 - module: "unarchive"
   keys: ["check.*", "*.failed"]
-  reason: A plan tells what would be unpacked; ansible-core's check mode leaves archives of tar out.
+  reason: A plan reports what would be extracted; ansible-core's check mode skips tar archives.
 - module: "unarchive"
   case: 9
   keys: ["second.changed"]
-  reason: ansible-core unpacks each time where nothing is newer.
+  reason: ansible-core extracts on every run, even if nothing is newer.
 - module: "iptables"
   case: 39
   keys: ["*"]
-  reason: engine makes the chain that a rule is for with `chain_management`; ansible-core only where there is no rule.
+  reason: With `chain_management`, engine creates a rule's chain; ansible-core does so only if no rule is given.
 - module: "iptables"
   case: 41
   keys: ["check.*"]
-  reason: A chain that is not there has no policy yet.
+  reason: A chain that does not exist has no policy yet.
 - module: "iptables"
   case: 42
   keys: ["second.changed"]
-  reason: What is empty is not emptied again.
+  reason: An empty chain or table is not flushed again.
 - module: "iptables"
   case: 43
   keys: ["second.changed"]
-  reason: What is empty is not emptied again.
+  reason: An empty chain or table is not flushed again.
 - module: "known_hosts"
   case: 4
   keys: ["host"]
@@ -638,112 +638,112 @@
 - module: "known_hosts"
   case: 11
   keys: ["check.*"]
-  reason: A plan sees folders that are missing; ansible-core's check mode does not.
+  reason: A plan detects missing directories; ansible-core's check mode does not.
 - module: "known_hosts"
   case: 12
   keys: ["*"]
-  reason: engine writes the file that a link leads to; ansible-core puts a file in the link's place.
+  reason: engine writes to the symlink's target; ansible-core replaces the symlink with a file.
 - module: "uri"
   case: 25
   keys: ["*.msg"]
-  reason: Why nobody answers is told in the system's words.
+  reason: A connection failure is reported with the operating system's error message.
 - module: "uri"
   case: 48
   keys: ["*"]
-  reason: engine does not tell the answer where it cannot write it down.
+  reason: engine does not return the response if it cannot save it.
 - module: "community.crypto.x509_certificate"
   keys: ["*.notAfter", "*.notBefore", "*.serial_number", "*.certificate"]
-  reason: When it was made, and a random number.
+  reason: The creation time and a random number.
 - module: "community.crypto.openssl_privatekey"
   keys: ["*.fingerprint*", "*.privatekey"]
   reason: Keys are random.
 - module: "script"
   keys: ["*.rc"]
   only: engine
-  reason: A script that need not run has succeeded; ansible-core says nothing of that.
+  reason: engine reports success for a script that does not need to run; ansible-core omits this.
 - module: "script"
   keys: ["*.stdout*", "*.stderr*", "*.cmd"]
-  reason: ansible-core runs it in a terminal, which ends lines with a carriage return and says that the connection was closed.
+  reason: ansible-core uses a terminal, which adds carriage returns and a message that the connection was closed.
 - module: "shell"
   case: 9
   keys: ["*"]
-  reason: ansible-core fails where a program's output is no UTF-8; engine shows what can be read of it.
+  reason: ansible-core fails if a program's output is not UTF-8; engine returns what it can decode.
 - module: "tempfile"
   keys: ["check.*", "*.path"]
-  reason: Names are random, and a plan tells that there will be one.
+  reason: Names are random, and a plan reports that a path will be created.
 - module: "wait_for"
   keys: ["check.*"]
-  reason: A plan looks once, and says what is still to be waited for.
+  reason: A plan checks once, and reports the condition that is still unmet.
 - module: "*"
   keys: ["*.deprecations*"]
   only: ansible
-  reason: What later versions of ansible-core will no longer take.
+  reason: ansible-core's deprecation warnings.
 - module: "community.docker.docker_network"
   case: 16
   keys: ["host"]
-  reason: With `appends`, who was in a network that is made anew is in it again.
+  reason: With `appends`, containers are reconnected to a recreated network.
 - module: "community.docker.docker_network"
   case: 26
   keys: ["*.warnings*"]
-  reason: engine warns of containers that are not there.
+  reason: engine warns about missing containers.
 - module: "community.docker.docker_container"
   keys: ["after.*"]
-  reason: Mounts have names of their own on each host.
+  reason: Mount names differ between hosts.
 - module: "community.docker.docker_container"
   case: 25
   keys: ["*"]
-  reason: engine refuses labels that come of an image by `image_label_mismatch` also when it makes the container.
+  reason: With `image_label_mismatch`, engine also rejects labels inherited from the image when it creates the container.
 - module: "community.docker.docker_container"
   case: 49
   keys: ["*.warnings*"]
-  reason: What the engine of the host warns of, in its order.
+  reason: The Docker daemon's warnings, in its own order.
 - module: "community.general.composer"
   keys: ["check.*", "host"]
-  reason: A plan asks composer what it would do; engine starts it without naming PHP.
+  reason: A plan queries composer for what it would do; engine runs it directly, not through PHP.
 - module: "community.docker.docker_container"
   case: 1
   keys: ["host"]
-  reason: What the engine fills in of the runtime before a container first starts.
+  reason: The runtime values that Docker fills in before a container first starts.
 - module: "community.docker.docker_container"
   case: 18
   keys: ["second.changed"]
-  reason: The original makes the container anew each time.
+  reason: Ansible recreates the container on every run.
 - module: "iptables"
   case: 49
   keys: ["second.changed"]
-  reason: engine deletes a rule as often as it is there, ansible-core once each time.
+  reason: engine deletes every occurrence of a rule, ansible-core one per run.
 - module: "community.crypto.openssl_csr"
   keys: ["*.ocsp_must_staple"]
   only: engine
-  reason: Documented by this name, returned by another; engine returns both.
+  reason: Documented under this name but returned under another; engine returns both.
 - module: "community.crypto.openssl_csr"
   case: 27
   keys: ["*.changed"]
-  reason: What is made anew is the same, byte by byte, as signatures of RSA are.
+  reason: The regenerated request is byte-identical, because RSA signatures are deterministic.
 - module: "community.crypto.openssl_csr"
   case: 23
   keys: ["*.csr"]
   reason: Signed by a random key.
 - module: "community.mysql.mysql_db"
   keys: ["*.executed_commands*", "*.msg"]
-  reason: Each tells the programs that it runs itself, and ansible-core what they print.
+  reason: Each tool reports its own commands, and ansible-core also their output.
 - module: "community.mysql.mysql_db"
   keys: ["check.*"]
-  reason: A plan says of dumps and imports that they will run, as of commands, and that a file to import is missing.
+  reason: A plan reports that dumps and imports will run, as it does for commands, and detects a missing import file.
 - module: "community.mysql.mysql_user"
   keys: ["*.attributes"]
   only: ansible
-  reason: Only MySQL 8 knows them; they are returned where the task gives some.
+  reason: Only MySQL 8 supports these values; they are returned if the task sets any.
 - module: "community.mysql.mysql_user"
   keys: ["*.msg"]
-  reason: engine says that a user was modified where ansible-core names the last of the changes.
+  reason: engine reports that the user was modified; ansible-core names the last change.
 - module: "community.mysql.mysql_user"
   case: 20
   keys: ["*.changed", "host"]
-  reason: A task that does not say what connections need leaves that; ansible-core lets them go on without TLS.
+  reason: engine keeps the connection requirements if the task omits them; ansible-core then allows connections without TLS.
 - module: "community.postgresql.postgresql_db"
   keys: ["*.executed_commands*", "*.cmd", "*.db"]
-  reason: Each tells the programs that it runs itself; engine names the database each time.
+  reason: Each tool reports its own commands; engine always names the database.
 - module: "sysvinit"
   keys: ["*.results*"]
   only: engine
@@ -751,15 +751,15 @@
 - module: "sysvinit"
   case: 1
   keys: ["*.changed", "*.status.stopped.*", "host"]
-  reason: engine heeds the exit code by which a script tells its status; ansible-core looks for words, of which this script prints none.
+  reason: engine uses the script's status exit code; ansible-core searches the output for keywords, which this script does not print.
 - module: "sysvinit"
   case: 6
   keys: ["*.status.enabled.*", "host"]
-  reason: engine makes the links first that `update-rc.d` turns on; without them it fails, which ansible-core does not heed.
+  reason: engine first creates the links that `update-rc.d` enables; without them it fails, which ansible-core ignores.
 - module: "systemd"
   keys: ["*.status*"]
   case: 22
-  reason: A unit of all users runs nowhere; ansible-core returns what the system's manager says of one that it does not know.
+  reason: A global user unit has no running instance; ansible-core returns the system manager's status for an unknown unit.
 - module: "systemd"
   keys: ["*.status*"]
   case: 23
@@ -767,51 +767,51 @@
 - module: "community.crypto.x509_certificate"
   case: 2
   keys: ["*"]
-  reason: engine refuses a request of another private key; what ansible-core makes of it is made anew each time.
+  reason: engine rejects a CSR for a different private key; ansible-core regenerates the certificate on every run.
 - module: "community.mysql.mysql_db"
   case: 22
   keys: ["host"]
-  reason: engine looks for the file to import before it makes the database.
+  reason: engine checks for the import file before it creates the database.
 - module: "community.mysql.mysql_user"
   keys: ["check.password_changed"]
-  reason: A plan tells that a password will be set.
+  reason: A plan reports that a password will be set.
 - module: "community.mysql.mysql_user"
   case: 12
   keys: ["*.password_changed"]
-  reason: To engine a password is set, though it is one that is there for another host.
+  reason: engine reports the password as set, even though it already exists for another host.
 - module: "community.mysql.mysql_user"
   case: 15
   keys: ["*"]
-  reason: ansible-core writes this statement as MySQL wants it, which MariaDB refuses.
+  reason: ansible-core writes this statement in MySQL syntax, which MariaDB rejects.
 - module: "community.mysql.mysql_user"
   case: 27
   keys: ["*"]
-  reason: ansible-core makes the user and returns that nothing changed.
+  reason: ansible-core creates the user but reports no change.
 - module: "community.mysql.mysql_user"
   case: 29
   keys: ["host"]
-  reason: engine looks at the arguments first; ansible-core makes the user, and then fails.
+  reason: engine validates the arguments first; ansible-core creates the user, and then fails.
 - module: "community.postgresql.postgresql_db"
   case: 31
   keys: ["*.msg"]
-  reason: What the client prints, which ansible-core leaves out where the file is packed.
+  reason: The client's output, which ansible-core omits if the file is compressed.
 - module: "sysvinit"
   keys: ["second.changed", "second.status.started.*"]
-  reason: engine knows by its exit code that the service runs already; ansible-core starts it again.
+  reason: engine detects from the exit code that the service is already running; ansible-core starts it again.
 - module: "containers.podman.*"
   keys: ["*.container.*", "*.pod.*"]
-  reason: Numbers, times, and the words by which Podman was told; what it made of them is compared on the host.
+  reason: IDs, times and Podman's command line; the resulting state is compared on the host.
 - module: "containers.podman.*"
   keys: ["*.podman_actions*", "*.actions*"]
-  reason: Each tells the commands that it ran itself.
+  reason: Each tool reports its own commands.
 - module: "containers.podman.*"
   keys: ["*.podman_systemd*", "*.podman_quadlet*", "*.stdout*", "*.stderr*"]
   only: ansible
-  reason: engine returns units and quadlets where the task asks for them.
+  reason: engine returns units and quadlets if the task requests them.
 - module: "containers.podman.podman_container"
   case: 6
   keys: ["second.changed"]
-  reason: ansible-core takes the labels of a file for a difference, and makes the container anew each time.
+  reason: ansible-core treats labels from a file as a difference, and recreates the container on every run.
 - module: "containers.podman.podman_container"
   case: 13
   keys: ["*"]
@@ -819,7 +819,7 @@
 - module: "containers.podman.podman_container"
   case: 22
   keys: ["host"]
-  reason: A volume without a name has a random one.
+  reason: An anonymous volume has a random name.
 - module: "containers.podman.podman_container"
   case: 49
   keys: ["*"]
@@ -827,7 +827,7 @@
 - module: "containers.podman.podman_pod"
   case: 3
   keys: ["*"]
-  reason: ansible-core makes the pod anew though nothing differs, and fails then as the file for its number is there.
+  reason: ansible-core recreates the pod although nothing differs, and then fails because its ID file exists.
 - module: "containers.podman.podman_pod"
   case: 5
   keys: ["*"]
@@ -835,7 +835,7 @@
 - module: "containers.podman.podman_pod"
   case: 7
   keys: ["second.changed"]
-  reason: ansible-core makes the pod anew though nothing differs.
+  reason: ansible-core recreates the pod although nothing differs.
 - module: "containers.podman.podman_pod"
   case: 8
   keys: ["*"]
@@ -843,22 +843,22 @@
 - module: "containers.podman.podman_pod"
   case: 12
   keys: ["*.changed"]
-  reason: ansible-core does not heed `recreate` where nothing differs.
+  reason: ansible-core ignores `recreate` if nothing differs.
 - module: "containers.podman.podman_pod"
   case: 16
   keys: ["host"]
   reason: The first container of a pod has a random name.
 - module: "community.general.npm"
   keys: ["check.changed"]
-  reason: A plan says of `npm ci` that it will run, as of commands.
+  reason: A plan reports that `npm ci` will run, as it does for commands.
 - module: "community.general.npm"
   case: 12
   keys: ["host"]
-  reason: To get the newest version engine asks for that, and ansible-core for any.
+  reason: engine explicitly requests the latest version; ansible-core requests any version.
 - module: "community.general.gem"
   case: 15
   keys: ["second.changed", "host"]
-  reason: ansible-core says that it installed the newest version, and runs nothing.
+  reason: ansible-core reports that it installed the latest version, but runs nothing.
 - module: "community.general.gem"
   case: 17
   keys: ["second.changed", "host"]
@@ -866,23 +866,23 @@
 - module: "community.general.gem"
   case: 18
   keys: ["host"]
-  reason: "`--executable` is `--executables`, cut short."
+  reason: "`--executable` is an abbreviation of `--executables`."
 - module: "community.general.gem"
   case: 19
   keys: ["*"]
-  reason: ansible-core removes the version and fails, as another one is there still.
+  reason: ansible-core removes the version and then fails, because another version is still installed.
 - module: "community.general.gem"
   case: 20
   keys: ["host"]
-  reason: "`--executable` is `--executables`, cut short."
+  reason: "`--executable` is an abbreviation of `--executables`."
 - module: "community.general.nmcli"
   keys: ["*.Connection", "*.Exists", "*.stdout*"]
   only: ansible
-  reason: What it says while it works.
+  reason: Progress messages.
 - module: "community.general.nmcli"
   case: 1
   keys: ["first.*"]
-  reason: ansible-core starts a new connection itself, for which the hosts have no device; NetworkManager does so where there is one.
+  reason: ansible-core activates a new connection itself, for which the hosts have no device; NetworkManager does so if a device exists.
 - module: "community.general.nmcli"
   case: 2
   keys: ["first.*"]
@@ -896,11 +896,11 @@
   reason: ansible-core finds differences where there are none, and changes the connection each time.
 - module: "community.general.flatpak*"
   keys: ["*.command", "*.rc", "*.stdout*", "*.stderr*"]
-  reason: Each tells the commands that it runs itself; ansible-core also what they print.
+  reason: Each tool reports its own commands, and ansible-core also their output.
 - module: "community.general.flatpak_remote"
   case: 7
   keys: ["*"]
-  reason: engine wants an address of a new remote; ansible-core lets Flatpak take the folder in which it runs.
+  reason: engine requires a URL for a new remote; ansible-core lets Flatpak use the working directory.
 - module: "community.postgresql.postgresql_db"
   case: 30
   keys: ["*.stderr*"]
@@ -911,429 +911,429 @@
   reason: engine asks the server for warnings and errors, not for notices.
 - module: "*"
   keys: ["after.*NetworkManager-dispatcher.service*", "after.*systemd-hostnamed.service*", "after.*polkit.service*", "after.*podman.service*"]
-  reason: They run while somebody asks them something, and for a while after it.
+  reason: These services start on demand, and keep running for a while afterwards.
 - module: "containers.podman.*"
   keys: ["*.podman_systemd.*"]
-  reason: Units that Podman writes name the time and random numbers.
+  reason: Units that Podman generates contain a timestamp and random IDs.
 - module: "ansible.posix.mount"
   case: 8
   keys: ["second.changed"]
-  reason: ansible-core mounts it anew each time; engine only where the options differ.
+  reason: ansible-core remounts on every run; engine only if the options differ.
 - module: "ansible.posix.synchronize"
   keys: ["*.cmd", "*.msg", "*.stdout_lines*"]
-  reason: The same options in another order; of what rsync says, engine tells only what changed.
+  reason: The same options in a different order; engine returns only the changes from rsync's output.
 - module: "ansible.posix.sysctl"
   keys: ["*.name", "*.value"]
   only: engine
-  reason: engine says what it is about.
+  reason: engine's result identifies the parameter.
 - module: "ansible.posix.sysctl"
   case: 6
   keys: ["second.changed"]
-  reason: A parameter that the kernel has not is passed over, as asked; ansible-core says each time that it set it.
+  reason: A parameter that the kernel lacks is skipped, as requested; ansible-core always reports that it set it.
 - module: "ansible.posix.mount"
   case: 14
   keys: ["host"]
-  reason: The folder that it made for a mount that then failed stays.
+  reason: The directory created for a failed mount remains.
 - module: "ansible.posix.mount"
   case: 15
   keys: ["check.backup_file"]
-  reason: A plan tells of the copy that it would keep.
+  reason: A plan reports the backup that it would create.
 - module: "ansible.posix.sysctl"
   case: 5
   keys: ["host"]
-  reason: engine takes back a line that the kernel refused, so that the next run tries again.
+  reason: engine reverts a line that the kernel rejected, so that the next run retries it.
 - module: "community.general.deploy_helper"
   case: 9
   keys: ["*"]
-  reason: engine keeps no old release where none is asked for; ansible-core refuses that.
+  reason: engine supports keeping zero old releases; ansible-core rejects that.
 - module: "community.general.deploy_helper"
   case: 13
   keys: ["host"]
   reason: ansible-core removes the current release too.
 - module: "community.general.haproxy"
   keys: ["*.command*", "*.output*"]
-  reason: Each tells what it says to HAProxy itself; engine says nothing of a server that is as it should be.
+  reason: Each tool reports its own HAProxy commands; engine has none for a server that is already in the desired state.
 - module: "community.general.haproxy"
   case: 6
   keys: ["*.state_before.*.status", "*.state_after.*.status"]
-  reason: Checks that are turned on after the server rest, as HAProxy's state tells; engine turns them on before it.
+  reason: Checks enabled after the server stay paused, as HAProxy's state shows; engine enables them before the server.
 - module: "community.general.lvg"
   case: 8
   keys: ["*"]
-  reason: engine gives new identities to the devices that the group has; ansible-core wants their names too.
+  reason: engine resets the UUIDs of the group's current devices; ansible-core also requires their names.
 - module: "community.general.lvg"
   keys: ["after.*/root/*"]
-  reason: The disks, on which LVM writes random identities.
+  reason: LVM writes random UUIDs to the disks.
 - module: "community.docker.docker_*"
   keys: ["*.config_id", "*.secret_id", "*.swarm_service.networks.*.id"]
-  reason: Each swarm gives identities of its own.
+  reason: Each swarm assigns its own IDs.
 - module: "community.docker.docker_swarm_service"
   keys: ["*.msg"]
   only: ansible
-  reason: The original also says in words what it did.
+  reason: Ansible also returns a message that describes its action.
 - module: "community.docker.docker_swarm_service"
   keys: ["*.swarm_service.force_update"]
-  reason: A random number, by which the original makes the tasks anew.
+  reason: A random number that Ansible uses to recreate the tasks.
 - module: "community.docker.docker_*"
   keys: ["*.Id", "*.Created", "*.GraphDriver.*", "*.Container", "*.ContainerConfig.*", "*.Config.Image", "*.Parent", "*.LastTagTime", "*.deleted.*"]
-  reason: Each engine's images and containers have identities, folders and times of their own.
+  reason: The IDs, directories and times of images and containers differ between Docker daemons.
 - module: "community.docker.docker_image_tag"
   keys: ["*.actions.*"]
   reason: The names that changed are in `tagged_images`.
 - module: "ansible.posix.firewalld"
   keys: ["*.msg"]
   only: ansible
-  reason: What was done shows in the changes.
+  reason: engine reports its actions as changes.
 - module: "community.general.ufw"
   keys: ["*.commands*", "*.msg"]
   only: ansible
-  reason: What it called, and what ufw said.
+  reason: The commands that were run, and ufw's output.
 - module: "community.docker.docker_host_info"
   keys: ["*.host_info.ID", "*.SystemTime", "*.NGoroutines", "*.NFd", "*.Status", "*.ImageID", "*.EndpointID", "*.NetworkID", "*.CreatedAt", "*.disk_usage.Volumes.*"]
-  reason: Each engine has identities and times of its own; volumes come in no order.
+  reason: IDs and times differ between Docker daemons; volumes are unordered.
 - module: "community.docker.docker_image"
   keys: ["*.actions*", "*.push_status", "*.RepoDigests*", "check.image"]
-  reason: What was done shows in the changes, and each engine's images have digests of their own.
+  reason: engine reports its actions as changes, and image digests differ between Docker daemons.
 - module: "community.docker.docker_image"
   case: 0
   keys: ["first.changed"]
-  reason: The image got another name, which ansible-core does not call a change where it is sent to a registry too.
+  reason: The image got another tag, which ansible-core does not report as a change if the image is also pushed.
 - module: "community.docker.docker_image"
   case: 6
   keys: ["*.image.*"]
-  reason: engine tells what the image was, ansible-core only that it is gone.
+  reason: engine returns the removed image's details; ansible-core only reports the removal.
 - module: "community.docker.docker_image"
   case: 7
   keys: ["*.image.*"]
-  reason: engine tells what the image was, ansible-core only that it is gone.
+  reason: engine returns the removed image's details; ansible-core only reports the removal.
 - module: "community.docker.docker_login"
   keys: ["check.login_result.*"]
   only: ansible
   reason: A plan does not log in.
 - module: "community.docker.docker_prune"
   keys: ["check.msg", "*.containers.*", "*.images.*.Deleted", "*.builder_cache_caches_deleted*", "after.*buildNodeID*"]
-  reason: What went has identities of its own; where nothing did, engine tells an empty list.
+  reason: The IDs of pruned objects differ; if nothing was pruned, engine returns an empty list.
 - module: "community.docker.docker_swarm"
   keys: ["*.swarm_facts*"]
-  reason: Each swarm has identities, keys and times of its own, and the original makes nothing of what the task does not say; what is set is compared on the host.
+  reason: IDs, keys and times differ between swarms, and Ansible clears settings that the task omits; the settings are compared on the host.
 - module: "community.docker.docker_swarm"
   keys: ["*.JoinTokens*", "*.UnlockKey", "*.result", "*.actions.0", "after.*netns*"]
-  reason: Each swarm has tokens, a key, an identity and networks of its own; `result` is empty.
+  reason: Each swarm has its own tokens, key, ID and networks; `result` is empty.
 - module: "community.docker.docker_swarm"
   keys: ["host"]
-  reason: What the task does not say stays as it is; the original makes it nothing, the heartbeat of managers too.
+  reason: engine keeps settings that the task omits; Ansible clears them, including the managers' heartbeat.
 - module: "community.docker.docker_swarm"
   case: 14
   keys: ["second.changed"]
-  reason: The original sets the certificate that signs each time.
+  reason: Ansible sets the signing certificate on every run.
 - module: "community.docker.docker_swarm_info"
   keys: ["*.ID", "*.CreatedAt", "*.UpdatedAt", "*.Timestamp", "*.NetworkID", "*.NodeID", "*.ServiceID", "*.TLSInfo.*", "*.JoinTokens.*", "*.swarm_unlock_key", "*.Index"]
-  reason: Each swarm has identities, keys and times of its own.
+  reason: IDs, keys and times differ between swarms.
 - module: "community.docker.docker_volume"
   keys: ["*.actions*", "*.volume.CreatedAt", "check.volume*"]
-  reason: What was done shows in the changes; a volume that is still to be made is not known.
+  reason: engine reports its actions as changes; a volume's details are unknown until it is created.
 - module: "community.docker.docker_volume"
   keys: ["*.volume"]
   only: engine
-  reason: A volume that goes is told as nothing.
+  reason: A removed volume is returned as an empty value.
 - module: "community.docker.docker_*"
   keys: ["*.warnings.*"]
-  reason: A secret, config or volume that stays though it may not be what the task says is warned of in engine's words, and more often.
+  reason: engine warns more often, and in its own wording, about a retained secret, config or volume that may not match the task.
 - module: "community.docker.docker_node"
   keys: ["check.node*", "*.node.ManagerStatus.*"]
-  reason: What a node is after a change that was not made yet is not known; one of role takes a moment.
+  reason: A node's state after a pending change is unknown; a role change takes a moment.
 - module: "community.docker.docker_swarm_service"
   case: 16
   keys: ["second.change*"]
-  reason: The original takes no limit for another one each time.
+  reason: Ansible treats "no limit" as a changed limit on every run.
 - module: "community.docker.docker_swarm_service"
   case: 18
   keys: ["host"]
-  reason: What the task does not say of restarts is as Docker has it; the original makes the delay nothing.
+  reason: Restart settings that the task omits keep Docker's values; Ansible clears the delay.
 - module: "community.docker.docker_swarm_service"
   case: 21
   keys: ["*.mounts.2.source"]
-  reason: A mount in memory has no source.
+  reason: A tmpfs mount has no source.
 - module: "community.docker.docker_swarm_service"
   case: 26
   keys: ["*.secrets.0.*"]
-  reason: engine tells also what it gives where the task says nothing.
+  reason: engine also returns the defaults that it applies to omitted arguments.
 - module: "community.docker.docker_swarm_service"
   case: 6
   keys: ["host", "*.swarm_service.cap_*"]
-  reason: Capabilities go to Docker by the names that it gives back, as its own program does, so that they are recognised later.
+  reason: Like the Docker CLI, engine sends capabilities under the names that Docker returns, so that they match later.
 - module: "community.docker.docker_swarm_service"
   keys: ["check.swarm_service.replicas", "second.swarm_service.replicas"]
-  reason: The original says 1 or -1 for a service that runs on every node.
+  reason: Ansible returns 1 or -1 for a global service.
 - module: "community.docker.docker_swarm_service"
   case: 33
   keys: ["host"]
-  reason: engine counts how often the tasks were made anew; the original takes a random number.
+  reason: engine counts how often the tasks were recreated; Ansible uses a random number.
 - module: "community.docker.docker_node*"
   keys: ["*.ID", "*.CreatedAt", "*.UpdatedAt", "*.TLSInfo.*", "*.Index"]
-  reason: Each swarm has identities, keys and times of its own.
+  reason: IDs, keys and times differ between swarms.
 - module: "community.docker.docker_container_exec"
   keys: ["*.exec_id"]
-  reason: Each start has an identity of its own.
+  reason: Each execution has its own ID.
 - module: "community.docker.docker_container_exec"
   case: 6
   keys: ["*.stdout", "*.stdout_lines.*"]
-  reason: With `tty` the program has a terminal; the original gives it none.
+  reason: With `tty` the program has a terminal; Ansible gives it none.
 - module: "community.mysql.mysql_replication"
   keys: ["*.queries*"]
-  reason: engine tells a replica only what differs, so that it goes on from where it is, in words that old servers know too.
+  reason: engine sends a replica only the changed settings, so that it resumes from its position, in syntax that old servers also support.
 - module: "community.mysql.mysql_replication"
   keys: ["second.changed", "second.msg"]
-  reason: engine sees what is so already; ansible-core says changed each time.
+  reason: engine detects that nothing needs to change; ansible-core always reports changed.
 - module: "community.postgresql.*"
   keys: ["*.queries*"]
-  reason: Each writes the statements in its own words; what they make is compared on the host.
+  reason: Each tool generates different statements; their effect is compared on the host.
 - module: "community.postgresql.postgresql_user"
   case: 4
   keys: ["second.changed"]
-  reason: engine knows the value again without its quotes; ansible-core sets it each time.
+  reason: engine recognises the value without its quotes; ansible-core sets it on every run.
 - module: "community.postgresql.postgresql_user"
   case: 8
   keys: ["*.warnings*"]
   only: engine
-  reason: engine says why the role stays.
+  reason: engine reports why the role was not removed.
 - module: "community.postgresql.postgresql_privs"
   case: 4
   keys: ["*.warnings*"]
   reason: The warning quotes the name.
 - module: "community.*sql.*_query"
   keys: ["*.execution_time_ms.*"]
-  reason: How long it took.
+  reason: The execution time.
 - module: "community.postgresql.postgresql_query"
   case: 1
   keys: ["*.m", "*.m.0"]
-  reason: engine returns bytes as the server writes them, ansible-core as a list of texts.
+  reason: engine returns bytes in the server's format, ansible-core as a list of strings.
 - module: "community.postgresql.postgresql_query"
   case: 6
   keys: ["first.*", "second.*"]
-  reason: ansible-core writes the row, and then fails to return a statement that it asked in another encoding.
+  reason: ansible-core writes the row, and then fails to return a statement that it sent in another encoding.
 - module: "community.mysql.mysql_query"
   keys: ["*.executed_queries.*"]
-  reason: A quote within a text is doubled, which every mode of the server reads.
+  reason: A quote within a string is doubled, which is valid in every server mode.
 - module: "community.mysql.mysql_query"
   case: 2
   keys: ["first.*", "second.*"]
   reason: ansible-core fails to return decimal numbers.
 - module: "community.postgresql.postgresql_ping"
   keys: ["*.conn_err_msg"]
-  reason: engine leaves out the line's end.
+  reason: engine omits the trailing newline.
 - module: "community.postgresql.postgresql_ping"
   keys: ["check.*"]
-  reason: A plan does not say that a server is away, which may be there by then.
+  reason: A plan does not report a server as unavailable, because it may be up by the time of the apply.
 - module: "community.general.parted"
   keys: ["*.script*"]
-  reason: Each element is one of parted's commands, where ansible-core returns their words. What was only printed is not among them.
+  reason: Each element is a whole parted command, whereas ansible-core returns single words. Commands that only print are omitted.
 - module: "community.general.parted"
   keys: ["*.partition_info.*"]
   only: engine
-  reason: The disk and its partitions are documented to be there; ansible-core returns them one level higher, and engine in both places.
+  reason: The disk and its partitions are documented under this key; ansible-core returns them one level higher, and engine in both places.
 - module: "community.general.parted"
   keys: ["*.disk.unit", "*.partitions.*.unit"]
-  reason: With `compact` each size has a unit of its own; ansible-core names one for all.
+  reason: With `compact`, each size has its own unit; ansible-core reports one unit for all.
 - module: "community.general.parted"
   keys: ["*.err", "*.out"]
   only: ansible
-  reason: What parted said is in the failure's message.
+  reason: The error message includes parted's output.
 - module: "community.general.parted"
   case: 12
   keys: ["second.changed"]
-  reason: ansible-core resizes a partition again that ends where it should.
+  reason: ansible-core resizes a partition that already ends at the requested position.
 - module: "community.general.parted"
   case: 16
   keys: ["check.changed"]
-  reason: ansible-core would remove a partition that is not there.
+  reason: ansible-core would remove a partition that does not exist.
 - module: "community.mysql.mysql_variables"
   keys: ["check.*"]
-  reason: The original has no check mode.
+  reason: Ansible has no check mode.
 - module: "community.mysql.mysql_variables"
   keys: ["*.queries*"]
-  reason: engine puts words between quotes.
+  reason: engine quotes string values.
 - module: "community.postgresql.postgresql_ext"
   case: 1
   keys: ["check.*"]
-  reason: The original's check mode fails where the extension is still to be made.
+  reason: Ansible's check mode fails if the extension has not been created yet.
 - module: "community.postgresql.postgresql_ext"
   case: 6
   keys: ["check.changed", "first.changed", "host"]
-  reason: engine moves an extension into the schema that the task names; the original leaves it where it is.
+  reason: engine moves an extension into the schema that the task names; Ansible leaves it where it is.
 - module: "community.postgresql.postgresql_ext"
   case: 12
   keys: ["*"]
-  reason: An extension that the server does not know is absent; the original fails.
+  reason: An extension that is unavailable on the server is treated as absent; Ansible fails.
 - module: "community.general.locale_gen"
   keys: ["*.mechanism", "*.name*", "*.ubuntu_mode"]
-  reason: The original tells by which library it works, and what it was given.
+  reason: Ansible returns the library that it uses, and its arguments.
 - module: "community.general.locale_gen"
   keys: ["check.changed"]
-  reason: The original's check mode always says that nothing changes.
+  reason: Ansible's check mode always reports no change.
 - module: "community.general.locale_gen"
   case: 4
   keys: ["first.changed", "host"]
-  reason: The original leaves a locale there if another one in the list is missing already.
+  reason: Ansible does not remove a locale if another locale in the list is already absent.
 - module: "community.general.dpkg_divert"
   keys: ["*.commands*", "*.messages*"]
-  reason: engine calls dpkg-divert only where something changes, and with each part by name; what comes of it is compared on the host.
+  reason: engine runs dpkg-divert only for a change, and with every option explicit; the result is compared on the host.
 - module: "community.general.dpkg_divert"
   keys: ["*.diversion.*"]
   failing: true
-  reason: A failure names the file that is in the way.
+  reason: The error message names the conflicting file.
 - module: "ansible.posix.mount"
   keys: ["after.*/etc/fstab.*"]
   reason: A backup has the time in its name.
 
-# Over links.
+# Through symlinks.
 - module: "*"
   table: links
   keys: ["*.backup", "*.backup_file"]
-  reason: The copy stands beside the file that a link leads to.
+  reason: The backup is created next to the symlink's target.
 - module: "*"
   table: links
   keys: ["*.warnings.0"]
-  reason: engine tells where another user's link leads to what is not theirs, and of links that lead nowhere in its own words.
+  reason: engine warns if another user's symlink points to a path that they do not own, and words dangling symlink warnings differently.
 - module: "lineinfile"
   table: links
   case: 64
   keys: ["host"]
-  reason: The copy stands beside the file that a link leads to.
+  reason: The backup is created next to the symlink's target.
 - module: "copy"
   table: links
   case: 2
   keys: ["*"]
-  reason: In a folder such as /tmp engine puts the file in the place of a link that it may not follow; ansible-core fails.
+  reason: In a directory such as /tmp, engine replaces a symlink that it may not follow with the file; ansible-core fails.
 - module: "file"
   table: links
   case: 3
   keys: ["*"]
-  reason: In a folder such as /tmp engine follows nobody else's links, as the kernel; ansible-core sets the mode of whatever they lead to.
+  reason: Like the kernel, engine does not follow other users' symlinks in a directory such as /tmp; ansible-core sets the target's mode.
 - module: "file"
   table: links
   case: 4
   keys: ["*"]
-  reason: In a folder such as /tmp engine follows nobody else's links, as the kernel; ansible-core gives away whatever they lead to.
+  reason: Like the kernel, engine does not follow other users' symlinks in a directory such as /tmp; ansible-core changes the target's owner.
 - module: "community.general.ini_file"
   table: links
   case: 9
   keys: ["*"]
-  reason: engine refuses to read a link that it may not follow; the original takes it for a missing file.
+  reason: engine refuses to read a symlink that it may not follow; Ansible treats it as a missing file.
 - module: "lineinfile"
   table: links
   case: 20
   keys: ["host"]
-  reason: Owner and mode are those of the file that is edited; ansible-core gives them to the link, where nobody heeds them.
+  reason: Owner and mode apply to the edited file; ansible-core sets them on the symlink, where they have no effect.
 - module: "replace"
   table: links
   case: 27
   keys: ["host"]
-  reason: Owner and mode are those of the file that is edited; ansible-core gives them to the link, where nobody heeds them.
+  reason: Owner and mode apply to the edited file; ansible-core sets them on the symlink, where they have no effect.
 - module: "blockinfile"
   table: links
   case: 30
   keys: ["host", "*.msg"]
-  reason: Owner and mode are those of the file that is edited; ansible-core gives them to the link, where nobody heeds them.
+  reason: Owner and mode apply to the edited file; ansible-core sets them on the symlink, where they have no effect.
 - module: "template"
   table: links
   keys: ["second.md5sum"]
   only: ansible
-  reason: engine tells it of what it writes.
+  reason: engine returns this value for the file that it writes.
 - module: "community.general.ini_file"
   table: links
   case: 49
   keys: ["*.mode", "*.size", "*.state"]
-  reason: With `follow`, engine describes the file, the original the link.
+  reason: With `follow`, engine describes the file, Ansible the link.
 - module: "file"
   table: links
   case: 57
   keys: ["*"]
-  reason: ansible-core looks for the target of a relative link in the wrong folder.
+  reason: ansible-core resolves a relative link's target in the wrong directory.
 - module: "file"
   table: links
   case: 58
   keys: ["*"]
-  reason: engine gives another name to the file; ansible-core to the link, and the next time it fails and leaves a temporary file.
+  reason: engine hard-links the file; ansible-core hard-links the symlink, then fails on the next run and leaves a temporary file.
 - module: "file"
   table: links
   case: 60
   keys: ["*"]
-  reason: engine makes the folder that a link leads to, too.
+  reason: engine also creates the symlink's target directory.
 - module: "file"
   table: links
   case: 61
   keys: ["*.path"]
-  reason: The path as the task names it.
+  reason: The path as given in the task.
 - module: "copy"
   table: links
   case: 66
   keys: ["*.mode", "host"]
-  reason: Of a file with an access control list, engine keeps what its group may do, not the list.
+  reason: For a file with an ACL, engine preserves the group's permissions, but not the ACL.
 - module: "ansible.posix.authorized_key"
   keys: ["*.key"]
-  reason: engine leaves out the line's end.
+  reason: engine omits the trailing newline.
 - module: "ansible.posix.authorized_key"
   table: links
   keys: ["*"]
-  reason: The original reads and writes whatever a user's link in their home leads to, and so gives them what only root may read; engine refuses.
+  reason: Ansible reads and writes the target of a user's symlink in their home, which exposes root-only files to them; engine refuses.
 - module: "user"
   table: links
   case: 71
   keys: ["*"]
-  reason: engine makes no keys where a user's link in their home leads to what is not theirs.
+  reason: engine generates no keys if a user's symlink in their home points to a path that they do not own.
 - module: "known_hosts"
   table: links
   case: 73
   keys: ["*"]
-  reason: engine writes the file that a link leads to; ansible-core puts a file in the link's place.
+  reason: engine writes to the symlink's target; ansible-core replaces the symlink with a file.
 - module: "ansible.posix.acl"
   table: links
   case: 75
   keys: ["*.changed"]
-  reason: Without `follow` nothing changes, which the original does not notice.
+  reason: Without `follow` nothing changes, which Ansible does not notice.
 - module: "community.crypto.openssh_keypair"
   table: links
   case: 79
   keys: ["*"]
-  reason: engine makes the key that a dangling link leads to; the original fails at it.
+  reason: engine creates the key at a dangling symlink's target; Ansible fails.
 - module: "community.general.archive"
   table: links
   case: 80
   keys: ["*"]
-  reason: The original fails over a file that is no archive yet.
+  reason: Ansible fails on an existing file that is not yet an archive.
 - module: "community.general.pam_limits"
   table: links
   case: 89
   keys: ["host"]
-  reason: engine writes the file that a link leads to; the original puts a file in the link's place.
+  reason: engine writes to the symlink's target; Ansible replaces the symlink with a file.
 - module: "community.general.sudoers"
   table: links
   case: 91
   keys: ["host"]
-  reason: engine puts the rule in a link's place; the original writes and closes whatever the link leads to.
+  reason: engine replaces the symlink with the rule file; Ansible writes to the target and restricts its mode.
 - module: "community.general.crypttab"
   keys: ["*.gid", "*.group", "*.mode", "*.owner", "*.size", "*.state", "*.uid"]
-  reason: engine describes the file, the original the link that leads to it.
+  reason: engine describes the target file, Ansible the symlink.
 - module: "community.general.crypttab"
   keys: ["second.msg"]
-  reason: engine says nothing of an entry that stays as it is.
+  reason: engine reports nothing for an unchanged entry.
 - module: "git"
   table: links
   keys: ["*.after", "*.before"]
-  reason: The name of a commit depends on its time.
+  reason: A commit's hash depends on its timestamp.
 - module: "systemd"
   table: links
   keys: ["*.status.*", "second.changed"]
-  reason: engine tells of the unit in the file, ansible-core of a mount with the path as its name, so that it enables the unit each time.
+  reason: engine reports the unit in the file; ansible-core reports a mount named after the path, so it enables the unit on every run.
 - module: "unarchive"
   table: links
   case: 105
   keys: ["host"]
-  reason: engine puts the file in a link's place, as tar does; ansible-core takes it for unpacked.
+  reason: engine replaces the symlink with the file, as tar does; ansible-core treats it as already extracted.
 - module: "links"
   keys: ["after.* /root/secret*"]
-  reason: The original gives away what a user's link leads to.
+  reason: Ansible changes the owner of the target of a user's symlink.
 
 # As another user.
 - module: "*"
@@ -1341,7 +1341,7 @@
   keys: ["*.filesize.*", "*.size_diff", "*.cmd.*", "*.ansible_facts.pkg_mgr", "*.msg.*"]
   failing: true
   only: ansible
-  reason: A failure's message says what is wrong; what would have been done is not repeated.
+  reason: The error message describes the problem; the intended actions are not returned.
 - module: "community.general.ini_file"
   table: users
   case: 30
@@ -1349,12 +1349,12 @@
   reason: engine keeps the mode of a file that another user owned.
 - module: "mount_facts"
   keys: ["*.block_*", "*.inode_*", "*.size_available"]
-  reason: How much room is left.
+  reason: The amount of free space.
 - module: "sysvinit"
   table: users
   case: 54
   keys: ["*"]
-  reason: engine heeds that `update-rc.d` fails, ansible-core does not.
+  reason: engine reports the failure of `update-rc.d`; ansible-core ignores it.
 - module: "lineinfile"
   table: users
   case: 57
@@ -1364,7 +1364,7 @@
   table: users
   case: 58
   keys: ["host"]
-  reason: engine leaves to others what they may read anyway when the group changes; ansible-core takes it away.
+  reason: engine keeps existing read access for others when the group changes; ansible-core removes it.
 - module: "copy"
   table: users
   case: 61
@@ -1374,158 +1374,158 @@
   table: users
   case: 65
   keys: ["host"]
-  reason: Both stop at what the user may not change, engine going by name.
+  reason: Both stop at the first path that the user may not change; engine proceeds in name order.
 
 # Keys and certificates.
 - module: "community.crypto.*"
   table: users-crypto
   keys: ["*.public_data.*", "*.public_key*", "*.fingerprints.*", "*.fingerprint.*", "*_identifier", "*.extensions_by_oid.*", "*.not_*", "*.serial_number", "*_update", "*.csr", "*.signature"]
-  reason: Each program has keys of its own.
+  reason: Each tool generates its own keys.
 - module: "community.crypto.*"
   table: users-crypto
   keys: ["*.backup_file", "*.filename", "host"]
-  reason: engine writes the file that a link leads to; the original puts a file in the link's place.
+  reason: engine writes to the symlink's target; Ansible replaces the symlink with a file.
 - module: "community.crypto.openssl_publickey"
   table: users-crypto
   keys: ["check.fingerprint"]
-  reason: engine's plan tells fingerprints only of keys that are there.
+  reason: A plan reports fingerprints only for existing keys.
 - module: "community.crypto.openssl_csr_pipe"
   table: users-crypto
   keys: ["*.ocsp_must_staple"]
   only: engine
-  reason: engine tells it as `openssl_csr` does.
+  reason: engine returns this value as `openssl_csr` does.
 - module: "community.crypto.openssl_p*_info"
   keys: ["*.key_is_consistent", "*.can_load_key", "*.can_parse_key"]
   only: ansible
-  reason: The original also tells what it has not looked at.
+  reason: Ansible also returns fields that it has not checked.
 - module: "community.crypto.openssl_pkcs12"
   keys: ["check.mode"]
   only: engine
-  reason: A plan tells the mode that the file will have.
+  reason: A plan reports the file's future mode.
 - module: "community.crypto.openssl_pkcs12"
   keys: ["*.pkcs12"]
-  reason: Keys are random, and a plan does not tell what a new file will hold.
+  reason: Keys are random, and a plan does not report a new file's contents.
 - module: "community.crypto.openssl_pkcs12"
   case: 11
   keys: ["second.changed"]
-  reason: The original packs a certificate without a key each time.
+  reason: Ansible exports a certificate without a key again on every run.
 - module: "community.crypto.openssl_pkcs12"
   case: 12
   keys: ["second.changed"]
-  reason: The original packs a key without a certificate each time.
+  reason: Ansible exports a key without a certificate again on every run.
 - module: "community.crypto.openssl_signature"
   keys: ["*.signature"]
   reason: Keys are random.
 - module: "community.crypto.openssl_privatekey_pipe"
   keys: ["*.fingerprint*", "*.privatekey"]
-  reason: Keys are random, and a plan makes none.
+  reason: Keys are random, and a plan generates none.
 - module: "community.crypto.x509_certificate_pipe"
   keys: ["*.certificate", "*.notAfter", "*.notBefore", "*.serial_number"]
-  reason: Keys and numbers are random, and a plan makes no certificate.
+  reason: Keys and serial numbers are random, and a plan generates no certificate.
 - module: "community.crypto.x509_crl"
   keys: ["check.*"]
-  reason: A plan does not tell what a new list will say, the original what the task says.
+  reason: A plan does not report a new CRL's contents; Ansible returns the task's values.
 - module: "community.crypto.x509_crl"
   keys: ["*.crl"]
   reason: Keys are random.
 - module: "community.crypto.x509_crl"
   keys: ["*_update"]
-  reason: When it was made.
+  reason: The creation time.
 - module: "community.crypto.x509_crl"
   case: 13
   keys: ["second.changed"]
-  reason: engine is done a second time within the same second.
+  reason: engine's second run finishes within the same second.
 - module: "community.crypto.x509_crl"
   case: 14
   keys: ["second.changed", "second.backup_file", "host"]
-  reason: What is made anew is the same, byte by byte, as signatures of RSA are.
+  reason: The regenerated request is byte-identical, because RSA signatures are deterministic.
 - module: "community.crypto.x509_crl"
   case: 17
   keys: ["host"]
-  reason: When it was made.
+  reason: The creation time.
 - module: "community.crypto.x509_crl"
   case: 27
   keys: ["*"]
   only: ansible
-  reason: The original tells of a list that is gone what it would of one without entries.
+  reason: Ansible reports a removed CRL like an empty CRL.
 - module: "community.crypto.x509_crl"
   case: 1
   keys: ["*.digest", "*.issuer*", "*_update"]
-  reason: The original tells nothing of a list without entries.
+  reason: Ansible returns nothing for an empty CRL.
 - module: "community.crypto.x509_certificate_convert"
   case: 7
   keys: ["*"]
-  reason: The original writes a private key into a certificate's frame; engine refuses what is no certificate.
+  reason: Ansible wraps a private key in certificate markers; engine rejects input that is not a certificate.
 
 # Databases.
 - module: "community.mysql.mysql_variables"
   table: users-databases
   case: 8
   keys: ["*"]
-  reason: engine needs no database to read a variable, the original that of the server.
+  reason: engine needs no database to read a variable; Ansible needs the server's system database.
 - module: "community.mysql.mysql_db"
   table: users-databases
   case: 21
   keys: ["host"]
-  reason: Nobody else may read a new dump of engine's.
+  reason: engine creates dumps that only their owner can read.
 
 # Docker.
 - module: "community.docker.docker_image"
   table: users-docker
   keys: ["*.image.RootFS.Layers.*", "host"]
-  reason: Each host has an image of its own, and containers of services have random names.
+  reason: Each host has its own image, and service containers have random names.
 - module: "community.docker.docker_image_build"
   table: users-docker
   case: 29
   keys: ["*"]
-  reason: The original needs the plugin buildx; engine speaks to Docker itself.
+  reason: Ansible needs the buildx plugin; engine calls Docker directly.
 
-# What programs of the host do.
+# Modules that run programs on the host.
 - module: "make"
   table: users-programs
   keys: ["*.command", "check.*"]
-  reason: engine runs `make` as it is called, and its plan tells that it will run.
+  reason: engine runs `make` by name, and its plan reports that it will run.
 - module: "community.general.composer"
   table: users-programs
   keys: ["*"]
-  reason: The original starts composer by PHP, which the hosts do not have.
+  reason: Ansible runs composer through PHP, which the hosts do not have.
 - module: "community.general.gem"
   table: users-programs
   keys: ["host"]
-  reason: engine asks what there is before it installs.
+  reason: engine lists the gems before it installs.
 - module: "community.general.htpasswd"
   table: users-programs
   keys: ["*.msg"]
-  reason: In engine's words.
+  reason: engine uses its own wording.
 - module: "community.general.htpasswd"
   table: users-programs
   case: 13
   keys: ["*"]
-  reason: engine leaves lines alone that are no passwords, the original refuses them.
+  reason: engine preserves lines that are not password entries; Ansible rejects them.
 - module: "community.general.haproxy"
   table: users-programs
   keys: ["check.*"]
-  reason: The original has no check mode.
+  reason: Ansible has no check mode.
 - module: "containers.podman.podman_*"
   table: users-programs
   keys: ["*"]
-  reason: Podman does not work for this user, which the original tells only of info modules.
+  reason: Podman does not work for this user, which Ansible reports only in info modules.
 - module: "cron"
   case: 26
   keys: ["*"]
-  reason: engine refuses a job of two lines, the second of which cron would read as an entry of its own.
+  reason: engine rejects a two-line job, because cron would read the second line as a separate entry.
 - module: "lineinfile"
   case: 42
   keys: ["host"]
-  reason: What engine writes ends as the file's other lines do.
+  reason: engine uses the file's existing line endings.
 - module: "blockinfile"
   case: 39
   keys: ["*"]
-  reason: engine refuses markers that are alike; ansible-core adds the block again and again.
+  reason: engine rejects identical markers; ansible-core adds the block again on every run.
 - module: "known_hosts"
   case: 15
   keys: ["host", "*.size"]
   reason: Other hosts on the line keep their key.
 - module: "community.general.xml"
   keys: ["host"]
-  reason: What stands around the outermost element stays, the last line's end and a declaration that fits what is written too.
+  reason: engine preserves content outside the root element, including the final newline and a declaration that matches the output.

@@ -48,7 +48,7 @@ cases:
   - {path: /srv/m/ld, state: absent}
   - {path: /srv/m/ld/new, state: directory}
   - {path: /srv/m/ld, state: directory, recurse: true, mode: "0700"}
-  # Attributes, on a file system that has all of them.
+  # Attributes, on a file system that supports all of them.
   - {path: /srv/m/x/f, attributes: "+A", _before: "truncate -s 8M img; mkfs.ext4 -q img; mkdir x; mount -o loop img x; mkdir x/d; touch x/f x/d/g; chattr +d x/f", _look: "lsattr -d x/f x/d x/d/g; umount x"}
   - {path: /srv/m/x/f, attr: Ae, _before: "truncate -s 8M img; mkfs.ext4 -q img; mkdir x; mount -o loop img x; mkdir x/d; touch x/f x/d/g; chattr +d x/f", _look: "lsattr -d x/f x/d x/d/g; umount x"}
   - {path: /srv/m/x/f, attributes: "-d", mode: "0600", _before: "truncate -s 8M img; mkfs.ext4 -q img; mkdir x; mount -o loop img x; mkdir x/d; touch x/f x/d/g; chattr +d x/f", _look: "lsattr -d x/f x/d x/d/g; umount x"}

@@ -1,4 +1,4 @@
-# What modules do where a link stands: at the path they are told, on the way to it, leading nowhere, or placed by another user.
+# How modules handle symlinks: at the given path, in a parent directory, dangling, or created by another user.
 once: |
   python3 -m venv /srv/venv; svnadmin create /srv/svn; useradd -m -u 4001 ann; echo 'secret of root' >/root/secret; chmod 600 /root/secret; rm -f /etc/cron.d/x; printf '[Install]\n' >/srv/c
 before: |
@@ -8,7 +8,7 @@ before: |
   ln -s ../f drop/l; chmod 1777 drop; ln -s ../f home/l; chown -hR carol drop/l home
 without: [home/ann, srv, etc/cron.d, etc]
 cases:
-  # A link in a folder where anybody may place one: the kernel follows it for nobody but who placed it.
+  # A symlink in a world-writable directory: the kernel follows it only for its owner.
   - {_module: lineinfile, path: /srv/m/drop/l, line: three}
   - {_module: copy, content: "new\n", dest: /srv/m/drop/l}
   - {_module: copy, content: "new\n", dest: /srv/m/drop/l, follow: true}
@@ -22,7 +22,7 @@ cases:
   - {_module: assemble, src: /srv/m/d, dest: /srv/m/drop/l}
   - {_module: template, src: line.j2, dest: /srv/m/drop/l, _task: {vars: {word: hi}}}
   - {_module: copy, src: /srv/m/drop/l, remote_src: true, dest: /srv/m/new}
-  # One that carol placed in a folder of hers.
+  # A symlink that carol created in her own directory.
   - {_module: lineinfile, path: /srv/m/home/l, line: three}
   - {_module: copy, content: "new\n", dest: /srv/m/home/l}
   - {_module: file, path: /srv/m/home/l, mode: "0666"}
@@ -74,12 +74,12 @@ cases:
   - {_module: file, path: /srv/m/dangling/sub, state: directory}
   - {_module: file, path: /srv/m/l, state: directory}
   - {_module: file, path: /srv/m/round, state: touch, _before: ln -s round round}
-  # A list of who may do what beside the plain permissions.
+  # An access control list in addition to the mode.
   - {_module: copy, content: "new\n", dest: /srv/m/f, backup: true, _before: "chmod 600 f; setfacl -m u:carol:r f", _look: "getfacl -c f*"}
   - {_module: lineinfile, path: /srv/m/l, line: three, backup: true, _before: "chmod 600 f; setfacl -m u:carol:r f", _look: "getfacl -c f*"}
   - {_module: file, path: /srv/m/f, mode: "0640", _before: "chmod 600 f; setfacl -m u:carol:r f", _look: "getfacl -c f"}
   - {_module: copy, src: /srv/m/f, remote_src: true, dest: /srv/m/x, mode: preserve, _before: "chmod 600 f; setfacl -m u:carol:r f", _look: "getfacl -c x"}
-  # Users' own folders, in which they may place what they like.
+  # Directories that users own, in which they can create anything.
   - {_module: ansible.posix.authorized_key, user: ann, key: "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIPl1yp0KPAYqf2b8a0oTvQ5aLyuE2DQKoIOXNOeMbXYt new@x", _before: &hers "ln -s /root/secret /home/ann/.ssh/authorized_keys; chown -hR ann /home/ann/.ssh", _look: &ssh "ls -ln /home/ann/.ssh | awk '{print $1, $3, $9, $11}'; cat /home/ann/.ssh/*"}
   - {_module: ansible.posix.authorized_key, user: ann, follow: true, key: "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIPl1yp0KPAYqf2b8a0oTvQ5aLyuE2DQKoIOXNOeMbXYt new@x", _before: *hers, _look: "cat /root/secret; echo 'secret of root' >/root/secret; chown root /root/secret"}
   - {_module: ansible.posix.authorized_key, user: ann, key: "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIPl1yp0KPAYqf2b8a0oTvQ5aLyuE2DQKoIOXNOeMbXYt new@x", _before: "mv /home/ann/.ssh /home/ann/real; touch /home/ann/real/authorized_keys; ln -s real /home/ann/.ssh; chown -hR ann /home/ann/.ssh /home/ann/real", _look: "ls -l /home/ann/real/ | awk '{print $1, $3, $9}'; readlink /home/ann/.ssh; rm -r /home/ann/real"}
@@ -87,7 +87,7 @@ cases:
   - {_module: user, name: ann, generate_ssh_key: true, ssh_key_type: ed25519, _before: "rmdir /home/ann/.ssh; mkdir theirs; ln -s /srv/m/theirs /home/ann/.ssh; chown -h ann /home/ann/.ssh", _look: "ls theirs"}
   - {_module: user, name: ann, home: /srv/m/ld/ann, _look: "getent passwd ann; ls d; usermod -d /home/ann ann"}
   - {_module: known_hosts, path: /home/ann/.ssh/known_hosts, name: b.example, key: "b.example ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIBk3IvGQ2OFRcGBGMFEf3MBbUWUXjxA3Gi43fgnLIQOK", _before: "ln -s /srv/m/f /home/ann/.ssh/known_hosts; chown -hR ann /home/ann/.ssh", _look: "cat f; stat -c '%a %U' f; readlink /home/ann/.ssh/known_hosts"}
-  # Modules that keep one kind of file.
+  # Modules that manage one kind of file.
   - {_module: ansible.posix.acl, path: /srv/m/l, entity: daemon, etype: user, permissions: rw, state: present, _look: getfacl -c f}
   - {_module: ansible.posix.acl, path: /srv/m/l, entity: daemon, etype: user, permissions: rw, state: present, follow: false, _look: getfacl -c f}
   - {_module: ansible.posix.mount, path: /srv/m/t, src: tmpfs, fstype: tmpfs, state: present, fstab: /srv/m/l}

@@ -1,4 +1,4 @@
-# Keys and certificates, as another user and over links.
+# Keys and certificates, as another user and through symlinks.
 packages: [python3-cryptography, python3-idna, openssl]
 once: |
   cd /srv; openssl genrsa -out rsa.pem 2048; openssl req -new -key rsa.pem -subj /CN=www.example -out www.csr; openssl req -x509 -key rsa.pem -subj /CN=www.example -days 9 -out crt.pem

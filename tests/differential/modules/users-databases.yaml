@@ -1,4 +1,4 @@
-# Databases as another user than root: with what that user may, and with a password.
+# Databases as a non-root user: with that user's privileges, and with a password.
 packages: [mariadb-server, postgresql-15, python3-pymysql, python3-psycopg2]
 once: |
   mysql -e "create database shop; create user ann identified by 'pw'; grant select on shop.* to ann"

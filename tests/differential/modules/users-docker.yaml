@@ -1,4 +1,4 @@
-# Docker's modules as a user who may not talk to the engine, and over links to files of the host.
+# Docker modules as a user without access to the Docker daemon, and through symlinks to files on the host.
 packages: [docker.io, python3-docker, busybox-static]
 once: |
   systemctl restart docker; docker swarm init --advertise-addr 127.0.0.1; mkdir -p /srv/image/bin; cp /bin/busybox /srv/image/bin/sleep; tar -C /srv/image -c . | docker import -c 'CMD ["sleep","1000"]' - app:1; docker save -o /srv/app.tar app:1

@@ -1,4 +1,4 @@
-# Modules that hand their work to programs of the host, as another user and over links.
+# Modules that run programs on the host, as another user and through symlinks.
 packages: [podman, busybox-static, network-manager, rsync, lvm2, parted, locales, haproxy, flatpak, python3-requests, rabbitmq-server, make, python3-passlib]
 once: |
   for name in composer npm gem; do printf '#!/bin/sh\ncase " $* " in *version*) echo 3.3.5;; *json*|*list*) echo "{}";; *) pwd; id -un >>/srv/said;; esac\n' >/usr/local/bin/$name; chmod 755 /usr/local/bin/$name; done

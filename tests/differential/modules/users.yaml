@@ -1,4 +1,4 @@
-# What modules do as another user than root: what is root's stays as it is, what is carol's may change.
+# Modules run as a non-root user: resources that root owns stay unchanged, and those that carol owns may change.
 once: |
   mkdir -p /etc/init.d; printf '#!/bin/sh\ncase $1 in start) touch /run/sv;; stop) rm /run/sv;; status) [ -e /run/sv ];; esac\n' >/etc/init.d/sv; chmod 755 /etc/init.d/sv; rpm --initdb
   cd /root/files; rm -rf tree; mkdir -p tree/a; echo one >tree/a/1; tar cf /srv/a.tar -C tree a; svnadmin create /srv/svn; chmod -R a+rwX /srv/svn; cp key.asc /srv/key.asc
@@ -67,7 +67,7 @@ cases:
   - {_module: sysvinit, name: sv, enabled: true}
   - {_module: wait_for, path: /root/.bashrc, timeout: 1, sleep: 1}
   - {_module: wait_for, path: /srv/m/f, search_regex: one, timeout: 2}
-  # What is carol's, and what only looks so.
+  # Files that carol owns, and files that only appear to be hers.
   - {_module: lineinfile, path: /srv/m/own/f, line: three, _before: "chown root own/f; chmod 644 own/f"}
   - {_module: lineinfile, path: /srv/m/own/f, line: three, backup: true, _before: "chown carol:daemon own/f; chmod 664 own/f", _look: "ls -l own | awk '{print $1, $3, $4}' | sort; cat own/f"}
   - {_module: lineinfile, path: /srv/m/f, line: three, _before: "chmod 666 f"}

@@ -17,7 +17,7 @@
     name: "{{ ethereum_nodejs }}"
   when: ethereum_nodejs | length > 0
 
-# Small installations of RHEL lack it.
+# Minimal RHEL installations lack this package.
 - name: Install what unpacks the client
   package:
     name: tar
@@ -57,7 +57,7 @@
   register: ethereum_unpacked
   failed_when: false
 
-# Not by `unarchive`, which would name each of its thousands of files.
+# `unarchive` would list each of the client's thousands of files.
 - name: Unpack it # noqa: command-instead-of-module
   command: tar --extract --gzip --no-same-owner --recursive-unlink --file {{ ethereum_path }}/client.tar.gz --directory {{ ethereum_path }}
   when: ethereum_unpacked.content | default('') | b64decode != ethereum_copied.checksum
@@ -161,7 +161,7 @@
     path: "{{ ethereum_home }}/genesis.json"
   register: ethereum_began
 
-# Nobody may seal twice among so many blocks.
+# A signer cannot seal again until half of the signers have sealed a block.
 - name: Check that more than half of those who seal are there
   assert:
     that: >-
@@ -170,7 +170,7 @@
     fail_msg: half of the accounts that seal this chain are lost, so it stands still; give their keys back as ethereum_account
     quiet: true
 
-# A running node reads them again and again.
+# A running node rereads the peer list periodically.
 - name: List the peers
   copy:
     content: "{{ ethereum_peers | map('regex_replace', '$', '\n') | join }}"

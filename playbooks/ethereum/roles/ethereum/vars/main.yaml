@@ -1,8 +1,8 @@
-# The client calls a chain as its genesis file is called.
+# The client names a chain after its genesis file.
 ethereum_chain: genesis
 ethereum_rpc: http://127.0.0.1:{{ ethereum_rpc_port }}
 ethereum_ports: "{{ [ethereum_p2p_port] + ([] if ethereum_rpc_address == '127.0.0.1' else [ethereum_rpc_port]) }}"
-# The hosts that are, or are to be, nodes; what they told of themselves.
+# The current and future nodes, and the details that each reported.
 ethereum_members: >-
   {%- set members = [] -%}
   {%- for host in groups['ethereum'] if hostvars[host].ethereum_state | default('present') == 'present' -%}
@@ -25,15 +25,15 @@ ethereum_inventory: >-
   {{ nodes }}
 ethereum_nodes: "{{ groups['ethereum'] | map('extract', hostvars) | selectattr('ethereum_node', 'defined') | list }}"
 ethereum_peers: "{{ ethereum_nodes | map(attribute='ethereum_enode') | reject('equalto', ethereum_enode) | list }}"
-# What the chain began with, if it lives.
+# The genesis of the existing chain, if any.
 ethereum_kept: >-
   {%- set kept = groups['ethereum'] | map('extract', hostvars) | selectattr('ethereum_genesis', 'defined') | map(attribute='ethereum_genesis')
     | selectattr('content', 'defined') | map(attribute='content') | list -%}
   {{ kept | first | b64decode if kept else '' }}
-# Those whose accounts stand in it seal.
+# The accounts listed in `extraData` are the signers.
 ethereum_sealers: "{{ (ethereum_began.content | b64decode | from_json).extraData }}"
 ethereum_seals: "{{ ethereum_node.address[2:] in ethereum_sealers }}"
-# Besides their addresses, 20 bytes each, there are 97 bytes.
+# `extraData` holds 97 bytes plus 20 bytes for each signer's address.
 ethereum_sealers_count: "{{ (ethereum_sealers[2:] | length / 2 - 97) / 20 }}"
 # Clique's signers, in the order of their addresses.
 ethereum_signers: "{{ ethereum_nodes | map(attribute='ethereum_sealer') | select | sort }}"
@@ -50,5 +50,5 @@ ethereum_config:
   berlinBlock: 0
   londonBlock: 0
   clique: {period: "{{ ethereum_period }}", epoch: 30000}
-# The block that is compared: the newest one of all nodes when the check began.
+# The block to compare: the highest block on any node when the check began.
 ethereum_settled: "{{ ethereum_in_run | map('extract', hostvars, ['ethereum_newest', 'json', 'result']) | map('int', base=16) | max }}"

@@ -1,27 +1,27 @@
 # present or absent
 geth_state: present
 
-# The cluster: a context of this kubeconfig; the file's current one and ~/.kube/config unless told otherwise.
+# The cluster's kubeconfig and context. The defaults are ~/.kube/config and the file's current context.
 geth_kubeconfig: ""
 geth_context: ""
 
-# The environment has a namespace of its own.
+# Each environment has its own namespace.
 geth_namespace: geth-{{ inventory_hostname }}
 
-# mainnet, sepolia, hoodi, or dev: a chain of its own that makes a block for every transaction.
+# mainnet, sepolia, hoodi, or dev (a private chain that creates a block for every transaction).
 geth_network: sepolia
 geth_image: ethereum/client-go:v1.16.5
-# More arguments of geth's, e.g. [--cache=4096].
+# Extra arguments for geth, e.g. [--cache=4096].
 geth_options: []
 
-# How many nodes, how much disk each of them gets and of which class, and what it may use.
+# The number of nodes, and each node's volume size, storage class and resources.
 geth_replicas: 1
 geth_storage: 500Gi
 geth_storage_class: ""
 geth_cpu: "2"
 geth_memory: 8Gi
 
-# A VolumeSnapshot in the namespace, from which new volumes are filled.
+# A VolumeSnapshot in the namespace, used to populate new volumes.
 geth_snapshot: ""
 
 # A public network syncs only with a consensus client. To run Lighthouse in each pod, set its image and a checkpoint sync URL that you trust.
@@ -31,16 +31,16 @@ geth_consensus_options: []
 geth_consensus_cpu: "2"
 geth_consensus_memory: 8Gi
 
-# Who reaches JSON-RPC: ClusterIP, NodePort, LoadBalancer, or nobody if empty; and from where, for a LoadBalancer.
+# The JSON-RPC Service type: ClusterIP, NodePort, LoadBalancer, or empty for none; and the allowed source ranges for a LoadBalancer.
 geth_rpc_service: ClusterIP
 geth_rpc_sources: []
 geth_rpc_api: [eth, net, web3]
 
-# How peers on the internet reach the nodes: NodePort, or LoadBalancer since Kubernetes 1.26; if empty, nodes only call others.
+# The Service type for internet peers: NodePort, or LoadBalancer (Kubernetes 1.26 or later). If empty, connections are outbound only.
 geth_p2p_service: ""
 
-# What nodes and their consensus client have in common, 64 hexadecimal digits; keep it in a vault. Only dev does without.
+# The JWT secret shared by the nodes and their consensus client (64 hex digits); keep it in a vault. Required except for dev.
 geth_jwt: ""
 
-# How many seconds nodes may take to be ready.
+# Seconds to wait for the nodes to become ready.
 geth_timeout: 600

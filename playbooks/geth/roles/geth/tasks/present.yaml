@@ -11,7 +11,7 @@
     quiet: true
   when: geth_runs_consensus
 
-# One that is still being removed is awaited first.
+# If the namespace is still terminating, this first waits for its removal.
 - name: Make the namespace
   k8s:
     wait_timeout: "{{ geth_timeout }}"

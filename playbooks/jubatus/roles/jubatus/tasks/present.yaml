@@ -30,7 +30,7 @@
     dest: "{{ jubatus_home }}/{{ jubatus_type }}-{{ jubatus_name }}.json"
     mode: "0644"
 
-# Where `jubaconfig --cmd write` puts it.
+# This is the path that `jubaconfig --cmd write` uses.
 - name: Give the configuration to ZooKeeper
   znode:
     hosts: "{{ jubatus_zookeeper }}"

@@ -1,37 +1,37 @@
 # present or absent
 zookeeper_state: present
 
-# The distribution's package: ZooKeeper, or the Java that it needs.
+# The distribution package: ZooKeeper, or the Java runtime that it needs.
 zookeeper_package: "{{ zookeeper_system.package }}"
 
-# Where there is no package of it: the release of its makers, by its address or as a file of this machine.
+# If the distribution has no ZooKeeper package: the upstream release archive, as a URL or a file on the controller.
 zookeeper_archive: "{{ zookeeper_system.archive }}"
 
-# A server's number: it must stay the same, so set it by hand where hosts leave from the middle of the group.
+# The server ID. It must not change, so set it explicitly if you remove hosts from the middle of the group.
 zookeeper_id: "{{ groups['zookeeper'].index(inventory_hostname) + 1 }}"
 
-# Where other servers and clients reach this one.
+# The address and ports that other servers and clients connect to.
 zookeeper_address: "{{ private_ip | default(ansible_host) | default(inventory_hostname) }}"
 zookeeper_client_port: 2181
 zookeeper_peer_port: 2888
 zookeeper_election_port: 3888
 
-# The HTTP service that tells how the server does; only the host itself reaches it.
+# The port of the HTTP status service, which is reachable only from the host itself.
 zookeeper_admin_port: 8080
 
-# Where it keeps its data.
+# The data directory.
 zookeeper_data: /var/lib/zookeeper/data
 
-# Milliseconds of a tick; ticks that a server may take to join, and to lag behind.
+# The tick length in milliseconds, and the limits in ticks for a server to join and to lag behind.
 zookeeper_tick: 2000
 zookeeper_init_limit: 10
 zookeeper_sync_limit: 5
 
-# The most memory that its Java takes.
+# The maximum Java heap size.
 zookeeper_heap: 256m
 
 # Open the server's ports in the host's firewall.
 zookeeper_firewall: true
 
-# How many seconds the servers may take to elect a leader.
+# Seconds to wait for the servers to elect a leader.
 zookeeper_timeout: 60

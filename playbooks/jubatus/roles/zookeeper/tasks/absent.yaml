@@ -16,7 +16,7 @@
     purge: "{{ true if ansible_facts.pkg_mgr == 'apt' else omit }}"
   when: zookeeper_archive | length == 0
 
-# Java stays: others may use it.
+# Java stays installed, because other software may use it.
 - name: Remove the release of its makers, and its user
   include_tasks: removed.yaml
   when: zookeeper_archive | length > 0

@@ -1,18 +1,18 @@
 # present or absent
 loom_state: present
 
-# The binary: a file of this machine, or a URL with its checksum (sha256:…). Another build is an upgrade.
+# The binary: a file on the controller, or a URL with its checksum (sha256:…). To upgrade, set a different build.
 loom_binary: ""
 loom_url: "{{ 'https://private.delegatecall.com/loom/linux/' ~ loom_build ~ '/loom' if loom_build is defined and not loom_binary else '' }}"
 loom_checksum: ""
 
-# Where it goes, whom it runs as, where a node lives. `user` and `working_directory` are common names, so they apply only in
+# The binary's path, the service user and the node directory. `user` and `working_directory` are common names, so they apply only in
 # an inventory for loomnetwork/loom-playbooks, which sets `loom_build`.
 loom_path: /usr/local/bin/loom
 loom_user: "{{ user if loom_shared_home and user is defined else 'loom' }}"
 loom_home: "{{ working_directory if loom_build is defined and working_directory is defined else '/var/lib/loom' }}"
 
-# Where other nodes reach this one.
+# The address and ports that other nodes connect to.
 loom_address: "{{ private_ip | default(ansible_host) | default(inventory_hostname) }}"
 # Only builds from before February 2019 listen on the query port; 0 leaves it closed.
 loom_query_port: 9999
@@ -20,7 +20,7 @@ loom_p2p_port: 46656
 loom_rpc_port: 46657
 loom_proxy_port: 46658
 
-# What stands before the addresses of the peers in `loom run`; nothing for old builds (`loom run tcp://…`).
+# The option that precedes the peer addresses in `loom run`; empty for old builds (`loom run tcp://…`).
 loom_peers_option: --persistent-peers
 
 # LimitNOFILE of the service.
@@ -29,8 +29,8 @@ loom_open_files: 500000
 # Open these ports in the host's firewall.
 loom_firewall: true
 
-# Nodes as folders and processes of this machine, without root and systemd.
+# Run the nodes as local directories and processes, without root or systemd.
 loom_local: false
 
-# How many seconds the cluster may take to find together.
+# Seconds to wait for the nodes to connect to each other.
 loom_timeout: 60

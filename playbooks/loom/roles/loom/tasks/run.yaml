@@ -38,7 +38,7 @@
     timeout: "{{ loom_timeout }}"
   loop: "{{ loom_common_ports }}"
 
-# With another genesis it is alone until the others have it too.
+# A node with a changed genesis has no peers until the other nodes have the same genesis.
 - name: Wait until it has its peers again
   uri:
     url: http://127.0.0.1:{{ loom_rpc_port }}/net_info

@@ -10,7 +10,7 @@ loom_genesis_advice: >-
   Nodes that have blocks keep the genesis that they started with, so a new genesis would split the cluster into two chains. To keep the
   chain, restore the group's hosts and their keys. To start a new chain and DELETE ALL BLOCKS AND STATE, stop the service and run
   `loom reset` in {{ loom_home }} on every node, then apply again
-# A node's keys and files are its user's from the start.
+# A node's keys and files are owned by its user from creation.
 loom_as_user: "{{ '' if loom_local else 'runuser -u ' ~ loom_user ~ ' -- ' }}"
 loom_owner: "{{ omit if loom_local else loom_user }}"
 loom_others: "{{ loom_nodes | reject('equalto', inventory_hostname) | list }}"

@@ -1,26 +1,26 @@
-# present or absent; on one host alone, `absent` takes that node out of the cluster.
+# present or absent. To remove one node from the cluster, set `absent` for that host only.
 quorum_state: present
 
-# GoQuorum's programs: files of this machine.
+# The GoQuorum binaries on the controller.
 quorum_binary: ""
 quorum_bootnode_binary: ""
 
-# Where they go, whom a node runs as, where it lives.
+# The binaries' installation paths, the service user and the node directory.
 quorum_path: /usr/local/bin/geth
 quorum_bootnode_path: /usr/local/bin/bootnode
 quorum_user: quorum
 quorum_home: /var/lib/quorum
 
-# Where other nodes reach this one.
+# The address and ports that other nodes connect to.
 quorum_address: "{{ private_ip | default(ansible_host) | default(inventory_hostname) }}"
 quorum_p2p_port: 21000
 quorum_raft_port: 50400
 
-# JSON-RPC can change the cluster: it listens to the host alone unless told otherwise.
+# JSON-RPC can modify the cluster, so by default it listens on loopback only.
 quorum_rpc_address: 127.0.0.1
 quorum_rpc_port: 22000
 
-# The chain. They are its genesis: a living chain keeps those that it began with.
+# Genesis settings. An existing chain keeps the values that it was created with.
 quorum_network_id: 10
 quorum_gas_limit: "0xE0000000"
 quorum_alloc: {}
@@ -34,21 +34,21 @@ quorum_block_time: 50
 # How many nodes must have registered before a new cluster starts.
 quorum_expected: "{{ quorum_nodes | length }}"
 
-# A node that joins learns first, and votes when it has the chain. Needs Quorum 2.4 or later.
+# A new node joins as a learner, and becomes a voter once it has synced the chain. Needs Quorum 2.4 or later.
 quorum_learner_first: true
 
 # Open the node's ports in the host's firewall.
 quorum_firewall: true
 
-# A catalog as Consul has it, e.g. http://127.0.0.1:8500, and the service's name there.
+# The URL of a Consul-compatible catalog, e.g. http://127.0.0.1:8500, and the service name to register.
 quorum_catalog: ""
 quorum_service: quorum
 
-# A file with the nodes as a load balancer's backends, on every host of the group: its path, and `haproxy` or `nginx`.
+# A file on every host of the group that lists the nodes as load balancer backends: its path and format (`haproxy` or `nginx`).
 quorum_backends: ""
 quorum_balancer: haproxy
 
-# How many seconds nodes may take to find together.
+# Seconds to wait for the nodes to connect to each other.
 quorum_timeout: 60
 
 # Leave the restart of a node that is in service to restart.yaml. site.yaml sets this, and runs that file on one host at a time.

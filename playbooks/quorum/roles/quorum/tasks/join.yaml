@@ -4,7 +4,7 @@
     fail_msg: the cluster exists, but none of its nodes answers, so {{ inventory_hostname }} cannot join; start them first
     quiet: true
 
-# A node that lost its chain comes back as a new one: ids are never used again.
+# A node that lost its chain rejoins as a new member, because IDs are never reused.
 - name: Take out what stood at this address
   uri:
     url: "{{ quorum_rpc }}"

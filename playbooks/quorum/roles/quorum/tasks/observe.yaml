@@ -22,7 +22,7 @@
   when: quorum_started.stat.exists
   failed_when: false
 
-# Only asks, so plans ask too.
+# This request is read-only, so it also runs during a plan.
 - name: Ask the node for the members
   uri:
     url: "{{ quorum_rpc }}"

@@ -1,7 +1,7 @@
 quorum_data: "{{ quorum_home }}/data"
 quorum_rpc: http://127.0.0.1:{{ quorum_rpc_port }}
 quorum_ports: "{{ [quorum_p2p_port, quorum_raft_port] + ([] if quorum_rpc_address == '127.0.0.1' else [quorum_rpc_port]) }}"
-# The hosts that are, or are to be, nodes.
+# The current and future nodes.
 quorum_nodes: >-
   {%- set nodes = [] -%}
   {%- for host in groups['quorum'] if hostvars[host].quorum_state | default('present') == 'present' -%}
@@ -26,7 +26,7 @@ quorum_inventory: >-
                                    'endpoint': address ~ ':' ~ port}}) -%}
   {%- endfor -%}
   {{ nodes }}
-# Those that the cluster knew before this run; those of them that answer.
+# The nodes that were members before this run, and those of them that respond.
 quorum_old: >-
   {%- set old = [] -%}
   {%- for host in groups['quorum'] if hostvars[host].quorum_started.stat.exists | default(false) -%}
@@ -50,12 +50,12 @@ quorum_at_own_address: >-
   {{ found }}
 quorum_is_new: "{{ not quorum_started.stat.exists }}"
 quorum_joins: "{{ quorum_is_new and quorum_old | length > 0 }}"
-# Whether it has to learn before it votes; also one whose joining was cut short.
+# Whether the node must sync as a learner before it votes. This includes a node whose join was interrupted.
 quorum_learns: >-
   {{ quorum_learner_first if quorum_joins else
      quorum_members.json.result | default([]) | selectattr('raftId', 'equalto', quorum_own_id) | map(attribute='role', default='') | list == ['learner'] }}
 quorum_own_id: "{{ quorum_raft_id.content | default('') | b64decode | trim | int }}"
-# What a cluster began with is what most of its nodes have.
+# The version that most nodes have is treated as the cluster's original.
 quorum_kept_genesis: "{{ quorum_most.genesis }}"
 quorum_kept_list: "{{ quorum_most.list }}"
 quorum_most: >-

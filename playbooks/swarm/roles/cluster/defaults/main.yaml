@@ -1,45 +1,45 @@
 # present or absent: for one host, or for all
 cluster_state: present
 
-# Where the other hosts reach this one.
+# The address that other hosts connect to.
 cluster_address: "{{ private_ip | default(ansible_host) | default(inventory_hostname) }}"
 
-# Those that hold what must not be lost: managers of the swarm, copies of the files, database servers. An odd number;
-# the hosts after them run containers.
+# The hosts with persistent state: swarm managers, file replicas and database servers. Use an odd number;
+# the remaining hosts run containers.
 cluster_keepers: "{{ groups['swarm'][:3] }}"
 
-# What the passwords come from that the parts use among themselves.
+# The secret from which the components' internal passwords are derived.
 cluster_secret: "{{ undef(hint='set cluster_secret to a long random text, encrypted by `engine vault encrypt-string`') }}"
 
-# Open ports in the hosts' firewalls, to the other hosts alone where nobody else needs them.
+# Open ports in the hosts' firewalls. Internal ports are opened only to the other cluster hosts.
 cluster_firewall: true
 
-# Where RHEL and its kin get the packages from, as `yum_repository` takes it; [] where the hosts know already.
+# Package repositories for RHEL-family systems, as `yum_repository` arguments; [] if they are already configured.
 cluster_repositories: "{{ cluster_system.repositories }}"
 
-# Tell SELinux about the parts, where it is on.
+# Configure SELinux for the components, if it is enabled.
 cluster_selinux: "{{ ansible_facts.os_family == 'RedHat' and ansible_facts.selinux.status == 'enabled' }}"
 
-# How many seconds the parts may take to find each other.
+# Seconds to wait for the components to connect to each other.
 cluster_timeout: 120
 
-# What several parts know.
+# Settings shared by several components.
 
-# The network by which containers reach the host they run on, and the host's address in it.
+# The network through which containers reach their host, and the host's address on it.
 swarm_bridge: 172.30.0.0/20
 swarm_gateway: 172.30.0.1
 
-# Where every host has the shared files.
+# The mount point of the shared files on every host.
 gluster_mount: /mnt/shared
 
 # PostgreSQL's version.
 postgres_version: 15
 
-# The application's database, its owner, and where the servers listen.
+# The application's database, its owner, and the servers' port.
 postgres_database: app
 postgres_user: app
 postgres_password: "{{ (cluster_secret ~ ' application') | hash('sha256') }}"
 postgres_port: 5432
 
-# Where clients of the database connect, on every host.
+# The port for database clients, on every host.
 pgpool_port: 9999

@@ -1,11 +1,11 @@
-# Packages of those that keep the files, and of those that only use them.
+# The packages for hosts that store the files, and for hosts that only mount them.
 gluster_package: "{{ cluster_system.gluster }}"
 gluster_client_package: "{{ cluster_system.gluster_client }}"
 
-# The volume, and where its copies are on the keepers.
+# The volume's name, and its brick directory on the keepers.
 gluster_volume: shared
 gluster_brick: /var/lib/shared
 
-# Options of the volume, as `gluster volume set` takes them.
+# Volume options for `gluster volume set`.
 gluster_volume_options:
   network.ping-timeout: "10"

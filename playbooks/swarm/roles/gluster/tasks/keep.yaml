@@ -47,7 +47,7 @@
     options: "{{ gluster_volume_options }}"
     force: true
     state: present
-  # The others learn of each other a moment after they were brought together.
+  # The other peers take a moment to discover each other after the probe.
   register: gluster_made
   until: gluster_made is success
   retries: 30

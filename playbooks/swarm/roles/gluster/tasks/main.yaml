@@ -22,7 +22,7 @@
     fstype: glusterfs
     opts: "{{ gluster_options }}"
     state: mounted
-  # A host that came back learns of the volume a moment after it started.
+  # A rejoining host takes a moment after startup to discover the volume.
   register: gluster_mounted
   until: gluster_mounted is success
   retries: 30

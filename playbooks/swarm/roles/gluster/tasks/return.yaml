@@ -1,4 +1,4 @@
-# A host that lost everything takes on the identity that the others know, and an empty copy that they fill.
+# A host that lost all its data gets the identity that its peers have on record, and an empty brick that they heal.
 - name: Ask another host for the volume
   command: gluster --xml volume info {{ gluster_volume }}
   delegate_to: "{{ gluster_first }}"

@@ -1,14 +1,14 @@
-# Gluster takes a port of these for each of its folders.
+# Gluster uses one port of this range for each brick.
 gluster_ports: [24007/tcp, 49152-60999/tcp]
 gluster_home: /var/lib/glusterd
 gluster_known: >-
   {{ cluster_keepers | map('extract', hostvars) | selectattr('gluster_seen.stat', 'defined') | selectattr('gluster_seen.stat.exists')
      | map(attribute='inventory_hostname') | list }}
-# One that speaks for all.
+# The host that runs cluster-wide commands.
 gluster_first: "{{ (gluster_known + cluster_keepers) | first }}"
 gluster_servers: "{{ cluster_keepers | map('extract', cluster_addresses) | list }}"
 gluster_source: "{{ 'localhost' if cluster_keeps else gluster_servers | first }}:/{{ gluster_volume }}"
 gluster_options: "_netdev,{{ 'x-systemd.requires=glusterd.service' if cluster_keeps else 'backup-volfile-servers=' ~ gluster_servers[1:] | join(':') }}"
-# What another host tells of the volume.
+# The volume's details as reported by another host.
 gluster_volume_id: "{{ gluster_told.stdout | regex_search('<id>([^<]+)</id>', '\\1') | first }}"
 gluster_host_ids: "{{ dict(gluster_told.stdout | regex_findall('<brick uuid=\"([^\"]+)\">([^/<]+):/') | map('reverse') | map('list')) }}"

@@ -1,24 +1,24 @@
 pgpool_package: "{{ cluster_system.pgpool }}"
 
-# Where Pgpools are administered, and talk among themselves.
+# The ports for administration and for communication between Pgpool instances.
 pgpool_pcp_port: 9898
 pgpool_watchdog_port: 9000
 pgpool_heartbeat_port: 9694
 
-# Networks besides the cluster's own hosts and containers that may connect.
+# Networks that may connect, in addition to the cluster's own hosts and containers.
 pgpool_clients: []
 
-# An address that always leads to one living Pgpool; with the length of its network, and the interface that takes it.
+# A virtual IP address that always points to a running Pgpool, its prefix length and its network interface.
 pgpool_virtual_ip: ""
 pgpool_virtual_length: 24
 pgpool_interface: eth0
 
-# Seconds between two looks at a server, and how often one may fail, a second apart, before it is given up.
+# Seconds between health checks, and the number of retries, one second apart, before a server is marked as down.
 pgpool_health_period: 5
 pgpool_health_retries: 10
 
-# How many clients may be connected at once.
+# The maximum number of concurrent client connections.
 pgpool_connections: 100
 
-# More settings, as pgpool.conf has them.
+# Extra settings for pgpool.conf.
 pgpool_settings: {}

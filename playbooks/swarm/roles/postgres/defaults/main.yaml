@@ -1,9 +1,9 @@
 postgres_package: "{{ cluster_system.postgres }}"
 
-# How much the standbys may lag behind and still catch up by themselves.
+# How far a standby may lag behind and still catch up automatically.
 postgres_wal_keep_size: 1GB
 
-# More settings, as postgresql.conf has them.
+# Extra settings for postgresql.conf.
 postgres_settings: {}
 
 # Extensions to create in the application's database, such as [pgcrypto], and the package that is then installed to provide them.

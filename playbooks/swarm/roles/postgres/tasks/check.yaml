@@ -6,7 +6,7 @@
     login_password: "{{ postgres_password }}"
     login_db: "{{ postgres_database }}"
     query: CREATE TABLE IF NOT EXISTS cluster_check (host text PRIMARY KEY)
-  # A Pgpool that has just started may still look for the server that takes writes.
+  # A Pgpool that has just started may still be searching for the primary.
   register: postgres_written
   until: postgres_written is succeeded
   retries: "{{ cluster_timeout }}"

@@ -3,7 +3,7 @@
     name: "{{ postgres_unit }}"
     state: stopped
 
-# It may hold what no other server has.
+# The old directory may hold data that no other server has.
 - name: Keep its data aside
   command: mv --no-target-directory --backup=numbered {{ postgres_data }} {{ postgres_data }}.old
   args:

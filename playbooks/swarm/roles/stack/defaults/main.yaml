@@ -1,4 +1,4 @@
-# present, or absent: stopped, while files and databases stay
+# present, or absent (stops the stack, but keeps its files and databases)
 stack_state: present
 stack_name: app
 
@@ -8,13 +8,13 @@ stack_compose_command: [docker, compose]
 # Contents for configs of those files, by name. They replace the configs' own files.
 stack_configs: {}
 
-# The application's image, its command unless the image's own will do, and the port it listens on in its container.
+# The application's image, an optional command that overrides the image's, and its container port.
 stack_image: "{{ undef(hint='set stack_image to the image of your application') }}"
 stack_command: []
 stack_port: 8000
 stack_replicas: "{{ cluster_hosts | length }}"
 
-# What it is told by its environment: SHARED_DIR, LOG_DIR, SECRET_KEY_FILE, DATABASE_URL and these.
+# The application's environment: SHARED_DIR, LOG_DIR, SECRET_KEY_FILE, DATABASE_URL and the extra variables set below.
 stack_shared_dir: "{{ gluster_mount }}"
 stack_log_dir: "{{ stack_shared_dir }}/log"
 stack_database_scheme: postgresql
@@ -27,24 +27,24 @@ stack_secret_key_file: "{{ stack_shared_dir }}/var/secret_key"
 stack_secret_key: "{{ (cluster_secret ~ ' key') | hash('sha512') }}\n"
 stack_secret_key_mode: "0600"
 
-# The user that it runs as in its container, by number.
+# The UID that the application runs as in its container.
 stack_uid: 0
 
-# nginx in front of it, on every host (`host`) or behind the swarm's own balancer (`ingress`).
+# The nginx reverse proxy, on every host (`host`) or behind the swarm's load balancer (`ingress`).
 stack_nginx_image: nginx:stable
 stack_nginx_mode: host
 stack_http_port: 80
 stack_https_port: 443
 
-# The name in the certificate. One of your own goes to ssl/server.crt and ssl/server.key in the shared folder.
+# The name in the certificate. To use your own certificate, put ssl/server.crt and ssl/server.key in the shared directory.
 stack_server_name: "{{ stack_name }}.example.com"
 
-# A registry that wants a login.
+# A registry that requires a login.
 stack_registry: https://index.docker.io/v1/
 stack_registry_user: ""
 stack_registry_password: ""
 
-# Where hosts reach no registry: images by name, each with an archive of this machine that `docker save` made.
+# For hosts without registry access: maps each image name to a `docker save` archive on the controller.
 stack_archives: {}
 
 # The path that every host must serve on `stack_https_port`. If empty, nothing is requested.

@@ -1,9 +1,9 @@
-# Docker Engine's package; empty where it is installed already.
+# The Docker Engine package; empty if already installed.
 swarm_package: "{{ cluster_system.docker }}"
 
-# The port for the data of networks between containers, and for the managers.
+# The ports for overlay network traffic and for the managers.
 swarm_data_path_port: 4789
 swarm_port: 2377
 
-# Where Docker Engine keeps its data.
+# Docker Engine's data directory.
 swarm_data: /var/lib/docker

@@ -6,7 +6,7 @@ zookeeper_missing: "{{ ensemble_members | map(attribute='host') | reject('in', a
 zookeeper_modes: >-
   {{ ansible_play_hosts | map('extract', hostvars) | selectattr('zookeeper_said', 'defined')
      | map(attribute='zookeeper_said.json.server_stats.server_state') | list }}
-# What differs between families: Debian.yaml and RedHat.yaml beside this file.
+# Settings specific to the OS family: see Debian.yaml and RedHat.yaml in this directory.
 zookeeper_system: "{{ {'Debian': zookeeper_debian, 'RedHat': zookeeper_redhat}[ansible_facts.os_family] }}"
-# Where the archive is unpacked: its own folder, so that another version comes beside the old one.
+# Each archive is extracted into its own directory, so that a new version is installed next to the old one.
 zookeeper_unpacked: /opt/{{ zookeeper_archive | basename | regex_replace('\.tar\.gz$', '') }}

@@ -1,4 +1,4 @@
-# What the parts are called on Debian and its kin, and where they are.
+# The components' names and paths on Debian-family systems.
 cluster_debian:
   repositories: []
   purge: true
@@ -13,7 +13,7 @@ cluster_debian:
   pgpool: pgpool2
   pgpool_program: /usr/sbin/pgpool
   pgpool_unit: pgpool2
-  # The package's own settings stay beside them.
+  # The package's own configuration is kept next to the cluster's.
   pgpool_settings: /etc/pgpool2
   pgpool_etc: /etc/pgpool2/cluster
   pgpool_run: /var/run/postgresql

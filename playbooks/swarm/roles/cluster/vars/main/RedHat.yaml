@@ -1,5 +1,5 @@
-# The same on RHEL 9 and its kin. Docker, PostgreSQL and GlusterFS come from their makers: docs.docker.com/engine/install/rhel,
-# www.postgresql.org/download/linux/redhat, and the storage group of CentOS, docs.gluster.org.
+# Names and paths on RHEL 9 and related systems. Docker, PostgreSQL and GlusterFS come from upstream: docs.docker.com/engine/install/rhel,
+# www.postgresql.org/download/linux/redhat, and the CentOS Storage SIG, docs.gluster.org.
 cluster_redhat:
   repositories:
     - name: docker-ce-stable

@@ -1,4 +1,4 @@
-# What the host's family calls things: Debian.yaml and RedHat.yaml beside this file.
+# Names specific to the host's OS family: see Debian.yaml and RedHat.yaml in this directory.
 cluster_system: "{{ {'Debian': cluster_debian, 'RedHat': cluster_redhat}[ansible_facts.os_family] }}"
 cluster_hosts: >-
   {{ groups['swarm'] | map('extract', hostvars) | rejectattr('cluster_state', 'defined') | map(attribute='inventory_hostname') | list
@@ -26,7 +26,7 @@ cluster_unresolved: >-
   {{ unresolved }}
 postgres_replication_password: "{{ (cluster_secret ~ ' replication') | hash('sha256') }}"
 postgres_pool_password: "{{ (cluster_secret ~ ' pool') | hash('sha256') }}"
-# A manager of the swarm there is, or the one that starts it.
+# A manager of the existing swarm, or the host that initializes a new swarm.
 swarm_first: >-
   {{ (cluster_keepers | map('extract', hostvars) | selectattr('swarm_seen.stat', 'defined') | selectattr('swarm_seen.stat.exists')
       | map(attribute='inventory_hostname') | list + cluster_keepers | intersect(cluster_hosts)) | first }}
