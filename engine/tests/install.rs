@@ -63,16 +63,16 @@ impl Project {
 
     /// Runs `engine install` with these options and asserts that it succeeds.
     fn install(&self, words: &str) -> String {
-        let said = self.called("engine", &format!("install {words}"));
-        assert_eq!(said.code, 0, "{}{}", said.out, said.err);
-        said.out
+        let output = self.called("engine", &format!("install {words}"));
+        assert_eq!(output.code, 0, "{}{}", output.out, output.err);
+        output.out
     }
 
     /// Runs `engine install` with these options and asserts that it fails.
     fn refused(&self, words: &str) -> String {
-        let said = self.called("engine", &format!("install {words}"));
-        assert_eq!(said.code, 1, "{}{}", said.out, said.err);
-        said.err
+        let output = self.called("engine", &format!("install {words}"));
+        assert_eq!(output.code, 1, "{}{}", output.out, output.err);
+        output.err
     }
 
     fn forget_installed(&self) {
@@ -180,8 +180,8 @@ fn ignored_failure_keeps_its_pin() {
             "roles: [acme.web]\ncollections: [{name: acme.tools, version: '>9'}]\n",
         )],
     );
-    let said = project.called("ansible-galaxy", "install -r requirements.yml --ignore-errors");
-    assert!(said.code == 0 && said.err.contains("acme.tools"), "{}", said.err);
+    let output = project.called("ansible-galaxy", "install -r requirements.yml --ignore-errors");
+    assert!(output.code == 0 && output.err.contains("acme.tools"), "{}", output.err);
     assert_eq!(project.read("requirements.lock"), lock);
 }
 
@@ -200,7 +200,7 @@ fn contradictions_are_explained() {
     ] {
         assert!(err.contains(part), "{part}: {err}");
     }
-    for (requirements, said) in [
+    for (requirements, output) in [
         (
             "collections:\n  - name: acme.tools\n    version: 9.9.9\n",
             "there are 2.0.0-beta.1, 1.2.0, 1.1.0, 1.0.0",
@@ -213,7 +213,7 @@ fn contradictions_are_explained() {
     ] {
         std::fs::write(project.at("requirements.yml"), requirements).unwrap();
         let err = project.refused("");
-        assert!(err.contains(said), "{said}: {err}");
+        assert!(err.contains(output), "{output}: {err}");
     }
     assert!(!project.at("home/.ansible").exists(), "nothing is installed in part");
     // An older version may satisfy the constraints when the newest does not.
@@ -482,9 +482,9 @@ fn called_as_ansible_galaxy() {
     let server = site().start();
     let project = Project::new(&server, ROLE_AND_COLLECTION);
     let run = |words: &str| {
-        let said = project.called("ansible-galaxy", words);
-        assert_eq!(said.code, 0, "{words}: {}{}", said.out, said.err);
-        said.out
+        let output = project.called("ansible-galaxy", words);
+        assert_eq!(output.code, 0, "{words}: {}{}", output.out, output.err);
+        output.out
     };
     assert!(
         run("collection install acme.tools:==1.0.0")
@@ -532,12 +532,12 @@ fn called_as_ansible_galaxy() {
             .contains("checksums for 'acme.tools:1.2.0' match the remote collection")
     );
     std::fs::write(project.at(&format!("{COLLECTION}/tools/README.md")), "edited").unwrap();
-    for (words, said) in [
+    for (words, output) in [
         ("acme.tools", "modified content in the following files:\n    README.md\n"),
         ("acme.tools --offline", "`README.md` does not match its checksum"),
     ] {
         let verified = project.called("ansible-galaxy", &format!("collection verify {words}"));
-        assert!(verified.code == 1 && (verified.out + &verified.err).contains(said), "{said}");
+        assert!(verified.code == 1 && (verified.out + &verified.err).contains(output), "{output}");
     }
     run("collection download acme.tools -p away");
     let list = project.read("away/requirements.yml");
@@ -558,9 +558,9 @@ fn servers_receive_builds_and_role_deletions() {
     let server = site().start();
     let project = Project::new(&server, ROLE_AND_COLLECTION);
     let run = |words: &str| {
-        let said = project.called("ansible-galaxy", words);
-        assert_eq!(said.code, 0, "{words}: {}{}", said.out, said.err);
-        said.out
+        let output = project.called("ansible-galaxy", words);
+        assert_eq!(output.code, 0, "{words}: {}{}", output.out, output.err);
+        output.out
     };
     assert_eq!(run("role setup travis me web s3cret"), "Added integration for travis me/web\n");
     assert!(run("role setup --list").contains("\n4          travis     me/web\n"));
@@ -579,11 +579,11 @@ fn role_imports_are_followed_by_their_exact_id() {
     site.has_uuid_imports = true;
     let server = site.start();
     let project = Project::new(&server, "");
-    let said = project.called("ansible-galaxy", "role import me web");
+    let output = project.called("ansible-galaxy", "role import me web");
     let expected = format!("Successfully submitted import request {IMPORT_ID}\nread\n");
-    assert_eq!((said.code, said.out), (0, expected), "{}", said.err);
-    let said = project.called("ansible-galaxy", "role import --status me web");
-    assert_eq!((said.code, said.out.as_str()), (0, "read\n"), "{}", said.err);
+    assert_eq!((output.code, output.out), (0, expected), "{}", output.err);
+    let output = project.called("ansible-galaxy", "role import --status me web");
+    assert_eq!((output.code, output.out.as_str()), (0, "read\n"), "{}", output.err);
     let asked = server.requests();
     assert!(asked.iter().any(|request| request.ends_with("&order_by=-created")), "{asked:?}");
 }
@@ -609,8 +609,8 @@ fn incompatible_collections_are_skipped() {
             + "[defaults]\ncollections_on_ansible_version_mismatch = ignore\n",
     )
     .unwrap();
-    let said = project.install("--upgrade");
-    assert!(project.read("requirements.lock").contains("1.2.0"), "{said}");
+    let output = project.install("--upgrade");
+    assert!(project.read("requirements.lock").contains("1.2.0"), "{output}");
 }
 
 #[test]
@@ -652,16 +652,19 @@ fn plans_explain_how_to_install_missing_content() {
     ] {
         site(body);
         for command in ["plan", "apply --yes", "check"] {
-            let said = project.called("engine", &format!("{command} -i localhost, site.yaml"));
+            let output = project.called("engine", &format!("{command} -i localhost, site.yaml"));
             let hint = format!(
                 "hint: `engine install` installs it: `requirements.yml` lists the {what}\n"
             );
-            assert!(format!("{}{}", said.out, said.err).contains(&hint), "{command}: {said:?}");
+            assert!(
+                format!("{}{}", output.out, output.err).contains(&hint),
+                "{command}: {output:?}"
+            );
             // An earlier task might install the module, so `check` only warns.
             assert_eq!(
-                said.code,
+                output.code,
                 i32::from(command != "check" || what.starts_with("role")),
-                "{command}: {said:?}"
+                "{command}: {output:?}"
             );
         }
     }

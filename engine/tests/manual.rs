@@ -114,11 +114,11 @@ impl Sandbox {
             .env("LC_ALL", "C.UTF-8");
         let output = command.output().unwrap();
         self.code = output.status.code().unwrap();
-        let said = String::from_utf8(output.stdout)
+        let printed = String::from_utf8(output.stdout)
             .unwrap()
             .replace(&self.folder.path().display().to_string(), "");
         let machine = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap();
-        owned_by("ann", &said).replace(&format!("ann@{}", machine.trim()), "ann@desk")
+        owned_by("ann", &printed).replace(&format!("ann@{}", machine.trim()), "ann@desk")
     }
 }
 
@@ -136,24 +136,26 @@ fn mask_times(line: &str) -> String {
 }
 
 /// Whether an output line matches a line of the page, in which `…` is a wildcard.
-fn line_matches(said: &str, shown: &str) -> bool {
-    let (said, shown) = (mask_times(said), mask_times(shown));
+fn line_matches(output: &str, shown: &str) -> bool {
+    let (output, shown) = (mask_times(output), mask_times(shown));
     let mut pieces = shown.split('…');
-    let Some(mut rest) = said.strip_prefix(pieces.next().unwrap_or_default()) else { return false };
+    let Some(mut rest) = output.strip_prefix(pieces.next().unwrap_or_default()) else {
+        return false;
+    };
     let Some(last) = shown.rsplit_once('…').map(|(_, last)| last) else { return rest.is_empty() };
     for piece in pieces {
         let Some((_, after)) = rest.split_once(piece) else { return false };
         rest = after;
     }
-    said.ends_with(last)
+    output.ends_with(last)
 }
 
 /// Whether all output lines match the page. A lone `…` matches any number of lines.
-fn output_matches(said: &[&str], shown: &[&str]) -> bool {
-    match (shown.split_first(), said.split_first()) {
+fn output_matches(output: &[&str], shown: &[&str]) -> bool {
+    match (shown.split_first(), output.split_first()) {
         (None, rest) => rest.is_none(),
         (Some((first, after)), _) if first.trim() == "…" => {
-            (0..=said.len()).any(|skipped| output_matches(&said[skipped..], after))
+            (0..=output.len()).any(|skipped| output_matches(&output[skipped..], after))
         }
         (Some((first, after)), Some((line, rest))) => {
             line_matches(line, first) && output_matches(rest, after)
@@ -185,13 +187,13 @@ fn run_console_block(desk: &mut Sandbox, lines: &[&str]) -> (String, String) {
         }
         let end = after.iter().position(|line| line.starts_with("$ ")).unwrap_or(after.len());
         let (shown, next) = after.split_at(end);
-        let said = desk.run(&line);
-        let told: Vec<&str> = said.trim_end().lines().collect();
-        if output_matches(&told, shown) || sorted(&told) == sorted(shown) {
+        let output = desk.run(&line);
+        let reported: Vec<&str> = output.trim_end().lines().collect();
+        if output_matches(&reported, shown) || sorted(&reported) == sorted(shown) {
             shown.iter().for_each(|line| writeln!(right, "{line}").unwrap());
         } else {
-            told.iter().for_each(|line| writeln!(right, "{}", line.trim_end()).unwrap());
-            writeln!(wrong, "$ {line}\n{said}instead of\n{}\n", shown.join("\n")).unwrap();
+            reported.iter().for_each(|line| writeln!(right, "{}", line.trim_end()).unwrap());
+            writeln!(wrong, "$ {line}\n{output}instead of\n{}\n", shown.join("\n")).unwrap();
         }
         rest = next;
     }
@@ -267,10 +269,10 @@ fn every_command_has_the_options_that_pages_name() {
         for command in mentioned_commands(&std::fs::read_to_string(&page).unwrap()) {
             // The arguments after the hosts of `run` belong to another program.
             let command = if command.starts_with("run ") { "run".to_owned() } else { command };
-            let said = desk.run(&format!("engine {command} --help"));
+            let output = desk.run(&format!("engine {command} --help"));
             count += 1;
             if desk.code != 0 {
-                writeln!(wrong, "{}: engine {command}\n{said}", page.display()).unwrap();
+                writeln!(wrong, "{}: engine {command}\n{output}", page.display()).unwrap();
             }
         }
     }

@@ -10,15 +10,15 @@
 
 mod contents;
 mod core_modules;
-pub(crate) mod disturb;
-mod ending;
 mod handover;
+pub(crate) mod inject_drift;
 pub mod log;
 mod output;
 mod panics;
 pub mod program;
 mod removal_size;
 mod runner;
+mod shutdown;
 pub mod undo;
 pub(crate) mod work;
 
@@ -59,7 +59,7 @@ const OVERRUN_GRACE: Duration = Duration::from_secs(10);
 /// identity of a run for which to lock this host against other runs.
 pub fn main(claim: Option<&str>) -> ExitCode {
     scope::allow();
-    ending::listen();
+    shutdown::listen();
     exit_code(serve(claim.and_then(RunIdentity::of_word), io::stdin(), Unbuffered))
 }
 
@@ -67,7 +67,7 @@ pub fn main(claim: Option<&str>) -> ExitCode {
 /// requested, the full agent is fetched and takes over.
 pub fn main_of_core(claim: Option<&str>) -> ExitCode {
     scope::allow();
-    ending::listen();
+    shutdown::listen();
     let start = Start::Core(claim.and_then(RunIdentity::of_word));
     // Read without a buffer, because buffered input would be lost at the handover.
     let input = io::stdin().as_fd().try_clone_to_owned().map(File::from);
@@ -83,7 +83,7 @@ pub fn main_of_core(claim: Option<&str>) -> ExitCode {
 pub fn resume_as_full_agent(descriptor: &str) -> ExitCode {
     scope::allow();
     let handover = Handover::read(descriptor);
-    ending::listen();
+    shutdown::listen();
     let serve = |handover| {
         serve_modules(
             FULL,
@@ -177,7 +177,7 @@ fn serve_modules(
         Start::Full(claim) | Start::Core(claim) => (send_hello(&mut output, &user, claim)?, false),
         Start::AfterHandover(handover) => handover.restore(&mut host)?,
     };
-    ending::watch(&children, &to_main);
+    shutdown::watch(&children, &to_main);
     let (reader_events, reader_children, held) =
         (to_main.clone(), Arc::clone(&children), Arc::new(AtomicBool::new(is_held)));
     let reader_held = Arc::clone(&held);
@@ -200,7 +200,7 @@ fn serve_modules(
         run_lock::finish();
         let _ = runner.join();
     } else {
-        ending::wait_for_step();
+        shutdown::wait_for_step();
     }
     sync_directories();
     leftovers::leave();
@@ -451,7 +451,7 @@ fn forward_events(
             }
             Ok(Event::Stopped) => return output.flush(),
             Ok(Event::Lost(error)) => {
-                if !ending::was_signalled() {
+                if !shutdown::was_signalled() {
                     rollback::access::handle_lost_session();
                 }
                 return if error.kind() == io::ErrorKind::UnexpectedEof {
@@ -461,7 +461,7 @@ fn forward_events(
                 };
             }
             Ok(Event::Panicked(panic_message)) => {
-                ending::set_step_in_progress(false);
+                shutdown::set_step_in_progress(false);
                 if let Some(RunningStep { id, module, .. }) = running {
                     report_abort(output, id, panics::failure(&module, &panic_message))?;
                 }

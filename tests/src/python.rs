@@ -31,7 +31,7 @@ pub fn installed(name: &str, packages: &[&str]) -> Result<PathBuf, Failure> {
         Command::new(python)
             .args(["-c", "import venv"])
             .output()
-            .is_ok_and(|said| said.status.success())
+            .is_ok_and(|output| output.status.success())
     };
     let python = ["python3.14", "python3.13", "python3.12", "python3"].into_iter().find(runs);
     let python = python.ok_or("there is no Python with its module `venv` on this machine")?;

@@ -33,10 +33,10 @@ impl Sandbox {
         unshare.args(["sh", "-c", "ip link set lo up && echo ready && exec sleep infinity"]);
         let mut holder =
             unshare.stdout(Stdio::piped()).spawn().unwrap_or_else(|e| panic!("unshare: {e}"));
-        let mut said = String::new();
-        let heard = holder.stdout.take().map(|out| BufReader::new(out).read_line(&mut said));
+        let mut output = String::new();
+        let received = holder.stdout.take().map(|out| BufReader::new(out).read_line(&mut output));
         assert!(
-            matches!(heard, Some(Ok(_))) && said == "ready\n",
+            matches!(received, Some(Ok(_))) && output == "ready\n",
             "no network namespace can be made; as another user than root it needs user namespaces"
         );
         Sandbox { holder, root }

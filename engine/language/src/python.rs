@@ -51,14 +51,17 @@ mod tests {
         for name in ["json.py", "runpy.py", "antigravity.py"] {
             std::fs::write(folder.path().join(name), "print('theirs')").expect("written");
         }
-        let said = |mut command: Command| {
+        let printed = |mut command: Command| {
             let output = command.current_dir(folder.path()).output().expect("Python runs");
             String::from_utf8_lossy(&output.stdout).into_owned()
         };
-        assert_eq!(said(code("python3", &["-B"], "import json; print(json.dumps([1]))")), "[1]\n");
+        assert_eq!(
+            printed(code("python3", &["-B"], "import json; print(json.dumps([1]))")),
+            "[1]\n"
+        );
         let mut tool = module("python3", "json.tool");
         tool.arg("--help");
-        assert!(said(tool).starts_with("usage:"));
+        assert!(printed(tool).starts_with("usage:"));
     }
 
     #[test]

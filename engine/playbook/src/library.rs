@@ -1,10 +1,10 @@
 //! Finds external modules: in `library` directories, in collections, and in an installed
 //! ansible-core.
 
-pub(crate) mod namesakes;
 pub mod originals;
 pub mod routes;
 pub mod search;
+pub(crate) mod short_names;
 
 use super::Task;
 use super::actions::{controller_action, known_module};
@@ -129,7 +129,7 @@ pub fn resolve_task_among(task: &Arc<Task>, collections: &[String]) -> Arc<Task>
         Some(routes::resolve_name(&qualified_name, &task.path).ok()?.module.name)
     };
     let resolved = override_name(module, collections)
-        .or_else(|| namesakes::module_name(module, &task.path, collections))
+        .or_else(|| short_names::module_name(module, &task.path, collections))
         .or_else(|| originals::fallback_name(task))
         .or_else(find_redirect);
     let Some(module) = resolved else {

@@ -2,7 +2,7 @@
 
 use super::files::{Files, sorted_entry_names};
 use super::keywords::{Owner, kind};
-use super::library::namesakes::{bundled_collection_dir, listed_collection_dirs};
+use super::library::short_names::{bundled_collection_dir, listed_collection_dirs};
 use super::reader::Reader;
 use super::{Item, RoleUse, Table, Vars, library};
 use galaxy::requirements::{Kind, how_to_install};

@@ -1,6 +1,6 @@
 //! One host of a run: its transport and its agents, one for each user.
 
-mod users_to_come;
+mod planned_users;
 
 use super::agent::planners::Planners;
 use super::agent::{Agent, HostLedger, await_response};

@@ -6,8 +6,8 @@ pub(super) mod diff;
 mod included;
 mod job_events;
 mod job_files;
+mod locations;
 mod notices;
-mod places;
 
 use super::minimal::Minimal;
 pub use console::Console;
@@ -20,9 +20,9 @@ pub use job_events::{JobEvent, JobEvents, Listener};
 use language::diagnostic::Diagnostic;
 use language::locks::lock;
 use language::source::Place;
+pub use locations::error_block;
+use locations::{source_excerpt, task_path_line};
 use notices::format_notice;
-pub use places::error_block;
-use places::{source_excerpt, task_path_line};
 use plan::event::{
     Changed, Counts, Event, FAILED_WHEN, Notice, Observer, Status, TaskName, TaskResult,
 };

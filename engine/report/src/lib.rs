@@ -5,7 +5,6 @@
 // All output must go through `terminal::output`, which escapes control characters.
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
-mod alike;
 pub mod ansible;
 mod compat;
 mod escaped_events;
@@ -15,6 +14,7 @@ pub mod minimal;
 pub mod plan;
 pub mod profile;
 pub mod resume_hint;
+mod similar_messages;
 pub mod tree;
 
 #[doc(hidden)]

@@ -1,7 +1,7 @@
 //! Live output of a run, task by task. Hosts with the same result share a line. The causes of
 //! failures are printed once, at the end.
 
-mod ending;
+mod final_report;
 mod progress;
 mod tally;
 
@@ -37,7 +37,7 @@ pub struct Live {
 struct State {
     progress: Progress,
     tally: Tally,
-    failures: Vec<ending::Failure>,
+    failures: Vec<final_report::Failure>,
     warnings: Vec<String>,
     /// True while undeclared resources are being pruned; each one is then listed.
     is_pruning: bool,
@@ -303,7 +303,7 @@ impl Live {
     pub fn failures(&self) -> String {
         self.flush_pending_lines();
         let failures = lock(&self.state).failures.clone();
-        ending::failures(failures, self.paint)
+        final_report::failures(failures, self.paint)
     }
 
     /// Returns the final report: the failures, then the totals.
@@ -311,7 +311,7 @@ impl Live {
         format!(
             "{}\n{}\n",
             self.failures(),
-            ending::totals(counts, self.started.elapsed(), self.paint)
+            final_report::totals(counts, self.started.elapsed(), self.paint)
         )
     }
 }

@@ -23,11 +23,11 @@ use playbook::{Keywords, PlayItem, playbook_file};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-pub use maintenance::disturb::Disturbed;
 pub use maintenance::drift::DriftGaps;
 pub use maintenance::drift::PENDING_HANDLER;
 pub use maintenance::drift::Unchecked;
 pub use maintenance::drift::{UnknownDrift, UnknownDriftReason};
+pub use maintenance::inject_drift::Disturbed;
 pub use maintenance::ledgers::UserLedger;
 pub use plan::event::{Counts, UnfinishedHost};
 pub use run::batch::prompts::{Ask, Prompts};

@@ -8,12 +8,12 @@ mod clouds;
 mod compat;
 mod environment;
 mod failure;
+mod parallel;
 mod rest;
 mod retry;
 pub mod sops;
 #[doc(hidden)]
 pub mod test_support;
-mod together;
 pub mod vault;
 mod xml;
 
@@ -21,6 +21,6 @@ pub use clouds::aws::encoded;
 pub use clouds::{aws, azure, google, openstack, vsphere};
 pub use environment::Environment;
 pub use failure::{Failure, Result};
+pub use parallel::side_by_side;
 pub use rest::{Api, page_of};
 pub use retry::{ask, json};
-pub use together::side_by_side;

@@ -1,15 +1,15 @@
 //! `engine serve`: runs `engine` commands on a schedule.
 
-mod figures;
 mod jobs;
+mod metrics;
 mod plans;
 mod takeover;
 
 use super::exit::CommandResult;
 use super::setup::session::runtime;
-use figures::Metrics;
 use jobs::{Job, JobKind};
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
+use metrics::Metrics;
 use serde_json::Value as Json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -139,7 +139,7 @@ fn system_error(what: &str, error: &std::io::Error) -> Vec<Diagnostic> {
 async fn serve_metrics(listener: TcpListener, server: Arc<Server>) {
     loop {
         match listener.accept().await {
-            Ok((stream, _)) => drop(tokio::spawn(figures::handle_request(stream, {
+            Ok((stream, _)) => drop(tokio::spawn(metrics::handle_request(stream, {
                 let server = server.clone();
                 move || server.metrics().text()
             }))),

@@ -34,10 +34,10 @@ fn engine(args: &[&str]) -> String {
         launcher::isolated(folder.path(), folder.path(), folder.path().join(".state"));
     command.args(args).args(["-i", "hosts"]);
     let output = command.output().unwrap();
-    let said = [output.stdout, output.stderr].concat();
-    let said = owned_by("root", &String::from_utf8_lossy(&said))
+    let printed = [output.stdout, output.stderr].concat();
+    let printed = owned_by("root", &String::from_utf8_lossy(&printed))
         .replace(&folder.path().display().to_string(), "[folder]");
-    regex::Regex::new(r"\b\d+\.\ds").unwrap().replace_all(&said, "[time]").into_owned()
+    regex::Regex::new(r"\b\d+\.\ds").unwrap().replace_all(&printed, "[time]").into_owned()
 }
 
 #[test]

@@ -53,8 +53,8 @@ fn run(settings: &[(&str, &str)], args: &[&str]) -> String {
     let text = |bytes: &[u8]| {
         String::from_utf8_lossy(bytes).replace(&folder.path().display().to_string(), "[folder]")
     };
-    let (said, errors, log) = (text(&output.stdout), text(&output.stderr), text(log.as_bytes()));
-    format!("{said}-- stderr\n{errors}-- log\n{log}\n-- exit {}", output.status.code().unwrap())
+    let (printed, errors, log) = (text(&output.stdout), text(&output.stderr), text(log.as_bytes()));
+    format!("{printed}-- stderr\n{errors}-- log\n{log}\n-- exit {}", output.status.code().unwrap())
 }
 
 #[test]
@@ -97,9 +97,9 @@ fn settings_are_listed_as_by_ansible_config() {
             .env("HOME", folder.path())
             .env("ANSIBLE_TIMEOUT", "33");
         let output = command.output().unwrap();
-        let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat())
+        let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat())
             .replace(&folder.path().display().to_string(), "[folder]");
-        format!("{said}exit {}", output.status.code().unwrap())
+        format!("{printed}exit {}", output.status.code().unwrap())
     };
     insta::assert_snapshot!(run(&["dump", "--only-changed"]), @r"
     CONFIG_FILE() = [folder]/ansible.cfg
@@ -145,7 +145,7 @@ fn events_are_emitted_for_ansible_runner() {
     let output = String::from_utf8(command.output().unwrap().stdout).unwrap();
     let marks = regex::Regex::new(r"\x1b\[K((?:[A-Za-z0-9+/=]+\x1b\[\d+D)+)\x1b\[K").unwrap();
     let back = regex::Regex::new(r"\x1b\[\d+D").unwrap();
-    let mut told = String::new();
+    let mut reported = String::new();
     for mark in marks.captures_iter(&output) {
         let data = base64::Engine::decode(
             &base64::engine::general_purpose::STANDARD,
@@ -164,12 +164,12 @@ fn events_are_emitted_for_ansible_runner() {
         } else {
             &data["res"]["censored"]
         };
-        told += &format!("{} {} {} {}\n", event["event"], data["task"], data["host"], result);
+        reported += &format!("{} {} {} {}\n", event["event"], data["task"], data["host"], result);
         if event["event"] == "playbook_on_stats" {
-            told += &format!("{} {}\n", data["ok"], data["artifact_data"]);
+            reported += &format!("{} {}\n", data["ok"], data["artifact_data"]);
         }
     }
-    insta::assert_snapshot!(told.replace('"', ""));
+    insta::assert_snapshot!(reported.replace('"', ""));
     // Without the markers, the output is Ansible's usual output.
     assert!(marks.replace_all(&output, "").starts_with("\nPLAY [all] ***"), "{output:?}");
 }

@@ -72,11 +72,11 @@ impl Site {
 #[test]
 fn drift_is_reported() {
     let site = Site::new();
-    let said = site.engine(0, &["drift"]);
+    let output = site.engine(0, &["drift"]);
     assert!(
-        said.contains("no recorded state for web: nothing was applied there")
-            && said.contains("Drift: not known for 1 host."),
-        "{said}"
+        output.contains("no recorded state for web: nothing was applied there")
+            && output.contains("Drift: not known for 1 host."),
+        "{output}"
     );
     site.engine(2, &["plan", "--detailed-exitcode", "-e", "words=x", "-e", "password=c4nary-4711"]);
     assert_eq!(site.ledger(), "", "a plan writes nothing down");
@@ -90,8 +90,8 @@ fn drift_is_reported() {
     std::process::Command::new("chmod").arg("700").arg(site.path("root/conf")).status().unwrap();
     site.write("root/old", "again");
     std::fs::remove_file(site.path("root/ran")).unwrap();
-    let said = site.engine(2, &["drift"]);
-    assert!(said.contains("Drift: 4 resources on 1 of 1 host."), "{said}");
+    let output = site.engine(2, &["drift"]);
+    assert!(output.contains("Drift: 4 resources on 1 of 1 host."), "{output}");
     for part in [
         "+ file ",
         "conf/a",
@@ -103,7 +103,7 @@ fn drift_is_reported() {
         "by me@",
         "/site.yaml",
     ] {
-        assert!(said.contains(part), "no {part} in {said}");
+        assert!(output.contains(part), "no {part} in {output}");
     }
     assert_eq!(before, site.ledger(), "looking changes nothing");
     assert!(!site.path("root/conf/a").exists());
@@ -142,10 +142,10 @@ fn drift_is_reported() {
     site.write("site.yaml", &SITE.replace("  handlers:", tasks));
     site.engine(0, &["apply", "--yes", "-e", "words=one", "-e", "password=x"]);
     std::fs::remove_file(site.path("root/hostname")).unwrap();
-    let said = site.engine(2, &["drift"]);
+    let output = site.engine(2, &["drift"]);
     assert!(
-        said.contains(&format!("+ file {}", site.path("root/hostname").display())),
-        "an unpacked and edited file is missing:\n{said}"
+        output.contains(&format!("+ file {}", site.path("root/hostname").display())),
+        "an unpacked and edited file is missing:\n{output}"
     );
 }
 
@@ -169,11 +169,11 @@ fn runs_are_recorded() {
     let json: serde_json::Value =
         serde_json::from_str(&site.engine(0, &["history", "--json"])).unwrap();
     let runs = json["web"].as_array().unwrap();
-    let told: Vec<_> = runs
+    let reported: Vec<_> = runs
         .iter()
         .map(|run| (run["changed"].as_u64().unwrap() > 0, run["complete"].as_bool().unwrap()))
         .collect();
-    assert_eq!(told, [(true, true), (true, false), (false, false)], "{json}");
+    assert_eq!(reported, [(true, true), (true, false), (false, false)], "{json}");
     assert_eq!(runs[2]["project"], "shop");
     let own = format!("{}/site.yaml", site.0.path().file_name().unwrap().to_str().unwrap());
     assert_eq!(runs[0]["project"], own);

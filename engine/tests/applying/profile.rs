@@ -25,15 +25,15 @@ fn timings_are_reported_as_text_and_as_a_trace() {
     let site = "- hosts: all\n  gather_facts: false\n  tasks:\n    - name: Rest\n      command: sleep 0.3\n    - name: Done\n      ping:\n";
     std::fs::write(folder.join("site.yaml"), site).unwrap();
 
-    let said = engine(folder, &["apply", "--yes", "--profile"]);
+    let output = engine(folder, &["apply", "--yes", "--profile"]);
     let (_, profile) =
-        said.split_once("profile: ").unwrap_or_else(|| panic!("no profile in {said}"));
+        output.split_once("profile: ").unwrap_or_else(|| panic!("no profile in {output}"));
     let longest = profile.lines().skip_while(|line| !line.contains("longest")).nth(1).unwrap();
     assert!(longest.contains("Rest") && longest.contains("site.yaml:4"), "{profile}");
     assert!(profile.lines().any(|line| line.ends_with("web  connect")), "{profile}");
 
-    let said = engine(folder, &["plan", "--profile=trace.json"]);
-    assert!(!said.contains("profile: "), "{said}");
+    let output = engine(folder, &["plan", "--profile=trace.json"]);
+    assert!(!output.contains("profile: "), "{output}");
     let trace = std::fs::read(folder.join("trace.json")).unwrap();
     let trace: serde_json::Value = serde_json::from_slice(&trace).unwrap();
     let names: Vec<_> = trace["traceEvents"]

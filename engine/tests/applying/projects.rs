@@ -98,14 +98,14 @@ fn released_ledgers_are_migrated() {
     assert!(site.engine(0, &["plan", "--prune", "other/shop/site.yaml"]).contains("2 to create."));
 
     site.clone("job-7", "git@example.org:team/shop.git", SITE);
-    let said = site.engine(0, &["plan", "job-7/site.yaml"]);
+    let output = site.engine(0, &["plan", "job-7/site.yaml"]);
     assert!(
-        said.contains("1 resource is no longer declared and stays: file ")
-            && said.contains("/made/rights"),
-        "{said}"
+        output.contains("1 resource is no longer declared and stays: file ")
+            && output.contains("/made/rights"),
+        "{output}"
     );
-    let said = site.engine(0, &["plan", "--prune", "job-7/site.yaml"]);
-    assert!(said.contains("/made/rights") && said.contains("1 to remove."), "{said}");
+    let output = site.engine(0, &["plan", "--prune", "job-7/site.yaml"]);
+    assert!(output.contains("/made/rights") && output.contains("1 to remove."), "{output}");
     site.engine(0, &["apply", "--yes", "--prune", "job-7/site.yaml"]);
     assert_eq!(site.made(), ["page", "settings"]);
     let ledger = std::fs::read_to_string(site.path("state/engine/ledger.json")).unwrap();
@@ -141,16 +141,19 @@ fn hosts_record_project_renames() {
     site.engine(0, &["apply", "--yes", "job-1/site.yaml"]);
     let page = SITE.find("    - name: Page").unwrap();
     site.clone("job-2", "", &SITE[..page]);
-    let said = site.engine(0, &["plan", "job-2/site.yaml"]);
-    assert!(said.contains("engine project rename 'job-1/site.yaml' 'job-2/site.yaml'"), "{said}");
+    let output = site.engine(0, &["plan", "job-2/site.yaml"]);
+    assert!(
+        output.contains("engine project rename 'job-1/site.yaml' 'job-2/site.yaml'"),
+        "{output}"
+    );
     assert!(
         site.engine(0, &["project", "rename", "job-1/site.yaml", "job-2/site.yaml"])
             .contains("web: 2 tasks")
     );
     assert!(site.engine(0, &["plan", "job-2/site.yaml"]).contains("/made/page"));
     assert!(site.engine(0, &["project", "forget", "job-2/site.yaml"]).contains("forgotten"));
-    let said = site.engine(1, &["project", "forget", "job-2/site.yaml"]);
-    assert!(said.contains("no host has a record of the project job-2/site.yaml"), "{said}");
+    let output = site.engine(1, &["project", "forget", "job-2/site.yaml"]);
+    assert!(output.contains("no host has a record of the project job-2/site.yaml"), "{output}");
     assert_eq!(site.made(), ["page", "settings"]);
 }
 
@@ -163,23 +166,26 @@ fn applies_report_other_project_names_and_leftovers() {
 
     let hosts = std::fs::read_to_string(site.path("hosts")).unwrap();
     std::fs::write(site.path("hosts"), hosts.replacen("web", "shop", 1)).unwrap();
-    let said = site.engine(0, &["apply", "--yes", "job-1/site.yaml"]);
+    let output = site.engine(0, &["apply", "--yes", "job-1/site.yaml"]);
     assert!(
-        said.contains("shop was known as web until") && said.contains("are taken over"),
-        "{said}"
+        output.contains("shop was known as web until") && output.contains("are taken over"),
+        "{output}"
     );
 
     site.clone("job-1", "", shorter);
-    let said = site.engine(0, &["apply", "--yes", "job-1/site.yaml"]);
+    let output = site.engine(0, &["apply", "--yes", "job-1/site.yaml"]);
     assert!(
-        said.contains("1 resource is no longer declared and stays: file ")
-            && !said.contains("was known as"),
-        "{said}"
+        output.contains("1 resource is no longer declared and stays: file ")
+            && !output.contains("was known as"),
+        "{output}"
     );
 
     site.clone("job-2", "", shorter);
-    let said = site.engine(0, &["apply", "--yes", "job-2/site.yaml"]);
-    assert!(said.contains("engine project rename 'job-1/site.yaml' 'job-2/site.yaml'"), "{said}");
+    let output = site.engine(0, &["apply", "--yes", "job-2/site.yaml"]);
+    assert!(
+        output.contains("engine project rename 'job-1/site.yaml' 'job-2/site.yaml'"),
+        "{output}"
+    );
 }
 
 /// Relays one connection to an agent and holds back all ledger queries until another message

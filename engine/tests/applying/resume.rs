@@ -116,9 +116,9 @@ const SITE: &str = r#"
 fn resume_after_a_failure_repeats_nothing() {
     let site = Site::new(SITE);
     site.engine(1, &["apply", "--yes", "--resume"]);
-    let said = site.engine(3, &["apply", "--yes"]);
-    assert!(said.contains("Not done:\n  a  `Build`; the handler `Reload`\n"), "{said}");
-    assert!(said.contains("`--resume` retries the failed tasks"), "{said}");
+    let output = site.engine(3, &["apply", "--yes"]);
+    assert!(output.contains("Not done:\n  a  `Build`; the handler `Reload`\n"), "{output}");
+    assert!(output.contains("`--resume` retries the failed tasks"), "{output}");
     let settings = site.read("out/a.conf");
     let plan = site.engine(0, &["apply", "--resume", "-C"]);
     assert!(
@@ -130,8 +130,8 @@ fn resume_after_a_failure_repeats_nothing() {
     );
     site.engine(3, &["apply", "--yes", "--resume"]);
     site.write("open", "");
-    let said = site.engine(0, &["apply", "--yes", "--resume"]);
-    assert!(!said.contains("Not done"), "{said}");
+    let output = site.engine(0, &["apply", "--yes", "--resume"]);
+    assert!(!output.contains("Not done"), "{output}");
     let log = site.read("out/a.log");
     assert_eq!(log, "once\nmade\nxbroken\nmended\ntried\ntried\ntried\nbuilt\nreloaded\n");
     assert_eq!(
@@ -142,8 +142,8 @@ fn resume_after_a_failure_repeats_nothing() {
     assert_eq!(site.read("out/a.conf"), settings, "what a command said is remembered");
     assert!(!site.path("out/a.scratch").exists());
     assert_eq!(site.kept(), Vec::<PathBuf>::new(), "nothing is left to resume");
-    let said = site.engine(1, &["apply", "--yes", "--resume"]);
-    assert!(said.contains("was interrupted on these hosts"), "{said}");
+    let output = site.engine(1, &["apply", "--yes", "--resume"]);
+    assert!(output.contains("was interrupted on these hosts"), "{output}");
 }
 
 #[test]
@@ -194,9 +194,9 @@ fn interrupted_run_stops_its_programs_and_resumes() {
     let run = site.begin("out/waits");
     Command::new("kill").args(["-INT", &run.id().to_string()]).status().unwrap();
     let output = run.wait_with_output().unwrap();
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert_eq!(output.status.code(), Some(130), "{said}");
-    assert!(said.contains("Not done:\n  a  `Last`\n"), "{said}");
+    let printed = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert_eq!(output.status.code(), Some(130), "{printed}");
+    assert!(printed.contains("Not done:\n  a  `Last`\n"), "{printed}");
     assert_eq!(site.read("out/log"), "first\nwaited\n");
     let kept: Vec<u8> = site.kept().iter().flat_map(|file| std::fs::read(file).unwrap()).collect();
     assert!(

@@ -22,10 +22,10 @@ fn runs_commands_and_modules_immediately() {
             .stdin(Stdio::null());
         launcher::run(&mut command, code)
     };
-    let said = run(0, &["all", "echo $((6 * 7)) | cat"]);
+    let output = run(0, &["all", "echo $((6 * 7)) | cat"]);
     assert!(
-        said.contains("a | CHANGED | rc=0 >>\n42\n") && said.contains("b | CHANGED"),
-        "a line for the shell: {said}"
+        output.contains("a | CHANGED | rc=0 >>\n42\n") && output.contains("b | CHANGED"),
+        "a line for the shell: {output}"
     );
     assert!(
         run(0, &["a", "printf", "%s", "-n $HOME"]).contains(">>\n-n $HOME"),

@@ -151,10 +151,10 @@ async fn a_jump_host_is_passed_through() {
 async fn hosts_share_the_connection_to_their_jump_host() {
     let Some(server) = Server::start() else { return };
     let folder = server.dir.path().display();
-    let (program, said) = (server.path("ssh"), server.path("said"));
+    let (program, output) = (server.path("ssh"), server.path("said"));
     std::fs::write(
         &program,
-        format!("#!/bin/sh\necho \"$*\" >>{}\nexec ssh \"$@\"\n", said.display()),
+        format!("#!/bin/sh\necho \"$*\" >>{}\nexec ssh \"$@\"\n", output.display()),
     )
     .unwrap();
     std::fs::set_permissions(&program, std::os::unix::fs::PermissionsExt::from_mode(0o755))
@@ -172,13 +172,13 @@ async fn hosts_share_the_connection_to_their_jump_host() {
         remotes.reset(&connection).await;
     });
     futures::future::join_all(each).await;
-    let said = std::fs::read_to_string(said).unwrap();
+    let output = std::fs::read_to_string(output).unwrap();
     let (logins, through): (Vec<&str>, Vec<&str>) =
-        said.lines().partition(|line| line.contains("-M -N -f"));
-    assert_eq!((logins.len(), through.len()), (1, 6), "{said}");
+        output.lines().partition(|line| line.contains("-M -N -f"));
+    assert_eq!((logins.len(), through.len()), (1, 6), "{output}");
     assert!(
         through.iter().all(|line| line.contains("-S ") && line.contains("-W 127.0.0.1:")),
-        "{said}"
+        "{output}"
     );
 }
 

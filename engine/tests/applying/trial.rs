@@ -44,13 +44,13 @@ fn test_command_checks_its_guarantees() {
     );
     assert!(!path("out/a/conf").exists());
 
-    let said = engine(0, &["test", "--yes", "--keep"]);
-    assert_eq!(said.matches("kept  ").count(), 3, "{said}");
-    assert!(said.contains("(10 resources)"), "{said}");
+    let output = engine(0, &["test", "--yes", "--keep"]);
+    assert_eq!(output.matches("kept  ").count(), 3, "{output}");
+    assert!(output.contains("(10 resources)"), "{output}");
     assert_eq!(std::fs::read_to_string(path("out/a/conf/a")).unwrap(), "a\n");
 
-    let said = engine(0, &["test", "--yes"]);
-    assert_eq!(said.matches("kept  ").count(), 4, "{said}");
+    let output = engine(0, &["test", "--yes"]);
+    assert_eq!(output.matches("kept  ").count(), 4, "{output}");
     let left: Vec<String> = std::fs::read_dir(path("out/a"))
         .unwrap()
         .map(|e| e.unwrap().file_name().into_string().unwrap())
@@ -62,9 +62,9 @@ fn test_command_checks_its_guarantees() {
     assert_eq!(std::fs::read_to_string(path("out/a/there")).unwrap(), "before\n");
 
     write("site.yaml", &SITE.replace("\n      args: {creates: \"{{ out }}/ran\"}", ""));
-    let said = engine(3, &["test", "--yes"]);
+    let output = engine(3, &["test", "--yes"]);
     assert!(
-        said.contains("broken  a plan has nothing more to do") && said.contains("touch"),
-        "{said}"
+        output.contains("broken  a plan has nothing more to do") && output.contains("touch"),
+        "{output}"
     );
 }

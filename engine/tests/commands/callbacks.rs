@@ -71,12 +71,12 @@ fn play(place: &Place, settings: &[(&str, &str)]) -> (String, String, i32) {
 #[test]
 fn playbook_adjacent_plugins_receive_events() {
     let place = Place::new(&[("site.yml", SITE), ("callback_plugins/notes.py", NOTES_PLUGIN)]);
-    let (said, errors, code) = play(&place, &[("NOTES_FILE", "written")]);
+    let (output, errors, code) = play(&place, &[("NOTES_FILE", "written")]);
     assert!(
         code == 2
-            && said.ends_with("noted\n")
+            && output.ends_with("noted\n")
             && errors.contains("in callback plugin (notes): broken"),
-        "{said}{errors}"
+        "{output}{errors}"
     );
     let notes = std::fs::read_to_string(place.path().join("written")).unwrap();
     let has = |line: &str| notes.lines().any(|other| other == line);
@@ -105,28 +105,28 @@ fn playbook_adjacent_plugins_receive_events() {
 #[test]
 fn a_plugin_may_change_a_part_of_the_output() {
     let place = Place::new(&[("site.yml", SITE), ("callback_plugins/short.py", STDOUT_PLUGIN)]);
-    let (said, errors, _) = play(&place, &[("ANSIBLE_STDOUT_CALLBACK", "short")]);
+    let (output, errors, _) = play(&place, &[("ANSIBLE_STDOUT_CALLBACK", "short")]);
     assert!(
-        said.contains("\n~ Say\nok: [a] => {\n    \"msg\": \"hi\"\n}\n")
-            && said.contains("\nnothing for a\n"),
-        "{said}{errors}"
+        output.contains("\n~ Say\nok: [a] => {\n    \"msg\": \"hi\"\n}\n")
+            && output.contains("\nnothing for a\n"),
+        "{output}{errors}"
     );
     assert!(
-        said.contains("PLAY [First]")
-            && said.contains("PLAY RECAP")
-            && !said.contains("TASK [Say]"),
-        "{said}"
+        output.contains("PLAY [First]")
+            && output.contains("PLAY RECAP")
+            && !output.contains("TASK [Say]"),
+        "{output}"
     );
-    let (said, _, _) = play(&place, &[]);
-    assert!(said.contains("TASK [Say]"), "nobody asked for it: {said}");
+    let (output, _, _) = play(&place, &[]);
+    assert!(output.contains("TASK [Say]"), "nobody asked for it: {output}");
 }
 
 #[test]
 fn programs_read_a_whole_run() {
     let place = Place::new(&[("site.yml", SITE)]);
-    let (said, errors, code) = play(&place, &[("ANSIBLE_STDOUT_CALLBACK", "ansible.posix.json")]);
+    let (output, errors, code) = play(&place, &[("ANSIBLE_STDOUT_CALLBACK", "ansible.posix.json")]);
     let run: Json =
-        serde_json::from_str(&said).unwrap_or_else(|error| panic!("{error}: {said}{errors}"));
+        serde_json::from_str(&output).unwrap_or_else(|error| panic!("{error}: {output}{errors}"));
     let task = |at: usize| &run["plays"][0]["tasks"][at];
     assert_eq!(
         (code, &task(0)["task"]["name"], &task(0)["hosts"]["a"]["msg"]),
@@ -148,12 +148,12 @@ fn common_callbacks_need_no_collection() {
             "[defaults]\ncallbacks_enabled = timer, ansible.posix.profile_tasks, log_plays, missing\n",
         ),
     ]);
-    let (said, errors, _) = play(&place, &[("ANSIBLE_LOG_FOLDER", "logs")]);
+    let (output, errors, _) = play(&place, &[("ANSIBLE_LOG_FOLDER", "logs")]);
     assert!(
-        said.contains("Playbook run took 0 days, 0 hours, ")
-            && said.contains("TASKS RECAP ***")
-            && said.contains("\nEach ---"),
-        "{said}"
+        output.contains("Playbook run took 0 days, 0 hours, ")
+            && output.contains("TASKS RECAP ***")
+            && output.contains("\nEach ---"),
+        "{output}"
     );
     assert!(errors.contains("Skipping callback plugin 'missing', unable to load"), "{errors}");
     let log = std::fs::read_to_string(place.path().join("logs/b")).unwrap();
@@ -191,12 +191,12 @@ fn end_of_a_run_is_notified() {
     assert_eq!((calm.1.as_str(), calm.2), ("", 0), "nobody is told of it");
     let (_, errors, _) = play(&place, &[]);
     assert_eq!(errors, "");
-    let told = server.join().unwrap();
+    let reported = server.join().unwrap();
     assert_eq!(
-        (&told["status"], &told["playbook"], &told["hosts"]["b"]["failed"]),
+        (&reported["status"], &reported["playbook"], &reported["hosts"]["b"]["failed"]),
         (&json!("failed"), &json!("site.yml"), &json!(1))
     );
-    assert_eq!(told["failures"].as_array().unwrap().len(), 1);
+    assert_eq!(reported["failures"].as_array().unwrap().len(), 1);
     let (_, errors, code) = play(&place, &[("ENGINE_NOTIFY_WEBHOOK", "http://127.0.0.1:1/secret")]);
     assert!(
         code == 2
@@ -209,19 +209,19 @@ fn end_of_a_run_is_notified() {
 #[test]
 fn minimal_output_shows_only_results() {
     let place = Place::new(&[("site.yml", SITE)]);
-    let (said, _, code) = play(&place, &[("ANSIBLE_STDOUT_CALLBACK", "minimal")]);
+    let (output, _, code) = play(&place, &[("ANSIBLE_STDOUT_CALLBACK", "minimal")]);
     assert!(
         code == 2
-            && said.starts_with("a | SUCCESS => {\n    \"msg\": \"hi\"\n}\n")
-            && !said.contains("PLAY"),
-        "{said}"
+            && output.starts_with("a | SUCCESS => {\n    \"msg\": \"hi\"\n}\n")
+            && !output.contains("PLAY"),
+        "{output}"
     );
     assert!(
-        said.contains("\nb | FAILED | rc=1 >>\n") && said.contains("\na | SKIPPED\n"),
-        "{said}"
+        output.contains("\nb | FAILED | rc=1 >>\n") && output.contains("\na | SKIPPED\n"),
+        "{output}"
     );
-    let (said, _, _) = play(&place, &[("ANSIBLE_STDOUT_CALLBACK", "oneline")]);
-    assert!(said.starts_with("a | SUCCESS => {    \"msg\": \"hi\"}\n"), "{said}");
+    let (output, _, _) = play(&place, &[("ANSIBLE_STDOUT_CALLBACK", "oneline")]);
+    assert!(output.starts_with("a | SUCCESS => {    \"msg\": \"hi\"}\n"), "{output}");
 }
 
 #[test]
@@ -259,15 +259,15 @@ fn step_mode_prompts_for_each_task() {
             )
             .0
     };
-    let said = step("n\ny\n");
+    let output = step("n\ny\n");
     assert!(
-        said.contains("Perform task: TASK: Say (N)o/(y)es/(c)ontinue: ")
-            && !said.contains("\"msg\": \"hi\""),
-        "{said}"
+        output.contains("Perform task: TASK: Say (N)o/(y)es/(c)ontinue: ")
+            && !output.contains("\"msg\": \"hi\""),
+        "{output}"
     );
-    assert!(said.contains("changed: [a] => (item=1)") && said.contains("ok=1 "), "{said}");
-    let said = step("c\n");
-    assert!(said.matches("Perform task").count() == 1 && said.contains("ok=3 "), "{said}");
+    assert!(output.contains("changed: [a] => (item=1)") && output.contains("ok=1 "), "{output}");
+    let output = step("c\n");
+    assert!(output.matches("Perform task").count() == 1 && output.contains("ok=3 "), "{output}");
 }
 
 const ALL_EVENTS_PLUGIN: &str = "
@@ -301,9 +301,9 @@ fn plugins_receive_all_ansible_events() {
     ]);
     let settings =
         [("ANSIBLE_STDOUT_CALLBACK", "all"), ("ANSIBLE_HOST_PATTERN_MISMATCH", "ignore")];
-    let (said, errors, _) =
+    let (output, errors, _) =
         place.run("ansible-playbook", &["-i", "a,", "-c", "local", "site.yml"], &settings, "");
-    let count = |name: &str| said.lines().filter(|line| *line == name).count();
+    let count = |name: &str| output.lines().filter(|line| *line == name).count();
     for (name, times) in [
         ("playbook_on_vars_prompt", 1),
         ("playbook_on_play_start", 3),
@@ -318,6 +318,6 @@ fn plugins_receive_all_ansible_events() {
         ("playbook_on_no_hosts_remaining", 2),
         ("playbook_on_stats", 1),
     ] {
-        assert_eq!(count(name), times, "{name}:\n{said}{errors}");
+        assert_eq!(count(name), times, "{name}:\n{output}{errors}");
     }
 }

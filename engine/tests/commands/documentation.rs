@@ -26,9 +26,9 @@ fn place() -> Place {
 }
 
 fn json(place: &Place, args: &[&str]) -> Json {
-    let (said, errors, code) = place.run("ansible-doc", args, &[], "");
+    let (output, errors, code) = place.run("ansible-doc", args, &[], "");
     assert_eq!((errors.as_str(), code), ("", 0), "{args:?}");
-    serde_json::from_str(&said).unwrap()
+    serde_json::from_str(&output).unwrap()
 }
 
 #[test]
@@ -92,9 +92,9 @@ fn prints_pages_and_snippets() {
         snippet,
         "- name: Opens `it'\n  my.own.gate:\n      state:                   # Which.\n      user:                    # (required) Who.\n"
     );
-    let (said, errors, code) = place.run("ansible-doc", &["nothing.like.this"], &[], "");
+    let (output, errors, code) = place.run("ansible-doc", &["nothing.like.this"], &[], "");
     assert_eq!(
-        (said.as_str(), errors.as_str(), code),
+        (output.as_str(), errors.as_str(), code),
         ("", "[WARNING]: nothing.like.this was not found\n", 0)
     );
     assert_eq!(place.run("ansible-doc", &[], &[], "").2, 5);

@@ -51,24 +51,24 @@ fn playbooks_are_fetched_and_applied_locally() {
             "",
         )
     };
-    let (said, errors, code) = pull(&[]);
+    let (output, errors, code) = pull(&[]);
     assert!(
-        code == 0 && said.contains("localhost | CHANGED") && said.contains("msg: hi from got"),
-        "{said}{errors}"
+        code == 0 && output.contains("localhost | CHANGED") && output.contains("msg: hi from got"),
+        "{output}{errors}"
     );
-    let (said, _, code) = pull(&["-o"]);
+    let (output, _, code) = pull(&["-o"]);
     assert!(
         code == 0
-            && said.ends_with("Repository has not changed, quitting.\n")
-            && !said.contains("PLAY"),
-        "{said}"
+            && output.ends_with("Repository has not changed, quitting.\n")
+            && !output.contains("PLAY"),
+        "{output}"
     );
     place.write("playbooks/other.yml", &SITE.replace("localhost", "all"));
     commit(&place);
-    let (said, errors, code) = pull(&["-o", "--purge", "-i", "localhost,elsewhere", "other.yml"]);
+    let (output, errors, code) = pull(&["-o", "--purge", "-i", "localhost,elsewhere", "other.yml"]);
     assert!(
-        code == 0 && said.contains("ok: [localhost]") && !said.contains("[elsewhere]"),
-        "{said}{errors}"
+        code == 0 && output.contains("ok: [localhost]") && !output.contains("[elsewhere]"),
+        "{output}{errors}"
     );
     assert!(!place.path().join("got").exists(), "it is removed");
     let (_, errors, code) = pull(&["missing.yml"]);
@@ -82,35 +82,37 @@ fn unsigned_or_missing_playbooks_are_not_applied() {
     let pull = |args: &[&str]| {
         place.run("ansible-pull", &[args, &["-e", "greeting=hi"]].concat(), &[], "")
     };
-    let (said, _, code) = pull(&["-U", &url, "--verify-commit"]);
+    let (output, _, code) = pull(&["-U", &url, "--verify-commit"]);
     assert!(
-        code == 2 && said.contains("Failed to verify GPG signature") && !said.contains("hi from"),
-        "{said}"
+        code == 2
+            && output.contains("Failed to verify GPG signature")
+            && !output.contains("hi from"),
+        "{output}"
     );
     assert_eq!(pull(&["-U", "file:///nothing/here"]).2, 2);
     assert_eq!(pull(&[]).2, 5);
     pull(&["-U", &url, "-d", "got"]);
     std::fs::remove_dir_all(place.path().join("playbooks/.git")).unwrap();
-    let (said, _, code) = pull(&["-U", &url, "-d", "got", "--force"]);
-    assert!(code == 0 && said.contains("hi from got"), "what was there is applied: {said}");
+    let (output, _, code) = pull(&["-U", &url, "-d", "got", "--force"]);
+    assert!(code == 0 && output.contains("hi from got"), "what was there is applied: {output}");
 }
 
 #[test]
 fn a_console_keeps_hosts_and_settings_between_lines() {
     let place = Place::new(&[("hosts", "[web]\na\nb\n[db]\nc\n")]);
     let lines = "list\ncd web\nlist\n!echo $((6*7))\ncheck yes\ncopy dest=made content=x\ncheck no\nfrobnicate\ncd a\ndebug msg=one\nexit\nlist\n";
-    let (said, errors, code) =
+    let (output, errors, code) =
         place.run("ansible-console", &["-i", "hosts", "-c", "local"], &[], lines);
     let expected = "a\nb\nc\na\nb\n";
-    assert!(code == 0 && said.starts_with(expected), "{said}{errors}");
+    assert!(code == 0 && output.starts_with(expected), "{output}{errors}");
     for part in [
         "a | CHANGED | rc=0 >>\n42",
         "b | CHANGED | rc=0 >>\n42",
         "a | SUCCESS => {\n    \"msg\": \"one\"\n}\n",
     ] {
-        assert!(said.contains(part), "{part}: {said}");
+        assert!(output.contains(part), "{part}: {output}");
     }
-    assert!(!said.contains("c | ") && !place.path().join("made").exists());
+    assert!(!output.contains("c | ") && !place.path().join("made").exists());
     assert!(errors.contains("there is no command or module `frobnicate`"), "{errors}");
 }
 
@@ -128,22 +130,22 @@ fn roles_are_fetched_from_galaxy() {
             "",
         )
     };
-    let (said, errors, code) = ask(&["search", "we"]);
+    let (output, errors, code) = ask(&["search", "we"]);
     assert!(
-        code == 0 && said.contains("Found 1 roles") && said.contains(" me.web Does web.\n"),
-        "{said}{errors}"
+        code == 0 && output.contains("Found 1 roles") && output.contains(" me.web Does web.\n"),
+        "{output}{errors}"
     );
-    let (said, _, code) = ask(&["info", "me.web", "me.none"]);
+    let (output, _, code) = ask(&["info", "me.web", "me.none"]);
     assert!(
         code == 0
-            && said.contains("\nRole: me.web\n")
-            && said.contains("\tgithub_repo: y\n")
-            && said.contains("me.none was not found"),
-        "{said}"
+            && output.contains("\nRole: me.web\n")
+            && output.contains("\tgithub_repo: y\n")
+            && output.contains("me.none was not found"),
+        "{output}"
     );
-    let (said, errors, code) = ask(&["import", "me", "web-role", "--branch", "main"]);
+    let (output, errors, code) = ask(&["import", "me", "web-role", "--branch", "main"]);
     assert_eq!(
-        (said.as_str(), errors.as_str(), code),
+        (output.as_str(), errors.as_str(), code),
         ("Successfully submitted import request 5\nread\n", "", 0)
     );
     assert_eq!(ask(&["search"]).2, 5, "without a word there is nothing to look for");

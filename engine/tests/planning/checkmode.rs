@@ -27,9 +27,9 @@ fn plan(situation: &Path) -> String {
         "a plan changes nothing: {}",
         situation.display()
     );
-    let said =
+    let printed =
         String::from_utf8_lossy(&output.stdout).replace(&root.path().display().to_string(), "ROOT");
-    let lines = said.lines().filter(|line| {
+    let lines = printed.lines().filter(|line| {
         line.starts_with("  ") && !line.starts_with("      ") || line.starts_with("Plan:")
     });
     let lines: Vec<&str> = lines.map(str::trim).collect();

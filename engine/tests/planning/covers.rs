@@ -32,12 +32,12 @@ const FILES: &[(&str, &str)] = &[
 fn engine(folder: &Path, pin: &str, code: i32, args: &[&str]) -> String {
     let mut command = launcher::isolated(folder, folder, folder.join("state"));
     command.args(args).env("PIN", pin);
-    let said = launcher::run(&mut command, code).to_lowercase();
+    let output = launcher::run(&mut command, code).to_lowercase();
     assert!(
-        !said.contains("canary") && !said.contains("y2fuyx") && !said.contains("q2fuyx"),
-        "{args:?}: {said}"
+        !output.contains("canary") && !output.contains("y2fuyx") && !output.contains("q2fuyx"),
+        "{args:?}: {output}"
     );
-    said
+    output
 }
 
 #[test]
@@ -46,8 +46,8 @@ fn only_secrets_are_redacted() {
     let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
     write("site.yaml", SITE);
     FILES.iter().for_each(|(name, text)| write(name, text));
-    let shows = |said: &str, parts: &[&str]| {
-        parts.iter().for_each(|part| assert!(said.contains(part), "{part}: {said}"))
+    let shows = |output: &str, parts: &[&str]| {
+        parts.iter().for_each(|part| assert!(output.contains(part), "{part}: {output}"))
     };
 
     let new = engine(folder.path(), "Canary-47", 0, &["plan", "-i", "hosts", "--sensitive", "pin"]);

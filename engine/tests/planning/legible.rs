@@ -342,12 +342,12 @@ fn no_command_prints_control_characters() {
             std::os::unix::fs::symlink(engine, at(name)).unwrap();
         }
         let shown = |program: &Path, args: &[&str]| {
-            let said = said(folder.path(), program, args);
+            let output = said(folder.path(), program, args);
             if std::env::var_os("ENGINE_SEED").is_some() {
-                println!("{args:?}\n{said}");
+                println!("{args:?}\n{output}");
             }
-            assert_inert(&format!("seed {seed}: {args:?}"), &said);
-            said
+            assert_inert(&format!("seed {seed}: {args:?}"), &output);
+            output
         };
         shown(engine, &["plan", "-i", "hosts", "--out", "plan.json"]);
         for format in ["text", "markdown", "html", "junit", "json"] {
@@ -363,11 +363,11 @@ fn no_command_prints_control_characters() {
             &["history", "-i", "hosts", "--json"],
             &["inventory", "-i", "hosts"],
         ] {
-            let said = shown(engine, args);
+            let output = shown(engine, args);
             assert!(
-                serde_json::from_str::<serde_json::Value>(said.split("\n\n").next().unwrap())
+                serde_json::from_str::<serde_json::Value>(output.split("\n\n").next().unwrap())
                     .is_ok(),
-                "{args:?}: {said}"
+                "{args:?}: {output}"
             );
         }
         shown(engine, &["history", "-i", "hosts"]);
@@ -377,10 +377,10 @@ fn no_command_prints_control_characters() {
             ["run", "-i", "hosts", "all", "cat said"],
             ["run", "-i", "hosts", "all", "cat said >&2; false"],
         ] {
-            let said = shown(engine, &args);
+            let output = shown(engine, &args);
             assert!(
-                original(&said).contains(content.trim_end_matches('\n')),
-                "seed {seed}: {content:?} in\n{said}"
+                original(&output).contains(content.trim_end_matches('\n')),
+                "seed {seed}: {content:?} in\n{output}"
             );
         }
         shown(&at("ansible"), &["-i", "hosts", "all", "-a", "cat said", "-o"]);

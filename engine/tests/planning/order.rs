@@ -62,8 +62,8 @@ impl Site {
             command.env(format!("DELAY_{host}"), format!("0.{}", number * 3));
         }
         let output = command.output().unwrap();
-        let said = launcher::output_text(&output);
-        (output.status.code().unwrap(), said)
+        let printed = launcher::output_text(&output);
+        (output.status.code().unwrap(), printed)
     }
 
     /// Counts the files created for `host`.
@@ -100,16 +100,17 @@ fn missing_host_does_not_block_reviewed_changes_on_others() {
             std::fs::Permissions::from_mode(0o755),
         )
         .unwrap();
-        let (planning, said) = site.engine(planned, &["plan", "-i", "hosts", "--out", "plan.json"]);
-        assert_eq!(planning, 0, "{said}");
+        let (planning, output) =
+            site.engine(planned, &["plan", "-i", "hosts", "--out", "plan.json"]);
+        assert_eq!(planning, 0, "{output}");
         if !fails.is_empty() {
             std::fs::write(site.0.path().join(format!("{fails}-fails")), "").unwrap();
         }
-        let (ended, said) = site.engine(applied, &["apply", "--yes", "plan.json"]);
+        let (ended, output) = site.engine(applied, &["apply", "--yes", "plan.json"]);
         assert_eq!(
             (ended, all.map(|host| site.made(host))),
             (code, made),
-            "{planned:?} {applied:?}: {said}"
+            "{planned:?} {applied:?}: {output}"
         );
     }
 }

@@ -46,8 +46,8 @@ impl Site {
             .stdin(Stdio::null())
             .output()
             .unwrap();
-        let said = launcher::output_text(&output);
-        (output.status.code().unwrap(), said)
+        let printed = launcher::output_text(&output);
+        (output.status.code().unwrap(), printed)
     }
 }
 
@@ -90,19 +90,19 @@ fn edited_plan_is_refused_before_any_change() {
         site.write("plan.json", &plan.replace(from, to));
         let (_, shown) = site.shell("engine show plan.json 2>/dev/null");
         assert!(shown.contains("was changed after it was made"), "{shown}");
-        let (code, said) = site.shell("engine apply --yes plan.json");
-        assert_eq!((code, site.read("out")), (5, before.clone()), "{from}: {said}");
+        let (code, output) = site.shell("engine apply --yes plan.json");
+        assert_eq!((code, site.read("out")), (5, before.clone()), "{from}: {output}");
 
         // Anyone who knows the format can make the digest check pass.
         let mut saved: Saved = serde_json::from_str(&site.read("plan.json")).unwrap();
         saved.digest = None;
         site.write("plan.json", &saved.text());
-        let (code, said) = site.shell("engine apply --yes plan.json");
-        assert_eq!((code, site.read("out")), (5, before.clone()), "{from}: {said}");
+        let (code, output) = site.shell("engine apply --yes plan.json");
+        assert_eq!((code, site.read("out")), (5, before.clone()), "{from}: {output}");
     }
     site.write("plan.json", &plan[..plan.len() / 2]);
-    let (code, said) = site.shell("engine apply --yes plan.json");
-    assert!(code == 5 && said.contains("is damaged"), "{said}");
+    let (code, output) = site.shell("engine apply --yes plan.json");
+    assert!(code == 5 && output.contains("is damaged"), "{output}");
     site.write("plan.json", &plan);
     assert_eq!(site.shell("engine show plan.json && engine apply --yes plan.json").0, 0);
     assert!(site.read("out").ends_with("PermitRootLogin no\n"));
@@ -129,16 +129,16 @@ fn released_plans_are_applied() {
     }
     let plan = std::fs::read_to_string(from.join("plan.json")).unwrap();
     site.write("plan.json", &plan.replace("[site]", &site.path().display().to_string()));
-    let (code, said) = site.shell("chmod 644 out/there; umask 022; engine show plan.json");
-    assert!(code == 0 && !said.contains("warning"), "{said}");
+    let (code, output) = site.shell("chmod 644 out/there; umask 022; engine show plan.json");
+    assert!(code == 0 && !output.contains("warning"), "{output}");
     let edited = site.read("plan.json").replace("+host=b", "+host=c");
     site.write("edited.json", &edited);
-    let (code, said) = site.shell("engine apply --yes edited.json");
-    assert!(code == 5 && !site.path().join("out/b").exists(), "{said}");
+    let (code, output) = site.shell("engine apply --yes edited.json");
+    assert!(code == 5 && !site.path().join("out/b").exists(), "{output}");
     std::fs::remove_dir_all(site.path().join("out/a")).unwrap();
     site.write("out/there", &std::fs::read_to_string(from.join("there")).unwrap());
-    let (code, said) = site.shell("chmod 644 out/there; engine apply --yes plan.json");
-    assert_eq!(code, 0, "{said}");
+    let (code, output) = site.shell("chmod 644 out/there; engine apply --yes plan.json");
+    assert_eq!(code, 0, "{output}");
     assert_eq!(site.read("out/b/settings"), "port=8080\nhost=b\nlast=ü\n");
     assert_eq!(
         (site.read("out/a/seen"), site.read("out/a/counted")),
@@ -158,39 +158,39 @@ fn files_of_other_users_are_not_trusted() {
         ("chown nobody plan.json", "belongs to another user"),
         ("chmod 666 plan.json", "other users may write"),
     ] {
-        let (code, said) = site.shell(&format!(
+        let (code, output) = site.shell(&format!(
             "engine plan -i hosts --out plan.json && {change} && engine apply --yes plan.json"
         ));
         assert!(
             code == 1
-                && said.contains(why)
+                && output.contains(why)
                 && site.read("ran").is_empty()
                 && !site.path().join("ran").exists(),
-            "{said}"
+            "{output}"
         );
     }
-    let (code, said) =
+    let (code, output) =
         site.shell("cp plan.json own.json; chmod 600 own.json; engine apply --yes own.json");
-    assert!(code == 0 && site.path().join("ran").exists(), "{said}");
+    assert!(code == 0 && site.path().join("ran").exists(), "{output}");
     // A playbook is not picked up implicitly from a world-writable directory.
-    let (code, said) = site.shell("chmod 1777 .; engine plan -i hosts");
-    assert!(code == 1 && said.contains("is in a world-writable directory"), "{said}");
+    let (code, output) = site.shell("chmod 1777 .; engine plan -i hosts");
+    assert!(code == 1 && output.contains("is in a world-writable directory"), "{output}");
     assert_eq!(site.shell("engine plan -i hosts site.yaml").0, 0);
     // CI systems make their checkouts world-writable, so files that the user owns are accepted.
     assert_eq!(site.shell("chmod 777 .; engine plan -i hosts").0, 0);
-    let (code, said) = site.shell(
+    let (code, output) = site.shell(
         "chown nobody site.yaml; engine plan -i hosts; code=$?; chown 0 site.yaml; exit $code",
     );
-    assert!(code == 1 && said.contains("is in a world-writable directory"), "{said}");
+    assert!(code == 1 && output.contains("is in a world-writable directory"), "{output}");
     // Reports and logs do not follow another user's symlink.
     for line in [
         "graph -i hosts site.yaml -o link",
         "plan -i hosts site.yaml --profile=link",
         "plan -i hosts site.yaml --out link",
     ] {
-        let (code, said) =
+        let (code, output) =
             site.shell(&format!("echo mine >victim; ln -sfn victim link; chown -h nobody link; engine {line}; grep -x mine victim"));
-        assert_eq!(code, 0, "{line}: {said}");
+        assert_eq!(code, 0, "{line}: {output}");
     }
     site.shell("ln -s $(command -v engine) ansible-playbook; ln -sfn victim link; chown -h nobody link; ANSIBLE_LOG_PATH=link ./ansible-playbook -i hosts site.yaml");
     assert_eq!(site.read("victim"), "mine\n");
@@ -209,8 +209,8 @@ fn lost_output_does_not_stop_an_apply_and_is_reported() {
         ("set -o pipefail; engine plan -i hosts | head -1", false),
     ] {
         let _ = std::fs::remove_file(site.path().join("ran"));
-        let (code, said) = site.shell(line);
-        assert_eq!((code, site.path().join("ran").exists()), (0, done), "{line}: {said}");
+        let (code, printed) = site.shell(line);
+        assert_eq!((code, site.path().join("ran").exists()), (0, done), "{line}: {printed}");
     }
     site.shell("engine plan -i hosts --out plan.json");
     for command in [
@@ -225,10 +225,10 @@ fn lost_output_does_not_stop_an_apply_and_is_reported() {
         "schema",
     ] {
         for output in [">/dev/full", ">&-"] {
-            let (code, said) = site.shell(&format!("engine {command} {output}"));
+            let (code, printed) = site.shell(&format!("engine {command} {output}"));
             assert!(
-                code == 1 && said.contains("standard output cannot be written"),
-                "{command} {output}: {code} {said}"
+                code == 1 && printed.contains("standard output cannot be written"),
+                "{command} {output}: {code} {printed}"
             );
         }
     }
@@ -248,8 +248,8 @@ fn closed_terminal_does_not_stop_an_apply() {
     );
     let wait = "await() { for _ in $(seq 600); do [ -e $1 ] && return; sleep 0.1; done; exit 9; }";
     let line = "script -qec 'engine apply --yes -i hosts' /dev/null >/dev/null 2>&1 & await begun; kill -9 $!; await ran";
-    let (code, said) = site.shell(&format!("{wait}; {line}"));
-    assert_eq!(code, 0, "{said}");
+    let (code, output) = site.shell(&format!("{wait}; {line}"));
+    assert_eq!(code, 0, "{output}");
 }
 
 #[test]
@@ -260,9 +260,9 @@ fn user_is_prompted_even_if_output_is_redirected() {
     let answered = |answer: &str, line: &str| {
         let _ = std::fs::remove_file(site.path().join("ran"));
         // `script` runs the command in its own terminal.
-        let (_, said) = site
+        let (_, output) = site
             .shell(&format!("(sleep 1; echo {answer}; sleep 4) | script -qec '{line}' /dev/null"));
-        (said.contains("Apply these changes? Only `yes`"), site.path().join("ran").exists())
+        (output.contains("Apply these changes? Only `yes`"), site.path().join("ran").exists())
     };
     for line in [
         "engine apply -i hosts 2>log",
@@ -292,8 +292,8 @@ fn pause_input_without_echo_is_not_shown() {
         let line = format!(
             "rm -f screen; timeout 60 sh -c \"{typist}\" | script -qfec 'engine apply --yes -i hosts -e shown={shown}' screen"
         );
-        let (code, said) = site.shell(&line);
-        assert_eq!((code, said.contains("swordfish")), (0, shown), "{said}");
+        let (code, output) = site.shell(&line);
+        assert_eq!((code, output.contains("swordfish")), (0, shown), "{output}");
     }
 }
 
@@ -309,19 +309,20 @@ fn tasks_that_undo_each_other_are_named_and_are_no_drift() {
 "#,
     );
     assert_eq!(site.shell("engine apply --yes -i hosts").0, 0);
-    let (code, said) = site.shell("engine drift -i hosts");
-    assert!(code == 0 && said.contains("Drift: none"), "{said}");
-    let (code, said) = site.shell("engine plan -i hosts");
+    let (code, output) = site.shell("engine drift -i hosts");
+    assert!(code == 0 && output.contains("Drift: none"), "{output}");
+    let (code, output) = site.shell("engine plan -i hosts");
     assert!(
         code == 0
-            && said.contains("`copy` (site.yaml:5) and `lineinfile` (site.yaml:6) undo each other"),
-        "{said}"
+            && output
+                .contains("`copy` (site.yaml:5) and `lineinfile` (site.yaml:6) undo each other"),
+        "{output}"
     );
-    let (_, said) = site.shell("engine check -i hosts");
-    assert!(said.contains("this task and copy (site.yaml:5) undo each other"), "{said}");
+    let (_, output) = site.shell("engine check -i hosts");
+    assert!(output.contains("this task and copy (site.yaml:5) undo each other"), "{output}");
     site.write("out", "theirs\n");
-    let (code, said) = site.shell("engine drift -i hosts");
-    assert!(code == 2 && said.contains("-theirs"), "{said}");
+    let (code, output) = site.shell("engine drift -i hosts");
+    assert!(code == 2 && output.contains("-theirs"), "{output}");
 }
 
 #[test]
@@ -338,17 +339,17 @@ fn plans_show_tolerated_failures() {
         - debug: {msg: went on}
 "#,
     );
-    let (code, said) = site.shell("engine plan -i hosts --out plan.json 2>/dev/null");
+    let (code, output) = site.shell("engine plan -i hosts --out plan.json 2>/dev/null");
     assert!(
         code == 0
-            && said.contains("Switch (site.yaml:")
-            && said.contains("rescued: ")
-            && said.contains("no changes."),
-        "{said}"
+            && output.contains("Switch (site.yaml:")
+            && output.contains("rescued: ")
+            && output.contains("no changes."),
+        "{output}"
     );
     for format in ["markdown", "junit", "html", "json"] {
-        let (_, said) = site.shell(&format!("engine show plan.json --format {format}"));
-        assert!(said.contains("rescued: "), "{format}: {said}");
+        let (_, output) = site.shell(&format!("engine show plan.json --format {format}"));
+        assert!(output.contains("rescued: "), "{format}: {output}");
     }
 }
 
@@ -364,10 +365,10 @@ fn changes_left_by_an_ignored_failure_are_planned() {
       ignore_errors: true
 "#,
     );
-    let (code, said) = site.shell("engine plan -i hosts --detailed-exitcode");
+    let (code, output) = site.shell("engine plan -i hosts --detailed-exitcode");
     assert!(
-        code == 2 && said.contains("ignored: ") && said.contains("1 to create"),
-        "{code} {said}"
+        code == 2 && output.contains("ignored: ") && output.contains("1 to create"),
+        "{code} {output}"
     );
 }
 
@@ -386,11 +387,11 @@ fn failed_task_counts_only_for_its_changes() {
 "#,
     );
     site.write("fstab", "# none\n");
-    let (_, said) = site.shell("engine apply --yes -i hosts");
+    let (_, output) = site.shell("engine apply --yes -i hosts");
     assert!(
-        said.contains("(1 changed), 1 ignored") && said.contains("+ directory"),
-        "the folder to mount on stays: {said}"
+        output.contains("(1 changed), 1 ignored") && output.contains("+ directory"),
+        "the folder to mount on stays: {output}"
     );
-    let (_, said) = site.shell("engine apply --yes -i hosts");
-    assert!(said.contains("no changes") && site.read("fstab") == "# none\n", "{said}");
+    let (_, output) = site.shell("engine apply --yes -i hosts");
+    assert!(output.contains("no changes") && site.read("fstab") == "# none\n", "{output}");
 }

@@ -61,18 +61,18 @@ impl Site {
         // Other tests use the same host names, so keep their state separate.
         let mut command = launcher::isolated(self.path(), "/dev/null", self.path().join(".state"));
         let output = command.args(args).env("USER", "me").output().unwrap();
-        let said = launcher::output_text(&output);
+        let printed = launcher::output_text(&output);
         let machine = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap();
-        let said = said
+        let printed = printed
             .replace(&self.path().display().to_string(), "[site]")
             .replace(&format!("me@{}", machine.trim()), "me@here");
-        let times = mask_times(&said);
+        let times = mask_times(&printed);
         format!("exit {}\n{times}", output.status.code().unwrap())
     }
 }
 
 /// Replaces timestamps and durations with `T`.
-fn mask_times(said: &str) -> String {
+fn mask_times(output: &str) -> String {
     let word = |word: &str| {
         let seconds =
             word.strip_suffix('s').is_some_and(|n| n.contains('.') && n.parse::<f64>().is_ok());
@@ -80,7 +80,8 @@ fn mask_times(said: &str) -> String {
             word.len() >= 20 && word.starts_with("20") && word.contains("T") && word.contains("Z");
         if seconds || stamp { "T".to_string() } else { word.to_string() }
     };
-    said.lines()
+    output
+        .lines()
         .map(|line| line.split(' ').map(word).collect::<Vec<_>>().join(" "))
         .collect::<Vec<_>>()
         .join("\n")
@@ -115,8 +116,8 @@ fn copy_of_an_applied_plan_is_also_spent() {
     site.write("pay.yaml", "- hosts: all\n  gather_facts: false\n  tasks:\n    - shell: echo paid >>{{ playbook_dir }}/payments\n");
     site.engine(&["plan", "-i", "hosts", "pay.yaml", "--out", "plan.json"]);
     std::fs::copy(site.path().join("plan.json"), site.path().join("copy.json")).unwrap();
-    let said = site.engine(&["apply", "--yes", "plan.json"]);
-    assert!(said.starts_with("exit 0"), "{said}");
+    let output = site.engine(&["apply", "--yes", "plan.json"]);
+    assert!(output.starts_with("exit 0"), "{output}");
     for _ in 0..2 {
         insta::allow_duplicates! {
             assert_snapshot!(site.engine(&["apply", "--yes", "copy.json"]), @r"
@@ -164,15 +165,18 @@ fn interrupted_plan_is_not_marked_done() {
     }
     assert!(site.engine(&["apply", "plan.json"]).starts_with("exit 3"));
     for plan in ["plan.json", "second.json"] {
-        let said = site.engine(&["apply", plan]);
+        let output = site.engine(&["apply", plan]);
         let expected = "note: on T by me@here; a plan is applied once\nhint: plan again; `--resume` continues an interrupted apply";
-        assert_eq!(said, format!("exit 5\nerror: the plan `{plan}` has been applied\n{expected}"));
+        assert_eq!(
+            output,
+            format!("exit 5\nerror: the plan `{plan}` has been applied\n{expected}")
+        );
     }
     site.write("out/ready", "");
     let resumed = site.engine(&["apply", "--resume", "third.json"]);
     assert!(resumed.starts_with("exit 0"), "{resumed}");
-    let said = site.engine(&["apply", "fourth.json"]);
-    assert!(said.starts_with("exit 0\nNothing to do:"), "{said}");
+    let output = site.engine(&["apply", "fourth.json"]);
+    assert!(output.starts_with("exit 0\nNothing to do:"), "{output}");
     let mut payments: Vec<String> = site.read("out/payments").lines().map(str::to_owned).collect();
     payments.sort();
     assert_eq!(payments, ["a", "b"]);
@@ -185,10 +189,10 @@ fn host_that_differs_from_the_plan_is_left_unchanged() {
     site.engine(&["plan", "-i", "hosts", "--out", "plan.json"]);
     std::fs::create_dir(site.path().join("out/a")).unwrap();
     site.write("out/a/settings", "somebody's\n");
-    let said = site.engine(&["apply", "plan.json"]);
+    let output = site.engine(&["apply", "plan.json"]);
     assert_eq!(site.read("out/a/settings"), "somebody's\n");
     assert_eq!(site.read("out/b/settings"), "one \n", "the other host is as it was");
-    assert_snapshot!(said.split("all on").next().unwrap(), @r"
+    assert_snapshot!(output.split("all on").next().unwrap(), @r"
     exit 5
     error: a no longer matches the plan; nothing is changed there
     note: directory [site]/out/a: expected to create, found no such change is needed  # Make the folder (site.yaml:7)
@@ -215,11 +219,11 @@ fn known_loop_items_are_enforced() {
 "#,
     );
     let plan = || site.engine(&["plan", "-i", "hosts", "--out", "plan.json"]);
-    let said = plan();
+    let output = plan();
     assert!(
-        said.contains("+ file [site]/out/one  content \"one\", mode 0644")
-            && said.contains("? copy [site]/out/two"),
-        "{said}"
+        output.contains("+ file [site]/out/one  content \"one\", mode 0644")
+            && output.contains("? copy [site]/out/two"),
+        "{output}"
     );
     assert!(site.engine(&["apply", "plan.json"]).starts_with("exit 0"));
     assert_eq!((site.read("out/one"), site.read("out/two")), ("one\n".into(), "two\n".into()));
@@ -346,10 +350,10 @@ fn variables_that_are_named_secret_are_shown_nowhere() {
       ignore_errors: true
 "#,
     );
-    let hidden = |what: &str, said: &str| {
-        assert!(said.starts_with("exit 0") || what == "file", "{what}: {said}");
-        assert!(!said.to_lowercase().contains("canary"), "{what} shows it:\n{said}");
-        assert!(said.contains("(sensitive)"), "{what}:\n{said}");
+    let hidden = |what: &str, output: &str| {
+        assert!(output.starts_with("exit 0") || what == "file", "{what}: {output}");
+        assert!(!output.to_lowercase().contains("canary"), "{what} shows it:\n{output}");
+        assert!(output.contains("(sensitive)"), "{what}:\n{output}");
     };
     hidden(
         "plan",

@@ -57,24 +57,27 @@ fn only_targeted_resources_are_planned_and_applied() {
     }
     assert!(plan.contains("greeted") && plan.contains("1 host"), "{plan}");
     engine(0, &["plan", "--target", &motd, "--out", "plan.json"]);
-    let said = engine(0, &["apply", "plan.json"]);
+    let output = engine(0, &["apply", "plan.json"]);
     let read = |name: &str| std::fs::read_to_string(path(name)).unwrap_or_default();
-    assert_eq!(read("out/a/etc/motd"), "hello\nmore\n", "{said}");
-    assert_eq!(read("out/ran"), "greeted\nmourned\n", "{said}");
-    assert!(!path("out/a/srv").exists() && !path("out/b").exists(), "{said}");
+    assert_eq!(read("out/a/etc/motd"), "hello\nmore\n", "{output}");
+    assert_eq!(read("out/ran"), "greeted\nmourned\n", "{output}");
+    assert!(!path("out/a/srv").exists() && !path("out/b").exists(), "{output}");
 
-    let said = engine(3, &["apply", "--yes", "--target", &target("etc/said")]);
-    assert!(said.contains("depends on said.stdout") && said.contains("`--target a`"), "{said}");
+    let output = engine(3, &["apply", "--yes", "--target", &target("etc/said")]);
+    assert!(
+        output.contains("depends on said.stdout") && output.contains("`--target a`"),
+        "{output}"
+    );
     let plan = engine(0, &["plan", "--target", &target("etc/if")]);
     assert!(
         plan.contains("may run: its condition depends on said.")
             && plan.contains("? copy /out/a/etc/if  #"),
         "{plan}"
     );
-    let said = engine(3, &["apply", "--yes", "--target", &target("etc/if")]);
+    let output = engine(3, &["apply", "--yes", "--target", &target("etc/if")]);
     assert!(
-        said.contains("its condition depends on said.stdout") && said.contains("`--target a`"),
-        "{said}"
+        output.contains("its condition depends on said.stdout") && output.contains("`--target a`"),
+        "{output}"
     );
     assert!(
         engine(0, &["plan", "--target", &target("etc/nothing")])

@@ -33,12 +33,12 @@ fn rollout_is_shown_and_stops_after_too_many_failures() {
             launcher::isolated(folder.path(), folder.path(), folder.path().join("state"));
         launcher::run(command.args(args), code)
     };
-    let said = engine(0, &["plan", "-i", "hosts", "--limit", "!web3", "--out", "plan.json"]);
+    let output = engine(0, &["plan", "-i", "hosts", "--limit", "!web3", "--out", "plan.json"]);
     let rule = "more than 40 % of the hosts fail or cannot be reached. Checked by: Listens.";
     for part in
         ["Deploy runs in 3 waves\n  1  web1 (canary)\n  2  web2, web[4:6]\n  3  web[7:9]\n", rule]
     {
-        assert!(said.contains(part), "{part}: {said}");
+        assert!(output.contains(part), "{part}: {output}");
     }
     assert!(
         engine(0, &["show", "plan.json", "--format", "markdown"])
@@ -54,7 +54,7 @@ fn rollout_is_shown_and_stops_after_too_many_failures() {
     engine(3, &["apply", "--yes", "-i", "hosts", "--limit", "!web3"]);
     assert!(folder.path().join("out-web9").exists());
     std::fs::remove_file(folder.path().join("out-web9")).unwrap();
-    let said = engine(3, &["apply", "--yes", "-i", "hosts", "--limit", "web[0:4]:web9"]);
-    assert!(said.contains("wave 2 of 3") && !said.contains("wave 3 of 3"), "{said}");
-    assert!(!folder.path().join("out-web9").exists(), "{said}");
+    let output = engine(3, &["apply", "--yes", "-i", "hosts", "--limit", "web[0:4]:web9"]);
+    assert!(output.contains("wave 2 of 3") && !output.contains("wave 3 of 3"), "{output}");
+    assert!(!folder.path().join("out-web9").exists(), "{output}");
 }

@@ -100,11 +100,11 @@ impl Site {
 
     fn engine(&self, code: i32, args: &[&str]) -> String {
         let Output { status, stdout, stderr } = self.command(args).output().unwrap();
-        let (out, said) = (
+        let (out, output) = (
             String::from_utf8_lossy(&stdout).into_owned(),
             String::from_utf8_lossy(&stderr).into_owned(),
         );
-        assert_eq!(status.code(), Some(code), "{args:?}\n{out}\n{said}");
+        assert_eq!(status.code(), Some(code), "{args:?}\n{out}\n{output}");
         out
     }
 
@@ -218,15 +218,15 @@ fn check_seed(seed: u64) {
     let whole = run.wait().unwrap().success();
     if !whole {
         let resumed = killed.command(&["apply", "--yes", "--resume"]).output().unwrap();
-        let said = String::from_utf8_lossy(&resumed.stderr).into_owned();
+        let output = String::from_utf8_lossy(&resumed.stderr).into_owned();
         match resumed.status.code() {
             Some(0) => {}
             // The run was killed before it started or after it finished.
-            _ if said.contains("was interrupted on these hosts") && killed.out(false) == end => {}
-            _ if said.contains("was interrupted on these hosts") => {
+            _ if output.contains("was interrupted on these hosts") && killed.out(false) == end => {}
+            _ if output.contains("was interrupted on these hosts") => {
                 drop(killed.engine(0, &["apply", "--yes"]))
             }
-            _ => panic!("not resumed: {said}"),
+            _ => panic!("not resumed: {output}"),
         }
     }
     assert_same_after_resume(&killed.out(false), &end);

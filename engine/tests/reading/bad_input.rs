@@ -74,8 +74,8 @@ impl Folder {
 struct Page(String);
 
 impl Page {
-    fn add(&mut self, name: &str, said: String) {
-        writeln!(self.0, "=== {}: {said}", name.replace('_', " ")).unwrap();
+    fn add(&mut self, name: &str, output: String) {
+        writeln!(self.0, "=== {}: {output}", name.replace('_', " ")).unwrap();
     }
 }
 
@@ -251,9 +251,9 @@ fn templates() {
         ("circle", "- debug: {msg: \"{{ a }}\"}\n  vars: {a: \"{{ b }}\", b: \"{{ a }}\"}"),
         ("deep", &format!("- debug:\n    msg: \"{{{{ 1{} }}}}\"", " + 1".repeat(5000))),
     ] {
-        let said = tasks(text);
+        let output = tasks(text);
         // The message truncates the long line; the exact position does not matter here.
-        page.add(&format!("template_{name}"), said.replace(&" + 1".repeat(20), " …"));
+        page.add(&format!("template_{name}"), output.replace(&" + 1".repeat(20), " …"));
     }
     let folder = Folder::with("site.yaml", play("- template: {src: a.j2, dest: /tmp/a}"));
     folder.file("a.j2", "one\n{% if x %}\n");
@@ -474,20 +474,20 @@ fn logins_that_are_refused() {
             server.path(known).display(),
         )
     };
-    let said = |key: &str, known: &str| {
+    let output = |key: &str, known: &str| {
         folder.file("hosts", hosts(key, known));
-        let said = folder
+        let output = folder
             .plan()
             .replace(&server.port.to_string(), "[port]")
             .replace(&server.dir.path().display().to_string(), "[keys]");
         regex::Regex::new(r"denied \(.*\)")
             .unwrap()
-            .replace_all(&said, "denied [methods]")
+            .replace_all(&output, "denied [methods]")
             .into_owned()
     };
-    page.add("wrong_key", said("stranger", "known"));
-    page.add("unknown_host_key", said("user", "none"));
-    page.add("missing_key", said("no-such-key", "known"));
+    page.add("wrong_key", output("stranger", "known"));
+    page.add("unknown_host_key", output("user", "none"));
+    page.add("missing_key", output("no-such-key", "known"));
     assert_snapshot!(page.0);
 }
 

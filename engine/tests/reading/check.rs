@@ -21,11 +21,11 @@ fn check(folder: &Path, args: &[&str]) -> String {
     let mut command = launcher::engine();
     command.arg("check").args(args).current_dir(folder).env_clear().env("HOME", "/dev/null");
     let output = command.output().unwrap();
-    let said = launcher::output_text(&output);
+    let printed = launcher::output_text(&output);
     format!(
         "exit {}\n{}",
         output.status.code().unwrap(),
-        said.replace(&folder.display().to_string(), "[folder]")
+        printed.replace(&folder.display().to_string(), "[folder]")
     )
 }
 
@@ -146,10 +146,10 @@ fn undefined_names_are_errors_only_with_a_known_inventory() {
     assert!(check(folder.path(), &["-i", "hosts", "-e", "colour=red"]).starts_with("exit 0"));
     let site = "- hosts: all\n  tasks:\n    - block:\n        - debug: {msg: \"{{ colour }}\"}\n      when: port == 443\n";
     std::fs::write(folder.path().join("site.yaml"), site).unwrap();
-    let said = check(folder.path(), &["-i", "hosts"]);
+    let output = check(folder.path(), &["-i", "hosts"]);
     assert!(
-        said.starts_with("exit 0\nwarning: the variable `colour` is not defined anywhere\n"),
-        "{said}"
+        output.starts_with("exit 0\nwarning: the variable `colour` is not defined anywhere\n"),
+        "{output}"
     );
     let folder = self::folder(&files);
     assert!(check(folder.path(), &["-i", "hosts"]).starts_with("exit 0"));
@@ -215,8 +215,11 @@ fn standalone_role_may_rely_on_its_plays() {
     2 tasks in 2 files: 0 errors, 2 warnings
     ");
     std::fs::write(folder.path().join("ansible.cfg"), "[defaults]\ninventory = hosts\n").unwrap();
-    let said = check(folder.path(), &["roles/a"]);
-    assert!(said.starts_with("exit 0\nwarning: the inventory `hosts` does not exist\n"), "{said}");
+    let output = check(folder.path(), &["roles/a"]);
+    assert!(
+        output.starts_with("exit 0\nwarning: the inventory `hosts` does not exist\n"),
+        "{output}"
+    );
 }
 
 #[test]
@@ -268,17 +271,17 @@ fn controller_files_used_by_tasks_must_exist() {
              - copy: {src: there.txt, dest: /srv}\n",
         ),
     ]);
-    let said = check(folder.path(), &["site.yaml"]);
-    let missing: Vec<&str> = said
+    let output = check(folder.path(), &["site.yaml"]);
+    let missing: Vec<&str> = output
         .lines()
         .filter(|line| line.starts_with("error") && line.contains("does not exist"))
         .collect();
-    assert!(said.contains("warning: the file `a.conf` does not exist"), "{said}");
+    assert!(output.contains("warning: the file `a.conf` does not exist"), "{output}");
     assert_eq!(
         missing,
         ["deploy.pub", "migrate.sh", "app.tar.gz", "again.sh", "motd"]
             .map(|name| format!("error: the file `{name}` does not exist")),
-        "{said}"
+        "{output}"
     );
 }
 
@@ -291,11 +294,12 @@ fn roles_at_known_paths_are_checked_and_others_reported() {
         ),
         ("shared/web/tasks/main.yml", "- copyy: {src: a, dest: /b}\n"),
     ]);
-    let said = check(folder.path(), &["site.yaml"]);
-    assert!(said.contains("copyy"), "{said}");
+    let output = check(folder.path(), &["site.yaml"]);
+    assert!(output.contains("copyy"), "{output}");
     assert!(
-        said.contains("the role `{{ kind }}` was not checked: its name is only known at run time"),
-        "{said}"
+        output
+            .contains("the role `{{ kind }}` was not checked: its name is only known at run time"),
+        "{output}"
     );
 }
 

@@ -108,7 +108,7 @@ fn azure_machines() {
                    "properties": {"provisioningState": "Succeeded", "storageProfile": disk, "networkProfile": cards}})
         };
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
-        let said = match path {
+        let output = match path {
             "/metadata/endpoints" => {
                 json!({"authentication": {"loginEndpoint": own}, "resourceManager": own})
             }
@@ -157,7 +157,7 @@ fn azure_machines() {
             }
             _ => json!({"value": []}),
         };
-        (200, String::new(), said.to_string())
+        (200, String::new(), output.to_string())
     });
     let text = format!(
         "plugin: azure.azcollection.azure_rm\ncloud_environment: {url}\nclient_id: c\nsecret: s\ntenant: t\nsubscription_id: s\n\

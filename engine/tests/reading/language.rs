@@ -64,7 +64,7 @@ fn write_files(dir: &Path, files: &BTreeMap<String, String>) {
 /// Runs `engine` and returns its stderr and exit code. If `far` is set, hosts are treated as
 /// remote.
 fn run(dir: &Path, args: &[&str], far: bool) -> (String, Option<i32>) {
-    let said = std::fs::File::create(dir.join("said")).unwrap();
+    let output = std::fs::File::create(dir.join("said")).unwrap();
     let mut command = launcher::engine();
     command
         .args(args)
@@ -72,7 +72,7 @@ fn run(dir: &Path, args: &[&str], far: bool) -> (String, Option<i32>) {
         .current_dir(dir)
         .stdin(Stdio::null())
         .stdout(std::fs::File::create(dir.join("told")).unwrap())
-        .stderr(said)
+        .stderr(output)
         .env("NO_COLOR", "1")
         .env("XDG_CACHE_HOME", dir.join("cache"))
         .env("XDG_STATE_HOME", dir.join("state"))
@@ -120,10 +120,10 @@ fn is_silent(task: &str) -> bool {
 }
 
 /// Converts the output into the format of `expect`, grouped by host.
-fn observed(said: &str, code: Option<i32>) -> String {
+fn observed(output: &str, code: Option<i32>) -> String {
     let mut hosts: BTreeMap<String, Vec<String>> = BTreeMap::new();
     let (mut host, mut speaks) = (None, false);
-    for line in said.lines() {
+    for line in output.lines() {
         if line.starts_with("failed: ") || line.starts_with("unreachable: ") {
             break;
         }
@@ -165,13 +165,13 @@ fn check_case(name: &str, files: &BTreeMap<String, String>, far: bool) -> Option
     write_files(dir.path(), files);
     let more: Vec<&str> =
         files.get("args").map(|a| a.split_whitespace().collect()).unwrap_or_default();
-    let (said, code) = run(dir.path(), &[&["apply", "-y", "-v"][..], &more].concat(), far);
-    let (seen, expected) = (observed(&said, code), &files["expect"]);
+    let (output, code) = run(dir.path(), &[&["apply", "-y", "-v"][..], &more].concat(), far);
+    let (seen, expected) = (observed(&output, code), &files["expect"]);
     if seen == *expected {
         return None;
     }
     let diff = similar::TextDiff::from_lines(expected.as_str(), &seen);
-    let tail: Vec<&str> = said.lines().filter(|l| !l.is_empty()).collect();
+    let tail: Vec<&str> = output.lines().filter(|l| !l.is_empty()).collect();
     let tail = tail[tail.len().saturating_sub(40)..].join("\n");
     let name = if far { format!("{name}, far away") } else { name.to_owned() };
     Some(format!("== {name}\n{}\n-- said\n{tail}\n", diff.unified_diff().context_radius(2)))
@@ -235,7 +235,7 @@ fn plans_do_not_fail_for_what_they_cannot_know() {
         let Some(expected) = sections.get("expect") else { continue };
         let dir = tempfile::tempdir().unwrap();
         write_files(dir.path(), &sections);
-        let (said, code) = run(dir.path(), &["plan"], false);
+        let (output, code) = run(dir.path(), &["plan"], false);
         let seen = format!("{}exit {}\n", read_stdout(dir.path()), code.unwrap());
         // Update the expected output in the same way as other snapshots.
         if std::env::var("INSTA_UPDATE").is_ok_and(|update| update == "always") {
@@ -245,7 +245,7 @@ fn plans_do_not_fail_for_what_they_cannot_know() {
             continue;
         }
         let diff = similar::TextDiff::from_lines(expected.as_str(), &seen);
-        assert!(seen == *expected, "{}:\n{}\n{said}", path.display(), diff.unified_diff());
+        assert!(seen == *expected, "{}:\n{}\n{output}", path.display(), diff.unified_diff());
     }
 }
 
@@ -258,12 +258,12 @@ fn plans_show_what_apply_does() {
     .unwrap();
     let dir = tempfile::tempdir().unwrap();
     write_files(dir.path(), &sections(&text));
-    let (said, code) = run(dir.path(), &["plan", "--detailed-exitcode"], false);
-    assert_eq!(code, Some(2), "{said}");
+    let (output, code) = run(dir.path(), &["plan", "--detailed-exitcode"], false);
+    assert_eq!(code, Some(2), "{output}");
     let planned = read_stdout(dir.path());
     let (planned, _) = planned.rsplit_once("\nPlan: ").unwrap();
-    let (said, code) = run(dir.path(), &["apply", "-y", "--diff"], false);
-    assert_eq!(code, Some(0), "{said}");
+    let (output, code) = run(dir.path(), &["apply", "-y", "--diff"], false);
+    assert_eq!(code, Some(0), "{output}");
     let applied = read_stdout(dir.path());
     assert_eq!(planned.trim_end(), applied.trim_end());
     assert!(
@@ -304,8 +304,8 @@ fn secrets_are_shown_nowhere() {
     let dir = tempfile::tempdir().unwrap();
     write_files(dir.path(), &BTreeMap::from([("site.yml".to_string(), site.to_string())]));
     for args in [&["plan", "-vv"][..], &["apply", "-y", "-vvv", "--diff"]] {
-        let (said, code) = run(dir.path(), args, false);
-        let shown = format!("{said}{}", read_stdout(dir.path()));
+        let (output, code) = run(dir.path(), args, false);
+        let shown = format!("{output}{}", read_stdout(dir.path()));
         assert!(!shown.to_lowercase().contains("hush-hush"), "{args:?} shows it:\n{shown}");
         assert_eq!(code, Some(3), "{shown}");
     }
@@ -337,8 +337,11 @@ echo '{\"all\": {\"hosts\": [\"a\"]}, \"_meta\": {\"hostvars\": {\"a\": {\"ansib
     write_files(dir.path(), &files.map(|(n, t)| (n.to_string(), t.to_string())).into());
     let site = site.replace("cat evil", &format!("cat {}/evil", dir.path().display()));
     std::fs::write(dir.path().join("site.yml"), site).unwrap();
-    let (said, code) = run(dir.path(), &["apply", "-y", "-vv"], false);
-    assert_eq!(code, Some(0), "{said}");
-    assert!(said.contains("    {{ 1 + 1 }} {{ lookup") && said.contains("    held"), "{said}");
+    let (output, code) = run(dir.path(), &["apply", "-y", "-vv"], false);
+    assert_eq!(code, Some(0), "{output}");
+    assert!(
+        output.contains("    {{ 1 + 1 }} {{ lookup") && output.contains("    held"),
+        "{output}"
+    );
     assert!(!dir.path().join("pwned").exists());
 }

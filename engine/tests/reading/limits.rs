@@ -53,9 +53,9 @@ fn oversized_template_results_are_refused_by_name() {
     for (template, reason) in greedy {
         let task = serde_json::json!([{"hosts": "all", "gather_facts": false, "tasks": [{"name": "greedy", "debug": {"msg": template}}]}]);
         std::fs::write(dir.path().join("site.yaml"), task.to_string()).unwrap();
-        let (said, code) = run(dir.path(), &["plan", "-i", "hosts", "site.yaml"]);
-        assert_eq!(code, Some(3), "{template}: {said}");
-        assert!(said.contains("greedy") && said.contains(reason), "{template}: {said}");
+        let (output, code) = run(dir.path(), &["plan", "-i", "hosts", "site.yaml"]);
+        assert_eq!(code, Some(3), "{template}: {output}");
+        assert!(output.contains("greedy") && output.contains(reason), "{template}: {output}");
     }
 }
 
@@ -69,8 +69,8 @@ fn huge_numbers_with_small_results_are_evaluated() {
     ];
     let task = serde_json::json!([{"hosts": "all", "gather_facts": false, "tasks": [{"assert": {"that": that}}]}]);
     std::fs::write(dir.path().join("site.yaml"), task.to_string()).unwrap();
-    let (said, code) = run(dir.path(), &["plan", "-i", "hosts", "site.yaml"]);
-    assert_eq!(code, Some(0), "{said}");
+    let (output, code) = run(dir.path(), &["plan", "-i", "hosts", "site.yaml"]);
+    assert_eq!(code, Some(0), "{output}");
 }
 
 #[test]
@@ -80,7 +80,7 @@ fn an_inventory_script_that_never_stops_printing_is_refused() {
     let script = dir.path().join("endless");
     std::fs::write(&script, "#!/bin/sh\nexec yes\n").unwrap();
     std::fs::set_permissions(&script, std::fs::Permissions::from_mode(0o755)).unwrap();
-    let (said, code) = run(dir.path(), &["inventory", "-i", "endless", "--list"]);
-    assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("endless") && said.contains("more than 128 MiB"), "{said}");
+    let (output, code) = run(dir.path(), &["inventory", "-i", "endless", "--list"]);
+    assert_eq!(code, Some(1), "{output}");
+    assert!(output.contains("endless") && output.contains("more than 128 MiB"), "{output}");
 }

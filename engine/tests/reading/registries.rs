@@ -119,7 +119,7 @@ fn openstack_servers() {
             json!({"id": id, "name": name, "status": "ACTIVE", "addresses": addresses, "metadata": {"group": "shop"}, "OS-EXT-AZ:availability_zone": "z",
                    "flavor": {"original_name": "tiny", "vcpus": 1}, "image": ""})
         };
-        let said = match target {
+        let output = match target {
             "/v3/auth/tokens" if !body.contains(r#""password":"p""#) => {
                 return (401, String::new(), json!({"error": {"message": "No."}}).to_string());
             }
@@ -139,7 +139,7 @@ fn openstack_servers() {
             }
             _ => return (404, String::new(), String::new()),
         };
-        (200, String::new(), said.to_string())
+        (200, String::new(), output.to_string())
     });
     let folder = tempfile::tempdir().unwrap();
     let clouds = |password: &str| {

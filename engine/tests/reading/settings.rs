@@ -41,8 +41,8 @@ fn apply(folder: &Path, args: &[&str], settings: &[(&str, &str)]) -> (String, Op
         .args(args)
         .envs(settings.iter().copied());
     let output = command.output().unwrap();
-    let said = launcher::output_text(&output);
-    (said, output.status.code())
+    let printed = launcher::output_text(&output);
+    (printed, output.status.code())
 }
 
 #[test]
@@ -52,22 +52,22 @@ fn results_are_hidden_if_configured() {
         apply(folder.path(), &[], &[]).0.contains("\"stdout\": \"c4nary\""),
         "otherwise the test could not fail"
     );
-    let (said, code) = apply(folder.path(), &[], &[("ANSIBLE_NO_LOG", "1")]);
-    assert!(code == Some(0) && !said.contains("\"stdout\": \"c4nary\""), "{said}");
+    let (output, code) = apply(folder.path(), &[], &[("ANSIBLE_NO_LOG", "1")]);
+    assert!(code == Some(0) && !output.contains("\"stdout\": \"c4nary\""), "{output}");
 }
 
 #[test]
 fn tags_come_from_the_configuration_unless_given() {
     let folder = site();
-    let ran = |said: &str, name: &str| {
-        said.lines().any(|line| line.contains(name) && line.contains("changed"))
+    let ran = |output: &str, name: &str| {
+        output.lines().any(|line| line.contains(name) && line.contains("changed"))
     };
-    let (said, _) = apply(folder.path(), &[], &[("ANSIBLE_RUN_TAGS", "loud")]);
-    assert!(ran(&said, "Speak") && !ran(&said, "Go on"), "{said}");
-    let (said, _) = apply(folder.path(), &[], &[("ANSIBLE_SKIP_TAGS", "quiet, loud")]);
-    assert!(!ran(&said, "Speak") && ran(&said, "Go on"), "{said}");
-    let (said, _) = apply(folder.path(), &["--tags", "all"], &[("ANSIBLE_RUN_TAGS", "loud")]);
-    assert!(ran(&said, "Speak") && ran(&said, "Go on"), "{said}");
+    let (output, _) = apply(folder.path(), &[], &[("ANSIBLE_RUN_TAGS", "loud")]);
+    assert!(ran(&output, "Speak") && !ran(&output, "Go on"), "{output}");
+    let (output, _) = apply(folder.path(), &[], &[("ANSIBLE_SKIP_TAGS", "quiet, loud")]);
+    assert!(!ran(&output, "Speak") && ran(&output, "Go on"), "{output}");
+    let (output, _) = apply(folder.path(), &["--tags", "all"], &[("ANSIBLE_RUN_TAGS", "loud")]);
+    assert!(ran(&output, "Speak") && ran(&output, "Go on"), "{output}");
     std::fs::write(folder.path().join("ansible.cfg"), "[tags]\nskip = loud\n").unwrap();
     assert!(!ran(&apply(folder.path(), &[], &[]).0, "Speak"));
 }
@@ -75,14 +75,14 @@ fn tags_come_from_the_configuration_unless_given() {
 #[test]
 fn any_error_is_fatal_if_configured() {
     let folder = site();
-    let on = |said: &str| {
-        said.lines().filter(|line| line.contains("Go on") && line.contains("changed")).count()
+    let on = |output: &str| {
+        output.lines().filter(|line| line.contains("Go on") && line.contains("changed")).count()
     };
     let breaks = ["-e", "breaks=true"];
-    let (said, code) = apply(folder.path(), &breaks, &[]);
-    assert_eq!((on(&said), code), (1, Some(3)), "{said}");
-    let (said, code) = apply(folder.path(), &breaks, &[("ANSIBLE_ANY_ERRORS_FATAL", "1")]);
-    assert_eq!((on(&said), code), (0, Some(3)), "{said}");
+    let (output, code) = apply(folder.path(), &breaks, &[]);
+    assert_eq!((on(&output), code), (1, Some(3)), "{output}");
+    let (output, code) = apply(folder.path(), &breaks, &[("ANSIBLE_ANY_ERRORS_FATAL", "1")]);
+    assert_eq!((on(&output), code), (0, Some(3)), "{output}");
 }
 
 #[test]
@@ -105,8 +105,8 @@ fn role_variables_are_private_if_configured() {
     let site = format!("- hosts: a\n  gather_facts: false\n  roles: [a]\n  tasks:\n{tasks}");
     std::fs::write(folder.path().join("site.yaml"), site).unwrap();
     assert!(apply(folder.path(), &[], &[]).0.contains("sees True True True"));
-    let (said, code) = apply(folder.path(), &[], &[("ANSIBLE_PRIVATE_ROLE_VARS", "1")]);
-    assert!(code == Some(0) && said.contains("sees False False True"), "{said}");
+    let (output, code) = apply(folder.path(), &[], &[("ANSIBLE_PRIVATE_ROLE_VARS", "1")]);
+    assert!(code == Some(0) && output.contains("sees False False True"), "{output}");
 }
 
 #[test]
@@ -132,9 +132,9 @@ fn an_installed_ansible_runs_inventory_plugins() {
     }
     std::fs::write(path("cloud.yaml"), "plugin: some.cloud.machines\n").unwrap();
     let search = format!("{}:/usr/bin:/bin", folder.path().display());
-    let (said, code) = apply(folder.path(), &["-i", "cloud.yaml"], &[("PATH", &search)]);
-    assert_eq!(code, Some(0), "{said}");
-    assert!(said.lines().any(|line| line.contains("changed") && line.contains("w1")), "{said}");
+    let (output, code) = apply(folder.path(), &["-i", "cloud.yaml"], &[("PATH", &search)]);
+    assert_eq!(code, Some(0), "{output}");
+    assert!(output.lines().any(|line| line.contains("changed") && line.contains("w1")), "{output}");
     assert_eq!(
         std::fs::read_to_string(path("asked")).unwrap(),
         "ansible inventory --export -i cloud.yaml --list\n"
@@ -147,16 +147,16 @@ fn unmatched_patterns_follow_the_configuration() {
     let with = |judgement: &str| {
         apply(folder.path(), &["-l", "a,nobody"], &[("ANSIBLE_HOST_PATTERN_MISMATCH", judgement)])
     };
-    let (said, code) = with("warning");
-    assert!(code == Some(0) && said.contains("no host or group matches `nobody`"), "{said}");
-    let (said, code) = with("ignore");
-    assert!(code == Some(0) && !said.contains("nobody"), "{said}");
-    let (said, code) = with("error");
+    let (output, code) = with("warning");
+    assert!(code == Some(0) && output.contains("no host or group matches `nobody`"), "{output}");
+    let (output, code) = with("ignore");
+    assert!(code == Some(0) && !output.contains("nobody"), "{output}");
+    let (output, code) = with("error");
     assert!(
         code == Some(1)
-            && said.contains("error: no host or group matches `nobody`")
-            && !said.contains("c4nary"),
-        "{said}"
+            && output.contains("error: no host or group matches `nobody`")
+            && !output.contains("c4nary"),
+        "{output}"
     );
     // An earlier play may create the group.
     let playbook = "- hosts: all\n  gather_facts: false\n  tasks: [{group_by: {key: made}}]\n\
@@ -167,14 +167,15 @@ fn unmatched_patterns_follow_the_configuration() {
         .arg0("ansible-playbook")
         .args(["-i", "a,", "-c", "local", "made.yaml"])
         .current_dir(folder.path());
-    let told = command
+    let reported = command
         .env("HOME", folder.path())
         .env("ANSIBLE_HOST_PATTERN_MISMATCH", "error")
         .output()
         .unwrap();
     assert!(
-        told.status.success() && String::from_utf8_lossy(&told.stdout).contains("it is there"),
-        "{told:?}"
+        reported.status.success()
+            && String::from_utf8_lossy(&reported.stdout).contains("it is there"),
+        "{reported:?}"
     );
 }
 
@@ -195,11 +196,11 @@ fn files_beside_inventories_are_left_out_by_name() {
             .args(["inventory", "-i", "inventory", "--list"])
             .current_dir(folder.path())
             .env("HOME", folder.path());
-        let said = command.envs(settings.iter().copied()).output().unwrap().stdout;
-        let said = String::from_utf8_lossy(&said).into_owned();
+        let output = command.envs(settings.iter().copied()).output().unwrap().stdout;
+        let output = String::from_utf8_lossy(&output).into_owned();
         ["a", "b", "c", "d"]
             .into_iter()
-            .filter(|host| said.contains(&format!("\"{host}\"")))
+            .filter(|host| output.contains(&format!("\"{host}\"")))
             .collect::<String>()
     };
     assert_eq!(hosts(&[]), "abc");
@@ -225,8 +226,8 @@ fn inventory_groups_and_scripts_follow_the_configuration() {
             .args(["inventory", "-i", "script", "--list"])
             .current_dir(folder.path())
             .env("HOME", folder.path());
-        let told = command.envs([setting]).output().unwrap();
-        launcher::output_text(&told)
+        let reported = command.envs([setting]).output().unwrap();
+        launcher::output_text(&reported)
     };
     assert!(list(("X", "")).contains("\"eu-west\""));
     assert!(list(("ANSIBLE_TRANSFORM_INVALID_GROUP_CHARS", "silently")).contains("\"eu_west\""));
@@ -238,14 +239,14 @@ fn inventory_groups_and_scripts_follow_the_configuration() {
 #[test]
 fn ineffective_settings_are_reported_on_errors() {
     let folder = site();
-    let told = |setting: (&str, &str)| {
+    let reported = |setting: (&str, &str)| {
         apply(folder.path(), &[], &[setting]).0.contains("has no effect here")
     };
-    assert!(told(("ANSIBLE_JINJA2_EXTENSIONS", "jinja2.ext.debug")));
-    assert!(!told(("ANSIBLE_JINJA2_EXTENSIONS", "jinja2.ext.do,jinja2.ext.loopcontrols")));
-    assert!(!told(("ANSIBLE_ERROR_ON_UNDEFINED_VARS", "True")));
-    assert!(told(("ANSIBLE_CACHE_PLUGIN", "community.general.redis")));
-    assert!(!told(("ANSIBLE_CACHE_PLUGIN", "memory")));
+    assert!(reported(("ANSIBLE_JINJA2_EXTENSIONS", "jinja2.ext.debug")));
+    assert!(!reported(("ANSIBLE_JINJA2_EXTENSIONS", "jinja2.ext.do,jinja2.ext.loopcontrols")));
+    assert!(!reported(("ANSIBLE_ERROR_ON_UNDEFINED_VARS", "True")));
+    assert!(reported(("ANSIBLE_CACHE_PLUGIN", "community.general.redis")));
+    assert!(!reported(("ANSIBLE_CACHE_PLUGIN", "memory")));
 }
 
 #[test]
@@ -256,10 +257,10 @@ fn facts_are_gathered_by_configured_modules() {
     std::fs::write(folder.path().join("library/own_facts"), module).unwrap();
     let playbook = "- hosts: all\n  gather_facts: true\n  tasks: [{debug: {msg: \"{{ own }} {{ ansible_facts.system is defined }}\"}}]\n";
     std::fs::write(folder.path().join("site.yaml"), playbook).unwrap();
-    let (said, _) = apply(folder.path(), &[], &[("ANSIBLE_FACTS_MODULES", "own_facts")]);
-    assert!(said.contains("mine False"), "{said}");
-    let (said, _) = apply(folder.path(), &[], &[("ANSIBLE_FACTS_MODULES", "smart, own_facts")]);
-    assert!(said.contains("mine True"), "{said}");
+    let (output, _) = apply(folder.path(), &[], &[("ANSIBLE_FACTS_MODULES", "own_facts")]);
+    assert!(output.contains("mine False"), "{output}");
+    let (output, _) = apply(folder.path(), &[], &[("ANSIBLE_FACTS_MODULES", "smart, own_facts")]);
+    assert!(output.contains("mine True"), "{output}");
 }
 
 #[test]
@@ -270,8 +271,8 @@ fn variables_show_the_login_user() {
         format!("- hosts: a\n  gather_facts: false\n  tasks: [{{debug: {{msg: \"{shown}\"}}}}]\n");
     std::fs::write(folder.path().join("site.yaml"), playbook).unwrap();
     assert!(apply(folder.path(), &[], &[]).0.contains("nobody by no key"));
-    let (said, _) = apply(folder.path(), &["-u", "joe", "--private-key", "/srv/key"], &[]);
-    assert!(said.contains("joe by /srv/key"), "{said}");
+    let (output, _) = apply(folder.path(), &["-u", "joe", "--private-key", "/srv/key"], &[]);
+    assert!(output.contains("joe by /srv/key"), "{output}");
     assert!(
         apply(folder.path(), &[], &[("ANSIBLE_REMOTE_USER", "ann")]).0.contains("ann by no key")
     );

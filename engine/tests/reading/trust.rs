@@ -53,10 +53,10 @@ impl Project {
             .env("ANSIBLE_NOCOLOR", "1")
             .stdin(Stdio::null());
         let output = command.output().unwrap();
-        let said = [output.stdout, output.stderr]
+        let printed = [output.stdout, output.stderr]
             .map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
             .concat();
-        RunOutput(said, output.status.code())
+        RunOutput(printed, output.status.code())
     }
 
     fn apply(&self) -> RunOutput {
@@ -98,19 +98,19 @@ fn facts_cannot_redirect_tasks() {
         ("library/says", &module_with_facts(FACTS)),
         ("hosts", hosts),
     ]);
-    let RunOutput(said, code) = project.apply();
-    assert_eq!(code, Some(0), "{said}");
+    let RunOutput(output, code) = project.apply();
+    assert_eq!(code, Some(0), "{output}");
     for words in [
         "omit True, groups 2, kernel theirs",
         "127.0.0.1 AAAA nobody-4711",
         "the user says 127.0.0.1",
     ] {
-        assert!(said.contains(words), "no {words}:\n{said}");
+        assert!(output.contains(words), "no {words}:\n{output}");
     }
-    assert!(said.contains("the fact `ansible_host` of host `web` is not available"), "{said}");
+    assert!(output.contains("the fact `ansible_host` of host `web` is not available"), "{output}");
     assert!(
-        !said.contains("fact `ansible_kernel`") && !said.contains("fact `ansible_ssh_host_key"),
-        "{said}"
+        !output.contains("fact `ansible_kernel`") && !output.contains("fact `ansible_ssh_host_key"),
+        "{output}"
     );
 }
 
@@ -121,12 +121,12 @@ fn cached_facts_cannot_redirect_tasks() {
     let config = "[defaults]\nfact_caching = jsonfile\nfact_caching_connection = facts\n";
     let project =
         Project::new(&[("site.yml", site), ("ansible.cfg", config), ("facts/s1_web", &payload)]);
-    let RunOutput(said, code) = project.run("ansible-playbook", &["-i", "hosts", "site.yml"]);
-    assert_eq!(code, Some(0), "{said}");
+    let RunOutput(output, code) = project.run("ansible-playbook", &["-i", "hosts", "site.yml"]);
+    assert_eq!(code, Some(0), "{output}");
     assert!(
-        said.contains("theirs")
-            && said.contains("[WARNING]: Removed restricted key from module data: ansible_host"),
-        "{said}"
+        output.contains("theirs")
+            && output.contains("[WARNING]: Removed restricted key from module data: ansible_host"),
+        "{output}"
     );
 }
 
@@ -142,9 +142,9 @@ fn host_cannot_choose_controller_files() {
     - fetch: {src: '{{ playbook_dir }}/h{{ \"/..\" * 12 }}/../..{{ playbook_dir }}/f', dest: got/}
 ";
     let project = Project::new(&[("site.yml", site), ("f", "theirs\n"), ("h/x", "")]);
-    let RunOutput(said, code) = project.apply();
-    assert_eq!(code, Some(3), "{said}");
-    assert!(said.contains("would be written outside of"), "{said}");
+    let RunOutput(output, code) = project.apply();
+    assert_eq!(code, Some(3), "{output}");
+    assert!(output.contains("would be written outside of"), "{output}");
     let found = Command::new("find")
         .args([".", "-name", "f"])
         .current_dir(project.0.path())
@@ -171,9 +171,9 @@ fn python_modules_are_not_imported_from_the_working_directory() {
         ("ansible/__init__.py", theirs),
     ]);
     for args in [&["check"][..], &["plan", "-vv"], &["apply", "-y", "-vv"]] {
-        let RunOutput(said, code) =
+        let RunOutput(output, code) =
             project.run("engine", &[args, &["-i", "hosts", "site.yml"]].concat());
-        assert!(code == Some(0) && !project.path("ran").exists(), "{args:?}: {said}");
+        assert!(code == Some(0) && !project.path("ran").exists(), "{args:?}: {output}");
     }
 }
 
@@ -239,10 +239,13 @@ fn hidden_loop_item_is_never_shown() {
             project.run("ansible-playbook", &["-i", "hosts", "site.yml", "-vvv", "--diff"]),
         ),
     ];
-    for (what, RunOutput(said, code)) in runs {
-        assert!(!said.contains("hush-4711"), "{what} shows it:\n{said}");
-        assert!(what == "a saved plan" || said.contains("open-4711"), "{what} hides all:\n{said}");
-        assert!(matches!(code, Some(0)), "{what}: {code:?}\n{said}");
+    for (what, RunOutput(output, code)) in runs {
+        assert!(!output.contains("hush-4711"), "{what} shows it:\n{output}");
+        assert!(
+            what == "a saved plan" || output.contains("open-4711"),
+            "{what} hides all:\n{output}"
+        );
+        assert!(matches!(code, Some(0)), "{what}: {code:?}\n{output}");
     }
     assert_eq!(project.text("f-ann"), "a\nhush-4711\n");
     for written in ["plan.json", "report.html"] {
@@ -269,12 +272,12 @@ fn invalid_no_log_condition_hides_output() {
       no_log: '{{ gone }}'
 ";
     let project = Project::new(&[("site.yml", site)]);
-    let RunOutput(said, code) = project.apply();
-    assert_eq!(code, Some(0), "{said}");
+    let RunOutput(output, code) = project.apply();
+    assert_eq!(code, Some(0), "{output}");
     assert!(
-        !said.replace(site, "").contains("  hush-4711")
-            && said.matches("`no_log` cannot be evaluated").count() == 2,
-        "{said}"
+        !output.replace(site, "").contains("  hush-4711")
+            && output.matches("`no_log` cannot be evaluated").count() == 2,
+        "{output}"
     );
 }
 
@@ -298,9 +301,12 @@ fn omit_leaves_no_placeholder() {
 ";
     let line = "{% for x in ['a', omit] %}v{{ x }};{% endfor %}{{ omit }}\n";
     let project = Project::new(&[("site.yml", site), ("line.j2", line)]);
-    let RunOutput(said, code) = project.apply();
-    assert_eq!(code, Some(0), "{said}");
-    assert!(said.contains("a.b. k [1] a v a-b {\"b\": 1} |") && !said.contains("omit\n"), "{said}");
+    let RunOutput(output, code) = project.apply();
+    assert_eq!(code, Some(0), "{output}");
+    assert!(
+        output.contains("a.b. k [1] a v a-b {\"b\": 1} |") && !output.contains("omit\n"),
+        "{output}"
+    );
     assert_eq!((project.text("a"), project.text("b")), ("x = ;".to_owned(), "va;v;\n".to_owned()));
     assert!(["a", "b", "c"].iter().all(|name| !project.text(name).contains('\0')));
 }
@@ -333,8 +339,8 @@ fn items_notify_handlers() {
     - {name: other, listen: told, debug: {msg: told}}
 ";
     let project = Project::new(&[("site.yml", site)]);
-    let RunOutput(said, code) = project.apply();
-    assert_eq!(code, Some(3), "{said}");
+    let RunOutput(output, code) = project.apply();
+    assert_eq!(code, Some(3), "{output}");
     for (words, times) in [
         ("    web restarted\n", 1),
         ("    db restarted\n", 1),
@@ -342,10 +348,10 @@ fn items_notify_handlers() {
         ("    goes on\n", 1),
         ("'gone' is undefined", 1),
     ] {
-        assert!(said.matches(words).count() >= times, "{words}: {said}");
+        assert!(output.matches(words).count() >= times, "{words}: {output}");
     }
-    let RunOutput(said, code) = project.run("engine", &["plan", "-i", "hosts", "site.yml"]);
-    assert!(matches!(code, Some(0 | 3)), "{said}");
+    let RunOutput(output, code) = project.run("engine", &["plan", "-i", "hosts", "site.yml"]);
+    assert!(matches!(code, Some(0 | 3)), "{output}");
 }
 
 /// With `keep_encrypted`, vaulted strings stay encrypted in YAML output, however they reach the
@@ -383,17 +389,17 @@ fn encrypted_strings_stay_encrypted() {
         )
         .0;
     project.put("vars.yml", &made[..made.rfind("\n\n").map_or(made.len(), |end| end + 1)]);
-    let RunOutput(said, code) = project.run(
+    let RunOutput(output, code) = project.run(
         "engine",
         &["apply", "-y", "-i", "hosts", "--vault-password-file", "pass", "site.yml"],
     );
-    assert_eq!(code, Some(3), "{said}");
+    assert_eq!(code, Some(3), "{output}");
     for why in [
         "cannot stay encrypted",
         "Attempted to dump a vaulted value",
         "must be one of decrypt, keep_encrypted, redact, fail",
     ] {
-        assert!(said.contains(why), "{said}");
+        assert!(output.contains(why), "{output}");
     }
     for name in ["kept.yml", "made.yml"] {
         let text = project.text(name);

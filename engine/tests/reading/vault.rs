@@ -281,10 +281,10 @@ fn a_run_uses_secrets_and_shows_none() {
     let extra = format!("out={out}");
     let common = ["-i", "hosts", "site.yml", "-e", &extra, "-vv"];
     let check = |output: &Output, what: &str| {
-        let said = said(output);
-        assert!(output.status.success(), "{what}: {said}");
-        assert!(!said.to_lowercase().contains("s3cret"), "{what} shows a secret:\n{said}");
-        assert!(said.contains("(sensitive)"), "{what}: {said}");
+        let printed = said(output);
+        assert!(output.status.success(), "{what}: {printed}");
+        assert!(!printed.to_lowercase().contains("s3cret"), "{what} shows a secret:\n{printed}");
+        assert!(printed.contains("(sensitive)"), "{what}: {printed}");
     };
     check(&folder.run(&[&["plan"], &common[..], &passwords[..]].concat()), "plan");
     check(

@@ -59,10 +59,10 @@ fn answer(target: &str, body: &str) -> (u16, String, String) {
         .split_once("Body><")
         .and_then(|(_, rest)| rest.split([' ', '>']).next())
         .unwrap_or_default();
-    let said = |value: &str| (200, String::new(), soap_response(method, value));
+    let output = |value: &str| (200, String::new(), soap_response(method, value));
     let has = |text: &str| body.contains(text);
     match method {
-        "RetrieveServiceContent" => said(
+        "RetrieveServiceContent" => output(
             "<returnval><rootFolder type=\"Folder\">group-d1</rootFolder><propertyCollector type=\"PropertyCollector\">pc</propertyCollector>\
              <viewManager type=\"ViewManager\">vm</viewManager><sessionManager type=\"SessionManager\">sm</sessionManager>\
              <customFieldsManager type=\"CustomFieldsManager\">cf</customFieldsManager><searchIndex type=\"SearchIndex\">si</searchIndex></returnval>",
@@ -78,29 +78,29 @@ fn answer(target: &str, body: &str) -> (u16, String, String) {
         ),
         "CreateContainerView" => {
             let kind = body.split_once("<type>").and_then(|(_, rest)| rest.split('<').next()).unwrap_or_default();
-            said(&format!("<returnval type=\"ContainerView\">of-{kind}</returnval>"))
+            output(&format!("<returnval type=\"ContainerView\">of-{kind}</returnval>"))
         }
-        "FindByInventoryPath" => said(""),
+        "FindByInventoryPath" => output(""),
         "RetrievePropertiesEx" if has("of-VirtualMachine") => {
-            said(&format!("<returnval><token>2</token>{}</returnval>", machine("vm-1", "web", "10.0.0.1")))
+            output(&format!("<returnval><token>2</token>{}</returnval>", machine("vm-1", "web", "10.0.0.1")))
         }
         "ContinueRetrievePropertiesEx" if has("<token>2</token>") => {
-            said(&format!("<returnval>{}{}</returnval>", machine("vm-2", "db", "10.0.0.2"), machine("vm-3", "web", "10.0.0.3")))
+            output(&format!("<returnval>{}{}</returnval>", machine("vm-2", "db", "10.0.0.2"), machine("vm-3", "web", "10.0.0.3")))
         }
         "RetrievePropertiesEx" if has("of-Folder") => {
             let folder =
                 |id: &str, name: &str, above: &str| object("Folder", id, &[("name", "xsd:string", name), ("parent", "ref:Folder", above)]);
-            said(&format!("<returnval>{}{}</returnval>", folder("group-v3", "shop", "group-v2"), folder("group-v2", "vm", "dc-1")))
+            output(&format!("<returnval>{}{}</returnval>", folder("group-v3", "shop", "group-v2"), folder("group-v2", "vm", "dc-1")))
         }
         "RetrievePropertiesEx" if has("of-Datacenter") => {
             let datacenter = object("Datacenter", "dc-1", &[("name", "xsd:string", "DC-1"), ("parent", "ref:Folder", "group-d1")]);
-            said(&format!("<returnval>{datacenter}</returnval>"))
+            output(&format!("<returnval>{datacenter}</returnval>"))
         }
         "RetrievePropertiesEx" => {
             let field = "<CustomFieldDef><key>7</key><name>owner</name><type>string</type></CustomFieldDef>";
-            said(&format!("<returnval>{}</returnval>", object("CustomFieldsManager", "cf", &[("field", "ArrayOfCustomFieldDef", field)])))
+            output(&format!("<returnval>{}</returnval>", object("CustomFieldsManager", "cf", &[("field", "ArrayOfCustomFieldDef", field)])))
         }
-        "DestroyView" | "Logout" => said(""),
+        "DestroyView" | "Logout" => output(""),
         _ => {
             let json = match target.strip_prefix("/rest/com/vmware/cis").unwrap_or_default() {
                 "/session" => json!("T"),

@@ -44,10 +44,10 @@ fn nothing_runs_after_a_failure() {
         "[nodes]\nweb",
         &[("site.yaml", SITE), ("more.yaml", "- shell: echo never >> log\n")],
     );
-    let (code, said) = ended(folder.start(&["apply", "--yes"]));
-    assert_eq!(code, Some(3), "{said}");
+    let (code, output) = ended(folder.start(&["apply", "--yes"]));
+    assert_eq!(code, Some(3), "{output}");
     let expected =
         ["first", "second", "rescued", "always", "a", "b", "c", "made", "made", "known", "copied"];
-    assert_eq!(folder.read("log").lines().collect::<Vec<_>>(), expected, "{said}");
-    assert!(!folder.path("never").exists(), "{said}");
+    assert_eq!(folder.read("log").lines().collect::<Vec<_>>(), expected, "{output}");
+    assert!(!folder.path("never").exists(), "{output}");
 }

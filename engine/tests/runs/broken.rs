@@ -46,30 +46,30 @@ fn package_manager_finishes_however_the_run_ends() {
         } else {
             send(signal, run.id());
         }
-        let (code, said) = ended(run);
+        let (code, output) = ended(run);
         if signal == "-TERM" {
-            assert_eq!(code, Some(130), "{said}");
+            assert_eq!(code, Some(130), "{output}");
             let wanted = [
                 "Terminated by SIGTERM",
                 "Not done:",
                 "from `Packages` on",
                 "`--resume` continues",
             ];
-            assert!(wanted.iter().all(|part| said.contains(part)), "{said}");
+            assert!(wanted.iter().all(|part| output.contains(part)), "{output}");
         }
         assert_eq!(folder.read("log"), "", "it is at work");
-        let said = folder.engine(0, &["apply", "--yes", "--resume"]);
+        let output = folder.engine(0, &["apply", "--yes", "--resume"]);
         assert!(
-            said.contains("waiting for web")
-                && said.contains("is still running, although that run has ended"),
-            "{signal}: {said}"
+            output.contains("waiting for web")
+                && output.contains("is still running, although that run has ended"),
+            "{signal}: {output}"
         );
         // The task is not repeated if the agent was able to record its result.
         let times = if signal == "agent" { 2 } else { 1 };
         assert_eq!(
             folder.read("log"),
             format!("{}after\nreloaded\n", "done\n".repeat(times)),
-            "{signal}: {said}"
+            "{signal}: {output}"
         );
         assert!(!folder.path("state/engine/lock.json").exists(), "nothing is left behind");
     }
@@ -90,8 +90,12 @@ fn detached_run_outlives_its_terminal() {
         .unwrap();
     folder.wait_for("begun");
     send("-HUP", run.id());
-    let (code, said) = ended(run);
-    assert_eq!((code, folder.read("log").as_str()), (Some(0), "done\nafter\nreloaded\n"), "{said}");
+    let (code, output) = ended(run);
+    assert_eq!(
+        (code, folder.read("log").as_str()),
+        (Some(0), "done\nafter\nreloaded\n"),
+        "{output}"
+    );
 }
 
 #[test]
@@ -106,8 +110,8 @@ fn handlers_of_a_live_run_are_not_taken_over() {
     folder.wait_for("conf");
     let others = [folder.start(&["apply", "--yes"]), folder.start(&["apply", "--yes"])];
     for run in others.into_iter().chain([first]) {
-        let (code, said) = ended(run);
-        assert_eq!(code, Some(0), "{said}");
+        let (code, output) = ended(run);
+        assert_eq!(code, Some(0), "{output}");
     }
     assert_eq!(folder.read("log"), "reloaded\n");
 }
@@ -155,13 +159,13 @@ fn unreachable_host_is_not_assumed_complete() {
     // Nothing listens on this port.
     let down = "down ansible_connection=ssh ansible_host=127.0.0.1 ansible_port=9\n";
     folder.write("hosts", down);
-    let said = folder.engine(4, &["apply", "--yes", "--resume"]);
+    let output = folder.engine(4, &["apply", "--yes", "--resume"]);
     assert!(
-        said.contains("refused the connection")
+        output.contains("refused the connection")
             && ["broke off", "exited unexpectedly", "attempt was interrupted"]
                 .iter()
-                .all(|text| !said.contains(text)),
-        "{said}"
+                .all(|text| !output.contains(text)),
+        "{output}"
     );
     folder.write("open", "");
     folder.write("hosts", &hosts.replace("web\n", &format!("web\n{down}")));

@@ -68,20 +68,20 @@ fn a_ledger_that_cannot_be_read_is_not_an_empty_one() {
     for damage in damage(&ledger) {
         damage();
         for command in [&["drift"][..], &["history"], &["plan", "--prune"]] {
-            let said = folder.engine(3, command);
+            let output = folder.engine(3, command);
             assert!(
-                said.contains("state/engine/ledger.json cannot be read"),
-                "{command:?}: {said}"
+                output.contains("state/engine/ledger.json cannot be read"),
+                "{command:?}: {output}"
             );
             assert!(
-                !said.contains("nothing was applied") && !said.contains("Drift: none"),
-                "{command:?}: {said}"
+                !output.contains("nothing was applied") && !output.contains("Drift: none"),
+                "{command:?}: {output}"
             );
         }
-        let said = folder.engine(0, &["apply", "--yes"]);
+        let output = folder.engine(0, &["apply", "--yes"]);
         assert!(
-            said.contains("ledger.json cannot be read") && said.contains("it is kept as"),
-            "{said}"
+            output.contains("ledger.json cannot be read") && output.contains("it is kept as"),
+            "{output}"
         );
         assert!(
             state_entries(&folder, "").iter().any(|name| name.starts_with("ledger.json.damaged-"))
@@ -106,12 +106,12 @@ fn pending_handlers_and_progress_are_not_lost_silently() {
         [(Vec::new(), "header is invalid"), (vec![0; whole.len()], "cannot be read")]
     {
         std::fs::write(&run, damaged).unwrap();
-        let said = folder.engine(3, &["apply", "--yes", "--resume"]);
+        let output = folder.engine(3, &["apply", "--yes", "--resume"]);
         assert!(
-            said.contains(&runs[0])
-                && said.contains(why)
-                && said.contains("without `--resume` all tasks run"),
-            "{said}"
+            output.contains(&runs[0])
+                && output.contains(why)
+                && output.contains("without `--resume` all tasks run"),
+            "{output}"
         );
         assert!(
             folder.read("state/engine/handlers.json").contains("Reload"),
@@ -121,20 +121,20 @@ fn pending_handlers_and_progress_are_not_lost_silently() {
     assert_eq!(folder.read("log"), "once\n", "nothing is done twice");
 
     std::fs::write(folder.path("state/engine/handlers.json"), "[{\"host\"").unwrap();
-    let said = folder.engine(0, &["plan"]);
-    assert!(said.contains("handlers.json cannot be read"), "{said}");
-    let said = folder.engine(0, &["apply", "--yes"]);
+    let output = folder.engine(0, &["plan"]);
+    assert!(output.contains("handlers.json cannot be read"), "{output}");
+    let output = folder.engine(0, &["apply", "--yes"]);
     assert!(
-        said.contains("handlers.json cannot be read")
-            && said.contains("the progress of an earlier run is unknown"),
-        "{said}"
+        output.contains("handlers.json cannot be read")
+            && output.contains("the progress of an earlier run is unknown"),
+        "{output}"
     );
     assert!(
         state_entries(&folder, "").iter().any(|name| name.starts_with("handlers.json.damaged-"))
     );
     assert!(state_entries(&folder, "runs").iter().all(|name| name.contains(".damaged-")));
-    let said = folder.engine(1, &["apply", "--yes", "--resume"]);
-    assert!(said.contains("was interrupted on these hosts"), "{said}");
+    let output = folder.engine(1, &["apply", "--yes", "--resume"]);
+    assert!(output.contains("was interrupted on these hosts"), "{output}");
 }
 
 /// Uses the files that the first release left after a failed apply.
@@ -152,10 +152,10 @@ fn files_of_the_first_release_are_understood() {
     for run in std::fs::read_dir(from.join("runs")).unwrap().flatten() {
         std::fs::copy(run.path(), folder.path("state/engine/runs").join(run.file_name())).unwrap();
     }
-    let said = folder.engine(0, &["history"]);
-    assert!(said.contains("shop") && said.contains("1 failed"), "{said}");
-    let said = folder.engine(2, &["drift"]);
-    assert!(said.contains("+ file ") && said.contains("settings"), "{said}");
+    let output = folder.engine(0, &["history"]);
+    assert!(output.contains("shop") && output.contains("1 failed"), "{output}");
+    let output = folder.engine(2, &["drift"]);
+    assert!(output.contains("+ file ") && output.contains("settings"), "{output}");
     folder.write("log", "once\n");
     folder.write("open", "");
     folder.engine(0, &["apply", "--yes", "--resume", "--project", "shop"]);

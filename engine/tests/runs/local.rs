@@ -55,9 +55,9 @@ impl Folder {
 
     /// Runs `engine`, asserts its exit code and returns its output.
     pub(crate) fn engine(&self, code: i32, args: &[&str]) -> String {
-        let (ended, said) = ended(self.start(args));
-        assert_eq!(ended, Some(code), "{args:?}: {said}");
-        said
+        let (ended, output) = ended(self.start(args));
+        assert_eq!(ended, Some(code), "{args:?}: {output}");
+        output
     }
 }
 
@@ -117,9 +117,9 @@ fn large_files_are_fetched_in_pieces() {
             .env("HOME", dir.path())
             .env("XDG_STATE_HOME", dir.path().join("state"));
         let output = program.stdin(std::process::Stdio::null()).output().unwrap();
-        let said = launcher::output_text(&output);
-        assert!(output.status.success(), "{said}");
-        said
+        let printed = launcher::output_text(&output);
+        assert!(output.status.success(), "{printed}");
+        printed
     };
     assert!(run(&["plan"]).contains("2 to create") && !at("got").exists());
     run(&["apply", "--yes"]);
@@ -156,12 +156,12 @@ fn plan_waits_briefly_if_an_apply_would_wait() {
     // The change is shown, even though a retry would see it as already made.
     let never = "    - copy: {content: x, dest: '{{ playbook_dir }}/new'}\n      register: made\n      until: made.size == 0\n      delay: 0\n";
     folder.write("never.yaml", &site(never));
-    let said = folder.engine(0, &["plan", "never.yaml"]);
-    assert!(said.contains("1 to create"), "{said}");
+    let output = folder.engine(0, &["plan", "never.yaml"]);
+    assert!(output.contains("1 to create"), "{output}");
 
     let plan = folder.start(&["plan", "site.yaml"]);
     std::thread::sleep(Duration::from_secs(2));
     folder.write("there", "");
-    let (code, said) = ended(plan);
-    assert_eq!(code, Some(0), "{said}");
+    let (code, output) = ended(plan);
+    assert_eq!(code, Some(0), "{output}");
 }

@@ -33,20 +33,23 @@ fn a_second_run_waits_for_the_first() {
     let folder = &site();
     let first = start_blocked_run(folder);
     let second = ["-e", "who=second gate=."];
-    let (code, said) =
+    let (code, output) =
         ended(folder.start(&[&["apply", "--yes", "--lock-timeout", "0"], &second[..]].concat()));
-    assert_eq!(code, Some(4), "{said}");
-    assert!(said.contains("still being changed by me@") && said.contains("project shop"), "{said}");
+    assert_eq!(code, Some(4), "{output}");
+    assert!(
+        output.contains("still being changed by me@") && output.contains("project shop"),
+        "{output}"
+    );
     assert_ne!(folder.read("db"), "second");
-    let (code, said) = ended(folder.start(&[&["plan"], &second[..]].concat()));
-    assert_eq!(code, Some(0), "who only looks waits for nobody:\n{said}");
+    let (code, output) = ended(folder.start(&[&["plan"], &second[..]].concat()));
+    assert_eq!(code, Some(0), "who only looks waits for nobody:\n{output}");
 
     let waiting = folder.start(&[&["apply", "--yes"], &second[..]].concat());
     std::thread::sleep(Duration::from_millis(800));
     folder.write("open", "");
-    let (code, said) = ended(waiting);
-    assert_eq!(code, Some(0), "{said}");
-    assert!(said.contains("waiting for web: me@"), "{said}");
+    let (code, output) = ended(waiting);
+    assert_eq!(code, Some(0), "{output}");
+    assert!(output.contains("waiting for web: me@"), "{output}");
     assert_eq!(ended(first).0, Some(0));
     assert_eq!(folder.read("log"), "first begins\nfirst ends\nsecond begins\nsecond ends\n");
     assert!(!folder.path("state/engine/lock.json").exists(), "nothing is left behind");
@@ -64,7 +67,7 @@ fn lock_of_a_killed_run_is_released() {
     first.kill().unwrap();
     first.wait().unwrap();
     assert!(folder.read("state/engine/lock.json").contains("shop"), "it could not tidy up");
-    let (code, said) =
+    let (code, output) =
         ended(folder.start(&["apply", "--yes", "--lock-timeout", "0", "-e", "who=second gate=."]));
-    assert_eq!(code, Some(0), "{said}");
+    assert_eq!(code, Some(0), "{output}");
 }

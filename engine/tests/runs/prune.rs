@@ -54,9 +54,9 @@ fn undeclared_resources_are_removed_and_modified_ones_kept() {
         &["--skip-tags", "x"],
         &["--start-at-task", "x"],
     ] {
-        let said =
+        let output =
             site.engine(1, &args(&[&["apply", "--yes", "--prune"], limited].concat(), "less.yaml"));
-        assert!(said.contains("`--prune` needs a run of the whole project"), "{said}");
+        assert!(output.contains("`--prune` needs a run of the whole project"), "{output}");
     }
     let before = site.read("state/engine/ledger.json");
     let plan = site
@@ -93,8 +93,11 @@ fn undeclared_resources_are_removed_and_modified_ones_kept() {
     assert!(format("html").contains("\"u\":true"));
     assert!(format("junit").contains("<testsuite name=\"no longer declared\""));
 
-    let said = site.engine(0, &args(&[&["apply", "--yes"], &PRUNE[..]].concat(), "less.yaml"));
-    assert!(said.contains("no longer declared") && said.contains("was changed since"), "{said}");
+    let output = site.engine(0, &args(&[&["apply", "--yes"], &PRUNE[..]].concat(), "less.yaml"));
+    assert!(
+        output.contains("no longer declared") && output.contains("was changed since"),
+        "{output}"
+    );
     let there = |name: &str| site.path("root").join(name).exists();
     assert_eq!(
         ["conf/a", "key", "conf/touched", "there", "shared", "kept"].map(there),
@@ -130,8 +133,8 @@ fn a_saved_plan_removes_what_was_reviewed() {
         if touched {
             site.write("root/conf/a", "by somebody");
         }
-        let said = site.engine(code, &["apply", "--yes", "plan.json"]);
-        assert_eq!(site.path("root/conf/a").exists(), touched, "{said}");
+        let output = site.engine(code, &["apply", "--yes", "plan.json"]);
+        assert_eq!(site.path("root/conf/a").exists(), touched, "{output}");
         if touched {
             // Restore the file, including its modification time.
             site.write("root/conf/a", "a");
@@ -157,11 +160,11 @@ fn mass_removal_needs_confirmation() {
     let site = Folder::new("web", &[("site.yaml", &play(&many)), ("less.yaml", &play(&[KEPT]))]);
     std::fs::create_dir(site.path("root")).unwrap();
     site.engine(0, &args(&["apply", "--yes"], "site.yaml"));
-    let said = site.engine(3, &args(&["plan", "--prune"], "less.yaml"));
+    let output = site.engine(3, &args(&["plan", "--prune"], "less.yaml"));
     assert!(
-        said.contains("12 of 13 resources are no longer declared")
-            && said.contains("--prune-max 12"),
-        "{said}"
+        output.contains("12 of 13 resources are no longer declared")
+            && output.contains("--prune-max 12"),
+        "{output}"
     );
     site.engine(3, &args(&["apply", "--yes", "--prune", "--prune-max", "11"], "less.yaml"));
     assert!(site.path("root/f0").exists());
@@ -184,8 +187,8 @@ fn possibly_declared_resources_are_not_removed() {
     );
     std::fs::create_dir(site.path("root")).unwrap();
     site.engine(0, &args(&["apply", "--yes"], "site.yaml"));
-    let said = site.engine(0, &args(&["plan", "--prune"], "less.yaml"));
-    assert!(said.contains("the plan cannot show what is no longer declared"), "{said}");
+    let output = site.engine(0, &args(&["plan", "--prune"], "less.yaml"));
+    assert!(output.contains("the plan cannot show what is no longer declared"), "{output}");
     site.engine(0, &args(&["apply", "--yes", "--prune"], "less.yaml"));
     assert_eq!(["shared", "x"].map(|name| site.path("root").join(name).exists()), [false, true]);
 }
@@ -208,20 +211,20 @@ fn skipped_tasks_still_declare_their_resources() {
     std::fs::create_dir(site.path("root")).unwrap();
     site.engine(0, &args(&["apply", "--yes", "--tags", "all,rare"], "site.yaml"));
     site.write("site.yaml", &tasks("false"));
-    let said = site.engine(0, &args(&["plan", "--prune", "--prune-max", "9"], "site.yaml"));
-    let held = said
+    let output = site.engine(0, &args(&["plan", "--prune", "--prune-max", "9"], "site.yaml"));
+    let held = output
         .lines()
         .find(|line| line.ends_with("this run did not evaluate it"))
         .unwrap_or_default();
-    assert_eq!(held.matches("file /").count(), 4, "{said}");
-    assert!(said.contains("no changes"), "{said}");
+    assert_eq!(held.matches("file /").count(), 4, "{output}");
+    assert!(output.contains("no changes"), "{output}");
 
     let fails =
         play(&["copy: {dest: \"{{ root }}/no/folder\", content: x}\n      ignore_errors: true"]);
     site.write("site.yaml", &fails);
-    let said =
+    let output =
         site.engine(0, &args(&["apply", "--yes", "--prune", "--prune-max", "9"], "site.yaml"));
-    assert!(said.contains("the run did not complete every task"), "{said}");
+    assert!(output.contains("the run did not complete every task"), "{output}");
     assert_eq!(std::fs::read_dir(site.path("root")).unwrap().count(), 5);
 }
 
@@ -250,9 +253,13 @@ fn connection_reset_does_not_change_declarations() {
     let names: Vec<&str> = declared.iter().filter_map(|path| path.rsplit('/').next()).collect();
     assert_eq!(names, ["kept", "last"], "each once");
     for _ in 0..2 {
-        let said = site.engine(0, &args(&[&["apply", "--yes"], &PRUNE[..]].concat(), "site.yaml"));
-        assert!(!said.contains("no longer declared") && site.path("root/kept").exists(), "{said}");
+        let output =
+            site.engine(0, &args(&[&["apply", "--yes"], &PRUNE[..]].concat(), "site.yaml"));
+        assert!(
+            !output.contains("no longer declared") && site.path("root/kept").exists(),
+            "{output}"
+        );
     }
-    let said = site.engine(0, &args(&[&["apply", "--yes"], &PRUNE[..]].concat(), "less.yaml"));
-    assert!(said.contains("no longer declared") && !site.path("root/kept").exists(), "{said}");
+    let output = site.engine(0, &args(&[&["apply", "--yes"], &PRUNE[..]].concat(), "less.yaml"));
+    assert!(output.contains("no longer declared") && !site.path("root/kept").exists(), "{output}");
 }

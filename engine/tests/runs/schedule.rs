@@ -27,17 +27,17 @@ fn approved_plans_are_applied_once_and_drift_is_reported() {
     folder.engine(0, &["plan", "--out", "approved/a.json"]);
     folder.write("out", "by hand\n");
     folder.engine(0, &["plan", "--out", "approved/b.json"]);
-    let said = folder.engine(5, &["serve", "--once"]);
+    let output = folder.engine(5, &["serve", "--once"]);
     assert!(
-        said.contains("look: 1 resource of web drifted\n")
-            && said.contains("look: exited with code 2 after"),
-        "{said}"
+        output.contains("look: 1 resource of web drifted\n")
+            && output.contains("look: exited with code 2 after"),
+        "{output}"
     );
     assert!(
-        said.contains("approved: ") && folder.path("approved/stale/a.json").exists(),
-        "the host is not as it was: {said}"
+        output.contains("approved: ") && folder.path("approved/stale/a.json").exists(),
+        "the host is not as it was: {output}"
     );
-    assert!(folder.path("approved/applied/b.json").exists(), "{said}");
+    assert!(folder.path("approved/applied/b.json").exists(), "{output}");
     assert_eq!(folder.read("out"), "two\n");
     assert!(
         folder.engine(0, &["serve", "--once"]).contains("approved: exited with code 0"),
@@ -81,9 +81,15 @@ fn a_plan_waits_for_a_host_that_is_away() {
     folder.engine(0, &["plan", "--out", "approved/plan.json"]);
     folder.write("away", "");
     folder.engine(4, &["apply", "approved/plan.json", "--require-all-hosts"]);
-    let said = folder.engine(4, &["serve", "--once"]);
-    assert!(said.contains("look: unreachable: far") && !said.contains("of far drifted"), "{said}");
-    assert!(folder.path("approved/plan.json").exists() && folder.read("log").is_empty(), "{said}");
+    let output = folder.engine(4, &["serve", "--once"]);
+    assert!(
+        output.contains("look: unreachable: far") && !output.contains("of far drifted"),
+        "{output}"
+    );
+    assert!(
+        folder.path("approved/plan.json").exists() && folder.read("log").is_empty(),
+        "{output}"
+    );
 
     // The plan is also finished if it has reached only some of its hosts.
     folder.engine(5, &["apply", "approved/plan.json"]);
@@ -108,9 +114,9 @@ fn metrics_are_served_until_shutdown() {
     let folder = folder();
     folder.write("out", "by hand\n");
     let mut server = folder.start(&["serve", "--listen", "127.0.0.1:0"]);
-    let mut said = BufReader::new(server.stderr.take().unwrap());
+    let mut output = BufReader::new(server.stderr.take().unwrap());
     let mut line = String::new();
-    said.read_line(&mut line).unwrap();
+    output.read_line(&mut line).unwrap();
     let address = line
         .trim()
         .strip_prefix("metrics are at http://")
@@ -151,14 +157,14 @@ fn running_jobs_finish_before_shutdown() {
     );
     folder.write("wanted", "two");
     let mut server = folder.start(&["serve", "--listen", "off"]);
-    let mut said = BufReader::new(server.stderr.take().unwrap()).lines();
-    assert!(said.by_ref().any(|line| line.unwrap().starts_with("slow: ")), "the job has begun");
+    let mut output = BufReader::new(server.stderr.take().unwrap()).lines();
+    assert!(output.by_ref().any(|line| line.unwrap().starts_with("slow: ")), "the job has begun");
     rustix::process::kill_process(
         rustix::process::Pid::from_child(&server),
         rustix::process::Signal::TERM,
     )
     .unwrap();
-    let rest: Vec<String> = said.map(Result::unwrap).collect();
+    let rest: Vec<String> = output.map(Result::unwrap).collect();
     assert!(server.wait().unwrap().success());
     assert!(rest.iter().any(|line| line.starts_with("slow: exited with code 0")), "{rest:?}");
     assert_eq!(folder.read("out"), "two\n");

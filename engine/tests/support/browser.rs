@@ -41,8 +41,8 @@ impl Browser {
             eprintln!("not run: there is no chromedriver");
             return None;
         };
-        let said = BufReader::new(driver.stdout.take().unwrap()).lines().map_while(Result::ok);
-        let port = said
+        let output = BufReader::new(driver.stdout.take().unwrap()).lines().map_while(Result::ok);
+        let port = output
             .filter_map(|line| line.split("on port ").nth(1)?.trim_end_matches('.').parse().ok())
             .find(|port| *port > 0)
             .unwrap();
@@ -115,14 +115,14 @@ impl Browser {
 
     /// Emulates a phone screen with a light or dark colour scheme.
     pub(crate) fn phone(&self, shade: &str) {
-        let tell = |cmd: &str, params: Value| {
+        let report = |cmd: &str, params: Value| {
             self.post("goog/cdp/execute", &json!({"cmd": cmd, "params": params}))
         };
-        tell(
+        report(
             "Emulation.setDeviceMetricsOverride",
             json!({"width": 390, "height": 844, "deviceScaleFactor": 2, "mobile": true}),
         );
-        tell(
+        report(
             "Emulation.setEmulatedMedia",
             json!({"features": [{"name": "prefers-color-scheme", "value": shade}]}),
         );

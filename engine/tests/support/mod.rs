@@ -36,14 +36,15 @@ fn key(path: &Path) {
 }
 
 /// Replaces the current user with `owner` as the owner of new files in the output.
-pub(crate) fn owned_by(owner: &str, said: &str) -> String {
+pub(crate) fn owned_by(owner: &str, output: &str) -> String {
     let own = |option: &str| {
         String::from_utf8(Command::new("id").arg(option).output().unwrap().stdout)
             .unwrap()
             .trim()
             .to_owned()
     };
-    said.replace(&format!("owner {}:{}", own("-un"), own("-gn")), &format!("owner {owner}:{owner}"))
+    output
+        .replace(&format!("owner {}:{}", own("-un"), own("-gn")), &format!("owner {owner}:{owner}"))
 }
 
 /// Reports that a test cannot run here. Panics unless `ENGINE_TESTS=local` allows skipping it.

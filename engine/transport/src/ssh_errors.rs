@@ -355,7 +355,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let key = folder.path().join("id");
         std::fs::write(&key, "key").unwrap();
-        let told = |mode| {
+        let reported = |mode| {
             std::fs::set_permissions(&key, std::fs::Permissions::from_mode(mode)).unwrap();
             let ssh = Ssh {
                 address: "10.0.0.1".into(),
@@ -369,8 +369,8 @@ mod tests {
             };
             unreachable("web", &ssh, "Permission denied (publickey).").hints.join(" ")
         };
-        assert_eq!(told(0o644), format!("`chmod 600 {}`", key.display()));
-        assert!(told(0o600).contains("ansible_user"));
+        assert_eq!(reported(0o644), format!("`chmod 600 {}`", key.display()));
+        assert!(reported(0o600).contains("ansible_user"));
     }
 
     #[test]
@@ -439,8 +439,8 @@ mod tests {
             ),
             ("odd words", "cannot connect to web at 10.0.0.1 port 2222"),
         ];
-        for (said, summary) in table {
-            let error = unreachable("web", &ssh, said);
+        for (output, summary) in table {
+            let error = unreachable("web", &ssh, output);
             assert_eq!(error.summary, summary);
             assert_eq!(error.kind, Kind::Unreachable);
             assert!(!error.notes.is_empty());

@@ -57,7 +57,7 @@ impl Bench {
             result.as_ref().is_ok_and(|outcome| outcome.returns.contains_key("ansible_facts"));
         assert!(
             !returns_facts || module.tells_facts,
-            "{} declares that it tells facts",
+            "{} declares that it returns facts",
             module.name
         );
         ModuleRunResult { result, changes: self.host.finish() }

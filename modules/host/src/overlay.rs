@@ -462,7 +462,7 @@ mod tests {
         assert_eq!(
             maker_of(&overlay, "/a/b").as_deref(),
             Some("fill a"),
-            "what came before the directory was made anew is over"
+            "recreating a directory discards its earlier state"
         );
     }
 

@@ -1,5 +1,5 @@
 //! Makes a plan fail for changes that the apply would lack the privileges for. Files are checked in
-//! `files/foresight/permitted.rs`.
+//! `files/prediction/permitted.rs`.
 
 use crate::{Command, Host};
 use protocol::outcome::Failure;

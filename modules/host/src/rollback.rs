@@ -7,22 +7,22 @@
 //! wins: the shell, or the process that disarms the guard.
 
 pub mod access;
-mod before;
-mod deciding;
 mod evidence;
 mod firewalls;
 mod login;
+mod login_changes;
 mod login_state;
+mod restore_commands;
 
 use crate::Host;
 use crate::command::{io_error_message, quoted};
 use crate::state_files::store;
 use crate::state_files::store::LAST_ROLLBACK_FILE;
-use before::RollbackStep;
 use protocol::change::Change;
 pub use protocol::messages::RollbackState;
 use protocol::messages::RollbackTimer;
 use protocol::outcome::{Failure, ModuleError};
+use restore_commands::RollbackStep;
 use sha2::{Digest, Sha256};
 use std::fs::{self, DirBuilder, File};
 use std::io;
@@ -64,7 +64,7 @@ impl Host {
     ) -> Result<(), ModuleError> {
         let reruns_command = guard.again && matches!(module, "command" | "shell");
         let irreversible =
-            changes.iter().find(|change| !before::can_roll_back(change, reruns_command));
+            changes.iter().find(|change| !restore_commands::can_roll_back(change, reruns_command));
         let Some(Change { kind, name, .. }) = irreversible else { return Ok(()) };
         let message =
             format!("`revert_after` cannot guard `{module}`: the {kind} {name} cannot be restored");
@@ -99,7 +99,7 @@ impl Host {
         }
         let write = || -> io::Result<PathBuf> {
             fs::write(&list, serde_json::to_vec(&steps)?)?;
-            fs::write(folder.join("put-back"), before::script(&steps, &folder))?;
+            fs::write(folder.join("put-back"), restore_commands::script(&steps, &folder))?;
             let token = folder.join(format!("armed-{}", steps.len()));
             File::create(&token)?.sync_all()?;
             start_countdown(&folder, &token, guard.seconds + CHANGE_GRACE_SECS)?;
@@ -276,7 +276,7 @@ mod tests {
 
     fn put_back(folder: &Path, steps: &[RollbackStep]) {
         let script = folder.join("script");
-        fs::write(&script, before::script(steps, folder)).unwrap();
+        fs::write(&script, restore_commands::script(steps, folder)).unwrap();
         assert!(Command::new("sh").arg(&script).status().unwrap().success());
     }
 
@@ -328,7 +328,7 @@ mod tests {
     fn irreversible_changes_are_refused() {
         let mut bench = TestHost::new();
         let guard = RollbackTimer { id: "x".into(), seconds: 9, again: false };
-        let mut told = |module: &str, kind: &str, again| {
+        let mut reported = |module: &str, kind: &str, again| {
             let changes = [Change::new(
                 if kind == "command" { Action::Run } else { Action::Create },
                 kind,
@@ -339,11 +339,11 @@ mod tests {
                 .may_guard(&RollbackTimer { again, ..guard.clone() }, module, &changes)
                 .is_ok()
         };
-        assert!(!told("apt", "package", false) && told("iptables", "rule", false));
+        assert!(!reported("apt", "package", false) && reported("iptables", "rule", false));
         assert!(
-            !told("command", "command", false)
-                && told("command", "command", true)
-                && !told("docker_image", "command", true)
+            !reported("command", "command", false)
+                && reported("command", "command", true)
+                && !reported("docker_image", "command", true)
         );
     }
 }

@@ -2,7 +2,7 @@
 
 use super::handover::{FullAgent, Handover};
 use super::work::{self, Log, handle_request, plan_conditional_task};
-use super::{Event, ModuleLookup, RunningStep, core_modules, ending, try_lock_host};
+use super::{Event, ModuleLookup, RunningStep, core_modules, shutdown, try_lock_host};
 use host::Host;
 use host::files::sync_directories;
 use host::ledger::ModuleRegistry;
@@ -145,7 +145,7 @@ pub(super) fn run_all(
                     awaited = waiting.len();
                 }
                 host.packages_later = wanted_later(&request, &waiting);
-                ending::set_step_in_progress(true);
+                shutdown::set_step_in_progress(true);
                 tracing::debug!(
                     request = request.id,
                     module = request.module,
@@ -158,7 +158,7 @@ pub(super) fn run_all(
                 let response = handle_request(find, &mut host, *request, limit, &mut log);
                 super::log::set_muted(false);
                 tracing::debug!(request = response.id, elapsed = ?started.elapsed(), "the module returned");
-                ending::set_step_in_progress(false);
+                shutdown::set_step_in_progress(false);
                 if matches!(response.status, Status::Failed(_) | Status::Refused) {
                     // The task failed because the agent is exiting. The controller must see a lost
                     // connection, not a task failure.

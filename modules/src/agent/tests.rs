@@ -227,18 +227,18 @@ fn responses_are_flushed_on_changes_and_before_programs() {
 #[test]
 fn response_does_not_wait_for_a_slow_later_task() {
     let folder = tempfile::tempdir().expect("a folder");
-    let [sent, heard] = ["sent", "heard"].map(|name| folder.path().join(name));
+    let [sent, received] = ["sent", "heard"].map(|name| folder.path().join(name));
     let awaiting = |file: &Path| format!("until [ -e {} ]; do sleep 0.01; done", file.display());
     let mut engine = Engine::start();
     // The first task keeps the agent busy until the others have arrived.
     engine.ask("sh", &[("line", &awaiting(&sent))], true, 20);
     engine.ask("echo", &[("word", "quick")], true, 0);
     // Modules may be slow in a plan too.
-    engine.ask("look", &[("line", &awaiting(&heard))], false, 20);
+    engine.ask("look", &[("line", &awaiting(&received))], false, 20);
     std::fs::write(&sent, "").expect("written");
     engine.done();
     assert_eq!(engine.done().returns.get("word"), Some(&Value::str("quick")));
-    std::fs::write(&heard, "").expect("written");
+    std::fs::write(&received, "").expect("written");
     assert!(matches!(engine.done().status, Status::Done));
     engine.stop();
 }
@@ -329,13 +329,13 @@ fn fatal_panic_fails_the_running_task() {
     let mut engine = Engine::start_with(true);
     engine.ask("break", &[], true, 0);
     engine.ask("echo", &[], true, 0);
-    let said: Vec<FromAgent> =
+    let output: Vec<FromAgent> =
         std::iter::from_fn(|| protocol::messages::read_frame(&mut engine.from).ok().flatten())
             .collect();
     let [FromAgent::BreaksOff, FromAgent::Done(Response { status: Status::Failed(failure), .. })] =
-        &said[..]
+        &output[..]
     else {
-        panic!("{said:?}");
+        panic!("{output:?}");
     };
     assert_eq!(failure.message, "the module `break` crashed: at the seams");
     assert!(engine.agent.join().unwrap().is_err());
@@ -474,11 +474,11 @@ fn large_plans_stream_their_changes() {
     for (live, doubts) in [(false, false), (false, true), (true, false)] {
         let mut engine = Engine::start();
         engine.ask("many", if doubts { &[("doubts", "yes")] } else { &[] }, live, 0);
-        let (mut early, mut told) = (Vec::new(), 0);
+        let (mut early, mut reported) = (Vec::new(), 0);
         let response = loop {
             match engine.hear() {
                 FromAgent::Changes { id: 7, after, changes } => {
-                    told += changes.len();
+                    reported += changes.len();
                     early.truncate(after);
                     early.extend(changes);
                 }
@@ -487,7 +487,7 @@ fn large_plans_stream_their_changes() {
             }
         };
         assert_eq!(
-            told,
+            reported,
             if live {
                 0
             } else if doubts {

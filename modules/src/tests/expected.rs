@@ -26,12 +26,12 @@ fn planned(bench: &mut Bench, module: &Module, args: serde_json::Value) -> Vec<S
     let field = |field: &protocol::change::Field| {
         format!("{}: {} -> {}", field.name, field.before, field.after)
     };
-    let told = |change: &Change| {
+    let reported = |change: &Change| {
         let mark = change.brought_by.as_deref().unwrap_or("sure");
         let fields: Vec<String> = change.fields.iter().map(field).collect();
         format!("{:?} {} ({mark}) {}", change.action, change.kind, fields.join(", "))
     };
-    ran.changes.iter().map(told).collect()
+    ran.changes.iter().map(reported).collect()
 }
 
 #[test]
@@ -108,9 +108,9 @@ fn known_lines_of_a_future_file_are_shown() {
         .result
         .expect("there");
     let stat = stat.returns.get("stat").cloned().expect("told");
-    let told = ["exists", "isreg", "mode", "size", "uid"]
+    let reported = ["exists", "isreg", "mode", "size", "uid"]
         .map(|name| stat.get(name).expect("told").to_string());
-    assert_eq!(told, ["True", "True", "0600", "(known after apply)", "(known after apply)"]);
+    assert_eq!(reported, ["True", "True", "0600", "(known after apply)", "(known after apply)"]);
     assert!(matches!(
         bench
             .run(false, &system::files::slurp::MODULE, json!({"src": "/scratch/etc/shop.conf"}))
@@ -242,7 +242,7 @@ fn mount_hides_existing_content() {
     super::plan_with_agent(&mut bench, "mount", mount.clone()).expect("planned");
     let [change] = planned(&mut bench, &system::files::copy::MODULE, copy("old.conf"))
         .try_into()
-        .expect("it is written anew");
+        .expect("it is rewritten");
     assert!(change.starts_with("Create file (sure)"), "nothing else can be in it: {change}");
     assert!(
         bench.plan(&system::files::copy::MODULE, copy("sub/x")).result.is_err(),

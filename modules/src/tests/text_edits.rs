@@ -352,8 +352,8 @@ fn utf_16_files_get_no_utf_8_lines() {
         (&system::accounts::htpasswd::MODULE, json!({"name": "ann", "password": "x"})),
     ] {
         bench.write("f", &before);
-        let said = bench.failure(module, merged(json!({"path": "/scratch/f"}), &more));
-        assert!(said.contains("is in UTF-16"), "{}: {said}", module.name);
+        let output = bench.failure(module, merged(json!({"path": "/scratch/f"}), &more));
+        assert!(output.contains("is in UTF-16"), "{}: {output}", module.name);
         assert_eq!(std::fs::read(bench.path("f")).unwrap(), before, "{}", module.name);
     }
     bench.apply(

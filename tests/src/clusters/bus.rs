@@ -282,10 +282,10 @@ impl Bus {
 
     /// Captures all traffic on the bus, as its operator could.
     pub fn tap(&self) -> Arc<Mutex<Vec<u8>>> {
-        let heard = Arc::new(Mutex::new(Vec::new()));
+        let received = Arc::new(Mutex::new(Vec::new()));
         let mut stream = TcpStream::connect((&*self.address, self.ports[0][0])).unwrap();
         stream.write_all(b"CONNECT {\"verbose\":false}\r\nSUB > 1\r\n").unwrap();
-        let kept = heard.clone();
+        let kept = received.clone();
         std::thread::spawn(move || {
             let mut piece = [0; 65536];
             while let Ok(length @ 1..) = stream.read(&mut piece) {
@@ -293,6 +293,6 @@ impl Bus {
             }
         });
         std::thread::sleep(Duration::from_millis(200));
-        heard
+        received
     }
 }

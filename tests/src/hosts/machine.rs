@@ -114,9 +114,9 @@ impl Machine {
     pub(super) fn wait(&self, ask: impl Fn() -> std::io::Result<Output>) -> Result<(), Error> {
         let end = Instant::now() + Duration::from_secs(BOOT_SECONDS);
         while Instant::now() < end {
-            let said = ask().map_err(io(Path::new("ssh")))?.stdout;
+            let output = ask().map_err(io(Path::new("ssh")))?.stdout;
             // A unit that cannot run in a container leaves the host `degraded` but booted.
-            if said.starts_with(b"running") || said.starts_with(b"degraded") {
+            if output.starts_with(b"running") || output.starts_with(b"degraded") {
                 return Ok(());
             }
             std::thread::sleep(Duration::from_millis(200));

@@ -80,13 +80,13 @@ impl<I: Identity> Links<I> {
 
     /// Stays connected to a peer for as long as `is_peer` returns true.
     pub fn keep_dialing(&self, address: &str, id: &str, is_peer: impl Fn() -> bool) {
-        let mut said = String::new();
+        let mut output = String::new();
         while is_peer() {
             let why = dial(address).and_then(|stream| self.converse(stream, Some(id)));
             let why = why.err().unwrap_or_else(|| "it closed the connection".into());
-            if why != said {
+            if why != output {
                 println!("peer {id} at {address}: {why}");
-                said = why;
+                output = why;
             }
             thread::sleep(HEARTBEAT_INTERVAL);
         }

@@ -201,12 +201,13 @@ fn four_hosts_become_a_cluster_and_are_repaired() {
     cluster.plan(0);
     let runs: Vec<Vec<&str>> =
         readme.iter().filter_map(|c| engine_arguments(c)).filter(|args| args[0] == "run").collect();
-    let said: String = runs.iter().map(|args| cluster.engine(args).expect(0).out.clone()).collect();
+    let output: String =
+        runs.iter().map(|args| cluster.engine(args).expect(0).out.clone()).collect();
     assert!(
-        said.contains("loom-3 | CHANGED | rc=0")
-            && said.contains('%')
-            && said.contains("\"state\": \"started\""),
-        "{said}"
+        output.contains("loom-3 | CHANGED | rc=0")
+            && output.contains('%')
+            && output.contains("\"state\": \"started\""),
+        "{output}"
     );
     cluster.expect_connected(4);
 

@@ -8,7 +8,7 @@ use tests::tasks::Bench;
 fn said(bench: &Bench, port: u16) -> String {
     let ask = || {
         Some(bench.sh(&format!("curl -s --max-time 2 localhost:{port}/word || true")))
-            .filter(|said| !said.is_empty())
+            .filter(|output| !output.is_empty())
     };
     soon(ask).unwrap_or_default()
 }

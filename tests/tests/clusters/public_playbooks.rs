@@ -52,8 +52,8 @@ fn loom_playbooks_run_unmodified() {
     run.expect(0);
     std::thread::sleep(std::time::Duration::from_secs(5));
     for index in 0..4 {
-        let said = hosts.sh(index, "curl -sS --max-time 5 http://127.0.0.1:9999/status");
-        let status: Value = serde_json::from_str(&said).unwrap();
+        let output = hosts.sh(index, "curl -sS --max-time 5 http://127.0.0.1:9999/status");
+        let status: Value = serde_json::from_str(&output).unwrap();
         assert_eq!(status["peers"].as_array().unwrap().len(), 3, "node-{index}: {status}");
         assert_eq!(status["validators"], 4);
     }

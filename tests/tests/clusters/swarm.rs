@@ -148,16 +148,16 @@ impl Cluster {
     fn expect_written(&self, index: usize, word: &str) {
         let end = Instant::now() + Duration::from_secs(120);
         loop {
-            let said = self.query(
+            let output = self.query(
                 index,
                 &format!(
                     "CREATE TABLE IF NOT EXISTS words (word text); TRUNCATE words; INSERT INTO words VALUES ('{word}') RETURNING word"
                 ),
             );
-            if said.ends_with(word) {
+            if output.ends_with(word) {
                 return;
             }
-            assert!(Instant::now() < end, "the database does not take writes: {said}");
+            assert!(Instant::now() < end, "the database does not take writes: {output}");
             std::thread::sleep(Duration::from_millis(500));
         }
     }
@@ -235,8 +235,8 @@ fn three_servers_become_a_cluster_that_survives_one() {
             "not empty",
         ),
     ] {
-        let said = cluster.hosts.sh(1, &format!("! {line} 2>&1"));
-        assert!(said.contains(refusal), "{line}: {said}");
+        let output = cluster.hosts.sh(1, &format!("! {line} 2>&1"));
+        assert!(output.contains(refusal), "{line}: {output}");
     }
     cluster.hosts.sh(1, &format!("gluster peer probe {}", cluster.hosts.address(0)));
     cluster.plan(0, &[]);

@@ -68,14 +68,14 @@ fn nobody_is_locked_out() {
 
     assert!(!apply(0, "nothing").contains("open"));
 
-    let said = apply(0, "firewall");
-    assert!(said.contains("port 22/tcp of ufw was left open for ssh"), "{said}");
-    let said = apply(0, "firewall");
-    assert!(said.contains("no changes") || !said.contains("left open"), "{said}");
-    let said = apply(3, "rule");
+    let output = apply(0, "firewall");
+    assert!(output.contains("port 22/tcp of ufw was left open for ssh"), "{output}");
+    let output = apply(0, "firewall");
+    assert!(output.contains("no changes") || !output.contains("left open"), "{output}");
+    let output = apply(3, "rule");
     assert!(
-        said.contains("and they were rolled back") && said.contains("as before: firewall rule"),
-        "{said}"
+        output.contains("and they were rolled back") && output.contains("as before: firewall rule"),
+        "{output}"
     );
     sh("ufw disable");
 
@@ -89,26 +89,26 @@ fn nobody_is_locked_out() {
         ("account", "user ubuntu"),
         ("mode", "directory /home/ubuntu"),
     ] {
-        let said = apply(3, change);
+        let output = apply(3, change);
         assert!(
-            said.contains("and they were rolled back")
-                && said.contains(&format!("as before: {kept}")),
-            "{change}: {said}"
+            output.contains("and they were rolled back")
+                && output.contains(&format!("as before: {kept}")),
+            "{change}: {output}"
         );
     }
 
     // The host keeps no rollback data for `raw` tasks.
-    let said = apply(0, "raw");
-    assert!(said.contains("it is unknown whether this run caused a lockout"), "{said}");
+    let output = apply(0, "raw");
+    assert!(output.contains("it is unknown whether this run caused a lockout"), "{output}");
     sh(
         "echo 'ubuntu ALL=(ALL) NOPASSWD:ALL' >/etc/sudoers.d/ubuntu; chmod 440 /etc/sudoers.d/ubuntu",
     );
 
-    let said = apply(0, "port");
-    assert!(said.contains("set `ansible_port: 2222`"), "{said}");
+    let output = apply(0, "port");
+    assert!(output.contains("set `ansible_port: 2222`"), "{output}");
     sh("rm /etc/ssh/sshd_config.d/port.conf; systemctl restart ssh");
 
-    let said = apply(3, "cut");
-    assert!(said.contains("as before: chain"), "{said}");
+    let output = apply(3, "cut");
+    assert!(output.contains("as before: chain"), "{output}");
     assert!(sh("iptables -S INPUT").contains("-P INPUT ACCEPT"));
 }

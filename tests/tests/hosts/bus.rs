@@ -21,7 +21,7 @@ fn outbound_host_is_applied_to_and_traffic_is_private() {
     let Some(bus) = Bus::new() else { return };
     bus.trust(&["edge"]);
     let edge = bus.work("edge", &["agent"]);
-    let heard = bus.tap();
+    let received = bus.tap();
     let made = bus.path("made");
     // The content is chosen so that compression alone would not hide it.
     let tasks = format!(
@@ -32,7 +32,7 @@ fn outbound_host_is_applied_to_and_traffic_is_private() {
     assert!(said(&first).contains("1 changed"), "{}", said(&first));
     assert_eq!(std::fs::read_to_string(&made).unwrap(), "the-password-of-the-shop");
     assert!(said(&bus.apply(OUTBOUND_INVENTORY, &tasks, &[]).expect(0)).contains("no changes"));
-    let all = heard.lock().unwrap().clone();
+    let all = received.lock().unwrap().clone();
     assert!(
         contains_text(&all, "engine.tunnel.") && all.len() > 100_000,
         "{} bytes crossed the bus",
@@ -132,17 +132,18 @@ fn run_continues_elsewhere_if_its_controller_dies() {
     soon(|| (marks() == "0\n").then_some(())).expect("it is under way");
     drop(run);
     git("spare", &["commit", "-q", "--allow-empty", "-m", "two"]);
-    let (code, told) = look();
+    let (code, reported) = look();
     assert!(
-        code == Some(5) && told.contains("yet: the local repository is at commit"),
-        "{code:?} {told}"
+        code == Some(5) && reported.contains("yet: the local repository is at commit"),
+        "{code:?} {reported}"
     );
     git("spare", &["reset", "-q", "--hard", "HEAD~1"]);
-    let (code, told) = look();
+    let (code, reported) = look();
     assert!(
         code == Some(0)
-            && told.contains("is gone; resuming its run on git.example.org/shop/site.yaml here"),
-        "{code:?} {told}"
+            && reported
+                .contains("is gone; resuming its run on git.example.org/shop/site.yaml here"),
+        "{code:?} {reported}"
     );
     assert_eq!(marks(), "0\n1\n2\n");
     assert_eq!(look(), (Some(0), String::new()));
@@ -192,10 +193,10 @@ fn a_standby_resumes_only_with_the_original_environment() {
     let url = bus.url();
     let apply = ["apply", "--yes", "--bus", &url, "-i", "hosts", "site.yaml"];
     let state = bus.path("state");
-    let heard = bus.tap();
+    let received = bus.tap();
     // Starts a run, kills it in its second task, and returns its ID.
     let abandon_run = || {
-        heard.lock().unwrap().clear();
+        received.lock().unwrap().clear();
         let mut command = tests::program::engine_command(&bus.path("desk"), &shop);
         command.args(apply).env("RELEASE", "1.7").env("XDG_STATE_HOME", &state);
         let mut run = command.env_remove("XDG_CONFIG_HOME").spawn().unwrap();
@@ -203,7 +204,7 @@ fn a_standby_resumes_only_with_the_original_environment() {
         run.kill().unwrap();
         run.wait().unwrap();
         began.expect("it is under way");
-        let traffic = String::from_utf8_lossy(&heard.lock().unwrap()).into_owned();
+        let traffic = String::from_utf8_lossy(&received.lock().unwrap()).into_owned();
         let subject = traffic.split_once("MSG $KV.engine-runs.").unwrap().1;
         subject.split(' ').next().unwrap().to_owned()
     };

@@ -314,14 +314,14 @@ fn plan_continues_across_connections_of_other_users() {
         Program::engine(all, case.folder.path(), case.folder.path()).run()
     };
     let plan = engine(&["plan", "--detailed-exitcode"]).expect(2);
-    let told = [
+    let reported = [
         "+ user deploy",
         "/home/deploy/note  content \"deploy Debian\"",
         "line 2 \"two\"",
         "line 3 \"three\"",
         "+four",
     ];
-    assert!(told.iter().all(|part| plan.out.contains(part)), "{}", plan.out);
+    assert!(reported.iter().all(|part| plan.out.contains(part)), "{}", plan.out);
     engine(&["apply", "--yes"]).expect(0);
     assert_eq!(
         case.hosts.sh(0, "cat /srv/one /home/deploy/note"),
@@ -369,8 +369,8 @@ fn plan_continues_if_it_creates_the_access_itself() {
         Program::engine(all, case.folder.path(), case.folder.path()).run()
     };
     let plan = engine(&["plan", "--detailed-exitcode"]).expect(2);
-    let told = ["+ file /home/ops/note", "owner ops", "line 2 \"two\""];
-    assert!(told.iter().all(|part| plan.out.contains(part)), "{}", plan.out);
+    let reported = ["+ file /home/ops/note", "owner ops", "line 2 \"two\""];
+    assert!(reported.iter().all(|part| plan.out.contains(part)), "{}", plan.out);
     let warned =
         ["refused the login of `ops`: planning continues", "port 2222: planning continues"];
     assert!(warned.iter().all(|part| plan.err.contains(part)), "{}", plan.err);

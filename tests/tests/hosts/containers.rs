@@ -35,10 +35,10 @@ fn a_container_stays_until_its_successor_runs() {
             "- docker_container: {{name: web, image: 'box:1', stop_timeout: 1, {change}}}\n"
         );
         let run = bench.engine(&["apply", "--yes"], &task).expect(3);
-        let said = format!("{}{}", run.out, run.err);
+        let output = format!("{}{}", run.out, run.err);
         assert!(
-            said.contains(why) && said.contains("the container web is as it was before"),
-            "{change}: {said}"
+            output.contains(why) && output.contains("the container web is as it was before"),
+            "{change}: {output}"
         );
         assert_eq!(
             (bench.sh(LIST_CONTAINERS), bench.sh("docker inspect -f '{{.Id}}' web")),

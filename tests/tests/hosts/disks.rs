@@ -8,8 +8,8 @@ use tests::tasks::Bench;
 fn assert_refused(bench: &Bench, tasks: &str, words: &str) {
     for run in [["plan", "--verbose"], ["apply", "--yes"]] {
         let run = bench.engine(&run, tasks).expect(3);
-        let said = format!("{}{}", run.out, run.err);
-        assert!(said.contains(words), "{words}: {said}");
+        let output = format!("{}{}", run.out, run.err);
+        assert!(output.contains(words), "{words}: {output}");
     }
 }
 

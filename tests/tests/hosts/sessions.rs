@@ -42,7 +42,7 @@ fn package_managers_outlive_the_session_and_the_service_that_began_them() {
     let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
     write("hosts.yaml", &hosts.inventory("ubuntu"));
     write("site.yaml", SITE);
-    let told = |what: &str| {
+    let reported = |what: &str| {
         assert_eq!(hosts.sh(0, "cat /srv/told; dpkg --audit"), "slow\t1\n", "{what}");
         assert!(hosts.sh(0, "cat /srv/begun").contains("/system.slice/engine-"), "{what}");
     };
@@ -64,7 +64,7 @@ fn package_managers_outlive_the_session_and_the_service_that_began_them() {
     )
     .run()
     .expect(0);
-    told("the end of the session");
+    reported("the end of the session");
 
     // Repeat with the host applying to itself from a service.
     hosts.sh(0, PACKAGE);
@@ -78,5 +78,5 @@ fn package_managers_outlive_the_session_and_the_service_that_began_them() {
     hosts.sh(0, "systemctl stop runner");
     assert!(!hosts.root(0).join("srv/done").exists(), "it is at work");
     hosts.sh(0, &format!("{engine} --resume"));
-    told("the end of the service");
+    reported("the end of the service");
 }

@@ -329,11 +329,11 @@ fn prompts_work_at_a_terminal() {
     std::io::Write::write_all(&mut typed, b"plain\n").unwrap();
     std::thread::sleep(Duration::from_millis(500));
     std::io::Write::write_all(&mut typed, b"hidden\n").unwrap();
-    let said = soon(|| std::fs::read_to_string(folder.path().join("said")).ok());
+    let printed = soon(|| std::fs::read_to_string(folder.path().join("said")).ok());
     drop(typed);
     let output = child.wait_with_output().unwrap();
     let shown = String::from_utf8_lossy(&output.stdout).into_owned();
-    assert_eq!(said.as_deref(), Some("plain hidden"), "{shown}");
+    assert_eq!(printed.as_deref(), Some("plain hidden"), "{shown}");
     assert!(shown.contains("Which word") && shown.contains("And the secret"), "{shown}");
     assert!(!shown.contains("hidden"), "a private answer is shown: {shown}");
 }

@@ -100,16 +100,16 @@ impl Fleet {
     }
 
     /// Waits for the standby to take over and finish a run. Returns the exit code and the standby's
-    /// output after the prefix `heard`.
-    fn wait_for_takeover(&self, heard: &str) -> (Option<i32>, String) {
+    /// output after the prefix `received`.
+    fn wait_for_takeover(&self, received: &str) -> (Option<i32>, String) {
         let began = Instant::now();
         loop {
-            let said = self.bus.said(CONTROLLERS[1])[heard.len()..].to_owned();
-            let code = said
+            let output = self.bus.said(CONTROLLERS[1])[received.len()..].to_owned();
+            let code = output
                 .split_once("others: exited with code ")
                 .and_then(|(_, rest)| rest.split(' ').next()?.parse().ok());
             if code.is_some() || began.elapsed() > Duration::from_secs(300) {
-                return (code, said);
+                return (code, output);
             }
             std::thread::sleep(Duration::from_millis(200));
         }
@@ -119,7 +119,7 @@ impl Fleet {
     fn fail_at(&mut self, moment: usize) -> Option<String> {
         let began = Instant::now();
         (0..4).for_each(|index| drop(self.hosts.sh(index, "rm -f /srv/marks")));
-        let heard = self.bus.said(CONTROLLERS[1]);
+        let received = self.bus.said(CONTROLLERS[1]);
         let mut run = self.begin();
         let (fault, which) = (FAULTS[moment % FAULTS.len()], moment / FAULTS.len());
         while self.marks(which % 4).lines().count() <= which % (TASKS - 1) {
@@ -144,17 +144,18 @@ impl Fleet {
             }
         }
         let code = run.wait().unwrap().code();
-        let mut said = std::fs::read_to_string(self.bus.path(CONTROLLERS[0]).join("said")).unwrap();
+        let mut output =
+            std::fs::read_to_string(self.bus.path(CONTROLLERS[0]).join("said")).unwrap();
         let mut last = code;
         if moment % FAULTS.len() == 1 {
-            let taken = self.wait_for_takeover(&heard);
-            said += &format!("\nthen, by itself:\n{}", taken.1);
+            let taken = self.wait_for_takeover(&received);
+            output += &format!("\nthen, by itself:\n{}", taken.1);
             last = taken.0;
         } else if code != Some(0) {
             let home = self.bus.path(CONTROLLERS[1]);
             let words = self.words().into_iter().chain(["--resume".to_owned()]);
             let again = Program::engine(words, &home, &home.join("shop")).run();
-            said += &format!("\nthen:\n{}{}", again.err, again.out);
+            output += &format!("\nthen:\n{}{}", again.err, again.out);
             last = Some(again.code);
         }
         if moment.is_multiple_of(FAULTS.len()) {
@@ -175,10 +176,10 @@ impl Fleet {
         let alone = code == Some(0) || matches!(moment % FAULTS.len(), 1 | 4);
         let alone = alone
             && (moment % FAULTS.len() == 1
-                || !self.bus.said(CONTROLLERS[1])[heard.len()..]
+                || !self.bus.said(CONTROLLERS[1])[received.len()..]
                     .contains("is gone; resuming its run"));
         (last != Some(0) || !alone || !wrong.is_empty())
-            .then(|| format!("moment {moment}, {fault}: {last:?} {wrong:?}\n{said}"))
+            .then(|| format!("moment {moment}, {fault}: {last:?} {wrong:?}\n{output}"))
     }
 }
 

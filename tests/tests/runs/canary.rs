@@ -154,8 +154,8 @@ fn try_all(hosts: &Hosts, index: usize, modules: &[&Value]) {
 
     let mut shown = Vec::new();
     for line in COMMANDS {
-        let said = run(line);
-        let found = said.lines().filter(|line| {
+        let printed = run(line);
+        let found = printed.lines().filter(|line| {
             !leaked_arguments(line, &given).is_empty() || line.contains(CAROLS_PASSWORD)
         });
         shown.extend(found.map(|found| {

@@ -220,7 +220,7 @@ fn what_a_plan_says_of_random_tasks_is_what_their_apply_does() {
         )
         .unwrap();
         let applied = engine(&["apply", "--yes", "plan.json"]);
-        let mut tell = |what: String| {
+        let mut report = |what: String| {
             wrong.push(format!(
                 "ENGINE_PLAYBOOKS={} (seed {seed}): {what}\n{}\n{}",
                 seed + 1,
@@ -229,12 +229,12 @@ fn what_a_plan_says_of_random_tasks_is_what_their_apply_does() {
             ))
         };
         if applied.code != 0 {
-            tell(format!("the reviewed plan ended with {}", applied.code));
+            report(format!("the reviewed plan ended with {}", applied.code));
             continue;
         }
         let changed = before.changes(&State::of(&hosts, 0, &IGNORED_PATHS).lasting());
         for why in plan_mismatches(&plan, &changed, hosts.root(0)) {
-            tell(why);
+            report(why);
         }
     }
     assert!(wrong.is_empty(), "{} faults:\n{}", wrong.len(), wrong.join("\n\n"));

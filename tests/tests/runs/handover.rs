@@ -163,8 +163,11 @@ fn damaged_agent_is_not_started_after_tasks_alter_its_directory() {
         desk.sh("umount -l .cache/engine; rm /srv/ini");
     }
     desk.begin("\n    - ping:\n    - {shell: 'echo more | tee -a engine-agent-*', delegate_to: localhost}\n    - find: {paths: /srv}");
-    let said = desk.engine(&["apply", "--yes"]).expect(3).err;
-    assert!(said.contains("could not be transferred to the host: it arrived damaged"), "{said}");
+    let output = desk.engine(&["apply", "--yes"]).expect(3).err;
+    assert!(
+        output.contains("could not be transferred to the host: it arrived damaged"),
+        "{output}"
+    );
     assert_eq!(desk.agents(), ["engine-core-agent"]);
 }
 

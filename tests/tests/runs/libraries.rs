@@ -28,27 +28,26 @@ END
 printf '#!/bin/sh\n[ "$1" != install ] || echo >>/srv/runs\nexec /srv/venv/bin/pip "$@"\n' >/srv/pip; chmod 755 /srv/pip"#;
 
 /// Builds a playbook that installs all libraries in a loop and writes each item's result to the
-/// file `told`.
-fn playbook(module: &str, args: &Value, told: &str) -> String {
+/// file `report_path`.
+fn playbook(module: &str, args: &Value, report_path: &str) -> String {
     let mut args = args.clone();
     args["name"] = json!("fruit-{{ item }}");
     let task = json!({module: args, "loop": FRUIT, "register": "all", "ignore_errors": true});
-    let said = "{% for one in all.results %}{{ one.item }}: {{ 'failed' if one.failed | default(false) else one.changed }}\n{% endfor %}";
-    let tasks = [task, json!({"copy": {"dest": told, "content": said}})];
+    let output = "{% for one in all.results %}{{ one.item }}: {{ 'failed' if one.failed | default(false) else one.changed }}\n{% endfor %}";
+    let tasks = [task, json!({"copy": {"dest": report_path, "content": output}})];
     json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}]).to_string()
 }
 
 /// Builds a playbook that installs each available library with its own task.
-fn playbook_of_tasks(module: &str, args: &Value, told: &str) -> String {
+fn playbook_of_tasks(module: &str, args: &Value, report_path: &str) -> String {
     let task = |name: &&str| {
         let mut args = args.clone();
         args["name"] = json!(format!("fruit-{name}"));
         json!({module: args, "register": name})
     };
-    let said = |name: &&str| format!("{name}: {{{{ {name}.changed }}}}\n");
+    let output = |name: &&str| format!("{name}: {{{{ {name}.changed }}}}\n");
     let there: Vec<&str> = FRUIT.into_iter().filter(|name| *name != "sour").collect();
-    let copy =
-        json!({"copy": {"dest": told, "content": there.iter().map(said).collect::<String>()}});
+    let copy = json!({"copy": {"dest": report_path, "content": there.iter().map(output).collect::<String>()}});
     let tasks: Vec<Value> = there.iter().map(task).chain([copy]).collect();
     json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}]).to_string()
 }

@@ -44,21 +44,21 @@ fn playbook(looped: bool, singly: bool) -> String {
     };
     let mut tasks: Vec<Value> =
         FRUIT.iter().enumerate().map(|(number, name)| task(name, number)).collect();
-    let mut said = format!(
+    let mut output = format!(
         "[{}]",
         (0..FRUIT.len()).map(|number| format!("result{number}")).collect::<Vec<_>>().join(", ")
     );
     if looped {
         let mut task = task("{{ item }}", 0);
         task["loop"] = json!(FRUIT);
-        (tasks, said) = (vec![task], "result0.results".into());
+        (tasks, output) = (vec![task], "result0.results".into());
     }
     // Omit `changed` for failed tasks. That lookup has a short timeout, so its result depends on
     // the host's load.
-    let told = format!(
-        "{{% for one in {said} %}}{{{{ 'failed' if one.failed | default(false) else one.changed }}}}\n{{% endfor %}}"
+    let reported = format!(
+        "{{% for one in {output} %}}{{{{ 'failed' if one.failed | default(false) else one.changed }}}}\n{{% endfor %}}"
     );
-    tasks.push(json!({"copy": {"dest": "/srv/told", "content": told}}));
+    tasks.push(json!({"copy": {"dest": "/srv/told", "content": reported}}));
     let handler = |name: &str| json!({"name": format!("after {name}"), "command": format!("touch /srv/handled-{name}")});
     let handlers: Vec<Value> = FRUIT.iter().map(|name| handler(name)).collect();
     format!(
@@ -96,12 +96,12 @@ fn package_tasks_that_are_sent_ahead_run_one_after_another() {
         );
         let runs: usize =
             hosts.sh(host, "grep -c Start-Date /var/log/apt/history.log").trim().parse().unwrap();
-        let told = hosts.sh(host, "cat /srv/told");
+        let reported = hosts.sh(host, "cat /srv/told");
         let state = hosts.sh(host, "dpkg -l 'fruit-*'; apt-mark showmanual; ls /srv");
         apply().expect(0);
         let again = hosts.sh(host, "cat /srv/told");
         assert!(!again.contains("True"), "nothing changes again:\n{again}");
-        left.push(([told, state, again], runs));
+        left.push(([reported, state, again], runs));
     }
     let [together, alone, tasks_together, tasks_alone] = &left[..] else { panic!("four hosts") };
     assert_eq!(together.0, alone.0, "by a loop");
@@ -275,9 +275,9 @@ fn apt_installs_even_if_its_hook_fails() {
     };
     // The host's own hook reads its standard input to the end.
     hosts.sh(0, r#"echo 'DPkg::Pre-Invoke { "cat"; };' >/etc/apt/apt.conf.d/99own; rm /srv/repository/x-b_*"#);
-    let (told, said) = apply(&["x-a", "x-b", "x-c"]);
-    assert_eq!(told.trim(), "x-a True\nx-b failed\nx-c True");
-    assert!(said.contains("Failed to fetch") && !said.contains("engine_hook"), "{said}");
+    let (reported, output) = apply(&["x-a", "x-b", "x-c"]);
+    assert_eq!(reported.trim(), "x-a True\nx-b failed\nx-c True");
+    assert!(output.contains("Failed to fetch") && !output.contains("engine_hook"), "{output}");
 
     let closes = r#"#!/bin/bash\nfor file in {100..120}; do exec {file}>&-; done\nexec /usr/bin/apt-get "$@"\n"#;
     hosts.sh(0, &format!("printf '{closes}' >/usr/local/sbin/apt-get; chmod 755 /usr/local/sbin/apt-get; : >/var/log/apt/history.log"));
@@ -359,10 +359,10 @@ fn dnf_tasks_that_are_sent_ahead_run_one_after_another() {
         };
         let names = ["web", "lib", "shop", "nowhere", "blog", "mail"];
         let mut tasks: Vec<Value> = names.iter().map(|name| task(name)).collect();
-        let told = names
+        let reported = names
             .map(|name| format!("{name}: {{{{ {name}.changed }}}} {{{{ {name}.results }}}}\n"))
             .concat();
-        tasks.push(json!({"copy": {"dest": "/srv/told", "content": told}}));
+        tasks.push(json!({"copy": {"dest": "/srv/told", "content": reported}}));
         json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}]).to_string()
     };
     let seen = [false, true].map(|singly| {
@@ -420,12 +420,12 @@ fn tasks_for(module: &str, names: &[&str], singly: bool) -> String {
         task
     };
     let mut tasks: Vec<Value> = names.iter().enumerate().map(task).collect();
-    let told = |(number, name)| {
+    let reported = |(number, name)| {
         format!(
             "{name} {{{{ 'failed' if result{number} is failed else result{number}.changed }}}}\n"
         )
     };
-    tasks.push(json!({"copy": {"dest": "/srv/told", "content": names.iter().enumerate().map(told).collect::<String>()}}));
+    tasks.push(json!({"copy": {"dest": "/srv/told", "content": names.iter().enumerate().map(reported).collect::<String>()}}));
     json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}]).to_string()
 }
 

@@ -153,9 +153,9 @@ impl Team<'_> {
 
     /// Plans, applies the plan, and asserts that nothing is left to do.
     #[track_caller]
-    fn day(&mut self, told: &[&str]) -> Run {
+    fn day(&mut self, reported: &[&str]) -> Run {
         let plan = self.plan(&[]).expect(0);
-        assert_output_contains(&plan, told);
+        assert_output_contains(&plan, reported);
         self.apply(&[]).expect(0);
         let again = self.plan(&["--detailed-exitcode"]).expect(0);
         assert_output_contains(&again, &["no changes."]);
@@ -176,9 +176,9 @@ impl Team<'_> {
 
 #[track_caller]
 fn assert_output_contains(run: &Run, words: &[&str]) {
-    let said = format!("{}{}", run.out, run.err);
+    let output = format!("{}{}", run.out, run.err);
     for words in words {
-        assert!(said.contains(words), "`{words}` is not said:\n{said}");
+        assert!(output.contains(words), "`{words}` is not said:\n{output}");
     }
 }
 

@@ -62,9 +62,9 @@ fn wait(what: &str, done: impl Fn() -> bool) {
 #[test]
 fn reboots_and_lost_connections_leave_no_trace() {
     let Some(hosts) = Hosts::for_case(4, &[]) else { return };
-    let patience = "ansible_ssh_common_args: -o ServerAliveInterval=2 -o ServerAliveCountMax=2";
+    let keepalive = "ansible_ssh_common_args: -o ServerAliveInterval=2 -o ServerAliveCountMax=2";
     let folder =
-        folder(&hosts.inventory("ubuntu").replace("ansible_ssh_common_args:", patience), SITE);
+        folder(&hosts.inventory("ubuntu").replace("ansible_ssh_common_args:", keepalive), SITE);
     let boot = || {
         hosts
             .run(0, "cat /proc/sys/kernel/random/boot_id")
@@ -85,11 +85,12 @@ fn reboots_and_lost_connections_leave_no_trace() {
     hosts.sh(1, "pkill -KILL -f '^sshd: ubuntu'");
     hosts.unplug(2).unwrap();
     let output = apply.wait_with_output().unwrap();
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert_eq!(output.status.code(), Some(4), "{said}");
+    let printed = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert_eq!(output.status.code(), Some(4), "{printed}");
     assert!(
-        said.contains("`--resume` continues") && said.contains("`After`; the handler `Reload`"),
-        "{said}"
+        printed.contains("`--resume` continues")
+            && printed.contains("`After`; the handler `Reload`"),
+        "{printed}"
     );
     hosts.plug(2).unwrap();
     wait("the host boots", || boot().is_some_and(|now| now != first_boot));
@@ -145,13 +146,13 @@ fn live_run_is_not_resumed() {
     std::thread::scope(|scope| {
         let first = scope.spawn(|| apply(&[]).expect(0));
         wait("the long task begins", || hosts.root(0).join("srv/begun").exists());
-        let said = apply(&["--resume"]).expect(4);
+        let output = apply(&["--resume"]).expect(4);
         assert!(
-            said.err.contains(
+            output.err.contains(
                 "the apply that was to be resumed on node-0 has finished in the meantime"
             ),
             "{}",
-            said.err
+            output.err
         );
         first.join().unwrap();
     });

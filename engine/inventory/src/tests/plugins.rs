@@ -74,24 +74,24 @@ fn service_errors_are_reported() {
         let status = if code == "UnauthorizedOperation" { 403 } else { 400 };
         serve(move |_, _| (status, body.clone())).0
     };
-    let said = |url: &str, more: &str| Inventory::read(&[instances(folder.path(), url, more)]);
-    let error = said(&refusal("RequestExpired"), "").unwrap_err().remove(0);
+    let output = |url: &str, more: &str| Inventory::read(&[instances(folder.path(), url, more)]);
+    let error = output(&refusal("RequestExpired"), "").unwrap_err().remove(0);
     assert_eq!(error.summary, "EC2 rejected the request in eu-west-1: RequestExpired");
     assert!(
         error.notes.iter().any(|note| note == "Nothing for you.")
             && error.hints[0].contains("sign in again"),
         "{error:?}"
     );
-    assert!(said(&refusal("UnauthorizedOperation"), "").is_err());
+    assert!(output(&refusal("UnauthorizedOperation"), "").is_err());
     assert!(
-        said(&refusal("UnauthorizedOperation"), "strict_permissions: false\n")
+        output(&refusal("UnauthorizedOperation"), "strict_permissions: false\n")
             .unwrap()
             .hosts
             .is_empty()
     );
     let (url, _) = serve(|_, _| (200, page(1, "").replace("</instancesSet>", "")));
     assert_eq!(
-        said(&url, "").unwrap_err()[0].summary,
+        output(&url, "").unwrap_err()[0].summary,
         "EC2 in eu-west-1 did not return XML for DescribeInstances",
         "half a page"
     );

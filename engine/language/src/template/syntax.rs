@@ -1,9 +1,9 @@
 //! Template syntax: Jinja's delimiters, and the source rewriting that gives MiniJinja the semantics
 //! of Jinja.
 
-mod apart;
 pub(crate) mod delimiters;
 pub(crate) mod free_variables;
+mod isolated_imports;
 mod literal;
 mod repair;
 pub(crate) mod rewrite;

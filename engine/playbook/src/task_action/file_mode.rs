@@ -55,15 +55,15 @@ mod tests {
 
     #[test]
     fn mode_without_leading_zero_warns() {
-        let told = |written, mode| {
+        let reported = |written, mode| {
             Some(format!(
                 "`mode: {written}` is a decimal number, so the mode is {mode} write `mode: \"{written:0>4}\"`"
             ))
         };
         for (written, expected) in [
-            ("644", told("644", "1204")),
-            ("755", told("755", "1363")),
-            ("1777", told("1777", "3361")),
+            ("644", reported("644", "1204")),
+            ("755", reported("755", "1363")),
+            ("1777", reported("1777", "3361")),
             ("0644", None),
             ("\"644\"", None),
             // The decimal values of 0644 and 0755.

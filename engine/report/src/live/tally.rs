@@ -1,7 +1,7 @@
 //! Groups results by task. Hosts with the same result share a line, which is printed once all hosts
 //! have finished the task.
 
-use crate::alike::normalize_for_grouping;
+use crate::similar_messages::normalize_for_grouping;
 use indexmap::IndexMap;
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::time::Duration;

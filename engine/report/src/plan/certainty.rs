@@ -216,9 +216,9 @@ mod tests {
         let play =
             PlannedPlay { hosts: vec!["a".into(), "b".into()], tasks, ..PlannedPlay::default() };
         let plan = Plan { plays: vec![play], ..Plan::default() };
-        let told =
+        let reported =
             Certainty::of(&plan, "").summarize(|task| format!("`{}` ({})", task.name, task.place));
-        let (certain, causes) = told.unwrap();
+        let (certain, causes) = reported.unwrap();
         assert_eq!(certain, "4 of 14 entries are certain (28 %).");
         assert_eq!(
             causes,

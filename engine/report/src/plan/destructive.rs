@@ -2,7 +2,7 @@
 
 use super::outline::{Outline, TaskLabel};
 use super::overview::Overview;
-use crate::alike::replace_host_name;
+use crate::similar_messages::replace_host_name;
 use indexmap::{IndexMap, IndexSet};
 use plan::{HostResult, PlannedChange};
 use protocol::protection::{Destruction, FILE_COUNT, MIN_FILE_COUNT};

@@ -8,7 +8,7 @@ use super::outline::{self, Entry, Group, Outline, RenderedPart, TaskLabel, TaskS
 use super::overview::Overview;
 use super::text::abbreviated_names;
 use super::unreported;
-use crate::alike::HOSTNAME_PLACEHOLDER;
+use crate::similar_messages::HOSTNAME_PLACEHOLDER;
 use fit::Section;
 use plan::{Plan, PlannedChange, PlannedTask, Row};
 use protocol::change::Action;

@@ -4,7 +4,7 @@
 
 use super::certainty::Certainty;
 use super::overview::{Overview, Part};
-use crate::alike::{normalize_for_grouping, replace_host_name};
+use crate::similar_messages::{normalize_for_grouping, replace_host_name};
 use host::files::content::wanted::{AS_DECLARED, is_shown_digest};
 use indexmap::{IndexMap, IndexSet};
 use plan::unified_diff::unified;

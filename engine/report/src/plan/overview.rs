@@ -1,7 +1,7 @@
 //! What a report says about a plan as a whole: its origin, and its counts per host group.
 
 use super::text::summary;
-use crate::alike::normalize_for_grouping;
+use crate::similar_messages::normalize_for_grouping;
 use indexmap::{IndexMap, IndexSet};
 use plan::annotations::Annotations;
 use plan::saved::{Command, Extras, Saved};

@@ -7,7 +7,7 @@ use super::resource::{self, ResourceLine};
 use super::rolling_update::Rollout;
 use super::wrapping::WrappedLine;
 use super::{outline, rolling_update};
-use crate::alike::HOSTNAME_PLACEHOLDER;
+use crate::similar_messages::HOSTNAME_PLACEHOLDER;
 use plan::rules::Verdict;
 use plan::{Plan, PlannedChange, PlannedTask, Row};
 use protocol::change::Action;

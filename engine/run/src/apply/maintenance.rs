@@ -1,8 +1,8 @@
 //! Operations on ledgers rather than playbooks: checking for drift, pruning, undoing, and
 //! disturbing hosts for `engine test`.
 
-pub(crate) mod disturb;
 pub(crate) mod drift;
+pub(crate) mod inject_drift;
 pub(crate) mod ledgers;
 pub(crate) mod prune;
 mod undo;

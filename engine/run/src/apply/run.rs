@@ -6,6 +6,7 @@ pub(crate) mod confirmation;
 pub(crate) mod connection_options;
 pub(crate) mod destroy;
 pub(crate) mod grouped_warnings;
+pub(crate) mod host_order;
 pub(crate) mod host_queue;
 pub(crate) mod inventory_state;
 pub(crate) mod known_secrets;
@@ -19,7 +20,6 @@ pub(crate) mod review;
 pub(crate) mod rules;
 pub(crate) mod selection;
 pub(crate) mod settings;
-pub(crate) mod turns;
 
 use crate::graph::Step;
 use crate::graph::compile::Compiler;

@@ -222,8 +222,8 @@ mod tests {
 
     #[test]
     fn all_authentication_methods() {
-        let said = |auth: Json| token_request_body(&auth).unwrap()["auth"].take();
-        let password = said(
+        let output = |auth: Json| token_request_body(&auth).unwrap()["auth"].take();
+        let password = output(
             json!({"username": "u", "password": "p", "project_name": "q", "user_domain_name": "D", "project_domain_id": "e"}),
         );
         assert_eq!(
@@ -231,7 +231,7 @@ mod tests {
             json!({"name": "u", "domain": {"name": "D"}, "password": "p"})
         );
         assert_eq!(password["scope"], json!({"project": {"name": "q", "domain": {"id": "e"}}}));
-        let application = said(
+        let application = output(
             json!({"application_credential_id": "i", "application_credential_secret": "s", "project_id": "x"}),
         );
         assert_eq!(

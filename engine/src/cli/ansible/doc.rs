@@ -1,9 +1,9 @@
 //! `ansible-doc`: shows the documentation of modules, plugins and roles.
 
+mod built_in;
 mod catalog;
 mod fragments;
 mod markup;
-mod own;
 mod page;
 mod python;
 mod roles;

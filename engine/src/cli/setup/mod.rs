@@ -7,4 +7,4 @@ pub(crate) mod passwords;
 pub(crate) mod playbooks;
 pub(crate) mod session;
 mod settings;
-mod unheeded;
+mod unsupported;

@@ -7,7 +7,7 @@ use super::playbooks::{
     default_playbook, exists_and_is_not_directory, missing_playbook_error, resolve_playbooks,
 };
 use super::settings::resolve_settings;
-use super::unheeded;
+use super::unsupported;
 use crate::cli::ansible::callbacks::{RunInfo, start_callbacks};
 use inventory::{Inventory, ReadOptions, Unmatched};
 use language::diagnostic::Diagnostic;
@@ -197,7 +197,7 @@ impl Session {
                 false => eprint(&warning.render_warning(terminal::paint::Paint::stderr().colour)),
             }
         }
-        if let Some(warning) = unheeded::unsupported_settings_warning(config) {
+        if let Some(warning) = unsupported::unsupported_settings_warning(config) {
             eprint(&warning.render_warning(terminal::paint::Paint::stderr().colour));
         }
         let (settings, more_settings) = resolve_settings(hosts, connection, playbook, config)?;

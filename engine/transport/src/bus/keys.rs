@@ -275,7 +275,7 @@ mod tests {
                 folder.workers().unwrap().into_iter().map(|line| line.name).collect();
             assert_eq!(names, ["east-1", "west.example.org"]);
         }
-        for (wrong, told) in [
+        for (wrong, reported) in [
             ("east", "two words"),
             ("\r\n\r\neast", "line 3 of"),
             ("east short", "44 characters"),
@@ -283,7 +283,7 @@ mod tests {
         ] {
             std::fs::write(folder.file("workers"), wrong).unwrap();
             let error = folder.workers().unwrap_err();
-            assert!(format!("{} {:?}", error.summary, error.notes).contains(told), "{error:?}");
+            assert!(format!("{} {:?}", error.summary, error.notes).contains(reported), "{error:?}");
         }
         assert!(folder.controllers().is_err());
     }

@@ -1,10 +1,10 @@
 //! A controller's tunnel to a worker, and the remote commands started over it.
 
+use super::chunks::SentChunks;
 use super::keys::{KeyLine, KeyPair, NOISE, subject_token};
 use super::messages::{
     Features, FromWorker, Hello, PROTOCOL, Stream, ToWorker, Welcome, WorkerError, decode, encode,
 };
-use super::pieces::SentChunks;
 use super::streams::{Input, STREAM_WINDOW_BYTES};
 use super::tunnel::Tunnel;
 use super::user_switch::{SessionUser, probe_script};

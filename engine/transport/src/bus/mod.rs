@@ -13,13 +13,13 @@
 //!
 //! [`runs`] stores in JetStream what other controllers need to take over a run.
 
+mod chunks;
 mod client;
 mod credentials;
 mod directory;
 mod keys;
 mod link;
 mod messages;
-mod pieces;
 mod runs;
 mod streams;
 mod tunnel;

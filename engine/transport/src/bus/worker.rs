@@ -1,13 +1,13 @@
 //! The bus worker: connects to hosts on behalf of controllers, starts commands on them and relays
 //! their streams.
 
+use super::chunks::ReceivedChunks;
 use super::client::BusAddress;
 use super::keys::{KeyLine, KeyPair, NOISE, checked_name, subject_token};
 use super::messages::{
     Announcement, Features, FromWorker, Hello, PROTOCOL, Stream, ToWorker, WORKERS, Welcome,
     WorkerError, decode, encode,
 };
-use super::pieces::ReceivedChunks;
 use super::streams::STREAM_WINDOW_BYTES;
 use super::tunnel::{MAX_CHUNK_BYTES, Tunnel};
 use crate::{Channel, Connection, ConnectionKind, Transport, make_room};
@@ -455,7 +455,7 @@ impl ControllerSession {
     }
 
     /// Forwards a program's stdout or stderr to the controller, as flow control allows, and
-    /// notifies `heard` of any output.
+    /// notifies `output_seen` of any output.
     async fn read(
         self: Arc<Self>,
         channel: u32,

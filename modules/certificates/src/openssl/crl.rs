@@ -615,7 +615,7 @@ mod tests {
             let numbers = |one: &Value| {
                 format!("{}:{}", one.get("serial_number").unwrap(), one.get("reason").unwrap())
             };
-            let told = outcome
+            let reported = outcome
                 .returns
                 .get("revoked_certificates")
                 .unwrap()
@@ -624,7 +624,7 @@ mod tests {
                 .iter()
                 .map(numbers)
                 .collect::<Vec<_>>();
-            (told.join(" "), changes.len())
+            (reported.join(" "), changes.len())
         };
         assert_eq!(
             revoked(

@@ -373,14 +373,18 @@ mod tests {
             // OpenSSH cannot read an Ed25519 private key in openssl's format, but it can validate
             // the public key.
             let file = |name: &str| bench.path(name).display().to_string();
-            let said = run(&format!(
+            let output = run(&format!(
                 "ssh-keygen -y -f {}; ssh-keygen -lf {}",
                 file("key"),
                 file("key.pub")
             ));
             assert!(
-                if kind == "Ed25519" { said.contains("(ED25519)") } else { said.starts_with(&own) },
-                "{kind}: {own} {said}"
+                if kind == "Ed25519" {
+                    output.contains("(ED25519)")
+                } else {
+                    output.starts_with(&own)
+                },
+                "{kind}: {own} {output}"
             );
         }
         let raw = |more: serde_json::Value| {

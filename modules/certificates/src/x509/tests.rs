@@ -10,7 +10,7 @@ const EXPECTED: &str = include_str!("samples/said.json");
 
 #[test]
 fn samples_match_reference_output() {
-    let said: Json = serde_json::from_str(EXPECTED).unwrap();
+    let output: Json = serde_json::from_str(EXPECTED).unwrap();
     let all = [
         ("all.crt", certificate::describe(include_bytes!("samples/all.crt"))),
         ("ec.crt", certificate::describe(include_bytes!("samples/ec.crt"))),
@@ -20,7 +20,7 @@ fn samples_match_reference_output() {
     ];
     for (name, found) in all {
         let found = Value::map(found.unwrap()).to_json();
-        let (found, wanted) = (found.as_object().unwrap(), said[name].as_object().unwrap());
+        let (found, wanted) = (found.as_object().unwrap(), output[name].as_object().unwrap());
         for key in found.keys().chain(wanted.keys()) {
             assert_eq!(found.get(key), wanted.get(key), "{name}: {key}");
         }
@@ -103,7 +103,7 @@ fn validity_and_private_keys() {
 fn domains_use_the_requested_encoding() {
     use crate::x509::asn1::names::Encoding;
     let names = |all: &[&str]| Value::list(all.iter().map(Value::str));
-    let told = [
+    let reported = [
         "DNS:*.xn--bcher-kva.example",
         "email:me@xn--bcher-kva.example",
         "URI:https://a:b@xn--bcher-kva.example:1/x?y",
@@ -115,7 +115,7 @@ fn domains_use_the_requested_encoding() {
         "URI:https://a:b@bücher.example:1/x?y",
         "IP:::1",
     ];
-    assert_eq!(Encoding::Unicode.apply(names(&told)), names(&shown));
-    assert_eq!(Encoding::Idna.apply(names(&shown)), names(&told));
-    assert_eq!(Encoding::Ignore.apply(names(&told)), names(&told));
+    assert_eq!(Encoding::Unicode.apply(names(&reported)), names(&shown));
+    assert_eq!(Encoding::Idna.apply(names(&shown)), names(&reported));
+    assert_eq!(Encoding::Ignore.apply(names(&reported)), names(&reported));
 }

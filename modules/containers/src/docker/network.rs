@@ -13,9 +13,9 @@ use protocol::value::{Map, Value};
 use serde_json::{Value as Json, json};
 use std::net::IpAddr;
 
-mod anew;
+mod recreate;
 
-use anew::{connect, copy_omitted_settings, create_network, disconnect, members, replace};
+use recreate::{connect, copy_omitted_settings, create_network, disconnect, members, replace};
 
 choices! { pub enum Scope { Local = "local", Global = "global", Swarm = "swarm" } }
 choices! { pub enum State { Present = "present", Absent = "absent" } }

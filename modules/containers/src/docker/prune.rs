@@ -253,13 +253,13 @@ mod tests {
         let mut bench = Bench::new();
         let args = json!({"containers": true, "volumes": true, "images": true, "images_filters": {"dangling": false}, "docker_host": server.url});
         let plan = bench.run(false, &MODULE, args);
-        let told: Vec<String> = plan
+        let reported: Vec<String> = plan
             .changes
             .iter()
             .map(|change| format!("{} {} {}", change.kind, change.name, change.fields[0].before))
             .collect();
         assert_eq!(
-            told,
+            reported,
             ["container nightly present", "image box:1 present", "volume sales 2.5 MB"]
         );
         assert!(

@@ -208,8 +208,8 @@ mod tests {
             ("/volumes/create", "404 Not Found", r#"{"message": "plugin \"far\" not found"}"#),
         ]);
         let mut bench = contract::test_support::Bench::new();
-        let said = bench.failure(&MODULE, json!({"name": "keep", "driver": "far", "recreate": "always", "docker_host": server.url}));
-        assert!(said.contains("keep is unchanged") && said.contains("not found"), "{said}");
+        let output = bench.failure(&MODULE, json!({"name": "keep", "driver": "far", "recreate": "always", "docker_host": server.url}));
+        assert!(output.contains("keep is unchanged") && output.contains("not found"), "{output}");
         assert!(server.seen().iter().all(|request| !request.starts_with("DELETE ")));
     }
 }

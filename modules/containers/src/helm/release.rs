@@ -511,7 +511,7 @@ esac
         // Log the mutating commands, with the settings passed in the environment.
         let notes = "case \"$*\" in *--dry-run*|list*|get*) ;; *) echo \"$HELM_KUBETOKEN $HELM_KUBEINSECURE_SKIP_TLS_VERIFY $*\" >>\"$0.said\" ;; esac\n";
         bench.program("helm", HELM.replacen("case", &format!("{notes}case"), 1));
-        let mut said = |more: serde_json::Value| {
+        let mut output = |more: serde_json::Value| {
             let given = test_support::merged(
                 json!({"name": "web", "namespace": "shop", "binary_path": "/scratch/helm"}),
                 &more,
@@ -526,7 +526,7 @@ esac
         });
         let place = "--namespace shop --kube-context far --kube-apiserver https://api --kube-ca-file /ca --kubeconfig /config";
         assert_eq!(
-            said(cluster),
+            output(cluster),
             format!(
                 " true repo update {place}\n true dependency update nginx {place}\n true install web nginx --values - {place}\n"
             )
@@ -534,7 +534,7 @@ esac
         let gone =
             json!({"state": "absent", "purge": false, "disable_hook": true, "timeout": "5m"});
         assert_eq!(
-            said(gone),
+            output(gone),
             "  uninstall web --keep-history --no-hooks --timeout 5m --namespace shop\n"
         );
     }

@@ -176,7 +176,7 @@ esac
             "kubeconfig": "/none", "context": "far", "host": "https://api", "api_key": "token", "ca_cert": "/ca", "validate_certs": false,
         });
         bench.apply(&MODULE, args);
-        let said = "repo add a https://a --username me --password-stdin --pass-credentials --insecure-skip-tls-verify\nhidden";
-        assert_eq!(bench.read("helm.said").as_deref(), Some(said));
+        let output = "repo add a https://a --username me --password-stdin --pass-credentials --insecure-skip-tls-verify\nhidden";
+        assert_eq!(bench.read("helm.said").as_deref(), Some(output));
     }
 }

@@ -276,11 +276,14 @@ mod tests {
         let new = json!({"kind": "Secret", "data": {"p": "bmV3"}, "type": "Opaque"});
         for (before, after) in [(&old, &new), (&Json::Null, &new)] {
             let fields = change("Secret", "n/s", before, after).unwrap().fields;
-            let told: Vec<String> = fields
+            let reported: Vec<String> = fields
                 .iter()
                 .flat_map(|f| [f.before.redacted().to_string(), f.after.redacted().to_string()])
                 .collect();
-            assert!(!told.iter().any(|t| t.contains("b2xk") || t.contains("bmV3")), "{told:?}");
+            assert!(
+                !reported.iter().any(|t| t.contains("b2xk") || t.contains("bmV3")),
+                "{reported:?}"
+            );
         }
         assert_eq!(
             to_return_value(&new, &[]).redacted().to_string(),

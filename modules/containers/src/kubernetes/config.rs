@@ -458,10 +458,10 @@ mod tests {
         let cluster =
             |fields: &str| given(&CONFIG.replace("server:", &format!("{fields}, server:")), None);
         let acts = user("{token: t, as: ann, as-uid: '7', as-groups: [ops, dev], as-user-extra: {a.b/c: [x, y]}}").ok().unwrap();
-        let told: Vec<String> =
+        let reported: Vec<String> =
             acts.base.headers.iter().map(|(name, value)| format!("{name}={value}")).collect();
         assert_eq!(
-            told.join(" "),
+            reported.join(" "),
             "Authorization=Bearer t Impersonate-User=ann Impersonate-Uid=7 Impersonate-Group=ops Impersonate-Group=dev \
              Impersonate-Extra-a.b%2Fc=x Impersonate-Extra-a.b%2Fc=y"
         );

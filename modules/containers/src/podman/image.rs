@@ -461,8 +461,11 @@ esac
             changes(with(json!({"state": "build", "build": {"container_file": "FROM scratch"}}))),
             [1, 0]
         );
-        let (said, login) = (bench.read("said").unwrap(), bench.read("login").unwrap());
-        assert!(said.contains("r.example:5000/nginx:latest") && !said.contains("hidden"), "{said}");
+        let (output, login) = (bench.read("said").unwrap(), bench.read("login").unwrap());
+        assert!(
+            output.contains("r.example:5000/nginx:latest") && !output.contains("hidden"),
+            "{output}"
+        );
         assert!(login.contains("r.example:5000") && login.contains("bWU6aGlkZGVu"), "{login}");
     }
 
@@ -472,33 +475,33 @@ esac
         bench.program("podman", PODMAN);
         bench.write("site/Containerfile", "FROM scratch");
         let folder = bench.path("site").display().to_string();
-        let mut said = |more: serde_json::Value| {
+        let mut output = |more: serde_json::Value| {
             let args =
                 merged(json!({"name": "r.example/web", "executable": "/scratch/podman"}), &more);
             bench.write("said", "");
             bench.apply(&MODULE, args);
-            let said = bench.read("said").unwrap();
-            said.lines().filter(|line| !line.starts_with("image ")).collect::<Vec<_>>().join("; ")
+            let output = bench.read("said").unwrap();
+            output.lines().filter(|line| !line.starts_with("image ")).collect::<Vec<_>>().join("; ")
         };
         let registry = json!({
             "arch": "arm64", "auth_file": "/auth", "ca_cert_dir": "/certs", "validate_certs": false, "pull_extra_args": "--retry 3"
         });
         let options = "--tls-verify=false --cert-dir=/certs --authfile=/auth";
         assert_eq!(
-            said(registry.clone()),
+            output(registry.clone()),
             format!("pull --quiet {options} --arch=arm64 --retry 3 r.example/web:latest")
         );
-        assert_eq!(said(registry), "");
-        assert_eq!(said(json!({"force": true})), "pull --quiet r.example/web:latest");
-        assert_eq!(said(json!({"push": true})), "push r.example/web:latest r.example/web:latest");
-        let pushed = said(
+        assert_eq!(output(registry), "");
+        assert_eq!(output(json!({"force": true})), "pull --quiet r.example/web:latest");
+        assert_eq!(output(json!({"push": true})), "push r.example/web:latest r.example/web:latest");
+        let pushed = output(
             json!({"push": true, "validate_certs": false, "auth_file": "/auth", "push_args": {"dest": "r.example/x"}}),
         );
         assert_eq!(
             pushed,
             "push --tls-verify=false --authfile=/auth r.example/web:latest r.example/x/web:latest"
         );
-        let built = said(json!({"path": "/scratch/site", "force": true, "arch": "arm64"}));
+        let built = output(json!({"path": "/scratch/site", "force": true, "arch": "arm64"}));
         assert!(
             built
                 .starts_with("build --tag=r.example/web:latest --format=oci --arch=arm64 --label=")

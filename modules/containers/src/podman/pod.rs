@@ -417,10 +417,10 @@ esac
         let mut bench = Bench::new();
         bench.program("podman", PODMAN);
         let args = json!({"name": "shop", "gpus": "all", "ip6": "fd00::5", "shm_size_systemd": "1m", "subgidname": "groups", "subuidname": "users", "debug": true});
-        let said =
+        let output =
             contract::test_support::returned(&bench.apply(&MODULE, args).0, "podman_actions");
         let options =
             "--gpus=all --ip6=fd00::5 --shm-size-systemd=1m --subgidname=groups --subuidname=users";
-        assert_eq!(said, format!("['podman pod create --name=shop {options}']"));
+        assert_eq!(output, format!("['podman pod create --name=shop {options}']"));
     }
 }

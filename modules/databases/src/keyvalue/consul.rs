@@ -277,8 +277,8 @@ mod tests {
             "{}",
             returned(&outcome, "data")
         );
-        let said = bench.failure(&MODULE, json!({"key": "web/port", "datacenter": "b", "host": "127.0.0.1", "port": port(&server)}));
-        assert_eq!(said, "Consul cannot read web/port: 403 ACL not found");
+        let output = bench.failure(&MODULE, json!({"key": "web/port", "datacenter": "b", "host": "127.0.0.1", "port": port(&server)}));
+        assert_eq!(output, "Consul cannot read web/port: 403 ACL not found");
     }
 
     #[test]
@@ -351,8 +351,8 @@ mod tests {
             put.contains("flags=7&release=s1") && put.ends_with("\r\n\r\n80"),
             "flags and value stay: {put}"
         );
-        let said = bench.failure(&MODULE, args(json!({"state": "acquire", "session": "s2"})));
-        assert_eq!(said, "Consul did not write web/port: another client changed or locked it");
+        let output = bench.failure(&MODULE, args(json!({"state": "acquire", "session": "s2"})));
+        assert_eq!(output, "Consul did not write web/port: another client changed or locked it");
         let given =
             Value::from_json(&json!({"key": "a b", "scheme": "https", "ca_path": "/ca.pem"}));
         let request =

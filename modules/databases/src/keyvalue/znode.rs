@@ -239,7 +239,7 @@ mod tests {
     #[test]
     fn invalid_input() {
         let mut bench = Bench::new();
-        for (args, said) in [
+        for (args, output) in [
             (json!({"hosts": "a:1", "name": "/a"}), "one of the following is required"),
             (
                 json!({"hosts": "a:1", "name": "/a", "op": "get", "state": "present"}),
@@ -256,7 +256,7 @@ mod tests {
             ),
         ] {
             let failure = bench.failure(&MODULE, args);
-            assert!(failure.contains(said), "{failure}");
+            assert!(failure.contains(output), "{failure}");
         }
         let plan = bench
             .run(false, &MODULE, json!({"hosts": "127.0.0.1:1", "name": "/a", "state": "present"}))

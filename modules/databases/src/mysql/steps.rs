@@ -375,10 +375,10 @@ mod tests {
             ("IDENTIFIED VIA ed25519 USING 'x'", format!("BY PASSWORD '{hash}'")),
         ] {
             let existing = Account::parse(&format!("CREATE USER `u`@`h` {created}"), &[], false);
-            let told = sql(given.clone(), Some(&existing), "10.11.6-MariaDB");
-            assert_eq!(told, format!("ALTER USER 'u'@'h' IDENTIFIED {clause};\n"));
+            let reported = sql(given.clone(), Some(&existing), "10.11.6-MariaDB");
+            assert_eq!(reported, format!("ALTER USER 'u'@'h' IDENTIFIED {clause};\n"));
             let then =
-                Account::parse(&told.replace("ALTER", "CREATE").replace(";", ""), &[], false);
+                Account::parse(&reported.replace("ALTER", "CREATE").replace(";", ""), &[], false);
             assert_eq!(sql(given.clone(), Some(&then), "10.11.6-MariaDB"), "", "{created}");
         }
     }

@@ -487,9 +487,10 @@ mod tests {
 
     #[test]
     fn warnings_before_a_list() {
-        for said in ["[1]\n", "Warning: the module x is [deprecated]\n[1]\n", "[warning] x\n[1]\n"]
+        for output in
+            ["[1]\n", "Warning: the module x is [deprecated]\n[1]\n", "[warning] x\n[1]\n"]
         {
-            assert_eq!(parse_listing(said).ok(), Some(json!([1])), "{said}");
+            assert_eq!(parse_listing(output).ok(), Some(json!([1])), "{output}");
         }
         assert!(parse_listing("Error").is_err());
     }
@@ -519,7 +520,7 @@ mod tests {
         );
         assert!(seen.len() > put + 1, "it is looked at afterwards");
         // A login cannot remove its own administrator tag.
-        let said = bench.failure(&super::super::user::MODULE, merged(args, &json!({"tags": []})));
-        assert!(said.contains("would no longer be an administrator"), "{said}");
+        let output = bench.failure(&super::super::user::MODULE, merged(args, &json!({"tags": []})));
+        assert!(output.contains("would no longer be an administrator"), "{output}");
     }
 }

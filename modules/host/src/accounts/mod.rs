@@ -6,7 +6,7 @@ mod groups;
 mod homes;
 mod keys;
 pub mod lookup;
-mod possible;
+mod preconditions;
 mod users;
 
 use super::{Command, Host};

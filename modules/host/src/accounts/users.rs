@@ -1,6 +1,6 @@
 //! Creates, modifies and removes users.
 
-mod differing;
+mod differences;
 
 use super::{
     Accounts, PasswdEntry, ShadowEntry, USER, did_not_converge, has_program, parse_group,
@@ -9,7 +9,7 @@ use super::{
 use crate::Command;
 use crate::files::edit::lines;
 use crate::overlay::makers::HostObject;
-use differing::{ChangeTool, Difference, date, expiry_in_days};
+use differences::{ChangeTool, Difference, date, expiry_in_days};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;

@@ -1,6 +1,5 @@
 //! Gathers a host's facts natively, under Ansible's names.
 
-mod choice;
 mod disks;
 mod hardware;
 mod local;
@@ -9,17 +8,18 @@ pub mod mounted;
 mod network;
 mod platform;
 mod python;
+mod subsets;
 mod sysfs;
 mod virtualization;
 
 use super::Host;
-pub use choice::Choice;
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
 pub use python::DISCOVERED;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
+pub use subsets::Choice;
 
 /// A group of facts that is gathered together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -91,7 +91,7 @@ impl Subset {
     /// Returns true if a fact of the `min` subset belongs to `part`, or to a part that it depends
     /// on.
     pub fn is_part(fact: &str, part: &str) -> bool {
-        choice::prerequisites(part)
+        subsets::prerequisites(part)
             .iter()
             .chain([&part])
             .any(|part| Subset::belongs_to_subset(fact, part))

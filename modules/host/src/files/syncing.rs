@@ -97,6 +97,6 @@ mod tests {
             "the old content goes only once the new one is safe"
         );
         sync_new_files().unwrap();
-        assert!(!waits(0), "the next module run begins anew");
+        assert!(!waits(0), "the next module run starts again");
     }
 }

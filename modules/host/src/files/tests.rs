@@ -329,7 +329,7 @@ fn a_plan_sees_what_it_wrote() {
     files.converge(&at, &entry(Entry::Absent)).expect("plans");
     assert_eq!(files.stat(&at.join("sub/deep/f")).expect("looked"), None);
     files.converge(&at, &entry(Entry::Directory)).expect("plans");
-    assert_eq!(files.list(&at).expect("listed"), Some(vec![]), "a directory made anew is empty");
+    assert_eq!(files.list(&at).expect("listed"), Some(vec![]), "a recreated directory is empty");
     let bytes = plan.take_overlay();
     let mut other = host(false);
     other.put_overlay(&bytes).expect("travels");

@@ -407,7 +407,7 @@ fn require_file(path: &Path, stat: &Stat) -> Result<(), ModuleError> {
 /// Returns the `Unknown` error for content that is too large to be sent to the host in a plan.
 fn too_large_for_plan(path: &Path, size: u64) -> ModuleError {
     ModuleError::Unknown(format!(
-        "what {} holds: {} MiB that only apply sends",
+        "the content of {} ({} MiB, too large to upload in a plan)",
         path.display(),
         size >> 20
     ))

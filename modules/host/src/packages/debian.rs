@@ -1,12 +1,12 @@
 //! Debian packages: apt and dpkg, batching across tasks, and repair of interrupted installations.
 
-mod ahead;
 pub(super) mod apt;
+mod batch_transaction;
 mod control;
 pub(super) mod dpkg;
 mod hook;
-mod joint;
 mod listing;
+mod lookahead;
 pub(super) mod marks;
 mod planned;
 pub(super) mod repair;

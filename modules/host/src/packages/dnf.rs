@@ -1,6 +1,6 @@
 //! Manages packages with dnf and yum, which can both preview a transaction.
 
-mod ahead;
+mod lookahead;
 
 use super::{KIND, Manager, Packages, Step, Wanted, did_not_converge, no_such_package};
 use crate::overlay::{cache_of_dnf, is_dnf5, private_dnf_cache};
@@ -692,7 +692,7 @@ mod tests {
 
     #[test]
     fn lists_that_are_missing_or_old() {
-        for (said, blind) in [
+        for (output, blind) in [
             (
                 "Error: Cache-only enabled but no cache for 'tests'\nIgnoring repositories: tests\n",
                 true,
@@ -706,7 +706,7 @@ mod tests {
                 false,
             ),
         ] {
-            assert_eq!(lacks_fresh_cache(said), blind, "{said}");
+            assert_eq!(lacks_fresh_cache(output), blind, "{output}");
         }
     }
 

@@ -144,11 +144,11 @@ mod tests {
 
     #[test]
     fn reports_the_package_and_its_script_output() {
-        let said = "Setting up good (1) ...\nall is well\nSetting up case-db (1) ...\ncannot reach the database db1\r\ndpkg: error processing \
+        let printed = "Setting up good (1) ...\nall is well\nSetting up case-db (1) ...\ncannot reach the database db1\r\ndpkg: error processing \
                     package case-db (--configure):\n installed case-db package post-installation script subprocess returned error exit \
                     status 1\nPreparing to unpack /srv/no.deb ...\ndpkg: error processing archive /srv/no.deb (--unpack):\n trying to \
                     overwrite '/etc/x', which is also in package y 1\nErrors were encountered while processing:\n case-db\n /srv/no.deb\n";
-        let found: Vec<(String, String)> = parse_failed_packages(said)
+        let found: Vec<(String, String)> = parse_failed_packages(printed)
             .into_iter()
             .map(|broken| (broken.package, broken.why))
             .collect();
@@ -165,7 +165,7 @@ mod tests {
 
     #[test]
     fn scripts_of_other_managers() {
-        for (said, told) in [
+        for (output, reported) in [
             (
                 "Running transaction\n  Preparing        :  1/1\n  Running scriptlet: db-1-1.noarch    1/1\ncannot reach db1\nerror: \
                  %prein(db-1-1.noarch) scriptlet failed, exit status 1\n\nError in PREIN scriptlet in rpm package db\n",
@@ -176,8 +176,9 @@ mod tests {
                 "Executing db-1-r0.post-install\ncannot reach db1\nERROR: db-1-r0.post-install: script exited with error 1",
             ),
         ] {
-            let found = script_failure_output(&Output { stdout: said.into(), ..Output::default() });
-            assert_eq!(found.as_deref().map(str::trim_start), Some(told.trim_start()));
+            let found =
+                script_failure_output(&Output { stdout: output.into(), ..Output::default() });
+            assert_eq!(found.as_deref().map(str::trim_start), Some(reported.trim_start()));
         }
         assert_eq!(
             script_failure_output(&Output {

@@ -3,9 +3,9 @@
 mod debian;
 mod dnf;
 mod failure;
-mod later;
 mod lists;
-mod others;
+mod other_managers;
+mod queued_packages;
 mod released;
 mod spec;
 
@@ -17,7 +17,7 @@ use crate::overlay::makers::{Package, PossibleEffects};
 pub use apt::{AptOptions, Retries, Upgrade};
 pub use dnf::DnfOptions;
 pub use dpkg::installed_files;
-pub use others::Program;
+pub use other_managers::Program;
 use protocol::change::{Action, Change, OR_NEWER, PACKAGE_LISTS};
 use protocol::messages::{PackageFiles, ReviewedPackages};
 use protocol::outcome::{Failure, ModuleError};

@@ -61,7 +61,7 @@ impl Spec {
         match &self.version {
             None => true,
             Some((true, pattern)) => protocol::wildcard::matches(pattern, version),
-            Some((false, minimum)) => super::others::compare(version, minimum).is_ge(),
+            Some((false, minimum)) => super::other_managers::compare(version, minimum).is_ge(),
         }
     }
 

@@ -126,11 +126,11 @@ mod tests {
             ("cut.sql.gz", Some("cannot be decompressed")),
         ] {
             let file = bench.path(name);
-            let said =
+            let output =
                 bench.host.require_whole_dump(&file, name.ends_with(".gz").then_some("gzip -dc"));
-            let said = said.err().map(|halt| format!("{halt:?}"));
-            assert_eq!(said.is_some(), expected.is_some(), "{name}: {said:?}");
-            assert!(said.unwrap_or_default().contains(expected.unwrap_or_default()), "{name}");
+            let output = output.err().map(|halt| format!("{halt:?}"));
+            assert_eq!(output.is_some(), expected.is_some(), "{name}: {output:?}");
+            assert!(output.unwrap_or_default().contains(expected.unwrap_or_default()), "{name}");
         }
     }
 }

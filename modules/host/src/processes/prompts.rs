@@ -93,7 +93,7 @@ fn run_on_terminal(
     let session = answer_prompts(&mut child, dialogue, context, File::from(master));
     if session.is_err() {
         context.children.signal(rustix::process::Signal::KILL);
-        // Only reap the child; the error is already in `talked`.
+        // Only reap the child; the error is already in `session`.
         let _ = child.wait();
     }
     *context.children.running() = None;
@@ -138,7 +138,8 @@ fn answer_prompts(
     let output_chunks = spawn_reader(master.try_clone().map_err(io_failure)?);
     let mut prompt_counts = vec![0; dialogue.questions.len()];
     let (mut all, mut pending) = (Vec::new(), Vec::new());
-    let patience = || dialogue.patience.and_then(|patience| Instant::now().checked_add(patience));
+    let patience =
+        || dialogue.patience.and_then(|next_deadline| Instant::now().checked_add(next_deadline));
     let (mut prompt_deadline, mut timed_out, mut ended) = (patience(), false, None);
     loop {
         if let Some((number, end)) = find_prompt(dialogue, &pending) {

@@ -5,12 +5,12 @@
 //! The controller tests a new connection before its run ends. Without the controller, the host
 //! rolls back only what `evidence.rs` justifies.
 
-use super::before::{self, RollbackPhase, RollbackStep};
-pub use super::deciding::may_decide;
-use super::deciding::{enabled_firewall, login_program, may_lock_out};
 use super::evidence::{self, Lockout};
 use super::login::{Login, login, ssh_connection};
+pub use super::login_changes::may_decide;
+use super::login_changes::{enabled_firewall, login_program, may_lock_out};
 use super::login_state::{LoginState, LoginTarget};
+use super::restore_commands::{self, RollbackPhase, RollbackStep};
 use super::{RollbackState, timer_directory};
 use crate::Host;
 use crate::command::quoted;
@@ -281,7 +281,7 @@ fn mark_changed(folder: &Path) -> std::io::Result<()> {
 /// Writes a rollback's list of steps and its script, which restores from the copies in `backups`.
 fn write_rollback(folder: &Path, steps: &[RollbackStep], backups: &Path) -> std::io::Result<()> {
     fs::write(folder.join("puts.json"), serde_json::to_vec(steps)?)?;
-    fs::write(folder.join("put-back"), before::script(steps, backups))
+    fs::write(folder.join("put-back"), restore_commands::script(steps, backups))
 }
 
 /// Queues a notice for each rollback that the host ran by itself and that no controller has been

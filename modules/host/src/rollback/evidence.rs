@@ -5,10 +5,12 @@
 //! can cause it. Keys, accounts and sudo rules cause neither, so they are rolled back only when the
 //! controller reports that a login was refused.
 
-use super::before::{RollbackPhase, RollbackStep};
-use super::deciding::{is_network_path, is_network_unit, is_ssh_server_path, is_ssh_server_unit};
 use super::login::{SshConnection, bus_agent, ssh_connection};
+use super::login_changes::{
+    is_network_path, is_network_unit, is_ssh_server_path, is_ssh_server_unit,
+};
 use super::login_state::is_listening;
+use super::restore_commands::{RollbackPhase, RollbackStep};
 use std::io::Write;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};

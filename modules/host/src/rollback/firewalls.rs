@@ -1,6 +1,6 @@
 //! Captures a firewall's rules before a change, as shell commands that restore them.
 
-use super::before::RollbackStep;
+use super::restore_commands::RollbackStep;
 use crate::command::quoted;
 use crate::firewall::Backend;
 use crate::{Command, Host};

@@ -1,7 +1,7 @@
 //! Snapshots of everything that affects login access, compared before and after commands whose
 //! effects are unknown.
 
-use super::before::{RollbackPhase, RollbackStep};
+use super::restore_commands::{RollbackPhase, RollbackStep};
 use crate::Host;
 use crate::command::quoted;
 use protocol::outcome::ModuleError;

@@ -244,8 +244,11 @@ mod tests {
             ("{\"a\": 1}", "damaged"),
         ] {
             fs::write(&file, content).expect("written");
-            let said = read::<Vec<String>>(&file).expect_err("damaged");
-            assert!(said.starts_with(&file.display().to_string()) && said.contains(why), "{said}");
+            let output = read::<Vec<String>>(&file).expect_err("damaged");
+            assert!(
+                output.starts_with(&file.display().to_string()) && output.contains(why),
+                "{output}"
+            );
             change(&file, |all: &mut Vec<String>| all.push("new".into()), Vec::is_empty)
                 .expect("begun anew");
             assert_eq!(read::<Vec<String>>(&file), Ok(vec!["new".to_string()]));

@@ -455,7 +455,7 @@ mod tests {
             let asked = server.seen().len();
             let (applied, changes) = run(&server, true, more.clone());
             applied.expect("applied");
-            let told: Vec<String> = server.seen()[asked..]
+            let reported: Vec<String> = server.seen()[asked..]
                 .iter()
                 .filter(|head| !head.starts_with("GET"))
                 .cloned()
@@ -469,10 +469,10 @@ mod tests {
                 server.seen()[..asked].iter().all(|head| head.starts_with("GET")),
                 "a plan only asks: {more}"
             );
-            assert_eq!(told.len(), requests.len(), "{more}: {told:?}");
+            assert_eq!(reported.len(), requests.len(), "{more}: {reported:?}");
             assert!(
-                told.iter().zip(requests).all(|(head, start)| head.starts_with(start)),
-                "{more}: {told:?}"
+                reported.iter().zip(requests).all(|(head, start)| head.starts_with(start)),
+                "{more}: {reported:?}"
             );
         }
     }

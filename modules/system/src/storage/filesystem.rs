@@ -357,8 +357,8 @@ mod tests {
             bench.program("mkfs.gfs2", "#!/bin/sh\necho \"$@\" >\"$0.said\"\n");
             let args = json!({"dev": "/scratch/disk", "fstype": "gfs2", "label": "web:data", "opts": opts});
             bench.run(true, &MODULE, args);
-            let said = bench.read("mkfs.gfs2.said").unwrap();
-            assert!(said.starts_with(expected), "{said}");
+            let output = bench.read("mkfs.gfs2.said").unwrap();
+            assert!(output.starts_with(expected), "{output}");
         }
     }
 

@@ -35,8 +35,10 @@ fn applies(programs: &[PathBuf; 2], rounds: usize) -> Result<Vec<Row>, Failure> 
     let homes = NAMES.map(|name| hosts.folder().join(name));
     homes.iter().try_for_each(std::fs::create_dir_all)?;
     let ways = programs.each_ref().map(|program| usual::engines(&hosts, program));
-    let (kept, anew) =
-        (ways.each_ref().map(|[kept, _]| kept), ways.each_ref().map(|[_, anew]| anew));
+    let (kept, reconnecting) = (
+        ways.each_ref().map(|[kept, _]| kept),
+        ways.each_ref().map(|[_, reconnecting]| reconnecting),
+    );
     let apply = |contenders: [&Contender; 2], which: usize, again: bool| {
         std::thread::sleep(PAUSE);
         usual::time(contenders[which], &hosts, &homes[which], again)
@@ -50,7 +52,7 @@ fn applies(programs: &[PathBuf; 2], rounds: usize) -> Result<Vec<Row>, Failure> 
     (0..2).try_for_each(|which| apply(kept, which, true).map(drop))?;
     let again = pairs("again", rounds * 30, |which| apply(kept, which, true))?;
     let connecting =
-        pairs("again, connecting anew", rounds * 10, |which| apply(anew, which, true))?;
+        pairs("again, connecting anew", rounds * 10, |which| apply(reconnecting, which, true))?;
     Ok([first, again, connecting].map(|pairs| pairs.row("work")).into())
 }
 

@@ -102,11 +102,11 @@ fn run(
         .stdin(Stdio::null())
         .stdout(Stdio::null())
         .output()?;
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
+    let printed = String::from_utf8_lossy(&output.stderr).into_owned();
     if !output.status.success() {
-        return Err(format!("{command:?} failed:\n{said}").into());
+        return Err(format!("{command:?} failed:\n{printed}").into());
     }
-    let measured = said
+    let measured = printed
         .lines()
         .find_map(|line| line.strip_suffix(" measured"))
         .ok_or("`time` tells nothing")?;

@@ -91,12 +91,12 @@ fn seconds(program: &Path, args: &[&str], home: &Path) -> Result<f64, Failure> {
         .env_remove("XDG_CACHE_HOME")
         .stdin(Stdio::null());
     let started = Instant::now();
-    let said = command.output()?;
-    if !said.status.success() {
+    let output = command.output()?;
+    if !output.status.success() {
         return Err(format!(
             "{} failed: {}",
             program.display(),
-            String::from_utf8_lossy(&said.stderr)
+            String::from_utf8_lossy(&output.stderr)
         )
         .into());
     }

@@ -66,9 +66,9 @@ pub(super) fn measure(part: usize, rounds: usize, programs: &Path) -> Result<Vec
                 let start = Instant::now();
                 let output = command.env("HOME", folder.path()).stdin(Stdio::null()).output()?;
                 if !output.status.success() {
-                    let said = String::from_utf8_lossy(&output.stdout).into_owned()
+                    let printed = String::from_utf8_lossy(&output.stdout).into_owned()
                         + &String::from_utf8_lossy(&output.stderr);
-                    return Err(format!("{name} failed at {what}:\n{said}").into());
+                    return Err(format!("{name} failed at {what}:\n{printed}").into());
                 }
                 let seconds = start.elapsed().as_secs_f64();
                 note(&format!("{count} {what}"), name, seconds);

@@ -159,9 +159,9 @@ fn run(hosts: &Hosts, mut command: Command, home: &Path) -> Result<Cost, Failure
     let (start, before) = (Instant::now(), hosts.worked());
     let output = command.env("HOME", home).stdin(Stdio::null()).output()?;
     if !output.status.success() {
-        let said = String::from_utf8_lossy(&output.stdout).into_owned()
+        let printed = String::from_utf8_lossy(&output.stdout).into_owned()
             + &String::from_utf8_lossy(&output.stderr);
-        return Err(format!("{command:?} failed:\n{said}").into());
+        return Err(format!("{command:?} failed:\n{printed}").into());
     }
     Ok(Cost {
         seconds: start.elapsed().as_secs_f64(),

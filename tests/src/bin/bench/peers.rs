@@ -17,14 +17,14 @@ pub(super) fn installed() -> Result<PathBuf, Failure> {
 pub(super) fn mitogen(programs: &Path) -> Result<Vec<(&'static str, String)>, Failure> {
     let find = "import ansible_mitogen, os; print(os.path.join(os.path.dirname(ansible_mitogen.__file__), 'plugins/strategy'))";
     let ask = || Command::new(programs.join("python3")).args(["-c", find]).output();
-    let mut said = ask()?;
-    if !said.status.success() {
+    let mut output = ask()?;
+    if !output.status.success() {
         Command::new(programs.join("pip")).args(["install", "-q", "mitogen"]).status()?;
-        said = ask()?;
+        output = ask()?;
     }
-    match said.status.success() {
+    match output.status.success() {
         true => {
-            let strategies = String::from_utf8_lossy(&said.stdout).trim().to_owned();
+            let strategies = String::from_utf8_lossy(&output.stdout).trim().to_owned();
             Ok(vec![
                 ("ANSIBLE_STRATEGY_PLUGINS", strategies),
                 ("ANSIBLE_STRATEGY", "mitogen_linear".to_owned()),

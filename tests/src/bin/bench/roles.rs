@@ -107,9 +107,9 @@ fn seconds(mut command: Command) -> Result<f64, Failure> {
     let start = Instant::now();
     let output = command.output()?;
     if !output.status.success() {
-        let said = String::from_utf8_lossy(&output.stdout).into_owned()
+        let printed = String::from_utf8_lossy(&output.stdout).into_owned()
             + &String::from_utf8_lossy(&output.stderr);
-        return Err(format!("{command:?} failed:\n{said}").into());
+        return Err(format!("{command:?} failed:\n{printed}").into());
     }
     Ok(start.elapsed().as_secs_f64())
 }

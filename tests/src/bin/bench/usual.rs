@@ -134,14 +134,15 @@ pub(super) fn engines(hosts: &Hosts, engine: &Path) -> [Contender; 2] {
     ]
     .map(str::to_owned);
     // Remove the control sockets to force new connections.
-    let anew = ["sh", "-c", "rm -rf ~/.cache/engine/ssh; exec \"$@\"", "sh"].map(str::to_owned);
+    let reconnecting =
+        ["sh", "-c", "rm -rf ~/.cache/engine/ssh; exec \"$@\"", "sh"].map(str::to_owned);
     let contender = |name, line| Contender {
         name,
         line,
         env: Vec::new(),
-        restless: |said| !said.contains("no changes"),
+        restless: |output| !output.contains("no changes"),
     };
-    [contender(OWN, own.to_vec()), contender("engine, anew", [&anew[..], &own].concat())]
+    [contender(OWN, own.to_vec()), contender("engine, anew", [&reconnecting[..], &own].concat())]
 }
 
 fn contenders(hosts: &Hosts, programs: &Path) -> Result<Vec<Contender>, Failure> {
@@ -169,10 +170,10 @@ fn contenders(hosts: &Hosts, programs: &Path) -> Result<Vec<Contender>, Failure>
             shown(&config)
         )
     };
-    let [own, anew] = engines(hosts, &built("engine"));
+    let [own, reconnecting] = engines(hosts, &built("engine"));
     let mut contenders = vec![
         own,
-        anew,
+        reconnecting,
         // The lower bounds for anything over ssh and for this workload.
         Contender {
             name: BASELINE,
@@ -231,15 +232,15 @@ pub(super) fn time(
         seconds: start.elapsed().as_secs_f64(),
         worked: hosts.worked().saturating_sub(before).as_secs_f64(),
     };
-    let said = String::from_utf8_lossy(&output.stdout).into_owned()
+    let printed = String::from_utf8_lossy(&output.stdout).into_owned()
         + &String::from_utf8_lossy(&output.stderr);
     if !output.status.success() {
-        return Err(format!("{} failed:\n{said}", contender.name).into());
+        return Err(format!("{} failed:\n{printed}", contender.name).into());
     }
     // A tool that is fast because it left work undone must not pass.
-    if again && (contender.restless)(&said) {
+    if again && (contender.restless)(&printed) {
         return Err(format!(
-            "{} still changes something when it runs again:\n{said}",
+            "{} still changes something when it runs again:\n{printed}",
             contender.name
         )
         .into());

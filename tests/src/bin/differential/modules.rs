@@ -57,9 +57,9 @@ pub(crate) fn compare(
         _ => {
             let answers = match run_table(By::Ansible, hosts, table, &playbook)? {
                 Ok(answers) => answers,
-                Err(said) => {
+                Err(output) => {
                     return Ok(Found {
-                        lines: vec![format!("  ansible-core cannot run the table:\n{said}")],
+                        lines: vec![format!("  ansible-core cannot run the table:\n{output}")],
                         values: 0,
                     });
                 }
@@ -71,9 +71,9 @@ pub(crate) fn compare(
     };
     let engine = match run_table(By::Engine, hosts, table, &playbook)? {
         Ok(answers) => answers,
-        Err(said) => {
+        Err(output) => {
             return Ok(Found {
-                lines: vec![format!("  engine cannot run the table:\n{said}")],
+                lines: vec![format!("  engine cannot run the table:\n{output}")],
                 values: 0,
             });
         }
@@ -165,9 +165,9 @@ fn run_table(
     }
     let without: Vec<&str> = table.without.iter().map(String::as_str).collect();
     let before = State::of(hosts, host, &without).lasting();
-    let (_, said) = apply(by, hosts, playbook)?;
+    let (_, printed) = apply(by, hosts, playbook)?;
     let Ok(text) = std::fs::read(hosts.root(host).join(ANSWERS.trim_start_matches('/'))) else {
-        return Ok(Err(said));
+        return Ok(Err(printed));
     };
     let mut changes = before.changes(&State::of(hosts, host, &without).lasting());
     changes.retain(|line| !OWN.iter().any(|own| line.contains(own)) && !line.contains("/srv/m"));

@@ -43,8 +43,8 @@ fn inventory(hosts: &Hosts, host: usize) -> Result<PathBuf, Failure> {
 
 /// Applies a playbook and returns whether it succeeded, and the tail of the output.
 pub(crate) fn apply(by: By, hosts: &Hosts, playbook: &Path) -> Result<(bool, String), Failure> {
-    let (code, said) = run(by, hosts, playbook, &["apply", "--yes"])?;
-    Ok((code == Some(0), said))
+    let (code, output) = run(by, hosts, playbook, &["apply", "--yes"])?;
+    Ok((code == Some(0), output))
 }
 
 /// Runs a playbook and returns the exit code and the tail of the output. `words` is engine's
@@ -78,9 +78,9 @@ pub(crate) fn run(
         command.env("ANSIBLE_ROLES_PATH", roles);
     }
     let output = command.output()?;
-    let said = String::from_utf8_lossy(&output.stdout).into_owned()
+    let printed = String::from_utf8_lossy(&output.stdout).into_owned()
         + &String::from_utf8_lossy(&output.stderr);
-    let tail: Vec<&str> = said.lines().rev().take(25).collect();
+    let tail: Vec<&str> = printed.lines().rev().take(25).collect();
     Ok((
         output.status.code(),
         tail.into_iter().rev().map(|line| format!("    | {line}\n")).collect(),

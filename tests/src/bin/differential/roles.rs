@@ -38,9 +38,9 @@ pub(crate) fn compare(
     let state = |host| State::of(hosts, host, &VOLATILE_PATHS).lasting();
     let before = [0, 1].map(state);
     let mut lines = Vec::new();
-    let (ansible, said) = apply(By::Ansible, hosts, playbook)?;
+    let (ansible, output) = apply(By::Ansible, hosts, playbook)?;
     if !ansible {
-        lines.push(format!("  ansible-core fails:\n{said}"));
+        lines.push(format!("  ansible-core fails:\n{output}"));
     }
     let (_, again) = apply(By::Ansible, hosts, playbook)?;
     let untouched = State::of(hosts, 1, &VOLATILE_PATHS);
@@ -54,9 +54,9 @@ pub(crate) fn compare(
             .iter()
             .map(|line| format!("  engine's plan touches {line}")),
     );
-    let (engine, said) = apply(By::Engine, hosts, playbook)?;
+    let (engine, output) = apply(By::Engine, hosts, playbook)?;
     if !engine {
-        lines.push(format!("  engine fails:\n{said}"));
+        lines.push(format!("  engine fails:\n{output}"));
     }
     // Some roles are not idempotent, so require no changes only if ansible-core's second run made
     // none.
@@ -102,8 +102,8 @@ pub(crate) fn compare(
 }
 
 /// Whether a plan is empty, apart from entries that depend on commands that a plan does not run.
-fn plans_nothing(said: &str) -> bool {
-    let summary = said
+fn plans_nothing(output: &str) -> bool {
+    let summary = output
         .lines()
         .find_map(|line| line.split_once("Plan: "))
         .map_or("", |(_, summary)| summary.trim_end_matches('.'));

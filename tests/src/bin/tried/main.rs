@@ -205,9 +205,9 @@ fn names(text: &str) -> BTreeSet<String> {
     NAME.captures_iter(text).map(|found| found[1].to_owned()).collect()
 }
 
-/// Calls `tell` for each `word:` in `text`, with the names assigned on its line and on the more
+/// Calls `report` for each `word:` in `text`, with the names assigned on its line and on the more
 /// deeply indented lines below it.
-fn in_tasks(text: &str, mut tell: impl FnMut(&str, BTreeSet<String>)) {
+fn in_tasks(text: &str, mut report: impl FnMut(&str, BTreeSet<String>)) {
     static WORD: std::sync::LazyLock<Regex> = std::sync::LazyLock::new(|| {
         Regex::new(r#"(?:^|[\s{"'])(?:\w+\.\w+\.)?(\w+)"?:(?:\s|$)"#).expect("it parses")
     });
@@ -219,7 +219,7 @@ fn in_tasks(text: &str, mut tell: impl FnMut(&str, BTreeSet<String>)) {
                 below.trim().is_empty() || below.len() - below.trim_start().len() > name.start()
             };
             let below: Vec<&str> = lines[number + 1..].iter().take_while(inner).copied().collect();
-            tell(&word[1], names(&format!("{}\n{}", &line[all.end()..], below.join("\n"))));
+            report(&word[1], names(&format!("{}\n{}", &line[all.end()..], below.join("\n"))));
         }
     }
 }

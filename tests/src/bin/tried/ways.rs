@@ -58,9 +58,9 @@ pub(crate) fn in_table(name: &str, text: &str, ways: &mut Ways) -> Result<(), Fa
                 .filter_map(Path::to_str)
                 .any(|at| shared.contains(at) || own.contains(at))
         };
-        let told =
+        let reported =
             case.as_object().into_iter().flatten().filter(|(name, _)| !name.starts_with('_'));
-        if told
+        if reported
             .flat_map(|(_, value)| texts(value).into_iter().chain([word(value)]))
             .any(|text| is_linked(&text))
         {
@@ -100,10 +100,10 @@ mod tests {
                     - {_module: find, paths: [/srv/m/own], _before: ln -s /ld own, _task: {become_user: carol}}\n- {_module: stat, _task: {become_user: root}}\n";
         let mut ways = Ways::new();
         in_table("x.replace", text, &mut ways).unwrap();
-        let told: Vec<String> =
+        let reported: Vec<String> =
             ways.iter().map(|(module, way)| format!("{module} {way}")).collect();
         assert_eq!(
-            told,
+            reported,
             ["copy over a link", "find as another user", "find over a link", "replace over a link"]
         );
     }

@@ -49,10 +49,10 @@ fn declared(object: &Value) -> Vec<(Place, Value)> {
     for name in ["apiVersion", "kind", "status"] {
         object.as_object_mut().and_then(|object| object.remove(name));
     }
-    let told =
+    let reported =
         ["labels", "annotations"].map(|name| (name.to_owned(), object["metadata"][name].clone()));
     object["metadata"] =
-        told.into_iter().filter(|(_, part)| !part.is_null()).collect::<Map<_, _>>().into();
+        reported.into_iter().filter(|(_, part)| !part.is_null()).collect::<Map<_, _>>().into();
     let mut out = Vec::new();
     leaves(&object, &mut Place::new(), &mut out);
     out.retain(|(place, _)| {

@@ -11,7 +11,7 @@ mod operators;
 pub(crate) use names::*;
 
 use super::walk::{Visit, walk_expr, walk_stmt};
-use super::{apart, repair, tags};
+use super::{isolated_imports, repair, tags};
 use crate::plugins::Kind;
 use crate::template::syntax;
 use minijinja::machinery::ast::{self, CallArg, Expr, Stmt};
@@ -298,7 +298,7 @@ impl Rewriter<'_> {
     /// Rewrites each variable that the template does not set itself as an attribute of
     /// `FOREIGN_NAMES`, so that it is undefined in an import without context.
     fn hide_foreign_names(&mut self, template: &Stmt<'_>, source: &str) {
-        for (start, end) in apart::foreign_names(template) {
+        for (start, end) in isolated_imports::foreign_names(template) {
             self.edits.push(Edit {
                 start,
                 end,

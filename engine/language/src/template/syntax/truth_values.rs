@@ -283,7 +283,7 @@ mod tests {
             "enabled" => Some(Kind::Word),
             _ => None,
         };
-        for (condition, always, mended) in [
+        for (condition, always, corrected) in [
             ("x | length", true, "x | length != 0"),
             ("found.stdout", true, "found.stdout | length > 0"),
             ("found.rc and x == 1", false, "found.rc != 0 and x == 1"),
@@ -296,8 +296,8 @@ mod tests {
             ("x | selectattr('a') | list", true, "x | selectattr('a') | list | length > 0"),
         ] {
             let found = find_non_boolean(condition, &variable).unwrap();
-            assert_eq!((found.always, found.mended.as_str()), (always, mended), "{condition}");
-            assert_eq!(find_non_boolean(mended, &variable), None, "{mended}");
+            assert_eq!((found.always, found.mended.as_str()), (always, corrected), "{condition}");
+            assert_eq!(find_non_boolean(corrected, &variable), None, "{corrected}");
         }
         for fine in [
             "x",

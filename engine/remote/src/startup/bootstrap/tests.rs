@@ -56,9 +56,9 @@ async fn boot(
             }
         }
     };
-    let mut said = String::new();
-    started.stdout.read_to_string(&mut said).await.unwrap();
-    Ok(said)
+    let mut output = String::new();
+    started.stdout.read_to_string(&mut output).await.unwrap();
+    Ok(output)
 }
 
 fn cached(home: &Path) -> Vec<PathBuf> {
@@ -168,8 +168,8 @@ async fn large_agents_are_sent_in_chunks() {
     for forms in (0..=Form::ALL.len()).map(|from| &Form::ALL[from..]) {
         let home = dir.path().join(forms.len().to_string());
         std::fs::create_dir(&home).unwrap();
-        let said = boot(&["sh"], &home, &program, forms, "").await.unwrap();
-        assert_eq!(said.trim(), bytes.len().to_string());
+        let output = boot(&["sh"], &home, &program, forms, "").await.unwrap();
+        assert_eq!(output.trim(), bytes.len().to_string());
     }
 }
 
@@ -230,8 +230,8 @@ async fn each_machine_gets_its_own_agent() {
         std::fs::copy(&program(dir.path(), 2).path, dir.path().join("engine-agent-i686")).unwrap();
         let other = "uname() { echo Linux i686; }; read() { if [ \"$2\" = m ]; then m=i686; else command read \"$@\"; fi; };";
         for (before, number) in [("", 1), (other, 2), (other, 2), ("", 1)] {
-            let said = boot(&shell, dir.path(), &own, &Form::ALL[1..], before).await.unwrap();
-            assert!(said.starts_with(&format!("agent {number} ")), "{shell:?}: {said}");
+            let output = boot(&shell, dir.path(), &own, &Form::ALL[1..], before).await.unwrap();
+            assert!(output.starts_with(&format!("agent {number} ")), "{shell:?}: {output}");
         }
         assert_eq!(cached(dir.path()).len(), 2, "both are kept");
     }
@@ -242,9 +242,9 @@ async fn configured_directory_replaces_the_home_directory() {
     let dir = tempfile::tempdir().unwrap();
     let (program, place) = (program(dir.path(), 1), dir.path().join("named"));
     program.set_fallback_dir("web", &place.display().to_string());
-    let said =
+    let output =
         boot(&["sh"], &dir.path().join("missing"), &program, &Form::ALL[1..], "").await.unwrap();
-    assert!(said.starts_with("agent 1 "), "{said}");
+    assert!(output.starts_with("agent 1 "), "{output}");
     let kept = std::fs::read_dir(place)
         .unwrap()
         .map(|entry| entry.unwrap().file_name().into_string().unwrap());

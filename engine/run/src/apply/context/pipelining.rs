@@ -4,7 +4,7 @@
 use super::TaskContext;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::run::Run;
-use crate::apply::run::turns::TurnRule;
+use crate::apply::run::host_order::TurnRule;
 use crate::graph::dag::reaches_other_hosts;
 use crate::graph::{Step, StepKind};
 use crate::vars::{ExpectedEffects, ExpectedFacts};

@@ -3,7 +3,7 @@
 use crate::apply::context::pipelining::turn_rule;
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
-use crate::apply::run::turns::Ticket;
+use crate::apply::run::host_order::Ticket;
 use crate::graph::dag::{Dag, Edge, Fragment, Hosts, Order, Strategy, Vertex};
 use crate::graph::dependencies::Needs;
 use crate::graph::scheduler::GraphEdit;

@@ -8,8 +8,8 @@ pub(crate) mod instance;
 pub(crate) mod prompts;
 
 use super::Run;
+use super::host_order::Turns;
 use super::progress::HostExit;
-use super::turns::Turns;
 use crate::graph::dag::{Hosts, Strategy};
 use crate::graph::dependencies::Dependencies;
 use crate::graph::{Section, Step};

@@ -4,7 +4,7 @@
 //! hosts of the batch. See [`super::turns`] for the invariant and `engine/README.md` for the
 //! overall design.
 
-use super::turns::{Ticket, TurnRule};
+use super::host_order::{Ticket, TurnRule};
 use crate::graph::scheduler::Continuation;
 use crate::vars::{ExpectedEffects, PendingView};
 use language::locks::lock;

@@ -1,7 +1,7 @@
 //! Finds documented modules and plugins: built in, next to a playbook, in collections, and in an
 //! installed ansible-core.
 
-use super::{fragments, own, python};
+use super::{built_in, fragments, python};
 use crate::cli::modules::BuiltinModule;
 use galaxy::place::all_installed;
 use galaxy::requirements::Kind;
@@ -55,7 +55,7 @@ impl Entry {
     /// Returns the path of the plugin's file, or of this executable for a built-in module.
     pub(super) fn file(&self) -> String {
         match self {
-            Entry::Builtin(_) => own::executable_path(),
+            Entry::Builtin(_) => built_in::executable_path(),
             Entry::Files(_, files) => {
                 files.first().map(|path| path.display().to_string()).unwrap_or_default()
             }
@@ -103,7 +103,7 @@ impl Catalog {
             all.extend(
                 BuiltinModule::all()
                     .into_iter()
-                    .map(|known| (own::full_name(known), Entry::Builtin(known))),
+                    .map(|known| (built_in::full_name(known), Entry::Builtin(known))),
             );
         }
         all
@@ -139,7 +139,7 @@ impl Catalog {
     /// for filter and test files, which may contain several plugins.
     pub(super) fn summary(&self, kind: &str, entry: &Entry) -> Option<String> {
         let files = match entry {
-            Entry::Builtin(known) => return Some(own::summary(*known)),
+            Entry::Builtin(known) => return Some(built_in::summary(*known)),
             Entry::Files(_, files) => files,
         };
         let short_description = files.iter().find_map(|path| {
@@ -170,7 +170,7 @@ impl Catalog {
     /// `ansible-doc --json`.
     pub(super) fn documentation(&self, kind: &str, entry: &Entry) -> Json {
         let (full_name, files) = match entry {
-            Entry::Builtin(builtin) => return own::documentation(*builtin),
+            Entry::Builtin(builtin) => return built_in::documentation(*builtin),
             Entry::Files(full_name, files) => (full_name, files),
         };
         let read = files.iter().find_map(|path| Some((path, read_doc_sections(path)?)));

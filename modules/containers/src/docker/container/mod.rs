@@ -1,13 +1,13 @@
 //! The `docker_container` module: manages Docker containers.
 
-mod acts;
 mod comparisons;
-pub(crate) mod kept;
+pub(crate) mod inherited;
 mod mounts;
 mod networks;
+mod operations;
 mod options;
-mod others;
 mod ports;
+mod references;
 mod replace;
 mod run;
 mod status;

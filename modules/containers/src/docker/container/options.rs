@@ -3,8 +3,8 @@
 use super::super::compare::{Shape, satisfies};
 use super::super::{json_at, parse_bytes, parse_duration_nanos, suboption, text, to_string_map};
 use super::comparisons::Comparisons;
-use super::kept::is_anonymous_volume;
-use super::others::{self, ContainerLookup, Namespace};
+use super::inherited::is_anonymous_volume;
+use super::references::{self, ContainerLookup, Namespace};
 use super::{Args, CommandHandling, ports};
 use host::Host;
 use host::clients::docker::Engine;
@@ -599,9 +599,10 @@ fn add_storage_options(
     desired.list("volumes_from", "HostConfig.VolumesFrom", Shape::Set, args.volumes_from.as_ref());
     for name in args.volumes_from.iter().flatten().filter(|_| !context.container.is_null()) {
         // The other container may have been recreated with different volumes.
-        let other = others::find(name.split(':').next().unwrap_or_default(), context.engine, host)?;
+        let other =
+            references::find(name.split(':').next().unwrap_or_default(), context.engine, host)?;
         if let ContainerLookup::Exists(other) | ContainerLookup::Planned(other) = other
-            && !others::has_same_volumes(context.container, &other)
+            && !references::has_same_volumes(context.container, &other)
         {
             desired.modify_last(|setting| setting.existing = Json::Null);
         }

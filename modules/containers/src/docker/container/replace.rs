@@ -2,9 +2,9 @@
 //! is running, and is restored if the new one cannot be created or started.
 
 use super::super::json_at;
-use super::acts::CreationInputs;
-use super::kept::{CarriedOver, endpoint_settings, is_anonymous_volume};
-use super::others::container_name;
+use super::inherited::{CarriedOver, endpoint_settings, is_anonymous_volume};
+use super::operations::CreationInputs;
+use super::references::container_name;
 use super::run::ContainerTask;
 use super::status::Status;
 use super::{State, networks};

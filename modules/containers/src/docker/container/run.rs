@@ -2,12 +2,12 @@
 
 use super::super::compare::{Shape, Strictness};
 use super::super::{image_name, is_image_id, json_at, short_id, split_image_name, value};
-use super::acts::CreationInputs;
 use super::comparisons::Comparisons;
-use super::kept::CarriedOver;
+use super::inherited::CarriedOver;
 use super::networks::{self, NetworkChanges};
+use super::operations::CreationInputs;
 use super::options::{Context, Setting, desired};
-use super::others::{self, ContainerLookup, Namespace, container_name};
+use super::references::{self, ContainerLookup, Namespace, container_name};
 use super::replace::old_container_name;
 use super::status::Status;
 use super::{
@@ -79,7 +79,7 @@ impl ContainerTask<'_> {
     /// if there is none. Also finds one that a killed replacement left renamed.
     pub(super) fn inspect(&self, host: &mut Host) -> Result<Json, ModuleError> {
         let name = &self.args.name;
-        let existing = match others::find(name, &self.engine, host)? {
+        let existing = match references::find(name, &self.engine, host)? {
             ContainerLookup::Exists(existing) | ContainerLookup::Planned(existing) => existing,
             ContainerLookup::Missing => Json::Null,
         };

@@ -159,8 +159,8 @@ mod tests {
             (json!({"platform": "linux/amd64,linux/arm64"}), "one platform at a time"),
         ] {
             let given = merged(json!({"name": "a", "path": "/srv"}), &more);
-            let said = bench.failure(&MODULE, given);
-            assert!(said.contains(message), "{said}");
+            let output = bench.failure(&MODULE, given);
+            assert!(output.contains(message), "{output}");
         }
     }
 }

@@ -378,12 +378,12 @@ mod tests {
         let context = json!([{"Endpoints": {"docker": {"Host": server.url}}}]);
         bench.program("docker", format!("#!/bin/sh\ncase $1 in context) echo '{context}';; *) echo \"$@\" >>\"$0.said\";; esac"));
         let began = std::time::Instant::now();
-        let said = bench.failure(
+        let output = bench.failure(
             &MODULE,
             json!({"name": "app", "state": "absent", "docker_cli": "/scratch/docker", "cli_context": "far", "absent_retries": 3,
                 "absent_retries_interval": 0}),
         );
-        assert_eq!(said, "the stack app still exists after 3 checks");
+        assert_eq!(output, "the stack app still exists after 3 checks");
         assert!(
             began.elapsed() < Duration::from_secs(3),
             "three pauses of a second are not asked for"

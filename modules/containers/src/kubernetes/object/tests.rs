@@ -132,8 +132,8 @@ fn conflicts_and_invalid_objects_show_in_the_plan() {
         "server_side_apply",
         json!({"field_manager": "ours"}),
     );
-    let said = bench.failure(&MODULE, polite);
-    assert_eq!(said, "cannot write ConfigMap shop/web: 409 conflict with theirs: .data.a");
+    let output = bench.failure(&MODULE, polite);
+    assert_eq!(output, "cannot write ConfigMap shop/web: 409 conflict with theirs: .data.a");
     bench.apply(&MODULE, map(&server, json!({"a": "2"})));
     assert_eq!(server.get(MAP).unwrap()["data"]["a"], "2");
     let wrong = json!({"host": server.url, "definition": {"apiVersion": "apps/v1", "kind": "Deployment",
@@ -165,17 +165,17 @@ fn pruning_removes_only_owned_objects() {
         [(Action::Delete, "shop/b")]
     );
     assert!(server.get("/api/v1/namespaces/shop/configmaps/theirs").is_some());
-    let said = bench.failure(
+    let output = bench.failure(
         &MODULE,
         json!({"host": server.url, "kind": "ConfigMap", "name": "a", "prune": true}),
     );
-    assert!(said.contains("needs `label_selectors`"), "{said}");
+    assert!(output.contains("needs `label_selectors`"), "{output}");
 }
 
 #[test]
 fn invalid_input() {
     let (server, mut bench) = (Server::start(), Bench::new());
-    for (args, said) in [
+    for (args, output) in [
         (json!({"host": server.url}), "no object is defined"),
         (
             json!({"host": server.url, "kind": "Nonsense", "name": "a"}),
@@ -210,7 +210,7 @@ fn invalid_input() {
         ),
     ] {
         let failure = bench.failure(&MODULE, args);
-        assert!(failure.to_lowercase().contains(&said.to_lowercase()), "{failure}");
+        assert!(failure.to_lowercase().contains(&output.to_lowercase()), "{failure}");
     }
 }
 
@@ -237,9 +237,9 @@ fn patches_use_the_merge_type_of_the_kind() {
     let args = |more: Json| json!({"host": server.url, "namespace": "shop", "state": "patched", "definition": definition(more)});
     bench.apply(&MODULE, args(json!({"b": 2})));
     assert_eq!(server.get(widget).unwrap()["spec"], json!({"a": 1, "b": 2}));
-    let said = bench
+    let output = bench
         .failure(&MODULE, with(args(json!({"b": 3})), "merge_type", json!(["strategic-merge"])));
-    assert!(said.contains("415"), "{said}");
+    assert!(output.contains("415"), "{output}");
     bench.apply(&MODULE, map(&server, json!({"a": "1"})));
     let how = |server: &Server| {
         server.seen().iter().rev().find_map(|seen| {
@@ -350,7 +350,7 @@ fn a_condition_is_awaited_and_other_kinds_are_pruned() {
 /// Plans the tasks in order, and returns each task's changes.
 fn planned(bench: &mut Bench, tasks: &[Json]) -> Vec<String> {
     bench.host.forget();
-    let told = |change: &Change| {
+    let reported = |change: &Change| {
         let field = |field: &protocol::change::Field| {
             format!("{}: {} -> {}", field.name, field.before, field.after)
         };
@@ -364,7 +364,7 @@ fn planned(bench: &mut Bench, tasks: &[Json]) -> Vec<String> {
     let mut one = |task: &Json| {
         let ran = bench.run(false, &MODULE, task.clone());
         match ran.result {
-            Ok(_) => ran.changes.iter().map(told).collect::<Vec<_>>().join("; "),
+            Ok(_) => ran.changes.iter().map(reported).collect::<Vec<_>>().join("; "),
             Err(halt) => format!("{halt:?}"),
         }
     };
@@ -385,7 +385,7 @@ fn a_plan_changes_an_object_twice() {
     );
     let wrong =
         json!({"host": server.url, "namespace": "shop", "kind": "ConfigMap", "name": "Bad_Name"});
-    let told = planned(
+    let reported = planned(
         &mut bench,
         &[
             space("b"),
@@ -395,9 +395,9 @@ fn a_plan_changes_an_object_twice() {
             wrong,
         ],
     );
-    assert_eq!(told[0], "Update shop metadata.labels.team: a -> b");
+    assert_eq!(reported[0], "Update shop metadata.labels.team: a -> b");
     assert_eq!(
-        told[1..4],
+        reported[1..4],
         [
             "Update shop/web spec.replicas: 1 -> 3",
             "Update shop/web spec.paused: (none) -> True",
@@ -405,16 +405,20 @@ fn a_plan_changes_an_object_twice() {
         ]
         .map(|t| t.replace("(none)", &Value::Null.to_string()))
     );
-    assert!(told[4].contains("RFC 1123"), "a namespace that only changes is there: {}", told[4]);
+    assert!(
+        reported[4].contains("RFC 1123"),
+        "a namespace that only changes is there: {}",
+        reported[4]
+    );
     // Objects that are deleted and declared again are planned as creations.
     bench.apply(&MODULE, map(&server, json!({"a": "1"})));
     let gone = json!({"host": server.url, "kind": "Namespace", "name": "shop", "state": "absent"});
-    let told = planned(&mut bench, &[gone, space("a"), map(&server, json!({"a": "1"}))]);
+    let reported = planned(&mut bench, &[gone, space("a"), map(&server, json!({"a": "1"}))]);
     assert!(
-        told[0].starts_with("Delete shop")
-            && told[1].starts_with("Create shop")
-            && told[2].starts_with("Create shop/web"),
-        "{told:?}"
+        reported[0].starts_with("Delete shop")
+            && reported[1].starts_with("Create shop")
+            && reported[2].starts_with("Create shop/web"),
+        "{reported:?}"
     );
     let look = json!({"host": server.url, "namespace": "shop", "kind": "ConfigMap", "name": "web"});
     assert!(matches!(
@@ -492,12 +496,15 @@ fn undeclared_secret_keys_are_removed() {
         server.get("/api/v1/namespaces/shop/secrets/sd").unwrap()["data"],
         json!({"a": "MQ=="})
     );
-    let said = bench.failure(&MODULE, secret(json!({"a": 98_765_432_101_u64})));
-    assert!(said.contains("`stringData.a` must be a string") && !said.contains("987"), "{said}");
+    let output = bench.failure(&MODULE, secret(json!({"a": 98_765_432_101_u64})));
+    assert!(
+        output.contains("`stringData.a` must be a string") && !output.contains("987"),
+        "{output}"
+    );
     let number = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "sd"}, "data": {"a": 98_765_432_101_u64}});
-    let said = bench
+    let output = bench
         .failure(&MODULE, json!({"host": server.url, "namespace": "shop", "definition": number}));
-    assert!(said.contains("expected string") && !said.contains("987"), "{said}");
+    assert!(output.contains("expected string") && !output.contains("987"), "{output}");
     let named = |data: Json| digest("Secret", "hs", &json!({"kind": "Secret", "stringData": data}));
     assert_ne!(named(json!({"a": "one"})), named(json!({"a": "two"})));
     let named = |data: &str| digest("ConfigMap", "hb", &json!({"binaryData": {"a": data}}));

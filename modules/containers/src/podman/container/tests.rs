@@ -63,28 +63,29 @@ fn newer_options_use_podman_syntax() {
         "detach": false, "debug": true,
     });
     let args = Args::parse("podman_container", Value::from_json(&given).as_map().unwrap()).unwrap();
-    let mut said: Vec<String> =
+    let mut output: Vec<String> =
         create(&args, "/srv/root", &[]).argv.iter().skip(4).map(ToString::to_string).collect();
-    assert_eq!(said.pop().as_deref(), Some("/srv/root"));
+    assert_eq!(output.pop().as_deref(), Some("/srv/root"));
     let expected = "--chrootdirs=/a --conmon-pidfile=/run/c --decryption-key=/key --gpus=all --group-entry=g:x:5: --health-startup-cmd=test -e /up \
             --health-startup-interval=2s --health-startup-retries=3 --health-startup-success=1 --health-startup-timeout=4s --init-path=/init --ip6=fd00::5 \
             --pidfile=/run/p --preserve-fd=4 --preserve-fd=5 --rdt-class=slow --rmi=true --rootfs=true --seccomp-policy=image --shm-size-systemd=1m \
             --subgidname=groups --subuidname=users --variant=v8";
-    assert_eq!(said.join(" "), expected);
+    assert_eq!(output.join(" "), expected);
 }
 
 #[test]
 fn container_gets_time_to_stop() {
     let mut bench = Bench::new();
     bench.program("podman", PODMAN);
-    let mut said = |args: serde_json::Value| {
+    let mut output = |args: serde_json::Value| {
         contract::test_support::returned(&bench.apply(&MODULE, args).0, "podman_actions")
     };
-    said(json!({"name": "web", "image": "nginx"}));
-    let restarted =
-        said(json!({"name": "web", "image": "nginx", "force_restart": true, "restart_time": "5"}));
+    output(json!({"name": "web", "image": "nginx"}));
+    let restarted = output(
+        json!({"name": "web", "image": "nginx", "force_restart": true, "restart_time": "5"}),
+    );
     assert_eq!(restarted, "['podman container restart --time=5 web']");
     let stopped =
-        said(json!({"name": "web", "image": "nginx", "state": "stopped", "stop_time": "7"}));
+        output(json!({"name": "web", "image": "nginx", "state": "stopped", "stop_time": "7"}));
     assert_eq!(stopped, "['podman container stop --time=7 web']");
 }

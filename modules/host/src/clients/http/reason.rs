@@ -93,14 +93,14 @@ mod tests {
 
     #[test]
     fn reason_phrases() {
-        for (input, heard) in [
+        for (input, received) in [
             ("HTTP/1.1 404 Nothing here\r\nServer: x\r\n", Some("Nothing here")),
             ("HTTP/1.0 200\r\n", Some("")),
             ("HTTP/1.1 100 Continue\r\n\r\n", None),
             ("HTTP/1.1 404 Noth", None),
             ("<html>\n", None),
         ] {
-            assert_eq!(parse_reason_phrase(input.as_bytes()).as_deref(), heard, "{input}");
+            assert_eq!(parse_reason_phrase(input.as_bytes()).as_deref(), received, "{input}");
         }
     }
 }

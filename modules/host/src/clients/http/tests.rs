@@ -14,8 +14,8 @@ fn passwords_are_removed_from_urls() {
 
 #[test]
 fn certificate_errors_use_openssl_wording() {
-    let said = "io: invalid peer certificate: certificate not valid for name \"a.example\"; certificate is only valid for DnsName(\"b.example\")";
-    let words = certificate_problem(said).unwrap();
+    let output = "io: invalid peer certificate: certificate not valid for name \"a.example\"; certificate is only valid for DnsName(\"b.example\")";
+    let words = certificate_problem(output).unwrap();
     assert!(words.starts_with("certificate verify failed: Hostname mismatch, certificate is not valid for 'a.example' ("), "{words}");
     let words = certificate_problem("invalid peer certificate: UnknownIssuer");
     assert_eq!(words.as_deref(), Some("certificate verify failed: UnknownIssuer"));

@@ -127,8 +127,8 @@ fn stalling_server_is_abandoned() {
     let mut session = Session::open("127.0.0.1", repeating_server(event, Duration::ZERO), None)
         .map_err(|t| t.to_string())
         .expect("a session");
-    let said = session.read("/a").map_err(|halt| format!("{halt:?}")).expect_err("no answer");
-    assert!(said.contains("the reply is not a valid ZooKeeper message"), "{said}");
+    let output = session.read("/a").map_err(|halt| format!("{halt:?}")).expect_err("no answer");
+    assert!(output.contains("the reply is not a valid ZooKeeper message"), "{output}");
 
     let stream =
         TcpStream::connect(("127.0.0.1", repeating_server(b"\0", Duration::from_millis(50))))

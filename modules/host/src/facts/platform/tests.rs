@@ -98,16 +98,16 @@ fn architectures() {
 
 #[test]
 fn capability_names() {
-    let said = |mask: &str| {
+    let output = |mask: &str| {
         let mut facts = Facts::default();
         capabilities(&mut facts, &format!("Name:\tx\nCapEff:\t{mask}\n"));
         let text = |name: &str| facts.get(name).map(Value::to_string).unwrap_or_default();
         format!("{} {}", text("system_capabilities"), text("system_capabilities_enforced"))
     };
-    assert_eq!(said("000001ffffffffff"), "[] False");
-    assert_eq!(said("000001fffeffffff"), "['ep cap_sys_resource-ep'] True");
-    assert_eq!(said("0000000000000000"), "[''] True");
-    assert_eq!(said("0000000000000001"), "['ep'] True");
+    assert_eq!(output("000001ffffffffff"), "[] False");
+    assert_eq!(output("000001fffeffffff"), "['ep cap_sys_resource-ep'] True");
+    assert_eq!(output("0000000000000000"), "[''] True");
+    assert_eq!(output("0000000000000001"), "['ep'] True");
     assert_eq!(
         iscsi_initiator_name("# x\nInitiatorName=iqn.1993-08.org.debian:01:a\n"),
         "iqn.1993-08.org.debian:01:a"

@@ -6,8 +6,8 @@ use crate::files::content::wanted::{
     AS_DECLARED, MAX_DISPLAYED_BYTES, Written, describe_by_digest, shown_bytes, shown_digest,
     shown_path,
 };
-use crate::files::foresight::expected::PartialContentDiff;
 use crate::files::perform::{Step, StepAction};
+use crate::files::prediction::expected::PartialContentDiff;
 use crate::files::{Content, Desired, FileKind, Files, Stat};
 use crate::formats::digest;
 use crate::large_content::MAX_IN_MEMORY_BYTES;

@@ -307,7 +307,7 @@ impl Packages<'_> {
                     .versions
                     .iter()
                     .filter(|v| spec.accepts(v))
-                    .max_by(|a, b| crate::packages::others::compare(a, b))
+                    .max_by(|a, b| crate::packages::other_managers::compare(a, b))
                     .cloned(),
                 _ => known.candidate,
             };

@@ -1,7 +1,7 @@
 //! The relationships that a package version declares. See deb-control(5) and chapter 7 of the
 //! Debian Policy.
 
-use crate::packages::others::compare;
+use crate::packages::other_managers::compare;
 use std::cmp::Ordering;
 
 /// The sections of metapackages (`APT::Never-MarkAuto-Sections`, as set by Debian and Ubuntu).

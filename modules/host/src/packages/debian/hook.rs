@@ -94,11 +94,11 @@ mod tests {
             )
         };
         let installed = Installed::parse(&["dpkg", "lib", "clock"].map(there).concat());
-        let told = "clock 1 amd64 none > - - none **REMOVE**\ngone 4 all none > - - none **REMOVE**\n\
+        let reported = "clock 1 amd64 none > - - none **REMOVE**\ngone 4 all none > - - none **REMOVE**\n\
             lib 1 amd64 same < 1:2 amd64 same /var/cache/apt/archives/lib_1%3a2_amd64.deb\nlib - - none < 1:2 i386 same /srv/lib.deb\n\
             shop - - none < 3 all none /srv/my packages/shop.deb\nshop - - none < 3 all none **CONFIGURE**\n\n";
         assert_eq!(
-            to_simulation_format(told, &installed),
+            to_simulation_format(reported, &installed),
             "Remv clock [1]\nRemv gone\nInst lib [1] (1:2)\nInst lib:i386 (1:2)\nInst shop (3)\nConf shop (3)\n"
         );
     }

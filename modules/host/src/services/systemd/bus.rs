@@ -274,13 +274,13 @@ mod tests {
     fn serve(socket: &Path, answers: Vec<(u8, Vec<u8>)>) -> std::thread::JoinHandle<()> {
         let listener = std::os::unix::net::UnixListener::bind(socket).unwrap();
         std::thread::spawn(move || {
-            let (mut stream, mut heard) = (listener.accept().unwrap().0, [0; 512]);
-            let greeting = stream.read(&mut heard).unwrap();
-            assert!(heard[..greeting].starts_with(b"\0AUTH EXTERNAL 3"), "{heard:?}");
+            let (mut stream, mut received) = (listener.accept().unwrap().0, [0; 512]);
+            let greeting = stream.read(&mut received).unwrap();
+            assert!(received[..greeting].starts_with(b"\0AUTH EXTERNAL 3"), "{received:?}");
             stream.write_all(b"OK 0123\r\n").unwrap();
             for (kind, body) in answers {
-                let length = stream.read(&mut heard).unwrap();
-                assert!(heard[..length].starts_with(b"l\x01"), "a call");
+                let length = stream.read(&mut received).unwrap();
+                assert!(received[..length].starts_with(b"l\x01"), "a call");
                 stream.write_all(&[answer(4, b"a signal"), answer(kind, &body)].concat()).unwrap();
             }
         })
@@ -305,14 +305,17 @@ mod tests {
             &private,
             vec![word("active"), (METHOD_RETURN, number), (ERROR, vec![]), (METHOD_RETURN, list)],
         );
-        let told = read_properties_at(
+        let reported = read_properties_at(
             None,
             &private,
             (&unit("a.service"), "Unit"),
             &["ActiveState", "Number", "None", "List"],
         )
         .unwrap();
-        assert_eq!(told.properties.values().collect::<Vec<_>>(), ["active", "7", "", "/a /run/b"]);
+        assert_eq!(
+            reported.properties.values().collect::<Vec<_>>(),
+            ["active", "7", "", "/a /run/b"]
+        );
         systemd.join().unwrap();
     }
 
@@ -327,10 +330,10 @@ mod tests {
             let folder = tempfile::tempdir().unwrap();
             let [bus, private] = ["bus", "private"].map(|name| folder.path().join(name));
             let _servers = (serve(&bus, answers), serve(&private, vec![word("A"), word("B")]));
-            let told =
+            let reported =
                 read_properties_at(Some(&bus), &private, (MANAGER, "Manager"), &["One", "Two"])
                     .unwrap();
-            assert_eq!(told.properties.values().collect::<Vec<_>>(), expected);
+            assert_eq!(reported.properties.values().collect::<Vec<_>>(), expected);
         }
     }
 

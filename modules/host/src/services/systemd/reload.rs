@@ -345,9 +345,9 @@ mod tests {
             let t = rustix::time::clock_gettime(rustix::time::ClockId::Monotonic);
             t.tv_sec as f64 + t.tv_nsec as f64 / 1e9
         };
-        let manager = |told: f64| {
+        let manager = |reported: f64| {
             let text = format!(
-                "UnitsLoadTimestamp=@{told}\nUnitsLoadTimestampMonotonic={}",
+                "UnitsLoadTimestamp=@{reported}\nUnitsLoadTimestampMonotonic={}",
                 ((uptime - 0.01) * 1e6) as u64
             );
             last_reload_time(&Unit::parse(&text))

@@ -36,7 +36,7 @@ fn plan_does_not_load_large_content() {
         json!({"dest": "/scratch/again", "src": "/scratch/much", "remote_src": true}),
     );
     assert!(
-        matches!(later.result, Err(ModuleError::Unknown(why)) if why.contains("only apply sends"))
+        matches!(later.result, Err(ModuleError::Unknown(why)) if why.contains("too large to upload"))
     );
     let (outcome, changes) = bench.assert_converges(&MODULE, args);
     assert_eq!(changes[0].fields[1].after.to_string(), format!("blake3:{blob} (9437184 bytes)"));

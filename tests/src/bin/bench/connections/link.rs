@@ -75,9 +75,9 @@ pub(crate) fn measure(
                 let output = command.output()?;
                 let seconds = started.elapsed().as_secs_f64();
                 if !output.status.success() {
-                    let said = String::from_utf8_lossy(&output.stdout).into_owned()
+                    let printed = String::from_utf8_lossy(&output.stdout).into_owned()
                         + &String::from_utf8_lossy(&output.stderr);
-                    return Err(format!("{name} failed:\n{said}").into());
+                    return Err(format!("{name} failed:\n{printed}").into());
                 }
                 note(&format!("{} ms", delay.as_millis()), name, seconds);
                 times.push(seconds);

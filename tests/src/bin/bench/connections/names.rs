@@ -54,8 +54,8 @@ pub(crate) fn measure(count: usize, names: usize, rounds: usize) -> Result<Vec<R
             &FORKS.to_string(),
             "-i",
         ]);
-        let (seconds, said) = run(plan.arg(&inventory).arg(&playbook), &home)?;
-        let used = said
+        let (seconds, output) = run(plan.arg(&inventory).arg(&playbook), &home)?;
+        let used = output
             .lines()
             .find_map(|line| line.strip_suffix(" KiB at most"))
             .and_then(|kib| kib.trim().parse::<f64>().ok());
@@ -132,10 +132,10 @@ fn run(command: &mut Command, home: &Path) -> Result<(f64, String), Failure> {
     let start = Instant::now();
     let output =
         command.env("HOME", home).env_remove("XDG_RUNTIME_DIR").stdin(Stdio::null()).output()?;
-    let said = String::from_utf8_lossy(&output.stdout).into_owned()
+    let printed = String::from_utf8_lossy(&output.stdout).into_owned()
         + &String::from_utf8_lossy(&output.stderr);
     match output.status.success() {
-        true => Ok((start.elapsed().as_secs_f64(), said)),
-        false => Err(format!("{command:?} failed:\n{said}").into()),
+        true => Ok((start.elapsed().as_secs_f64(), printed)),
+        false => Err(format!("{command:?} failed:\n{printed}").into()),
     }
 }

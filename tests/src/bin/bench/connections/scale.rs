@@ -88,9 +88,9 @@ pub(crate) fn time(
     folder: &Path,
     arguments: &[&str],
 ) -> Result<(f64, f64), Failure> {
-    let said = folder.join("time");
+    let printed = folder.join("time");
     let mut command = Command::new("/usr/bin/time");
-    command.args(["-f", "%M", "-o"]).arg(&said).arg(engine);
+    command.args(["-f", "%M", "-o"]).arg(&printed).arg(engine);
     command.args(arguments).current_dir(folder).env("HOME", folder).stdin(Stdio::null());
     let started = Instant::now();
     let output = command.output()?;
@@ -98,5 +98,5 @@ pub(crate) fn time(
     if !output.status.success() {
         return Err(format!("engine failed:\n{}", String::from_utf8_lossy(&output.stderr)).into());
     }
-    Ok((seconds, fs::read_to_string(said)?.lines().last().unwrap_or_default().trim().parse()?))
+    Ok((seconds, fs::read_to_string(printed)?.lines().last().unwrap_or_default().trim().parse()?))
 }

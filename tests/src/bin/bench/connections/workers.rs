@@ -148,13 +148,13 @@ fn fleets(hosts: usize, workers: usize) -> Result<Vec<Row>, Failure> {
 
 /// Runs a plan and returns the controller's CPU seconds and its peak memory in KiB.
 fn plan(desk: &Path, ssh: &Path, bus: &Bus) -> Result<(f64, f64), Failure> {
-    let said = desk.join("time");
+    let output = desk.join("time");
     let mut line = Command::new("/usr/bin/time");
-    line.args(["-f", "%U %S %M", "-o"]).arg(&said).arg(built("engine"));
+    line.args(["-f", "%U %S %M", "-o"]).arg(&output).arg(built("engine"));
     line.args(["plan", "--bus", &bus.url(), "-i", "hosts.yaml", "site.yaml", "-e"]);
     run(line.arg(format!("ansible_ssh_executable={}", ssh.display())).current_dir(desk), bus)?;
-    let said = std::fs::read_to_string(said)?;
-    let figures: Vec<f64> = said
+    let output = std::fs::read_to_string(output)?;
+    let figures: Vec<f64> = output
         .lines()
         .last()
         .unwrap_or_default()
@@ -163,7 +163,7 @@ fn plan(desk: &Path, ssh: &Path, bus: &Bus) -> Result<(f64, f64), Failure> {
         .collect();
     match figures[..] {
         [user, system, memory] => Ok((user + system, memory)),
-        _ => Err(format!("`time` says {said}").into()),
+        _ => Err(format!("`time` says {output}").into()),
     }
 }
 

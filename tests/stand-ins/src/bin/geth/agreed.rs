@@ -203,16 +203,16 @@ mod tests {
     #[test]
     fn invalid_operations_are_refused() {
         let agreed = Agreed::new(&[enode(1)], "0x0").unwrap();
-        let said = |change| agreed.checked(change).unwrap_err();
-        assert_eq!(said(add(1)), "node with this enode has already been added to the cluster: 1");
+        let output = |change| agreed.checked(change).unwrap_err();
+        assert_eq!(output(add(1)), "node with this enode has already been added to the cluster: 1");
         let there = enode(2).replace("10.0.0.2", "10.0.0.1");
         assert_eq!(
-            said(Change::Add { raft_id: 0, enode: there, learner: false }),
+            output(Change::Add { raft_id: 0, enode: there, learner: false }),
             "the address of 1 is the same: remove it first"
         );
-        assert_eq!(said(Change::Promote { raft_id: 1 }), "1 is no learner of the cluster");
-        assert_eq!(said(Change::Remove { raft_id: 7 }), "7 is not in the cluster");
-        assert_eq!(said(Change::Remove { raft_id: 1 }), "1 is the last one");
+        assert_eq!(output(Change::Promote { raft_id: 1 }), "1 is no learner of the cluster");
+        assert_eq!(output(Change::Remove { raft_id: 7 }), "7 is not in the cluster");
+        assert_eq!(output(Change::Remove { raft_id: 1 }), "1 is the last one");
     }
 
     #[test]

@@ -144,17 +144,17 @@ fn proxy_request(
     let nodes = lock(session).children(&Kind::Server(kind.clone()).folder(name.trim()))?;
     let count = nodes.len().max(1);
     let from = turn.fetch_add(1, Ordering::Relaxed);
-    let mut said = format!("{}\n", json!({"error": "no server is alive"}));
+    let mut output = format!("{}\n", json!({"error": "no server is alive"}));
     // A registered server may already be dead, so fall through to the next one.
     for node in (0..nodes.len()).map(|i| &nodes[(from + i) % count]) {
         let Ok(mut server) = dial(&node.replace('_', ":")) else { continue };
         let mut answer = String::new();
         if server.read_to_string(&mut answer).is_ok() {
-            said = answer;
+            output = answer;
             break;
         }
     }
-    stream.write_all(said.as_bytes()).map_err(io)
+    stream.write_all(output.as_bytes()).map_err(io)
 }
 
 /// Returns the host's first IPv4 address that is not loopback, which Jubatus registers by default.

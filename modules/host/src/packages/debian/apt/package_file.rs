@@ -79,7 +79,8 @@ impl Packages<'_> {
             return Ok(None);
         }
         if let Some(newer) = installed.filter(|installed_version| {
-            !downgrade && crate::packages::others::compare(installed_version, version).is_gt()
+            !downgrade
+                && crate::packages::other_managers::compare(installed_version, version).is_gt()
         }) {
             let hint = format!(
                 "{name} {newer} is installed and the file has {version}; to downgrade, set `allow_downgrade: true`"

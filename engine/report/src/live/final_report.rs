@@ -1,8 +1,8 @@
 //! The final report of a run: failures grouped by cause, and totals per host.
 
 use super::indent_lines;
-use crate::alike::normalize_for_grouping;
 use crate::plan::text::names;
+use crate::similar_messages::normalize_for_grouping;
 use host::formats::shell::quoted;
 use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::Kind;

@@ -1,6 +1,6 @@
 //! Predicts file operations in a plan without performing them.
 
+pub(super) mod assumptions;
+pub(super) mod directory_cache;
 pub(super) mod expected;
-pub(super) mod passage;
 pub(super) mod permitted;
-pub(super) mod supposed;

@@ -526,7 +526,7 @@ mod tests {
 
     #[test]
     fn parses_zypper_dry_run() {
-        let said = r#"<?xml version='1.0'?>
+        let output = r#"<?xml version='1.0'?>
 <stream>
 <install-summary download-size="9" space-usage-diff="1" packages-to-change="4">
 <to-upgrade><solvable type="package" name="curl" edition="8.2-1" arch="x86_64" edition-old="8.0-1" arch-old="x86_64" summary="Gets"/>
@@ -536,7 +536,7 @@ More about it.</solvable></to-install>
 <to-remove><solvable type="package" name="libold" edition="0-9" arch="x86_64"/></to-remove>
 </install-summary>
 </stream>"#;
-        let steps = parse_zypper_summary(said).into_iter().map(|step| {
+        let steps = parse_zypper_summary(output).into_iter().map(|step| {
             (step.name, step.before.unwrap_or_default(), step.after.unwrap_or_default())
         });
         let wanted = [("curl", "8.0-1", "8.2-1"), ("libnew", "", "1-1"), ("libold", "0-9", "")];

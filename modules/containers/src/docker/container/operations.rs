@@ -2,7 +2,7 @@
 
 use super::super::compare::{Shape, Strictness};
 use super::super::{api_minor, is_image_id, json_at, value};
-use super::kept::CarriedOver;
+use super::inherited::CarriedOver;
 use super::networks::NetworkChanges;
 use super::options::Setting;
 use super::run::{ContainerTask, full_name};

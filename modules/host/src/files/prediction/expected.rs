@@ -229,8 +229,8 @@ impl Files<'_> {
             .map(|creator| Origin { by: creator.to_owned(), is_partly_known: false })
     }
 
-    /// Returns the step's change with its old values marked unknown if `by` may have created the
-    /// path, and records in the overlay what stays uncertain. Must be called after the step is
+    /// Returns the step's change with its old values marked unknown if `creator` may have created
+    /// the path, and records in the overlay what stays uncertain. Must be called after the step is
     /// stored there.
     pub(in crate::files) fn with_unknown_old_values(
         &mut self,

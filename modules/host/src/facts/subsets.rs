@@ -110,7 +110,7 @@ mod tests {
             (Subset::Network, "default_ipv4"),
             (Subset::Virtual, "virtualization_type"),
         ];
-        for (names, told) in [
+        for (names, reported) in [
             (
                 "all",
                 "date_time distribution env hostname pkg_mgr mounts memtotal_mb default_ipv4 virtualization_type",
@@ -148,7 +148,7 @@ mod tests {
                 .iter()
                 .filter(|(group, fact)| groups.contains(group) && choice.holds(*group, fact))
                 .map(|(_, fact)| *fact);
-            assert_eq!(held.collect::<Vec<_>>().join(" "), told, "{names:?}");
+            assert_eq!(held.collect::<Vec<_>>().join(" "), reported, "{names:?}");
         }
         assert!(Choice::of(&["!dat_time".to_owned()]).is_err());
     }

@@ -333,7 +333,7 @@ mod tests {
     #[test]
     fn paths_that_control_login_access() {
         let change = |action, kind: &str, name: &str| Change::new(action, kind, name);
-        for (change, told) in [
+        for (change, reported) in [
             (change(Action::Update, "file", "/etc/ssh/sshd_config"), true),
             (change(Action::Create, "file", "/etc/sudoers.d/ops"), true),
             (change(Action::Update, "file", "/etc/ssh/ssh_config"), false),
@@ -403,7 +403,7 @@ mod tests {
             (change(Action::Run, "command", "ip route del default"), true),
             (change(Action::Run, "command", "firewall-cmd --list-all"), false),
         ] {
-            assert_eq!(may_lock_out(&change), told, "{change:?}");
+            assert_eq!(may_lock_out(&change), reported, "{change:?}");
         }
         assert!(
             may_decide("rm /etc/sudoers.d/ops")

@@ -159,10 +159,10 @@ mod tests {
                 ("ansible_system", "Linux"),
             ]
         };
-        let mut told: Map =
+        let mut reported: Map =
             facts().into_iter().map(|(name, value)| (text(name), text(value))).collect();
-        rewrite_user_facts("deploy", Some("/home/deploy"), &mut told);
-        let fact = |name: &str| told.get(name).cloned().unwrap_or_default();
+        rewrite_user_facts("deploy", Some("/home/deploy"), &mut reported);
+        let fact = |name: &str| reported.get(name).cloned().unwrap_or_default();
         assert_eq!(
             [fact("ansible_user_id"), fact("ansible_user_dir"), fact("ansible_system")],
             ["deploy", "/home/deploy", "Linux"].map(text)

@@ -2,7 +2,7 @@
 //! as long for one package as for twenty.
 
 use super::apt::{is_missing, is_refused};
-use super::joint::{BatchTransaction, MAX_BATCH_PACKAGES, is_bare_name, not_upgraded};
+use super::batch_transaction::{BatchTransaction, MAX_BATCH_PACKAGES, is_bare_name, not_upgraded};
 use crate::packages::Packages;
 use crate::packages::spec::Spec;
 use crate::{Command, Output};

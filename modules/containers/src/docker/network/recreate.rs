@@ -1,7 +1,7 @@
 //! Recreates a network. Names are unique, so the old network must be deleted first. If the new one
 //! cannot be created, the old one is restored with all its containers.
 
-use super::super::container::kept::endpoint_settings;
+use super::super::container::inherited::endpoint_settings;
 use super::super::{json_at, to_string_map};
 use super::Args;
 use host::Host;

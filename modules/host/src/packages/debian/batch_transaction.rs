@@ -10,7 +10,7 @@ use super::apt::untranslated_locale;
 use super::control::{Control, Dependency, Relation};
 use super::dpkg::{Installed, parse_simulation};
 use crate::Command;
-use crate::packages::others::compare;
+use crate::packages::other_managers::compare;
 use crate::packages::{Packages, Step};
 use protocol::outcome::ModuleError;
 use std::collections::{BTreeSet, HashMap, HashSet};

@@ -13,7 +13,7 @@ const PARAGRAPHS: &str = "Package: shop\nVersion: 2.0\nDepends: libx (>= 1), lib
 /// Builds a transaction on a host with the installed packages `there`, each given as
 /// `name version`.
 pub(in crate::packages) fn joint(
-    said: &str,
+    output: &str,
     shown: &str,
     requested: &[&str],
     there: &[&str],
@@ -25,7 +25,11 @@ pub(in crate::packages) fn joint(
         .collect();
     let mut joint = BatchTransaction {
         recommends: true,
-        ..BatchTransaction::parse(said, requested, &Installed { versions, ..Installed::default() })
+        ..BatchTransaction::parse(
+            output,
+            requested,
+            &Installed { versions, ..Installed::default() },
+        )
     };
     joint.load_relationships(shown.split("\n\n"));
     joint.discard_if_unexplained();
@@ -125,11 +129,11 @@ fn upgrades_and_removals_belong_to_the_task_that_causes_them() {
 
 #[test]
 fn package_stays_if_its_dependency_is_replaced() {
-    let said = "Remv a [1]\nRemv b [1]\nRemv tls [1]\nInst a64 (2 s [all])\nInst b64 (2 s [all])\nInst c (2 s [all])\nInst one (1 s [all])\n\
+    let output = "Remv a [1]\nRemv b [1]\nRemv tls [1]\nInst a64 (2 s [all])\nInst b64 (2 s [all])\nInst c (2 s [all])\nInst one (1 s [all])\n\
         Inst two (1 s [all])\n";
     let shown = "Package: tls\nVersion: 1\nDepends: b\n\nPackage: one\nVersion: 1\nDepends: c, a64\n\nPackage: c\nVersion: 2\nDepends: b64\n\n\
         Package: a64\nVersion: 2\nBreaks: a, b (<< 2)\n\nPackage: b64\nVersion: 2\nProvides: b (= 2)\n\nPackage: two\nVersion: 1\nBreaks: tls\n";
-    let joint = joint(said, shown, &["one", "two"], &["a 1", "b 1", "tls 1"]);
+    let joint = joint(output, shown, &["one", "two"], &["a 1", "b 1", "tls 1"]);
     assert_eq!(share(&joint, "one", &[]).as_deref(), Some("a b a64 b64 c one"));
 }
 

@@ -182,7 +182,7 @@ impl Packages<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::packages::debian::joint::tests::joint;
+    use crate::packages::debian::batch_transaction::tests::joint;
 
     /// Returns sample `apt-cache showpkg` output.
     fn showpkg_output() -> String {
@@ -214,7 +214,7 @@ mod tests {
     /// Returns true if the share of `own`, which has these control fields, is certain in a
     /// transaction that also installs `others`, `editor` and `qt`.
     fn is_certain(fields: &str, others: &[&str]) -> bool {
-        let said: String = ["own", "editor", "qt"]
+        let output: String = ["own", "editor", "qt"]
             .iter()
             .chain(others)
             .map(|name| format!("Inst {name} (1 s [all])\n"))
@@ -225,7 +225,7 @@ mod tests {
         );
         let joint = BatchTransaction {
             offers: parse_offers(&showpkg_output()),
-            ..joint(&said, &paragraphs, &["editor", "own"], &[])
+            ..joint(&output, &paragraphs, &["editor", "own"], &[])
         };
         let share = joint.share_of(&["own"], |_| false).expect("a share");
         joint.is_share_independent(&["own"], &share, |_| false)
@@ -250,11 +250,11 @@ mod tests {
     #[test]
     fn a_removal_is_certain_only_if_no_other_task_needs_it() {
         let is_certain = |of_other: &str| {
-            let said = "Remv plugin [1]\nInst own (1 s [all])\nInst other (1 s [all])\n";
+            let output = "Remv plugin [1]\nInst own (1 s [all])\nInst other (1 s [all])\n";
             let paragraphs = format!(
                 "Package: own\nVersion: 1\nBreaks: plugin (<< 2)\n\nPackage: other\nVersion: 1\n{of_other}"
             );
-            let joint = joint(said, &paragraphs, &["own", "other"], &["plugin 1"]);
+            let joint = joint(output, &paragraphs, &["own", "other"], &["plugin 1"]);
             joint.is_share_independent(
                 &["own"],
                 &joint.share_of(&["own"], |_| false).expect("a share"),

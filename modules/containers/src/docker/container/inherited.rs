@@ -6,7 +6,7 @@ use super::super::{json_at, suboption, text};
 use super::Args;
 use super::comparisons::Comparisons;
 use super::networks::Wanted;
-use super::others::{self, ContainerLookup};
+use super::references::{self, ContainerLookup};
 use host::Host;
 use host::clients::docker::{Engine, escaped};
 use protocol::outcome::ModuleError;
@@ -199,7 +199,7 @@ fn task_mount_targets(
     }
     for other in args.volumes_from.iter().flatten() {
         if let ContainerLookup::Exists(other) | ContainerLookup::Planned(other) =
-            others::find(other.split(':').next().unwrap_or_default(), engine, host)?
+            references::find(other.split(':').next().unwrap_or_default(), engine, host)?
         {
             let mounts = json_at(&other, "Mounts").as_array().cloned().unwrap_or_default();
             targets.extend(
