@@ -33,6 +33,7 @@ module! {
 
 const LOCALE_GEN_FILE: &str = "/etc/locale.gen";
 const SUPPORTED_LOCALES_FILE: &str = "/usr/share/i18n/SUPPORTED";
+const CUSTOM_LOCALES_FILE: &str = "/usr/local/share/i18n/SUPPORTED";
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.assume_file_exists();
@@ -41,23 +42,21 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     {
         return Err(host.missing_program("locale-gen", "install the package `locales`"));
     }
-    let known = String::from_utf8_lossy(
-        &host.files().read(Path::new(SUPPORTED_LOCALES_FILE))?.unwrap_or_default(),
-    )
-    .into_owned();
+    let mut known = read_list(host, SUPPORTED_LOCALES_FILE)?;
     let mut existing = host.lines(Path::new(LOCALE_GEN_FILE))?;
     let file = existing.whole();
-    let unsupported: Vec<&str> = args
-        .name
-        .iter()
-        .filter(|name| {
-            find_locale_line(name, &known).or_else(|| find_locale_line(name, &file)).is_none()
-        })
-        .map(String::as_str)
-        .collect();
+    let is_missing = |name: &str, known: &str| {
+        find_locale_line(name, known).or_else(|| find_locale_line(name, &file)).is_none()
+    };
+    // Read the custom list only if needed, because a plan may not know whether it exists.
+    if args.name.iter().any(|name| is_missing(name, &known)) && !host.is_guessing() {
+        known += &read_list(host, CUSTOM_LOCALES_FILE)?;
+    }
+    let unsupported: Vec<&str> =
+        args.name.iter().filter(|name| is_missing(name, &known)).map(String::as_str).collect();
     if !unsupported.is_empty() && !host.is_guessing() {
         return Err(Failure::new(format!(
-            "The following locales are not available on your system: {}",
+            "The following locales you have entered are not available on your system: {}",
             unsupported.join(", ")
         ))
         .into());
@@ -102,6 +101,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         )?;
     }
     Ok(Outcome::new().with("mechanism", "debian"))
+}
+
+/// Reads a list of locales, which is empty if the file is missing, and ends it with a newline.
+fn read_list(host: &mut Host, path: &str) -> Result<String, ModuleError> {
+    let bytes = host.files().read(Path::new(path))?.unwrap_or_default();
+    Ok(format!("{}\n", String::from_utf8_lossy(&bytes)))
 }
 
 /// Returns the `NAME CHARSET` line for a locale from a locale list, whether or not it is commented
