@@ -192,14 +192,16 @@ fn install(root: &Path, packages: &[&str]) -> Result<(), Error> {
     call("chmod", &["755", &refuse.to_string_lossy()])?;
     let script = "debian=$1 pypi=$2
         apt-get -q update && apt-get -q -y --no-install-recommends -o Dpkg::Options::=--force-unsafe-io install $debian || exit
-        [ -z \"$pypi\" ] || python3 -m pip install -q --break-system-packages --no-deps --no-index /wheels/*";
+        [ -z \"$pypi\" ] || python3 -m pip install -q --break-system-packages --no-deps --ignore-requires-python --no-index /wheels/*";
     let (pypi, debian): (Vec<&str>, Vec<&str>) =
         packages.iter().partition(|package| package.contains("=="));
     let wheels = root.join("wheels");
     if !pypi.is_empty() {
-        // Download outside the chroot, which may not be configured to reach the index.
+        // Download outside the chroot, which may not be configured to reach the index. The
+        // `ansible` package requires a newer Python than its collections do.
         let to = wheels.to_string_lossy();
-        let words = ["-m", "pip", "download", "-q", "--no-deps", "-d", &to];
+        let words =
+            ["-m", "pip", "download", "-q", "--no-deps", "--ignore-requires-python", "-d", &to];
         call("python3", &words.into_iter().chain(pypi.iter().copied()).collect::<Vec<_>>())?;
     }
     let mut apt = Command::new("chroot");

@@ -37,6 +37,8 @@ ANSIBLE_FORCE_HANDLERS=true ANSIBLE_HOST_PATTERN_MISMATCH=error ANSIBLE_DEPRECAT
 ANSIBLE_RETRY_FILES_ENABLED=false ANSIBLE_DEVEL_WARNING=false ANSIBLE_ROLES_PATH=/conf/test/integration/targets \
 ANSIBLE_TEST_PYTHON_INTERPRETER=/usr/bin/python3 ANSIBLE_TEST_PYTHON_VERSION=3.11 ANSIBLE_TEST_CI= OUTPUT_DIR=/conf/out \
 INVENTORY_PATH=/conf/test/integration/inventory LANG=C.UTF-8 TERM=dumb PAGER=cat HOME=/root USER=root LOGNAME=root SHELL=/bin/bash
+# Hosts have no network, so pip must accept the packages that their image has.
+export PIP_NO_INDEX=1 PIP_BREAK_SYSTEM_PACKAGES=1
 export PATH=/conf/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 const INVENTORY: &str = "[testgroup]\ntesthost ansible_connection=local ansible_pipelining=yes ansible_python_interpreter=/usr/bin/python3\n";

@@ -16,10 +16,10 @@ use std::time::{Duration, Instant};
 
 /// The source distributions on PyPI: ansible-core, and Ansible with its collections.
 const CORE: &str = "ansible-core==2.21.5";
-const COLLECTIONS: &str = "ansible==12.3.0";
+const COLLECTIONS: &str = "ansible==14.5.0";
 
 /// The newest ansible-core that supports the hosts' Python. It is installed only for collection
-/// targets.
+/// targets. It is older than the one that `COLLECTIONS` ships with, but those collections support it.
 const INSTALLED: &str = "ansible-core==2.19.14";
 
 /// Packages that the targets use on their host, including Python for some of their checks. engine
@@ -374,8 +374,8 @@ fn attempt(host: &Hosts, target: &Target, cli: &Cli) -> Result<Outcome, Failure>
     let has_pip = target.packages.iter().any(|package| package == "python3-pip");
     let pip = if has_pip { "export PIP_NO_INDEX=1 PIP_BREAK_SYSTEM_PACKAGES=1; " } else { "" };
     let output = host.run(0, &format!(". /conf/env; {pip}{{ {line}; }} 2>&1"))?;
-    let said = String::from_utf8_lossy(&output.stdout).into_owned();
-    let lines: Vec<&str> = said.lines().collect();
+    let printed = String::from_utf8_lossy(&output.stdout).into_owned();
+    let lines: Vec<&str> = printed.lines().collect();
     let broken = if all { broken(&lines) } else { Vec::new() };
     let passed = output.status.success() && conf.join("done").exists() && broken.is_empty();
     let at = failed_at(&lines).unwrap_or(lines.len().saturating_sub(1));
