@@ -24,7 +24,7 @@ pub enum CopyMode {
     /// Use the source's mode.
     Preserve,
     /// Use this mode.
-    Explicit(Mode),
+    Exactly(Mode),
 }
 
 impl FromValue for CopyMode {
@@ -33,7 +33,7 @@ impl FromValue for CopyMode {
     fn from_value(value: &Value) -> Result<Self, String> {
         match value.as_str() {
             Some("preserve") => Ok(CopyMode::Preserve),
-            _ => Mode::from_value(value).map(CopyMode::Explicit),
+            _ => Mode::from_value(value).map(CopyMode::Exactly),
         }
     }
     fn blank() -> Self {
@@ -289,7 +289,7 @@ fn directory_attributes(args: &Args) -> Desired {
 /// `mode: preserve`.
 fn file_attributes(args: &Args, original: Option<Mode>) -> Desired {
     let mode = match &args.mode {
-        Some(CopyMode::Explicit(mode)) => Some(mode.clone()),
+        Some(CopyMode::Exactly(mode)) => Some(mode.clone()),
         Some(CopyMode::Preserve) => original,
         None => None,
     };
