@@ -80,6 +80,28 @@ fn tasks_share_an_interpreter_but_not_its_state() {
 }
 
 #[test]
+fn a_fork_finishes_the_work_that_is_left_at_exit() {
+    let write = "pathlib.Path('out').write_text('done')";
+    for code in [
+        "file = open('out', 'w'); file.write('done')".to_owned(),
+        format!("import atexit; atexit.register(lambda: {write})"),
+        format!("import threading; threading.Timer(0.2, lambda: {write}).start()"),
+        "fd = os.open('out', os.O_WRONLY | os.O_CREAT); \
+         last = type('Last', (), dict(__del__=lambda _, write=os.write, fd=fd: write(fd, b'done')))()"
+            .to_owned(),
+        "import ctypes; c = ctypes.CDLL(None); c.fopen.restype = ctypes.c_void_p; \
+         c.fputs(b'done', ctypes.c_void_p(c.fopen(b'out', b'w')))"
+            .to_owned(),
+    ] {
+        for options in ["", " --lockstep"] {
+            let project = project(&format!("\n    - python: {{code: \"import pathlib; {code}\"}}\n"));
+            apply(&project, options);
+            assert_eq!(project.lines("out"), ["done"], "{code}{options}");
+        }
+    }
+}
+
+#[test]
 fn the_environment_applies_from_the_start_of_python() {
     let project = project(
         r#"

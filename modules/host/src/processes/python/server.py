@@ -1,7 +1,7 @@
 """Imports the module library once, then forks for each task. `fork_server.rs` describes the protocol.
 
-Only `ansible.module_utils.basic` is imported here. Modules, their other imports and their arguments are
-loaded after the fork, so one task cannot affect the next. This file must run on Python 3.6.
+Only `ansible.module_utils.basic` and what it always needs are imported here. Modules, their other imports and
+their arguments are loaded after the fork, so one task cannot affect the next. This file must run on Python 3.6.
 """
 
 # Python 3.6 has no `from __future__ import annotations`.
@@ -34,6 +34,11 @@ SYSTEM_FILES = (
     "/usr/lib/locale/locale-archive",
 )
 NUMBER = struct.Struct(">i")
+# Since ansible-core 2.19, `basic` imports these when any module reads its arguments and prints its result.
+JSON_PROFILES = "ansible.module_utils._internal._json._profiles"
+LEGACY_PROFILES = ("_module_legacy_c2m", "_module_legacy_m2c")
+# Extension modules of the standard library that only compute, and so have nothing to release or flush at exit.
+PURE_EXTENSIONS = {"_csv", "_decimal", "_elementtree", "_heapq", "_pickle", "_string", "binascii", "pyexpat", "unicodedata"}
 
 
 class Job(NamedTuple):
@@ -228,7 +233,7 @@ def serve(control: socket.socket, libraries: Libraries) -> Job:
 
 
 def run(job: Job, basic: Any) -> None:
-    """Runs a module as the main program. Python then exits normally, and so flushes the module's files."""
+    """Runs a module as the main program."""
     # Python 3.6 does not reseed after a fork.
     if "random" in sys.modules and not hasattr(os, "register_at_fork"):
         sys.modules["random"].seed()
@@ -247,16 +252,38 @@ def run(job: Job, basic: Any) -> None:
         sys.exit(1)
 
 
-class InheritedModules:
-    """Keeps Python from destroying the server's modules when a fork exits, which copies most of their memory."""
+class Shutdown:
+    """Shortens the exit of a fork. Destroying the interpreter copies most of the server's memory."""
 
     def __init__(self) -> None:
-        self.modules: Dict[str, types.ModuleType] = {}
-        # The collector ignores frozen objects, so this cycle is never freed.
+        self.inherited: Dict[str, types.ModuleType] = {}
+        self.exit_code: object = None
+        # Exit handlers run in reverse order, so ours is last unless `site` has registered one.
+        self.is_last_handler = getattr(atexit, "_ncallbacks", lambda: None)() == 0
+        atexit.register(self.finish)
+        # The collector ignores frozen objects, so this cycle keeps the inherited modules from being freed.
         self.cycle = self
 
-    def forget(self) -> None:
-        for name in self.modules.keys() - {"__main__", "builtins", "sys"}:
+    def has_pending_cleanup(self) -> bool:
+        """Returns true if destroying the module's objects may have an effect, such as flushing an unclosed file."""
+        for name in sys.modules.keys() - self.inherited.keys() - PURE_EXTENSIONS:
+            # The collector does not know all objects of an extension module.
+            if not str(getattr(sys.modules[name], "__file__", "")).endswith(".py"):
+                return True
+        # This omits the server's objects, which are frozen.
+        classes = set(map(type, gc.get_objects()))
+        return any(hasattr(cls, "__del__") for cls in classes)
+
+    def finish(self) -> None:
+        """Runs after the module's threads and exit handlers have finished."""
+        if self.is_last_handler and self.exit_code == 0 and not self.has_pending_cleanup():
+            for stream in (sys.stdout, sys.stderr, sys.__stdout__, sys.__stderr__):
+                if stream and not getattr(stream, "closed", False):
+                    stream.flush()
+            # With ctypes, the module may have used the C library's buffers and exit handlers.
+            c_library = getattr(sys.modules.get("ctypes"), "pythonapi", None)
+            getattr(c_library, "exit", os._exit)(0)
+        for name in self.inherited.keys() - {"__main__", "builtins", "sys"}:
             sys.modules.pop(name, None)
 
 
@@ -265,20 +292,26 @@ def main() -> None:
     # A wrapper may choose another interpreter or environment each time it runs.
     if not os.path.samefile(next(filter(os.path.isfile, interpreter_candidates(python))), sys.executable):
         sys.exit(1)
-    inherited = InheritedModules()
-    # Exit handlers run in reverse order, so this one is last.
-    atexit.register(inherited.forget)
+    shutdown = Shutdown()
     libraries = Libraries()
     libraries.open([library])
     sys.path.insert(0, library)
     sys.meta_path.insert(0, libraries)
     basic = importlib.import_module("ansible.module_utils.basic")
+    for profile in LEGACY_PROFILES if JSON_PROFILES in sys.modules else ():
+        name = f"{JSON_PROFILES}.{profile}"
+        if libraries.find_spec(name, sys.modules[JSON_PROFILES].__path__):
+            importlib.import_module(name)
     # Buffered output would be repeated by every fork.
     sys.stdout.flush()
     control = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM, 0, os.dup(0))
     control.sendall(b"".join(os.fsencode(path) + b"\0" for path in state_sources(python, library)) + b"\0")
-    inherited.modules.update(sys.modules)
-    run(serve(control, libraries), basic)
+    shutdown.inherited.update(sys.modules)
+    try:
+        run(serve(control, libraries), basic)
+    except SystemExit as exited:
+        shutdown.exit_code = exited.code
+        raise
 
 
 # The bytecode format can change between any two builds of Python.
