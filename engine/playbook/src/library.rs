@@ -296,8 +296,13 @@ fn loaded_module_dirs() -> Vec<PathBuf> {
 
 /// Finds the module `name` in a directory: a file with that name and any extension, or none.
 fn find_module_file(folder: &Path, name: &str) -> Option<PathBuf> {
-    let mut candidates: Vec<PathBuf> =
-        std::fs::read_dir(folder).ok()?.flatten().map(|entry| entry.path()).collect();
+    // A collection can have hundreds of modules, so rule out most of them cheaply.
+    let mut candidates: Vec<PathBuf> = std::fs::read_dir(folder)
+        .ok()?
+        .flatten()
+        .filter(|entry| entry.file_name().as_encoded_bytes().starts_with(name.as_bytes()))
+        .map(|entry| entry.path())
+        .collect();
     candidates.retain(|path| {
         let extension = path
             .extension()
@@ -350,13 +355,16 @@ pub fn action_among(name: &str, collections: &[String]) -> Option<Plugin> {
     let name = name.strip_prefix(ACTION_OVERRIDE_PREFIX).unwrap_or(name);
     // An installed Ansible never overrides a built-in action.
     let is_built_in = known_module(name);
-    let find = |name: &str| match !is_built_in && name.split('.').count() > 2 {
+    let is_qualified = |name: &str| name.split('.').count() > 2;
+    let find = |name: &str| match !is_built_in && is_qualified(name) {
         true => routes::action(name),
         false => plugins::find(plugins::Kind::Action, name, is_built_in).ok().flatten(),
     };
     let find_in_searched_collections =
         || collections.iter().find_map(|collection| find(&format!("{collection}.{name}")));
-    let find_moved = || if is_built_in { None } else { find(redirects::moved(name)?) };
+    // The table of moved modules is slow to load, and has only short names.
+    let find_moved =
+        || if is_built_in || is_qualified(name) { None } else { find(redirects::moved(name)?) };
     find(name).or_else(find_in_searched_collections).or_else(find_moved)
 }
 
