@@ -463,7 +463,8 @@ fn serial(
         }
         (None, Some(content), None) => (certificate_serial(content.as_bytes())?, false),
         (None, None, Some(number)) => {
-            (number.clone(), args.serial_numbers == Serials::HexOctets && number.as_int().is_none())
+            let is_integer = number.as_int().is_some() || number.as_big_integer().is_some();
+            (number.clone(), args.serial_numbers == Serials::HexOctets && !is_integer)
         }
         (None, None, None) => {
             return Err(invalid_entry(

@@ -34,7 +34,7 @@ arguments! {
 module! {
     name: "x509_certificate_info", collection: "community.crypto", aliases: ["openssl_certificate_info"], effects: Local, foresight: Reads,
     doc: "Returns the fields of a certificate, including its subject, validity period, public key \
-          and key usage. Numbers larger than 64 bits are returned as decimal strings.",
+          and key usage.",
     examples: [r#"{"path": "/etc/ssl/www.crt", "valid_at": {"next_week": "+1w"}}"#],
 }
 

@@ -30,7 +30,7 @@ arguments! {
 module! {
     name: "x509_crl_info", collection: "community.crypto", aliases: [], effects: Local, foresight: Reads,
     doc: "Returns the contents of a certificate revocation list: which certificates were revoked, \
-          when and why. Numbers larger than 64 bits are returned as decimal strings.",
+          when and why.",
     examples: [r#"{"path": "/etc/ssl/revoked.crl", "list_revoked_certificates": false}"#],
 }
 

@@ -30,7 +30,7 @@ module! {
     name: "openssl_csr_info", collection: "community.crypto", aliases: [], effects: Local, foresight: Reads,
     doc: "Returns the fields of a certificate signing request, and fails if its signature is \
           invalid. `signature_valid` is null if the signature cannot be checked, as with DSA keys \
-          and the curve P-521. Numbers larger than 64 bits are returned as decimal strings.",
+          and the curve P-521.",
     examples: [r#"{"path": "/etc/ssl/www.csr"}"#],
 }
 

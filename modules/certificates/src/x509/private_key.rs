@@ -29,8 +29,7 @@ arguments! {
 
 module! {
     name: "openssl_privatekey_info", collection: "community.crypto", aliases: [], effects: Local, foresight: Reads,
-    doc: "Returns the type and parameters of a private key. Numbers larger than 64 bits are \
-          returned as decimal strings.",
+    doc: "Returns the type and parameters of a private key.",
     examples: [r#"{"path": "/etc/ssl/www.key"}"#],
 }
 

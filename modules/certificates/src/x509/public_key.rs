@@ -21,8 +21,7 @@ arguments! {
 
 module! {
     name: "openssl_publickey_info", collection: "community.crypto", aliases: [], effects: Local, foresight: Reads,
-    doc: "Returns the type and parameters of a public key. Numbers larger than 64 bits are \
-          returned as decimal strings.",
+    doc: "Returns the type and parameters of a public key.",
     examples: [r#"{"path": "/etc/ssl/www.pub"}"#],
 }
 

@@ -135,8 +135,7 @@ pub(crate) fn pem(label: &str, der: &[u8]) -> String {
     format!("-----BEGIN {label}-----\n{lines}-----END {label}-----\n")
 }
 
-/// Converts an unsigned big-endian integer to a value: an integer if it fits `i64`, otherwise a
-/// string of its decimal digits.
+/// Converts an unsigned big-endian integer to a value. The integer can have any size.
 pub(crate) fn number(bytes: &[u8]) -> Value {
     // Extract nine digits at a time: a remainder that small fits in a `u64` together with a 32-bit
     // word.
@@ -157,7 +156,7 @@ pub(crate) fn number(bytes: &[u8]) -> Value {
     }
     let mut text = parts.pop().unwrap_or_default().to_string();
     text.extend(parts.iter().rev().map(|part| format!("{part:09}")));
-    text.parse().map_or_else(|_| Value::from(text), Value::Int)
+    Value::integer(&text).unwrap_or_else(|| Value::from(text))
 }
 
 /// Returns the bit length of an unsigned big-endian integer.
@@ -191,10 +190,13 @@ mod tests {
     fn numbers_and_names() {
         assert_eq!(number(&[0, 0x30, 0x39]), Value::Int(12345));
         assert_eq!(number(&[]), Value::Int(0));
-        assert_eq!(number(&[1, 0, 0, 0, 0, 0, 0, 0, 0]), Value::str("18446744073709551616"));
         assert_eq!(
-            number(&[0x36, 0x35, 0xc9, 0xad, 0xc5, 0xde, 0xa0, 0, 0]),
-            Value::str("1000000000000000000000")
+            number(&[1, 0, 0, 0, 0, 0, 0, 0, 0]).as_big_integer(),
+            Some("18446744073709551616")
+        );
+        assert_eq!(
+            number(&[0x36, 0x35, 0xc9, 0xad, 0xc5, 0xde, 0xa0, 0, 0]).as_big_integer(),
+            Some("1000000000000000000000")
         );
         assert_eq!((bit_length(&[0, 1, 0]), bit_length(&[0]), bit_length(&[0x80])), (9, 0, 8));
         let oid = |content| Element { tag: OID, content, whole: &[] }.oid();
