@@ -1271,9 +1271,6 @@
   keys: ["*.mode", "host"]
   reason: For a file with an ACL, engine preserves the group's permissions, but not the ACL.
 - module: "ansible.posix.authorized_key"
-  keys: ["*.key"]
-  reason: engine omits the trailing newline.
-- module: "ansible.posix.authorized_key"
   table: links
   keys: ["*"]
   reason: Ansible reads and writes the target of a user's symlink in their home, which exposes root-only files to them; engine refuses.

@@ -181,7 +181,15 @@ macro_rules! module {
     (@given $given:ident) => { $given };
     // The module's values become lines, or parts of a line.
     (@given $given:ident Lines) => { &$crate::host::files::edit::lines::without_final_newlines($given) };
-    (name: $name:literal, collection: $collection:literal, aliases: [$($alias:literal),* $(,)?], effects: $effects:ident, $(foresight: $foresight:ident,)? $(tells_facts: $tells:literal,)? $(values: $values:ident,)? $(one_of: [$($one:literal),* $(,)?],)? $(traits: [$($traits:tt)*],)? doc: $doc:expr, examples: [$($example:expr),* $(,)?] $(,)?) => {
+    // The same, but one argument keeps its final newline.
+    (@given $given:ident Lines $verbatim:literal) => { &{
+        let mut trimmed = $crate::host::files::edit::lines::without_final_newlines($given);
+        if let Some(value) = $given.get($verbatim) {
+            trimmed.insert($crate::protocol::value::Value::str($verbatim), value.clone());
+        }
+        trimmed
+    } };
+    (name: $name:literal, collection: $collection:literal, aliases: [$($alias:literal),* $(,)?], effects: $effects:ident, $(foresight: $foresight:ident,)? $(tells_facts: $tells:literal,)? $(values: $values:ident $(except $verbatim:literal)?,)? $(one_of: [$($one:literal),* $(,)?],)? $(traits: [$($traits:tt)*],)? doc: $doc:expr, examples: [$($example:expr),* $(,)?] $(,)?) => {
         /// What the core needs to know about the module.
         pub const MODULE_TRAITS: $crate::host::traits::ModuleTraits = $crate::host::module_traits![$($($traits)*)?];
 
@@ -198,7 +206,7 @@ macro_rules! module {
             arguments: <Args as $crate::protocol::arguments::Arguments>::declared,
             check: |given| $crate::module::read_one_of::<Args>($name, given, &[$($($one),*)?]).map(|_| ()),
             converge: |given, host| {
-                let given = $crate::module!(@given given $($values)?);
+                let given = $crate::module!(@given given $($values $($verbatim)?)?);
                 $crate::module::converge_with_one_of::<Args>($name, given, &[$($($one),*)?], host, converge)
             },
         };

@@ -48,7 +48,7 @@ arguments! {
 module! {
     name: "authorized_key", collection: "ansible.posix", aliases: [], effects: Local,
     foresight: Edits,
-    values: Lines,
+    values: Lines except "key",
     traits: [writes_companion_files, removal_argument = Some(("state", "absent"))],
     doc: "Manages the SSH keys that can log in as a user. Comments in the file are preserved, and \
           so are other keys unless `exclusive` is set.",
@@ -65,7 +65,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let is_address =
         ["http://", "https://", "file://"].iter().any(|scheme| args.key.starts_with(scheme));
     let given = match is_address {
-        true => encoding::lossless(&host.download_from(&args.key, args.validate_certs)?),
+        true => encoding::lossless(&host.download_from(args.key.trim_end(), args.validate_certs)?),
         false => args.key.to_string(),
     };
     let lines = given.lines().map(str::trim).filter(|l| !l.is_empty() && !l.starts_with('#'));
@@ -91,7 +91,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         && (is_address || args.exclusive && existing.texts().any(|line| Key::parse(line).is_some()))
     {
         let from = if is_address {
-            format!("what is at {} holds", without_password(&args.key))
+            format!("what is at {} holds", without_password(args.key.trim_end()))
         } else {
             "argument `key` of `authorized_key` holds".into()
         };
@@ -377,6 +377,19 @@ mod tests {
             bench.assert_converges(&MODULE, given);
             assert_eq!(bench.path("link").is_symlink(), follow);
             assert_eq!(bench.read("real").unwrap().contains("BBB"), follow);
+        }
+    }
+
+    #[test]
+    fn returns_the_key_as_given() {
+        let mut bench = contract::test_support::Bench::new();
+        bench.write("me.pub", "ssh-rsa AAA me\n");
+        let url = format!("file://{}\n", bench.path("me.pub").display());
+        for key in ["ssh-rsa AAA me\n", url.as_str()] {
+            let given = serde_json::json!({"user": "root\n", "path": "/scratch/k", "key": key, "manage_dir": false});
+            let (outcome, _) = bench.apply(&MODULE, given);
+            assert_eq!(contract::test_support::returned(&outcome, "key"), key);
+            assert_eq!(bench.read("k").as_deref(), Some("ssh-rsa AAA me\n"));
         }
     }
 }
