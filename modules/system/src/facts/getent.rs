@@ -16,7 +16,7 @@ arguments! {
         key: Option<String>,
         /// If true, fail if the key is not found.
         fail_key: bool = true,
-        /// The name service to query, e.g. `files`.
+        /// The name service to query, e.g. `files`. Requires glibc.
         service: Option<String>,
         /// The field separator. Defaults to `:` or whitespace, depending on the database.
         split: Option<String>,
@@ -42,9 +42,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let mut argv = vec!["getent".to_string()];
     argv.extend(args.service.iter().flat_map(|s| ["-s".to_string(), s.clone()]));
-    argv.extend(["--".into(), args.database.clone()]);
+    // Alpine's getent would read `--` as the database. No argument can start with a dash.
+    argv.push(args.database.clone());
     argv.extend(args.key.clone());
     let output = host.query(&Command::new(argv))?;
+    // Only glibc's getent accepts options.
+    if let Some(service) = &args.service
+        && !output.success()
+        && !host.query(&Command::new(["getent", "--version"]))?.success()
+    {
+        let message = format!("Specifying service `{service}` not supported on this platform.");
+        return Err(Failure::new(message).hint("remove `service`, which requires glibc").into());
+    }
     let key = args.key.as_deref().unwrap_or_default();
     let name = format!("getent_{}", args.database);
     let mut found = parse_entries(&output.text(), &args.database, args.split.as_deref());
@@ -219,5 +228,18 @@ mod tests {
     fn empty_separator_does_not_split_fields() {
         let message = Bench::new().failure(&MODULE, json!({"database": "group", "split": ""}));
         assert_eq!(message, "Invalid split value. The value must be a non-empty string");
+    }
+
+    #[test]
+    fn supports_a_getent_without_options() {
+        let mut bench = Bench::new();
+        bench.program("bin/getent", "#!/bin/sh\n[ \"$1\" = group ] && echo wheel:x:10:\n");
+        let (outcome, _) = bench.apply(&MODULE, json!({"database": "group"}));
+        assert_eq!(
+            contract::test_support::returned(&outcome, "ansible_facts"),
+            "{'getent_group': {'wheel': ['x', '10', '']}}"
+        );
+        let message = bench.failure(&MODULE, json!({"database": "group", "service": "files"}));
+        assert!(message.contains("`files` not supported"), "{message}");
     }
 }
