@@ -1,5 +1,6 @@
 //! Creates, modifies and removes users.
 
+mod busybox;
 mod differences;
 
 use super::{
@@ -131,7 +132,14 @@ impl Accounts<'_> {
             lines::field(text, |c| c == ':')?;
         }
         self.host.declare(USER, name, false);
+        let is_busybox = busybox::is_busybox_host();
+        if is_busybox && let Some(shell) = &desired.shell {
+            self.warn_if_shell_is_unlisted(shell)?;
+        }
         let Some(user) = self.user(name)? else { return self.create_user(name, desired) };
+        let locked =
+            if is_busybox { busybox::desired_lock(&user, desired) } else { desired.locked };
+        let desired = &DesiredUser { locked, ..desired.clone() };
         if desired.uid.is_some_and(|uid| uid != user.entry.uid) {
             self.require_unused_id(USER, name, desired.uid, desired.non_unique)?;
         }
@@ -174,7 +182,7 @@ impl Accounts<'_> {
         differences: &[Difference],
     ) -> Result<(), ModuleError> {
         let name = user.entry.name.as_str();
-        if !has_program("usermod") {
+        if !has_program("usermod") && differences.iter().any(|d| d.tool != ChangeTool::Password) {
             return Err(Failure::new(format!(
                 "cannot change the user {name}: this host has no usermod"
             ))
