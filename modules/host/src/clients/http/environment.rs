@@ -15,10 +15,10 @@ fn variable(request: &Request, name: &str) -> Option<String> {
 /// Returns the request's own proxy, or else the environment's if `use_proxy` is set.
 ///
 /// # Errors
-/// Fails if the request's own proxy is invalid, because the request must not bypass it.
+/// Fails if the proxy is invalid, because the request must not bypass it.
 pub(super) fn proxy(request: &Request, uri: &Uri) -> Result<Option<ureq::Proxy>, String> {
     let Some(proxy_url) = &request.proxy else {
-        return Ok(if request.use_proxy { proxy_from_environment(request, uri) } else { None });
+        return if request.use_proxy { proxy_from_environment(request, uri) } else { Ok(None) };
     };
     let proxy = ureq::Proxy::new(proxy_url)
         .ok()
@@ -29,16 +29,26 @@ pub(super) fn proxy(request: &Request, uri: &Uri) -> Result<Option<ureq::Proxy>,
 }
 
 /// Returns the environment's proxy for the URL's scheme, unless `no_proxy` matches its host.
-fn proxy_from_environment(request: &Request, uri: &Uri) -> Option<ureq::Proxy> {
+fn proxy_from_environment(request: &Request, uri: &Uri) -> Result<Option<ureq::Proxy>, String> {
     let variable_any_case = |name: &str| {
         variable(request, &name.to_lowercase()).or_else(|| variable(request, &name.to_uppercase()))
     };
-    let address = variable_any_case(&format!("{}_proxy", uri.scheme_str()?))
-        .or_else(|| variable_any_case("all_proxy"))?;
-    let port = uri.port_u16().unwrap_or(if uri.scheme_str() == Some("https") { 443 } else { 80 });
+    let Some(scheme) = uri.scheme_str() else { return Ok(None) };
+    let port = uri.port_u16().unwrap_or(if scheme == "https" { 443 } else { 80 });
     let bypasses_proxy = variable_any_case("no_proxy")
         .is_some_and(|list| matches_no_proxy(&list, uri.host().unwrap_or_default(), port));
-    if bypasses_proxy { None } else { ureq::Proxy::new(&address).ok() }
+    if bypasses_proxy {
+        return Ok(None);
+    }
+    let name = format!("{scheme}_proxy");
+    let Some(url) = variable_any_case(&name) else {
+        // Ansible does not use `all_proxy`, so an invalid value must not fail the request.
+        return Ok(variable_any_case("all_proxy").and_then(|url| ureq::Proxy::new(&url).ok()));
+    };
+    // The message omits the value: a password cannot be reliably removed from a malformed URL.
+    ureq::Proxy::new(&url)
+        .map(Some)
+        .map_err(|_| format!("the environment variable {name} is not a valid proxy URL"))
 }
 
 /// Returns true if a list in `no_proxy` format matches the host, or this port on the host.
@@ -162,5 +172,21 @@ mod tests {
         for url in ["http://h.example/", "http://a.lan/", "http://[::1]/"] {
             assert_eq!(asks(url, &ports).as_deref(), Some("p.example"), "{url}");
         }
+    }
+
+    #[test]
+    fn invalid_proxy_is_not_bypassed() {
+        let is_proxied = |no_proxy: &str| {
+            let pairs = [("http_proxy", "bad://me:pw@p.example"), ("no_proxy", no_proxy)];
+            let environment =
+                pairs.iter().map(|(n, v)| ((*n).to_owned(), (*v).to_owned())).collect();
+            let request = Request { environment, ..Request::get("http://h.example/") };
+            proxy(&request, &request.url.parse().unwrap()).map(|proxy| proxy.is_some())
+        };
+        assert_eq!(
+            is_proxied("other.example").unwrap_err(),
+            "the environment variable http_proxy is not a valid proxy URL"
+        );
+        assert_eq!(is_proxied("h.example"), Ok(false));
     }
 }
