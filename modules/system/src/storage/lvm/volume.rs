@@ -190,13 +190,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Resolves devices to the names that LVM uses, keeping any extent range, as in `/dev/sdb:0-99`.
 fn resolve_devices(names: &[String], host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let resolve_device = |name: &String, host: &mut Host| {
-        let (path, extent_ranges) = name
-            .split_once(':')
-            .map_or((name.as_str(), None), |(path, extent_ranges)| (path, Some(extent_ranges)));
+        // Names in `/dev/disk/by-path` and `/dev/disk/by-id` can end like an extent range, so use
+        // the longest prefix that exists.
+        let mut path = name.as_str();
+        while let Some((prefix, range)) = path.rsplit_once(':')
+            && path.starts_with('/')
+            && range.bytes().all(|byte| byte.is_ascii_digit() || b"-+".contains(&byte))
+            && !host.is_planned_device(path)
+            && host.files().stat_followed(std::path::Path::new(path))?.is_none()
+        {
+            path = prefix;
+        }
+        let extent_ranges = &name[path.len()..];
         // Anything other than a path is an LVM tag, which selects the devices that have it.
         let path =
             if path.starts_with('/') { canonical_device(path, host)? } else { path.to_string() };
-        Ok(extent_ranges.map_or(path.clone(), |extent_ranges| format!("{path}:{extent_ranges}")))
+        Ok(format!("{path}{extent_ranges}"))
     };
     names.iter().map(|name| resolve_device(name, host)).collect()
 }
@@ -511,5 +520,21 @@ mod tests {
             ]
         );
         assert_eq!(numeric_field(&rows[0], 1), 54_525_952);
+    }
+
+    #[test]
+    fn device_names_can_contain_colons() {
+        let mut bench = contract::test_support::Bench::new();
+        bench.write("sdb", "");
+        let (device, link) = (bench.path("sdb"), bench.path("pci-0000:00:10.0-scsi-0:0:1:0"));
+        std::os::unix::fs::symlink(&device, &link).unwrap();
+        bench.host.begin(true, Vec::new());
+        for ranges in ["", ":0-99", ":0-9:20+5"] {
+            let names = [format!("{}{ranges}", link.display())];
+            assert_eq!(
+                resolve_devices(&names, &mut bench.host).unwrap(),
+                [format!("{}{ranges}", device.display())]
+            );
+        }
     }
 }
