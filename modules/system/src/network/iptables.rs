@@ -362,7 +362,12 @@ fn flush(args: &Args, program: &str, host: &mut Host) -> Result<(), ModuleError>
     let name = format!("{program} -t {} {}", args.table.word(), chain_args.join(""));
     let query_command = command(args, program, &[&["-S"], chain_args.as_slice()].concat(), &[]);
     let observe = |host: &mut Host| {
-        let output = host.query(&query_command)?.text();
+        let mut output = host.query(&query_command)?;
+        // In a plan, an earlier task may still create the chain.
+        if host.is_live() {
+            output = output.require("cannot list the rules to flush")?;
+        }
+        let output = output.text();
         Ok(Value::from(
             output.lines().filter(|l| l.starts_with("-A")).map(str::to_string).collect::<Vec<_>>(),
         ))
@@ -643,5 +648,13 @@ mod tests {
                 .failure(&MODULE, json!({"chain": "INPUT", "tcp_flags": flags, "jump": "DROP"}));
             assert!(message.starts_with("`tcp_flags` needs `flags`"), "{message}");
         }
+    }
+
+    #[test]
+    fn flush_fails_if_the_rules_cannot_be_listed() {
+        let mut bench = contract::test_support::Bench::new();
+        bench.program("bin/iptables", "#!/bin/sh\necho 'Permission denied' >&2\nexit 4\n");
+        let message = bench.failure(&MODULE, json!({"chain": "SHOP", "flush": true}));
+        assert!(message.contains("cannot list the rules to flush"), "{message}");
     }
 }
