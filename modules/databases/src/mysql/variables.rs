@@ -30,15 +30,23 @@ module! {
     examples: [r#"{"variable": "max_connections", "value": "200"}"#],
 }
 
+/// The resource kind of a variable's value on the running server.
+const RUNNING_KIND: &str = "database variable";
+/// The overlay's resource kind for a variable's value after a restart.
+const PERSISTED_KIND: &str = "persisted database variable";
+
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let name = &args.variable;
     if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || "_.".contains(c)) {
         return Err(ModuleError::failed(format!("invalid variable name \"{name}\"")));
     }
     let client = args.login(PLAIN_MODE.to_string(), false).open(host)?;
-    let read = |host: &mut Host| {
-        let (sql, column) = match args.mode {
-            Mode::PersistOnly => (
+    let read = |kind: &str, host: &mut Host| {
+        if let Some(planned) = host.remembered(kind, name) {
+            return Ok(planned.as_str().map(str::to_owned));
+        }
+        let (sql, column) = match kind {
+            PERSISTED_KIND => (
                 format!(
                     "SELECT VARIABLE_VALUE FROM performance_schema.persisted_variables WHERE VARIABLE_NAME={}",
                     literal(name)
@@ -52,10 +60,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             tables.first().and_then(|t: &Table| t.rows.first()?.get(column)?.1.clone()),
         )
     };
-    let current = match host.remembered("database variable", name) {
-        Some(known) => Some(known.to_string()),
-        None => read(host)?,
-    };
+    let running = read(RUNNING_KIND, host)?;
+    let current =
+        if args.mode == Mode::PersistOnly { read(PERSISTED_KIND, host)? } else { running.clone() };
     if current.is_none() && args.mode != Mode::PersistOnly {
         return Err(Failure::new(format!("Variable not available \"{name}\"")).into());
     }
@@ -64,7 +71,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(Outcome::new().with("msg", current));
     };
     let outcome = Outcome::new();
-    if current.as_deref().is_some_and(|current| is_equivalent(current, wanted)) {
+    let is_wanted = |value: Option<&str>| value.is_some_and(|value| is_equivalent(value, wanted));
+    // With `persist`, the running value and the persisted value must both match.
+    let compared = if args.mode == Mode::Persist && is_wanted(current.as_deref()) {
+        read(PERSISTED_KIND, host)?
+    } else {
+        current.clone()
+    };
+    if is_wanted(compared.as_deref()) {
         return Ok(outcome.with("msg", "Variable is already set to requested value."));
     }
     let scope = match args.mode {
@@ -78,12 +92,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         "SET {scope} {name_of} = {}",
         if is_numeric { wanted.clone() } else { literal(wanted) }
     );
-    let change = Change::new(Action::Update, "database variable", name.as_str()).field(
+    let change = Change::new(Action::Update, RUNNING_KIND, name.as_str()).field(
         "value",
-        current.clone(),
+        compared,
         wanted.as_str(),
     );
-    host.perform_change(change, Value::str(wanted), |host| {
+    if args.mode != Mode::Global {
+        host.set_planned_state(PERSISTED_KIND, name, Value::str(wanted));
+    }
+    let new_running =
+        if args.mode == Mode::PersistOnly { Value::from(running) } else { Value::str(wanted) };
+    host.perform_change(change, new_running, |host| {
         client
             .execute(&format!("{sql};"), None, host)?
             .map(|o| o.require("the server rejected the statement"))
@@ -120,5 +139,22 @@ mod tests {
                 && is_equivalent("utf8", "utf8")
         );
         assert!(!is_equivalent("ON", "0") && !is_equivalent("a", "b") && !is_equivalent("2", "3"));
+    }
+
+    #[test]
+    fn persist_compares_the_running_and_the_persisted_value() {
+        for (running, persisted, changes) in [(200, 200, 0), (200, 100, 1), (100, 200, 1)] {
+            let mut bench = contract::test_support::Bench::new();
+            let script = format!(
+                "#!/bin/sh\n\
+                 case $(cat) in *persisted_variables*) v={persisted};; *) v={running};; esac\n\
+                 echo \"<resultset><row><field>$v</field><field>$v</field></row></resultset>\"\n"
+            );
+            bench.program("bin/mariadb", script);
+            let args = serde_json::json!({"variable": "max_connections", "value": "200", "mode": "persist"});
+            assert_eq!(bench.plan(&MODULE, args.clone()).changes.len(), changes);
+            assert!(bench.plan(&MODULE, args.clone()).changes.is_empty(), "already planned");
+            assert_eq!(bench.apply(&MODULE, args).1.len(), changes);
+        }
     }
 }
