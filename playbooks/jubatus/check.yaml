@@ -12,7 +12,7 @@
   hosts: jubatus
   gather_facts: false
   tasks:
-    - name: Check who is registered
+    - name: Check the registrations
       include_role:
         name: jubatus
         tasks_from: check

@@ -3,7 +3,7 @@
   hosts: zookeeper
   gather_facts: false
   tasks:
-    - name: Tell where the servers are
+    - name: Determine the servers' addresses
       include_role:
         name: zookeeper
         tasks_from: seat
@@ -12,7 +12,7 @@
   hosts: jubatus
   gather_facts: false
   tasks:
-    - name: Tell who is registered
+    - name: Show the registered processes
       include_role:
         name: jubatus
         tasks_from: status

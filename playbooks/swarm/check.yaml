@@ -4,7 +4,7 @@
   become: true
   gather_facts: false
   tasks:
-    - name: Check each part
+    - name: Check each component
       include_role:
         name: "{{ item }}"
         tasks_from: check

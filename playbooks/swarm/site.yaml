@@ -16,7 +16,7 @@
           | list | length > 0
 
     # Leaving the swarm stops the host's containers, which depend on all other components.
-    - name: Remove the parts
+    - name: Remove the components
       include_role:
         name: "{{ item }}"
         tasks_from: absent
@@ -38,7 +38,7 @@
         name: stack
         tasks_from: resolve
       when: cluster_state | default('present') == 'present' and stack_compose_files | default([]) | length > 0
-    - name: Know where packages come from
+    - name: Configure the package repositories
       include_role:
         name: cluster
         tasks_from: repositories

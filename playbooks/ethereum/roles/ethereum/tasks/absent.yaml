@@ -9,7 +9,7 @@
     state: closed
   when: ethereum_firewall
 
-- name: Remove the node's folder with its keys and its chain, and the client
+- name: Remove the node's directory, keys, chain and client
   file:
     path: "{{ item }}"
     state: absent

@@ -19,7 +19,7 @@
   register: ethereum_newest
   changed_when: false
 
-- name: Wait until every node has it, and others after it
+- name: Wait until every node is three blocks past the newest block
   uri:
     url: "{{ ethereum_rpc }}"
     method: POST
@@ -31,7 +31,7 @@
   delay: 1
   changed_when: false
 
-- name: Read the first block and that one
+- name: Read the genesis block and the block to compare
   uri:
     url: "{{ ethereum_rpc }}"
     method: POST
@@ -41,7 +41,7 @@
   changed_when: false
   loop: [0, "{{ ethereum_settled }}"]
 
-- name: Check that all nodes have the same
+- name: Check that all nodes have the same blocks
   assert:
     that: ethereum_in_run | map('extract', hostvars, ['ethereum_blocks', 'results', item]) | map(attribute='json.result.hash') | unique | list | length == 1
     fail_msg: "{{ ['the nodes have different genesis files', 'the nodes are on different chains'][item] }}"

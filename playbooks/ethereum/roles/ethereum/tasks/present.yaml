@@ -1,7 +1,7 @@
 - name: Check that there is a client to install
   assert:
     that: ethereum_client | length > 0
-    fail_msg: set ethereum_client to an archive of this machine; README.md tells how to make it
+    fail_msg: set ethereum_client to an archive on the controller; README.md explains how to build it
     quiet: true
 
 - name: List the nodes that are not in this run
@@ -18,7 +18,7 @@
   when: ethereum_nodejs | length > 0
 
 # Minimal RHEL installations lack this package.
-- name: Install what unpacks the client
+- name: Install tar
   package:
     name: tar
 
@@ -30,7 +30,7 @@
     create_home: false
     shell: /usr/sbin/nologin
 
-- name: Create the node's folder
+- name: Create the node's directory
   file:
     path: "{{ ethereum_home }}"
     state: directory
@@ -38,7 +38,7 @@
     group: "{{ ethereum_user }}"
     mode: "0750"
 
-- name: Create the client's folder
+- name: Create the client's directory
   file:
     path: "{{ ethereum_path }}"
     state: directory
@@ -51,24 +51,24 @@
     mode: "0644"
   register: ethereum_copied
 
-- name: Read which one is unpacked
+- name: Read the checksum of the unpacked client
   slurp:
     path: "{{ ethereum_path }}/unpacked"
   register: ethereum_unpacked
   failed_when: false
 
 # `unarchive` would list each of the client's thousands of files.
-- name: Unpack it # noqa: command-instead-of-module
+- name: Unpack the client # noqa: command-instead-of-module
   command: tar --extract --gzip --no-same-owner --recursive-unlink --file {{ ethereum_path }}/client.tar.gz --directory {{ ethereum_path }}
   when: ethereum_unpacked.content | default('') | b64decode != ethereum_copied.checksum
 
-- name: Remember which one is unpacked
+- name: Record the checksum of the unpacked client
   copy:
     content: "{{ ethereum_copied.checksum }}"
     dest: "{{ ethereum_path }}/unpacked"
     mode: "0644"
 
-- name: Install what the client lacks
+- name: Install the key generator and the client patches
   copy:
     src: "{{ item }}"
     dest: "{{ ethereum_path }}/{{ item }}"
@@ -86,7 +86,7 @@
   no_log: true
   when: ethereum_account | length > 0
 
-- name: Look whether the node has its keys
+- name: Check whether the node has its keys
   stat:
     path: "{{ ethereum_home }}/node.json"
   register: ethereum_keys
@@ -95,28 +95,28 @@
   command: runuser -u {{ ethereum_user }} -- node {{ ethereum_path }}/keys.js {{ ethereum_home }} {{ ethereum_chain }}
   when: ethereum_given is changed or not ethereum_keys.stat.exists
 
-- name: Read what others know the node by
+- name: Read the node's identity
   slurp:
     path: "{{ ethereum_home }}/node.json"
   register: ethereum_known
 
-- name: Look for the genesis that the chain began with
+- name: Check for an existing genesis
   stat:
     path: "{{ ethereum_home }}/genesis.json"
   register: ethereum_genesis_file
 
-- name: Read it
+- name: Read the existing genesis
   slurp:
     path: "{{ ethereum_home }}/genesis.json"
   register: ethereum_genesis
   when: ethereum_genesis_file.stat.exists
 
-- name: Tell the others who this node is
+- name: Record the node's identity and enode
   set_fact:
     ethereum_node: "{{ ethereum_known.content | b64decode | from_json }}"
     ethereum_enode: enode://{{ (ethereum_known.content | b64decode | from_json).id }}@{{ ethereum_address }}:{{ ethereum_p2p_port }}
 
-- name: Tell them what it puts into the genesis
+- name: Record the node's genesis entries
   set_fact:
     ethereum_sealer: "{{ ethereum_node.address[2:] if ethereum_signer else '' }}"
     ethereum_part:
@@ -156,22 +156,22 @@
     mode: "0644"
   when: ethereum_kept | length > 0
 
-- name: Read who seals
+- name: Read the signers from the genesis
   slurp:
     path: "{{ ethereum_home }}/genesis.json"
   register: ethereum_began
 
 # A signer cannot seal again until half of the signers have sealed a block.
-- name: Check that more than half of those who seal are there
+- name: Check that more than half of the signers are present
   assert:
     that: >-
       ethereum_nodes | map(attribute='ethereum_node.address') | map('regex_replace', '^0x', '') | select('in', ethereum_sealers)
       | list | length * 2 > ethereum_sealers_count | float
-    fail_msg: half of the accounts that seal this chain are lost, so it stands still; give their keys back as ethereum_account
+    fail_msg: half of the accounts that seal this chain are lost, so the chain has stalled; restore their keys with ethereum_account
     quiet: true
 
 # A running node rereads the peer list periodically.
-- name: List the peers
+- name: Write the peer list
   copy:
     content: "{{ ethereum_peers | map('regex_replace', '$', '\n') | join }}"
     dest: "{{ ethereum_home }}/peers"

@@ -1,4 +1,4 @@
-- name: Remove the namespace with all that is in it, its disks too
+- name: Remove the namespace and its contents, including volumes
   k8s:
     kubeconfig: "{{ geth_kubeconfig or omit }}"
     context: "{{ geth_context or omit }}"

@@ -1,7 +1,7 @@
 - name: Check that there is a secret for the consensus client
   assert:
     that: geth_network == 'dev' or geth_jwt is match('(0x)?[0-9a-fA-F]{64}$')
-    fail_msg: "set geth_jwt to 64 hexadecimal digits, e.g. those of `openssl rand -hex 32`, and give them to the consensus client too"
+    fail_msg: "set geth_jwt to 64 hexadecimal digits, e.g. from `openssl rand -hex 32`, and use the same secret for the consensus client"
     quiet: true
 
 - name: Check that the consensus client has a checkpoint to start from
@@ -12,7 +12,7 @@
   when: geth_runs_consensus
 
 # If the namespace is still terminating, this first waits for its removal.
-- name: Make the namespace
+- name: Create the namespace
   k8s:
     wait_timeout: "{{ geth_timeout }}"
     wait_sleep: 2
@@ -40,7 +40,7 @@
         jwt.hex: "{{ geth_jwt | b64encode }}"
   when: geth_network != 'dev'
 
-- name: Run the nodes, and remove services that are not wanted any more
+- name: Run the nodes, and remove obsolete services
   k8s:
     kubeconfig: "{{ geth_kubeconfig or omit }}"
     context: "{{ geth_context or omit }}"

@@ -1,4 +1,4 @@
-- name: Tell the others that this host leaves
+- name: Record that this host is leaving
   set_fact:
     jubatus_leaves: true
 
@@ -14,7 +14,7 @@
     state: closed
   when: jubatus_firewall
 
-- name: Take the cluster out of ZooKeeper with its last host
+- name: Remove the cluster from ZooKeeper if no host remains
   znode:
     hosts: "{{ jubatus_zookeeper }}"
     name: "{{ item }}"

@@ -1,7 +1,7 @@
-- name: Tell where the servers are
+- name: Determine the servers' addresses
   include_tasks: seat.yaml
   when: jubatus_state != 'absent'
 
-- name: Check that all have registered
+- name: Check that all processes have registered
   include_tasks: registered.yaml
   when: jubatus_state != 'absent'

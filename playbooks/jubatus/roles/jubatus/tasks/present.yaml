@@ -1,7 +1,7 @@
-- name: Tell where the servers are
+- name: Determine the servers' addresses
   include_tasks: seat.yaml
 
-- name: Create the user of the programs
+- name: Create the service user
   user:
     name: "{{ jubatus_user }}"
     system: true
@@ -9,7 +9,7 @@
     create_home: false
     shell: /usr/sbin/nologin
 
-- name: Create the folder of models
+- name: Create the model directory
   file:
     path: "{{ jubatus_home }}"
     state: directory
@@ -24,14 +24,14 @@
   loop: "{{ jubatus_installed }}"
   when: jubatus_programs | length > 0
 
-- name: Keep the cluster's configuration
+- name: Write the cluster's configuration
   copy:
     content: "{{ jubatus_config | to_nice_json(sort_keys=true) }}\n"
     dest: "{{ jubatus_home }}/{{ jubatus_type }}-{{ jubatus_name }}.json"
     mode: "0644"
 
 # This is the path that `jubaconfig --cmd write` uses.
-- name: Give the configuration to ZooKeeper
+- name: Store the configuration in ZooKeeper
   znode:
     hosts: "{{ jubatus_zookeeper }}"
     name: "{{ jubatus_configuration }}"
@@ -98,5 +98,5 @@
     install:
       WantedBy: multi-user.target
 
-- name: Wait until all have registered
+- name: Wait until all processes have registered
   include_tasks: registered.yaml

@@ -1,4 +1,4 @@
-- name: Wait until just the cluster's servers are registered
+- name: Wait until exactly the expected servers are registered
   znode:
     hosts: "{{ jubatus_zookeeper }}"
     name: "{{ jubatus_actors }}/nodes"
@@ -29,10 +29,10 @@
   failed_when: jubatus_counted.children | default([]) | length != jubatus_server_count
   when: jubatus_uses_jubactl and not jubatus_is_partial_run
 
-- name: Wait until their supervisors are registered
+- name: Wait until the supervisors are registered
   import_tasks: supervisors.yaml
 
-- name: Wait until just their proxies are registered
+- name: Wait until exactly the expected proxies are registered
   znode:
     hosts: "{{ jubatus_zookeeper }}"
     name: /jubatus/jubaproxies/{{ jubatus_type }}

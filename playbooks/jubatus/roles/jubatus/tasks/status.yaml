@@ -1,4 +1,4 @@
-- name: Ask ZooKeeper
+- name: Read the registrations from ZooKeeper
   znode:
     hosts: "{{ jubatus_zookeeper }}"
     name: "{{ item }}"
@@ -9,7 +9,7 @@
   failed_when: false
   loop: ["{{ jubatus_actors }}/nodes", "/jubatus/jubaproxies/{{ jubatus_type }}", /jubatus/supervisors]
 
-- name: Tell who is registered
+- name: Show the registered processes
   debug:
     msg: "{{ dict(['servers', 'proxies', 'supervisors'] | zip(jubatus_status.results | map(attribute='children', default=[]))) }}"
   run_once: true

@@ -1,4 +1,4 @@
-- name: Wait until just the hosts' supervisors are registered
+- name: Wait until exactly the expected supervisors are registered
   znode:
     hosts: "{{ jubatus_zookeeper }}"
     name: /jubatus/supervisors

@@ -17,11 +17,11 @@
   when: zookeeper_archive | length == 0
 
 # Java stays installed, because other software may use it.
-- name: Remove the release of its makers, and its user
+- name: Remove the upstream release and its user
   include_tasks: removed.yaml
   when: zookeeper_archive | length > 0
 
-- name: Remove the data and what is left of the settings
+- name: Remove the data and the remaining configuration
   file:
     path: "{{ item }}"
     state: absent

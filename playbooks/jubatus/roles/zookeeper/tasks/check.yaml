@@ -1,10 +1,10 @@
-- name: Tell where the server is
+- name: Determine the server's address
   include_tasks: seat.yaml
 
 - name: Check that there is a leader
   include_tasks: elected.yaml
 
-- name: Write through one server
+- name: Write a test znode through one server
   znode:
     hosts: 127.0.0.1:{{ zookeeper_client_port }}
     name: /checked
@@ -13,7 +13,7 @@
   run_once: true
   changed_when: false
 
-- name: Read it from every server
+- name: Read the test znode from every server
   znode:
     hosts: 127.0.0.1:{{ zookeeper_client_port }}
     name: /checked
@@ -21,15 +21,15 @@
     timeout: 10
   register: zookeeper_read
 
-- name: Check that all have the same
+- name: Check that all servers return the same value
   assert:
     that: >-
       ansible_play_hosts | map('extract', hostvars) | selectattr('zookeeper_read', 'defined')
       | map(attribute='zookeeper_read.value') | unique | list | length == 1
-    fail_msg: the servers answer differently
+    fail_msg: the servers return different values
     quiet: true
 
-- name: Remove it again
+- name: Remove the test znode
   znode:
     hosts: 127.0.0.1:{{ zookeeper_client_port }}
     name: /checked

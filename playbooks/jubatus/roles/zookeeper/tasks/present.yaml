@@ -1,4 +1,4 @@
-- name: Tell where the server is
+- name: Determine the server's address
   include_tasks: seat.yaml
 
 # If this host's own entry differs from the inventory, a play or role variable overrides it, and would override the others too.
@@ -18,11 +18,11 @@
   package:
     name: "{{ zookeeper_package }}"
 
-- name: Install the release of its makers
+- name: Install the upstream release
   include_tasks: unpack.yaml
   when: zookeeper_archive | length > 0
 
-- name: Create the folder of its data
+- name: Create the data directory
   file:
     path: "{{ zookeeper_data }}"
     state: directory
@@ -30,7 +30,7 @@
     group: zookeeper
     mode: "0750"
 
-- name: Tell the server its number
+- name: Write the server ID
   copy:
     content: "{{ zookeeper_id }}\n"
     dest: "{{ zookeeper_data }}/myid"
@@ -49,7 +49,7 @@
     ports: "{{ zookeeper_ports }}"
   when: zookeeper_firewall
 
-- name: Run the server under systemd, one restart after the other
+- name: Run the server under systemd, restarting one host at a time
   systemd_unit:
     name: zookeeper
     unit:

@@ -16,7 +16,7 @@
     exclude: ["{{ zookeeper_unpacked | basename }}/docs"]
     creates: "{{ zookeeper_unpacked }}/lib"
 
-- name: Create the folder of its settings
+- name: Create the configuration directory
   file:
     path: /etc/zookeeper/conf
     state: directory

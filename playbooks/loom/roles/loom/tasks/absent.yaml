@@ -16,7 +16,7 @@
     state: closed
   when: loom_firewall and not loom_local
 
-- name: Remove the node's folder with its keys
+- name: Remove the node's directory and keys
   file:
     path: "{{ loom_home }}"
     state: absent
@@ -45,7 +45,7 @@
     loom_removed: true
 
 # It holds the keys of every node, including those that are not in this run.
-- name: Remove the folder of all nodes
+- name: Remove the parent directory of all nodes
   file:
     path: "{{ loom_root }}"
     state: absent

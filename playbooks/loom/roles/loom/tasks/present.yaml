@@ -1,7 +1,7 @@
 - name: Check that there is a binary to install
   assert:
     that: (loom_binary | length > 0) != (loom_url | length > 0)
-    fail_msg: set either loom_binary, a file of this machine, or loom_url
+    fail_msg: set either loom_binary, a file on the controller, or loom_url
     quiet: true
 
 # This is the first task that connects, so unreachable hosts leave the play here.
@@ -30,7 +30,7 @@
     shell: /usr/sbin/nologin
   when: not loom_local and not loom_shared_user
 
-- name: Create the node's folder
+- name: Create the node's directory
   file:
     path: "{{ loom_home }}"
     state: directory
@@ -57,13 +57,13 @@
     mode: "0644"
   register: loom_configuration
 
-- name: Make the node's keys and its own genesis
+- name: Generate the node's keys and its own genesis
   command: "{{ loom_as_user }}{{ loom_path }} init"
   args:
     chdir: "{{ loom_home }}"
     creates: "{{ loom_home }}/genesis.json"
 
-- name: Keep the id by which peers know the node
+- name: Save the node's peer ID
   shell: "{{ loom_as_user }}{{ loom_path }} nodekey > nodekey.new && mv nodekey.new nodekey"
   args:
     chdir: "{{ loom_home }}"
@@ -74,11 +74,11 @@
     path: "{{ loom_home }}/nodekey"
   register: loom_nodekey
 
-- name: Tell the other nodes where this one is
+- name: Record the node's peer URL
   set_fact:
     loom_peer: tcp://{{ loom_nodekey.content | b64decode | trim }}@{{ loom_address }}:{{ loom_p2p_port }}
 
-- name: Read what this node put into the chain's genesis
+- name: Read this node's entries in the chain's genesis
   genesis:
     path: "{{ loom_home }}/chaindata/config/genesis.json"
     state: own
@@ -86,7 +86,7 @@
     group: "{{ loom_owner }}"
   register: loom_chain
 
-- name: Read what this node put into the contracts' genesis
+- name: Read this node's entries in the contracts' genesis
   genesis:
     path: "{{ loom_home }}/genesis.json"
     state: own

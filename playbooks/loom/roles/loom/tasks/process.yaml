@@ -16,7 +16,7 @@
   register: loom_pid
   when: loom_pid_file.stat.exists
 
-- name: Look what runs under that id
+- name: Find the executable of that process
   stat:
     path: /proc/{{ loom_pid.content | b64decode | trim }}/exe
   register: loom_process

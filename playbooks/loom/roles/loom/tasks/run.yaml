@@ -1,4 +1,4 @@
-- name: Look how many peers the node has
+- name: Count the node's peers
   uri:
     url: http://127.0.0.1:{{ loom_rpc_port }}/net_info
   register: loom_before
@@ -39,7 +39,7 @@
   loop: "{{ loom_common_ports }}"
 
 # A node with a changed genesis has no peers until the other nodes have the same genesis.
-- name: Wait until it has its peers again
+- name: Wait until the node has reconnected to its peers
   uri:
     url: http://127.0.0.1:{{ loom_rpc_port }}/net_info
   register: loom_after

@@ -16,7 +16,7 @@
   delay: 1
   changed_when: true
 
-- name: Look into the catalog
+- name: Query the catalog
   uri:
     url: "{{ quorum_catalog }}/v1/catalog/service/{{ quorum_service }}"
   register: quorum_entries
@@ -42,7 +42,7 @@
     state: closed
   when: quorum_firewall
 
-- name: Remove the node's folder with its key, its chain and the programs
+- name: Remove the node's directory, key, chain and binaries
   file:
     path: "{{ item }}"
     state: absent

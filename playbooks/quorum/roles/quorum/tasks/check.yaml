@@ -30,7 +30,7 @@
   run_once: true
   when: quorum_transaction is defined
 
-- name: Wait until it is in a block of every node
+- name: Wait until the transaction is in a block on every node
   uri:
     url: "{{ quorum_rpc }}"
     method: POST
@@ -67,7 +67,7 @@
   register: quorum_block
   changed_when: false
 
-- name: Check that it is the same block
+- name: Check that all nodes have the same block
   assert:
     that: quorum_in_run | map('extract', hostvars, ['quorum_block', 'json', 'result', 'hash']) | unique | list | length == 1
     fail_msg: the nodes have different blocks

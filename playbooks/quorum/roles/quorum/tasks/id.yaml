@@ -1,4 +1,4 @@
-- name: Ask for the id of the node's key
+- name: Derive the node's ID from its key
   command: "{{ quorum_bootnode_path }} --nodekey {{ quorum_data }}/nodekey --writeaddress"
   register: quorum_told
   changed_when: false

@@ -1,11 +1,11 @@
-- name: Check that a member answers
+- name: Check that a member responds
   assert:
     that: quorum_living | length > 0
     fail_msg: the cluster exists, but none of its nodes answers, so {{ inventory_hostname }} cannot join; start them first
     quiet: true
 
 # A node that lost its chain rejoins as a new member, because IDs are never reused.
-- name: Take out what stood at this address
+- name: Take out the previous member at this address
   uri:
     url: "{{ quorum_rpc }}"
     method: POST
@@ -36,7 +36,7 @@
   delay: 1
   changed_when: true
 
-- name: Keep the id that the cluster gave
+- name: Save the assigned Raft ID
   copy:
     content: "{{ quorum_added.json.result }}\n"
     dest: "{{ quorum_home }}/raft-id"

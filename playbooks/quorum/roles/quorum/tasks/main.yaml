@@ -1,4 +1,4 @@
-- name: See what there is
+- name: Inspect the current state
   include_tasks: observe.yaml
 
 - name: Make the node {{ quorum_state }}

@@ -1,21 +1,21 @@
-- name: Look whether the node has been a member
+- name: Check whether the node has been a member
   stat:
     path: "{{ quorum_data }}/raft-wal"
   register: quorum_started
 
-- name: Look whether it joined
+- name: Check whether the node joined an existing cluster
   stat:
     path: "{{ quorum_home }}/raft-id"
   register: quorum_joined
 
-- name: Read the genesis that it has
+- name: Read the node's genesis
   slurp:
     path: "{{ quorum_home }}/genesis.json"
   register: quorum_genesis_file
   when: quorum_started.stat.exists
   failed_when: false
 
-- name: Read the list of nodes that it began with
+- name: Read the initial node list
   slurp:
     path: "{{ quorum_data }}/static-nodes.json"
   register: quorum_list_file
@@ -23,7 +23,7 @@
   failed_when: false
 
 # This request is read-only, so it also runs during a plan.
-- name: Ask the node for the members
+- name: Request the member list from the node
   uri:
     url: "{{ quorum_rpc }}"
     method: POST
@@ -49,7 +49,7 @@
   failed_when: false
   when: quorum_restart_later and quorum_started.stat.exists
 
-- name: Tell the others where this node is
+- name: Record the node's RPC address
   set_fact:
     quorum_seat: "{{ quorum_address }}:{{ quorum_rpc_port }}"
 

@@ -6,7 +6,7 @@
     create_home: false
     shell: /usr/sbin/nologin
 
-- name: Create the node's folders
+- name: Create the node's directories
   file:
     path: "{{ item }}"
     state: directory
@@ -23,18 +23,18 @@
     - {path: "{{ quorum_path }}", src: "{{ quorum_binary }}"}
     - {path: "{{ quorum_bootnode_path }}", src: "{{ quorum_bootnode_binary }}"}
 
-- name: Make the node's key
+- name: Generate the node's key
   command:
     cmd: runuser -u {{ quorum_user }} -- {{ quorum_bootnode_path }} --genkey {{ quorum_data }}/nodekey
     creates: "{{ quorum_data }}/nodekey"
   register: quorum_key
 
-- name: Look whether the node's id is known
+- name: Check whether the node's ID has been saved
   stat:
     path: "{{ quorum_data }}/nodekey.id"
   register: quorum_id_file
 
-- name: Keep the id by which members know the node
+- name: Save the node's ID
   include_tasks: id.yaml
   when: quorum_key is changed or not quorum_id_file.stat.exists
 
@@ -43,7 +43,7 @@
     path: "{{ quorum_data }}/nodekey.id"
   register: quorum_id
 
-- name: Tell the other nodes where this one is
+- name: Record the node's peer URL
   set_fact:
     quorum_enode: enode://{{ quorum_id.content | b64decode | trim }}@{{ quorum_address }}:{{ quorum_p2p_port }}?discport=0&raftport={{ quorum_raft_port }}
 
@@ -54,7 +54,7 @@
     quiet: true
   when: quorum_old | length == 0
 
-- name: Write the genesis, as the chain began
+- name: Write the chain's original genesis
   copy:
     content: "{{ quorum_kept_genesis or lookup('template', 'genesis.json.j2') }}"
     dest: "{{ quorum_home }}/genesis.json"
@@ -62,7 +62,7 @@
     group: "{{ quorum_user }}"
     mode: "0644"
 
-- name: Make the first block
+- name: Create the genesis block
   command:
     cmd: runuser -u {{ quorum_user }} -- {{ quorum_path }} --datadir {{ quorum_data }} init {{ quorum_home }}/genesis.json
     creates: "{{ quorum_data }}/geth/chaindata"
@@ -79,7 +79,7 @@
     group: "{{ quorum_user }}"
     mode: "0644"
 
-- name: Read the id that the cluster gave the node
+- name: Read the assigned Raft ID
   slurp:
     path: "{{ quorum_home }}/raft-id"
   register: quorum_raft_id
@@ -100,7 +100,7 @@
   include_tasks: register.yaml
   when: quorum_catalog | length > 0
 
-- name: Wait until the node knows a leader
+- name: Wait until the node reports a leader
   uri:
     url: "{{ quorum_rpc }}"
     method: POST
@@ -112,6 +112,6 @@
   delay: 1
   changed_when: false
 
-- name: Let a learner vote
+- name: Promote a learner to a voter
   include_tasks: promote.yaml
   when: quorum_learns

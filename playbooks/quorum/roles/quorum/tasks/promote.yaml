@@ -1,4 +1,4 @@
-- name: Ask a member how far the chain is
+- name: Read a member's block height
   uri:
     url: "{{ quorum_rpc }}"
     method: POST
@@ -8,7 +8,7 @@
   register: quorum_height
   changed_when: false
 
-- name: Wait until the learner is as far
+- name: Wait until the learner has caught up
   uri:
     url: "{{ quorum_rpc }}"
     method: POST
@@ -20,7 +20,7 @@
   delay: 1
   changed_when: false
 
-- name: Promote it
+- name: Promote it to a voter
   uri:
     url: "{{ quorum_rpc }}"
     method: POST

@@ -1,4 +1,4 @@
-- name: Look into the catalog
+- name: Query the catalog
   uri:
     url: "{{ quorum_catalog }}/v1/catalog/service/{{ quorum_service }}"
   register: quorum_entries

@@ -40,7 +40,7 @@
       vars:
         quorum_restart_now: true
 
-    - name: Wait until the restarted node knows a leader
+    - name: Wait until the restarted node reports a leader
       uri:
         url: "{{ quorum_rpc }}"
         method: POST

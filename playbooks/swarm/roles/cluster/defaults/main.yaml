@@ -9,7 +9,7 @@ cluster_address: "{{ private_ip | default(ansible_host) | default(inventory_host
 cluster_keepers: "{{ groups['swarm'][:3] }}"
 
 # The secret from which the components' internal passwords are derived.
-cluster_secret: "{{ undef(hint='set cluster_secret to a long random text, encrypted by `engine vault encrypt-string`') }}"
+cluster_secret: "{{ undef(hint='set cluster_secret to a long random string, encrypted by `engine vault encrypt-string`') }}"
 
 # Open ports in the hosts' firewalls. Internal ports are opened only to the other cluster hosts.
 cluster_firewall: true

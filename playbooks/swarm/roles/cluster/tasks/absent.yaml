@@ -1,4 +1,4 @@
-- name: Remove the repositories that packages came from
+- name: Remove the package repositories
   yum_repository:
     name: "{{ item.name }}"
     state: absent

@@ -1,5 +1,5 @@
 # Finds the state of the cluster, and stops all hosts if this run cannot continue safely. Changes nothing.
-- name: See what there is
+- name: Inspect the current state
   include_role:
     name: "{{ cluster_part }}"
     tasks_from: observe
@@ -17,7 +17,7 @@
   when: cluster_missing | length > 0
 
 # This advice is only safe if every keeper is in the run. Otherwise the role's missing.yaml has already found a primary.
-- name: Check that there is a server to follow
+- name: Check that the standbys have a primary
   include_role:
     name: postgres
     tasks_from: require_primary

@@ -18,7 +18,7 @@
     quiet: true
   any_errors_fatal: true
 
-- name: Inspect the parts on the keepers that are not in this run
+- name: Inspect the components on the keepers that are not in this run
   include_role:
     name: "{{ cluster_part }}"
     tasks_from: missing

@@ -1,4 +1,4 @@
-- name: Add the repositories that packages come from
+- name: Add the package repositories
   yum_repository:
     name: "{{ item.name }}"
     description: "{{ item.description | default(item.name) }}"

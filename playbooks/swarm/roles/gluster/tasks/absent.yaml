@@ -1,34 +1,34 @@
-- name: Unmount the files
+- name: Unmount the shared volume
   mount:
     path: "{{ gluster_mount }}"
     state: absent
 
-- name: See whether GlusterFS runs here
+- name: Check whether GlusterFS is set up
   stat:
     path: "{{ gluster_home }}/glusterd.info"
   register: gluster_found
 
-- name: Stop it
+- name: Stop GlusterFS
   service:
     name: glusterd
     state: stopped
     enabled: false
   when: gluster_found.stat.exists
 
-- name: Close its ports
+- name: Close the GlusterFS ports
   firewall:
     ports: "{{ gluster_ports }}"
     sources: "{{ cluster_addresses.values() | list }}"
     state: closed
   when: cluster_firewall and cluster_keeps
 
-- name: Remove it
+- name: Remove GlusterFS
   package:
     name: ["{{ gluster_package }}", "{{ gluster_client_package }}"]
     state: absent
     purge: "{{ cluster_system.purge | default(omit) }}"
 
-- name: Remove its copy of the files and what it knew
+- name: Remove the GlusterFS brick, state, logs and configuration
   file:
     path: "{{ item }}"
     state: absent

@@ -5,7 +5,7 @@
     mode: "0600"
   changed_when: false
 
-- name: Read what the others wrote
+- name: Read the test files of all hosts
   slurp:
     src: "{{ gluster_mount }}/.check-{{ item }}"
   loop: "{{ cluster_in_run }}"
@@ -14,13 +14,13 @@
   retries: 10
   delay: 1
 
-- name: Check that each has the files of all
+- name: Check the contents of the test files
   assert:
     that: gluster_read.results | map(attribute='content') | map('b64decode') | map('trim') | list == gluster_read.results | map(attribute='item') | list
     fail_msg: the files differ between hosts
     quiet: true
 
-- name: Remove them again
+- name: Remove the test files
   file:
     path: "{{ gluster_mount }}/.check-{{ inventory_hostname }}"
     state: absent

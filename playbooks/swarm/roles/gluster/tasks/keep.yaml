@@ -16,14 +16,14 @@
     setype: glusterd_brick_t
   when: cluster_selinux
 
-- name: Create the folder of the copy
+- name: Create the brick directory
   file:
     path: "{{ gluster_brick }}"
     state: directory
     mode: "0755"
     setype: "{{ 'glusterd_brick_t' if cluster_selinux else omit }}"
 
-- name: Come back as the host that the others know
+- name: Rejoin with the host's previous identity
   include_tasks: return.yaml
   when: gluster_known | length > 0 and not gluster_seen.stat.exists
 

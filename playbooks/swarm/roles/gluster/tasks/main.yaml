@@ -3,7 +3,7 @@
     name: "{{ [gluster_client_package] + ([gluster_package] if cluster_keeps else []) }}"
     state: present
 
-- name: Keep a copy of the files
+- name: Set up a replica of the volume
   include_tasks: keep.yaml
   when: cluster_keeps
 
@@ -15,7 +15,7 @@
     persistent: true
   when: cluster_selinux
 
-- name: Mount the files
+- name: Mount the shared volume
   mount:
     path: "{{ gluster_mount }}"
     src: "{{ gluster_source }}"

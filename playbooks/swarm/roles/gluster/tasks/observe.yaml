@@ -1,4 +1,4 @@
-- name: See whether GlusterFS ran here before
+- name: Check whether GlusterFS has run on this host
   stat:
     path: "{{ gluster_home }}/glusterd.info"
   register: gluster_seen

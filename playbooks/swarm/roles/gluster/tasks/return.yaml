@@ -1,28 +1,28 @@
 # A host that lost all its data gets the identity that its peers have on record, and an empty brick that they heal.
-- name: Ask another host for the volume
+- name: Read the volume's details from another host
   command: gluster --xml volume info {{ gluster_volume }}
   delegate_to: "{{ gluster_first }}"
   register: gluster_told
   changed_when: false
   check_mode: false
 
-- name: Mark the empty copy as the volume's
+- name: Set the volume ID on the empty brick
   command: setfattr -n trusted.glusterfs.volume-id -v 0x{{ gluster_volume_id | replace('-', '') }} {{ gluster_brick }}
 
-- name: Let it be filled
+- name: Prepare the brick for healing
   file:
     path: "{{ gluster_brick }}/.glusterfs"
     state: directory
     mode: "0700"
   notify: Fill the copy
 
-- name: Create the folder of those whom it knows
+- name: Create the peers directory
   file:
     path: "{{ gluster_home }}/peers"
     state: directory
     mode: "0755"
 
-- name: Know one of the others
+- name: Write the entry for one peer
   copy:
     content: |
       uuid={{ gluster_host_ids[cluster_addresses[gluster_first]] }}
@@ -31,7 +31,7 @@
     dest: "{{ gluster_home }}/peers/{{ gluster_host_ids[cluster_addresses[gluster_first]] }}"
     mode: "0600"
 
-- name: Be who the others know
+- name: Restore the host's UUID
   lineinfile:
     path: "{{ gluster_home }}/glusterd.info"
     regexp: ^UUID=

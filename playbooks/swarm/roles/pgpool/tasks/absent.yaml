@@ -14,7 +14,7 @@
     state: absent
     purge: "{{ cluster_system.purge | default(omit) }}"
 
-- name: Remove its settings
+- name: Remove the configuration
   file:
     path: "{{ item }}"
     state: absent

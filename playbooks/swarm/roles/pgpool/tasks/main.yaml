@@ -12,7 +12,7 @@
     label: "{{ item.ports | join(', ') }}"
   when: cluster_firewall
 
-- name: Create the folder of its settings
+- name: Create the configuration directory
   file:
     path: "{{ pgpool_etc }}"
     state: directory
@@ -27,7 +27,7 @@
     mode: "0640"
   notify: Restart Pgpool
 
-- name: Tell which of them this one is
+- name: Write the Pgpool node ID
   copy:
     content: "{{ cluster_hosts.index(inventory_hostname) }}\n"
     dest: "{{ pgpool_etc }}/pgpool_node_id"
@@ -36,7 +36,7 @@
     mode: "0644"
   notify: Restart Pgpool
 
-- name: Write who may log in from where
+- name: Write pool_hba.conf
   template:
     src: pool_hba.conf.j2
     dest: "{{ pgpool_etc }}/pool_hba.conf"
@@ -45,7 +45,7 @@
     mode: "0640"
   notify: Restart Pgpool
 
-- name: Write whom it knows
+- name: Write pool_passwd
   copy:
     content: |
       pgpool:TEXT{{ postgres_pool_password }}
@@ -56,7 +56,7 @@
     mode: "0600"
   notify: Restart Pgpool
 
-- name: Write who may administer it
+- name: Write the administrator's credentials
   copy:
     content: "pgpool:{{ postgres_pool_password | hash('md5') }}\n"
     dest: "{{ pgpool_etc }}/pcp.conf"
@@ -65,7 +65,7 @@
     mode: "0600"
   notify: Restart Pgpool
 
-- name: Write what it logs in with to let a standby take writes
+- name: Write the failover password file
   copy:
     content: "*:*:*:pgpool:{{ postgres_pool_password }}\n"
     dest: "{{ pgpool_etc }}/failover.pass"
@@ -73,19 +73,19 @@
     group: postgres
     mode: "0600"
 
-- name: Write how a standby takes writes
+- name: Write the failover script
   template:
     src: failover.sh.j2
     dest: "{{ pgpool_etc }}/failover.sh"
     mode: "0755"
 
-- name: Make the folder of what is added to its unit
+- name: Create the systemd drop-in directory
   file:
     path: /etc/systemd/system/{{ pgpool_unit }}.service.d
     state: directory
     mode: "0755"
 
-- name: Run it with these settings
+- name: Write the systemd drop-in
   template:
     src: cluster.conf.j2
     dest: /etc/systemd/system/{{ pgpool_unit }}.service.d/cluster.conf
@@ -101,7 +101,7 @@
     state: started
     enabled: true
 
-- name: Wait until it takes clients
+- name: Wait until Pgpool accepts connections
   wait_for:
     host: "{{ cluster_address }}"
     port: "{{ pgpool_port }}"

@@ -12,7 +12,7 @@
     purge: "{{ cluster_system.purge | default(omit) }}"
   when: cluster_keeps
 
-- name: Remove its data and settings
+- name: Remove PostgreSQL's data and configuration
   file:
     path: "{{ item }}"
     state: absent

@@ -1,4 +1,4 @@
-- name: Make a table through Pgpool
+- name: Create a test table through Pgpool
   postgresql_query: &through_pgpool
     login_host: "{{ cluster_address }}"
     login_port: "{{ pgpool_port }}"
@@ -25,7 +25,7 @@
   delay: 1
   changed_when: false
 
-- name: Wait until every server has all of it
+- name: Wait until every server has all rows
   postgresql_query:
     <<: *through_pgpool
     login_port: "{{ postgres_port }}"
@@ -43,7 +43,7 @@
   run_once: true
   changed_when: false
 
-- name: Ask Pgpool what it thinks of the servers
+- name: Wait until Pgpool reports every server as up
   postgresql_query:
     <<: *through_pgpool
     query: SHOW pool_nodes

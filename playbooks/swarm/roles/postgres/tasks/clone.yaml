@@ -4,12 +4,12 @@
     state: stopped
 
 # The old directory may hold data that no other server has.
-- name: Keep its data aside
+- name: Move the old data directory aside
   command: mv --no-target-directory --backup=numbered {{ postgres_data }} {{ postgres_data }}.old
   args:
     removes: "{{ postgres_data }}"
 
-- name: Copy the data of the server that takes writes
+- name: Take a base backup of the primary
   command:
     argv:
       - "{{ cluster_system.postgres_programs }}/pg_basebackup"
@@ -20,7 +20,7 @@
   become: true
   become_user: postgres
 
-- name: Let the server follow
+- name: Mark the server as a standby
   copy:
     content: ""
     dest: "{{ postgres_data }}/standby.signal"

@@ -1,4 +1,4 @@
-- name: Make the role of standbys
+- name: Create the replication role
   postgresql_user:
     name: replicator
     password: "{{ postgres_replication_password }}"
@@ -6,14 +6,14 @@
   become: true
   become_user: postgres
 
-- name: Make the role by which Pgpool looks after the servers
+- name: Create Pgpool's role
   postgresql_user:
     name: pgpool
     password: "{{ postgres_pool_password }}"
   become: true
   become_user: postgres
 
-- name: Let it see how far standbys are
+- name: Allow Pgpool to monitor replication lag
   postgresql_privs:
     login_db: postgres
     type: group
@@ -22,7 +22,7 @@
   become: true
   become_user: postgres
 
-- name: Let it make a standby take writes
+- name: Allow Pgpool to promote a standby
   postgresql_privs:
     login_db: postgres
     type: function
@@ -33,7 +33,7 @@
   become: true
   become_user: postgres
 
-- name: Make the application's role
+- name: Create the application's role
   postgresql_user:
     name: "{{ postgres_user }}"
     password: "{{ postgres_password }}"
@@ -41,7 +41,7 @@
   become: true
   become_user: postgres
 
-- name: Make the application's database
+- name: Create the application's database
   postgresql_db:
     name: "{{ postgres_database }}"
     owner: "{{ postgres_user }}"

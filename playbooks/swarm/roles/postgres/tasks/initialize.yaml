@@ -1,4 +1,4 @@
-- name: Create the folder of the server's settings
+- name: Create the server's configuration directory
   file:
     path: "{{ postgres_etc }}/conf.d"
     state: directory

@@ -3,7 +3,7 @@
     name: "{{ postgres_packages }}"
     state: present
 
-- name: Do what Debian's package does by itself
+- name: Initialize PostgreSQL on RHEL-family hosts
   include_tasks: initialize.yaml
   when: ansible_facts.os_family == 'RedHat'
 
@@ -13,7 +13,7 @@
     sources: "{{ cluster_addresses.values() | list }}"
   when: cluster_firewall
 
-- name: Write what standbys log in with
+- name: Write the replication password file
   copy:
     content: "*:*:*:replicator:{{ postgres_replication_password }}\n"
     dest: "{{ postgres_etc }}/replication.pass"
@@ -21,7 +21,7 @@
     group: postgres
     mode: "0600"
 
-- name: Write who may log in
+- name: Write the client authentication rules
   template:
     src: cluster_hba.conf.j2
     dest: "{{ postgres_etc }}/cluster_hba.conf"
@@ -30,7 +30,7 @@
     mode: "0640"
   notify: Reload PostgreSQL
 
-- name: Write whom a standby follows
+- name: Write the replication settings
   template:
     src: replication.conf.j2
     dest: "{{ postgres_etc }}/conf.d/replication.conf"
@@ -66,11 +66,11 @@
     enabled: "{{ cluster_system.postgres_enabled | default(omit) }}"
   when: inventory_hostname == postgres_primary
 
-- name: Make roles and the database
+- name: Create the roles and the database
   include_tasks: fill.yaml
   when: inventory_hostname == postgres_primary
 
-- name: Copy its data
+- name: Clone the primary
   include_tasks: clone.yaml
   when: inventory_hostname != postgres_primary and not postgres_standby.stat.exists
 
@@ -81,7 +81,7 @@
     enabled: "{{ cluster_system.postgres_enabled | default(omit) }}"
   when: inventory_hostname != postgres_primary
 
-- name: Wait until they follow
+- name: Wait until the standbys are streaming
   postgresql_query:
     query: SELECT status FROM pg_stat_wal_receiver
   become: true

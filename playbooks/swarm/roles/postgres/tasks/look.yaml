@@ -1,14 +1,14 @@
-- name: See whether this playbook set the server up
+- name: Check whether this playbook set up the server
   stat:
     path: "{{ postgres_etc }}/conf.d/server.conf"
   register: postgres_seen
 
-- name: See whether it follows another server
+- name: Check whether the server is a standby
   stat:
     path: "{{ postgres_data }}/standby.signal"
   register: postgres_standby
 
-- name: Ask it whether it takes writes
+- name: Check whether the server accepts writes
   postgresql_query:
     query: SELECT NOT pg_is_in_recovery() AS writes, timeline_id AS timeline FROM pg_control_checkpoint()
   become: true
@@ -17,7 +17,7 @@
   failed_when: false
   when: postgres_seen.stat.exists
 
-- name: Tell the others
+- name: Record the server's state
   set_fact:
     postgres_seat:
       host: "{{ inventory_hostname }}"

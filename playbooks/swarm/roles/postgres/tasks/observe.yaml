@@ -1,3 +1,3 @@
-- name: Find the server that takes writes
+- name: Find the primary
   include_tasks: look.yaml
   when: cluster_keeps

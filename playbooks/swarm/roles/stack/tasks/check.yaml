@@ -1,4 +1,4 @@
-- name: Ask for the application
+- name: Send a request to the application
   uri:
     url: https://{{ cluster_address }}:{{ stack_https_port }}{{ stack_check_path }}
     validate_certs: false

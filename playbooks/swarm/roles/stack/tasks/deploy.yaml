@@ -31,7 +31,7 @@
     resolve_image: "{{ 'never' if stack_archives else 'always' }}"
     with_registry_auth: "{{ stack_registry_user | length > 0 }}"
 
-- name: Wait until all containers are as deployed
+- name: Wait until the service updates finish
   docker_swarm_info:
     services: true
     services_filters:
@@ -41,10 +41,10 @@
   retries: "{{ cluster_timeout }}"
   delay: 1
 
-- name: Check that the swarm did not give up
+- name: Check that the service updates succeeded
   assert:
     that: stack_updates | reject('equalto', 'completed') | list | length == 0
-    fail_msg: "the new containers do not run: see `docker stack ps --no-trunc {{ stack_name }}`"
+    fail_msg: "the new containers are not running: see `docker stack ps --no-trunc {{ stack_name }}`"
     quiet: true
 
 # A request to nginx does not reach every service. A task can stay pending for as long as a host is down.
@@ -64,6 +64,6 @@
 - name: Check that the containers of every service run
   assert:
     that: stack_tasks.tasks is defined and stack_starting | length == 0
-    fail_msg: "some containers do not run: see `docker stack ps --no-trunc {{ stack_name }}` on {{ inventory_hostname }}"
+    fail_msg: "some containers are not running: see `docker stack ps --no-trunc {{ stack_name }}` on {{ inventory_hostname }}"
     quiet: true
   when: stack_compose_files | length > 0

@@ -1,8 +1,8 @@
-- name: Prepare the shared folder
+- name: Prepare the shared directory
   include_tasks: share.yaml
   when: inventory_hostname == swarm_first
 
-- name: Load images that come as archives
+- name: Load the image archives
   docker_image:
     name: "{{ item.key }}"
     source: load
@@ -19,5 +19,5 @@
   include_tasks: deploy.yaml
   when: inventory_hostname == swarm_first
 
-- name: Wait until it answers on every host
+- name: Wait until the application responds on every host
   include_tasks: check.yaml

@@ -1,4 +1,4 @@
-- name: Create the shared folders
+- name: Create the shared directories
   file:
     path: "{{ item.path }}"
     state: directory
@@ -8,7 +8,7 @@
   loop_control:
     label: "{{ item.path }}"
 
-- name: Make the application's secret key, once
+- name: Write the application's secret key if it is missing
   copy:
     content: "{{ stack_secret_key }}"
     dest: "{{ stack_secret_key_file }}"
@@ -17,16 +17,16 @@
     mode: "{{ stack_secret_key_mode }}"
   diff: false
 
-- name: See whether there is a certificate
+- name: Check whether there is a certificate
   stat:
     path: "{{ stack_certificate }}"
   register: stack_certified
 
-- name: Make one that signs itself
+- name: Create a self-signed certificate
   include_tasks: certify.yaml
   when: not stack_certified.stat.exists
 
-- name: Copy archives of images
+- name: Copy the image archives
   copy:
     src: "{{ item }}"
     dest: "{{ stack_shared_dir }}/images/{{ item | basename }}"

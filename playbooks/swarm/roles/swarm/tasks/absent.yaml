@@ -1,4 +1,4 @@
-- name: See whether the host is in a swarm
+- name: Check whether the host is in a swarm
   stat:
     path: "{{ swarm_data }}/swarm/docker-state.json"
   register: swarm_found
@@ -9,7 +9,7 @@
     force: true
   when: swarm_found.stat.exists
 
-- name: Tell the others that the host left
+- name: Record that the host has left
   set_fact:
     swarm_seen: {stat: {exists: false}}
 
@@ -27,7 +27,7 @@
     purge: "{{ cluster_system.purge | default(omit) }}"
   when: swarm_package | length > 0
 
-- name: Remove its settings
+- name: Remove the configuration
   file:
     path: /etc/docker
     state: absent

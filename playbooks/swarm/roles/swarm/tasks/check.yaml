@@ -6,7 +6,7 @@
   delay: 1
   when: cluster_keeps
 
-- name: Check that a majority of managers is there
+- name: Check that all managers are reachable
   assert:
     that: swarm_nodes.nodes | selectattr('ManagerStatus.Reachability', 'defined') | selectattr('ManagerStatus.Reachability', 'equalto', 'reachable')
       | list | length == cluster_keepers | length

@@ -2,7 +2,7 @@
   docker_node_info:
   register: swarm_nodes
 
-- name: Take lost managers out of the managers
+- name: Demote lost managers
   docker_node:
     hostname: "{{ item.ID }}"
     role: worker
@@ -10,7 +10,7 @@
   loop_control:
     label: "{{ item.Status.Addr }}"
 
-- name: Take lost nodes out of the swarm
+- name: Remove lost nodes from the swarm
   docker_swarm:
     state: remove
     node_id: "{{ item.ID }}"

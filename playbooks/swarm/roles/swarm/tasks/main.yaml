@@ -37,7 +37,7 @@
   register: swarm_made
   when: inventory_hostname == swarm_first
 
-- name: Forget the nodes that lost hosts were
+- name: Remove the stale nodes of lost hosts
   include_tasks: forget.yaml
   when: inventory_hostname == swarm_first and swarm_lost | length > 0
 

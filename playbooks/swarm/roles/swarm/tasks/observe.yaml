@@ -1,4 +1,4 @@
-- name: See whether the host is in a swarm
+- name: Check whether the host is in a swarm
   stat:
     path: "{{ swarm_data }}/swarm/docker-state.json"
   register: swarm_seen
