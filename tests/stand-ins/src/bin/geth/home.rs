@@ -72,7 +72,7 @@ pub(crate) fn init(datadir: &Path, genesis: &Path) -> Result<String, Error> {
     let document: Value = parse(genesis, &text)?;
     if !document["config"]["chainId"].is_u64() || !document["alloc"].is_object() {
         return Err(Error::Words(format!(
-            "{}: a genesis has config.chainId and alloc",
+            "{}: a genesis must have config.chainId and alloc",
             genesis.display()
         )));
     }

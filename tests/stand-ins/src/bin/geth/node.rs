@@ -14,7 +14,7 @@ use std::thread;
 use std::time::Duration;
 
 /// The node's identity in the handshake: its key, and the genesis that both ends must share.
-pub(crate) struct Own {
+pub(crate) struct NodeIdentity {
     key: Key,
     genesis: String,
 }
@@ -22,14 +22,14 @@ pub(crate) struct Own {
 pub(crate) struct Node {
     pub(crate) enode: Enode,
     pub(crate) raft: Arc<Raft>,
-    pub(crate) links: Arc<Links<Own>>,
+    pub(crate) links: Arc<Links<NodeIdentity>>,
     /// The JSON-RPC namespaces that are served.
     pub(crate) apis: Vec<String>,
     /// True if the node imitates 2.2.5.
     pub(crate) is_old: bool,
 }
 
-impl Identity for Own {
+impl Identity for NodeIdentity {
     fn proof(&self, challenge: &str) -> Value {
         json!({"id": self.key.id(), "signature": self.key.sign(challenge), "genesis": self.genesis})
     }
@@ -53,7 +53,7 @@ fn listen(address: &str) -> Result<TcpListener, Error> {
 /// Runs until the node is killed, removed or rejected.
 pub(crate) fn run(datadir: &Path, options: &Options, is_old: bool) -> Result<(), Error> {
     if !options.raft {
-        return Err(Error::Words("this stand-in knows no other consensus than --raft".into()));
+        return Err(Error::Words("this stand-in supports only --raft consensus".into()));
     }
     let (genesis, key, list) =
         (home::genesis(datadir)?, home::key(datadir)?, home::static_nodes(datadir)?);
@@ -63,11 +63,12 @@ pub(crate) fn run(datadir: &Path, options: &Options, is_old: bool) -> Result<(),
         .collect::<Result<Vec<_>, _>>()
         .map_err(Error::Words)?;
     let own = enodes.into_iter().find(|e| e.id == key.id());
-    let enode = own
-        .ok_or_else(|| Error::Words("failed to find the own enode in static-nodes.json".into()))?;
+    let enode = own.ok_or_else(|| {
+        Error::Words("failed to find this node's enode in static-nodes.json".into())
+    })?;
     if (enode.port, enode.raft_port) != (options.port, options.raftport) {
         return Err(Error::Words(
-            "the ports are not those of the own enode in static-nodes.json".into(),
+            "the ports do not match this node's enode in static-nodes.json".into(),
         ));
     }
     let block_time = Duration::from_millis(options.raftblocktime);
@@ -79,7 +80,7 @@ pub(crate) fn run(datadir: &Path, options: &Options, is_old: bool) -> Result<(),
         block_time,
     };
     let raft = Arc::new(Raft::open(start, Ledger::new(datadir)).map_err(Error::Words)?);
-    let links = Arc::new(Links::new(Own { key, genesis }));
+    let links = Arc::new(Links::new(NodeIdentity { key, genesis }));
     let node = Arc::new(Node {
         enode,
         raft: Arc::clone(&raft),

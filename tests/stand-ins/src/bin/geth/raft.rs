@@ -33,7 +33,7 @@ pub(crate) enum Role {
 }
 
 /// The member's mutable state.
-pub(crate) struct Now {
+pub(crate) struct RaftState {
     pub(crate) agreed: Agreed,
     pub(crate) role: Role,
     pub(crate) leader: Option<u16>,
@@ -41,7 +41,7 @@ pub(crate) struct Now {
     state: State,
     log: Vec<Entry>,
     heard: Instant,
-    patience: Duration,
+    election_timeout: Duration,
     /// Per member: its log length, when it last responded, and whether a message is in flight.
     has: BTreeMap<u16, usize>,
     answered: BTreeMap<u16, Instant>,
@@ -59,7 +59,7 @@ pub(crate) struct Raft {
     enode: Enode,
     block_time: Duration,
     ledger: Ledger,
-    now: Mutex<Now>,
+    now: Mutex<RaftState>,
 }
 
 /// The parameters with which a node starts or joins its cluster.
@@ -76,7 +76,7 @@ fn exit_with_error(why: &str) -> ! {
     std::process::exit(1)
 }
 
-fn patience() -> Duration {
+fn random_election_timeout() -> Duration {
     let more = random::<2>().map_or(0, |b| u64::from(u16::from_le_bytes(b)) % 600);
     ELECTION_TIMEOUT + Duration::from_millis(more)
 }
@@ -89,7 +89,7 @@ fn initial_state(start: &Start) -> Result<State, String> {
     let enodes =
         start.list.iter().map(|text| text.parse::<Enode>()).collect::<Result<Vec<_>, _>>()?;
     let place = enodes.iter().position(|e| e.id == start.enode.id);
-    let place = place.ok_or("failed to find the own enode in static-nodes.json; a node that joins needs --raftjoinexisting")?;
+    let place = place.ok_or("failed to find this node's enode in static-nodes.json; a node that joins needs --raftjoinexisting")?;
     let raft_id = u16::try_from(place + 1).map_err(|_| "too many enodes")?;
     Ok(State { raft_id, initial: start.list.clone(), ..State::default() })
 }
@@ -116,14 +116,14 @@ impl Raft {
                 state.raft_id
             ));
         }
-        let now = Now {
+        let now = RaftState {
             agreed,
             role: Role::Follower,
             leader: None,
             pool: Vec::new(),
             log,
             heard: Instant::now(),
-            patience: patience(),
+            election_timeout: random_election_timeout(),
             has: BTreeMap::new(),
             answered: BTreeMap::new(),
             busy: BTreeSet::new(),
@@ -143,7 +143,7 @@ impl Raft {
         })
     }
 
-    pub(crate) fn now(&self) -> MutexGuard<'_, Now> {
+    pub(crate) fn now(&self) -> MutexGuard<'_, RaftState> {
         lock(&self.now)
     }
 
@@ -156,34 +156,36 @@ impl Raft {
             let mut now = self.now();
             if now.state.initial.is_empty() && began.elapsed() > JOIN_TIMEOUT {
                 exit_with_error(
-                    "no member of a cluster called: was this node added by raft_addPeer, and is its id right?",
+                    "no cluster member has connected: was this node added by raft_addPeer, and is its id right?",
                 );
             }
             if now.role == Role::Leader {
                 self.lead(&mut now);
-            } else if now.agreed.voters().contains(&self.id) && now.heard.elapsed() > now.patience {
+            } else if now.agreed.voters().contains(&self.id)
+                && now.heard.elapsed() > now.election_timeout
+            {
                 self.start_election(&mut now);
             }
             self.forward_transactions(&mut now);
         }
     }
 
-    fn save(&self, now: &Now) {
+    fn save(&self, now: &RaftState) {
         if let Err(error) = self.ledger.save(&now.state) {
             exit_with_error(&error.to_string());
         }
     }
 
-    fn cluster(&self, now: &Now) -> Cluster {
+    fn cluster(&self, now: &RaftState) -> Cluster {
         Cluster { genesis: self.genesis.clone(), initial: now.state.initial.clone() }
     }
 
     /// Starts an election by requesting votes from all voters.
-    fn start_election(self: &Arc<Self>, now: &mut Now) {
+    fn start_election(self: &Arc<Self>, now: &mut RaftState) {
         now.state.term += 1;
         now.state.voted = Some(self.id);
-        (now.role, now.leader, now.heard, now.patience) =
-            (Role::Candidate, None, Instant::now(), patience());
+        (now.role, now.leader, now.heard, now.election_timeout) =
+            (Role::Candidate, None, Instant::now(), random_election_timeout());
         self.save(now);
         let (term, last) = (now.state.term, now.log.len());
         let last_term = now.log.last().map_or(0, |e| e.term);
@@ -197,7 +199,7 @@ impl Raft {
             thread::spawn(move || {
                 let Some(answer) = wire::ask(&enode, &message) else { return };
                 let mut now = raft.now();
-                raft.heed(&mut now, id, &answer);
+                raft.handle_response(&mut now, id, &answer);
                 if answer.agrees {
                     lock(&votes).insert(id);
                     raft.count(&mut now, term, &votes);
@@ -206,7 +208,7 @@ impl Raft {
         }
     }
 
-    fn count(&self, now: &mut Now, term: u64, votes: &Mutex<BTreeSet<u16>>) {
+    fn count(&self, now: &mut RaftState, term: u64, votes: &Mutex<BTreeSet<u16>>) {
         let voters = now.agreed.voters();
         let won = voters.iter().filter(|id| lock(votes).contains(id)).count() * 2 > voters.len();
         if won && now.state.term == term && now.role == Role::Candidate {
@@ -219,7 +221,7 @@ impl Raft {
     }
 
     /// Handles what is common to all responses: rejections and newer terms.
-    fn heed(&self, now: &mut Now, from: u16, answer: &Answer) {
+    fn handle_response(&self, now: &mut RaftState, from: u16, answer: &Answer) {
         if let Some(why) = &answer.refused {
             println!("{from} refused: {why}");
             now.refused_by.insert(from);
@@ -237,7 +239,7 @@ impl Raft {
         }
     }
 
-    fn follow(&self, now: &mut Now, term: u64, leader: Option<u16>) {
+    fn follow(&self, now: &mut RaftState, term: u64, leader: Option<u16>) {
         if term > now.state.term {
             (now.state.term, now.state.voted) = (term, None);
             self.save(now);
@@ -245,7 +247,7 @@ impl Raft {
         (now.role, now.leader) = (Role::Follower, leader);
     }
 
-    fn append(&self, now: &mut Now, change: Change) {
+    fn append(&self, now: &mut RaftState, change: Change) {
         now.log.push(Entry { term: now.state.term, change });
         if let Err(error) = self.ledger.write_from(&now.log, now.log.len() - 1, false) {
             exit_with_error(&error.to_string());
@@ -254,7 +256,7 @@ impl Raft {
     }
 
     /// Commits the entries that a majority has.
-    fn confirm(&self, now: &mut Now) {
+    fn confirm(&self, now: &mut RaftState) {
         let voters = now.agreed.voters();
         let own = now.log.len();
         let mut has: Vec<usize> = voters
@@ -268,7 +270,7 @@ impl Raft {
         }
     }
 
-    fn commit(&self, now: &mut Now, to: usize) {
+    fn commit(&self, now: &mut RaftState, to: usize) {
         for index in now.state.commit..to {
             let change = now.log[index].change.clone();
             if let Change::Remove { raft_id } = change
@@ -294,15 +296,15 @@ impl Raft {
         }
     }
 
-    fn lead(self: &Arc<Self>, now: &mut Now) {
+    fn lead(self: &Arc<Self>, now: &mut RaftState) {
         let voters = now.agreed.voters();
         let near = |id: &&u16| {
             **id == self.id
                 || now.answered.get(*id).is_some_and(|at| at.elapsed() < ELECTION_TIMEOUT * 2)
         };
         if voters.iter().filter(near).count() * 2 <= voters.len() {
-            println!("{} reaches no majority", self.id);
-            (now.heard, now.patience) = (Instant::now(), patience());
+            println!("{} cannot reach a majority", self.id);
+            (now.heard, now.election_timeout) = (Instant::now(), random_election_timeout());
             return self.follow(now, now.state.term, None);
         }
         if !now.pool.is_empty() && now.minted.elapsed() >= self.block_time {
@@ -322,7 +324,7 @@ impl Raft {
         }
     }
 
-    fn send_entries(self: &Arc<Self>, now: &Now, id: u16, enode: Enode) {
+    fn send_entries(self: &Arc<Self>, now: &RaftState, id: u16, enode: Enode) {
         let before = now.has.get(&id).copied().unwrap_or(0).min(now.log.len());
         let entries = now.log[before..].iter().take(MAX_BATCH_ENTRIES).cloned().collect();
         let before_term = if before == 0 { 0 } else { now.log[before - 1].term };
@@ -343,7 +345,7 @@ impl Raft {
             let mut now = raft.now();
             now.busy.remove(&id);
             let Some(answer) = answer else { return };
-            raft.heed(&mut now, id, &answer);
+            raft.handle_response(&mut now, id, &answer);
             if now.role != Role::Leader || now.state.term != term || answer.refused.is_some() {
                 return;
             }
@@ -356,7 +358,7 @@ impl Raft {
     }
 
     /// Forwards pending transactions to the leader.
-    fn forward_transactions(self: &Arc<Self>, now: &mut Now) {
+    fn forward_transactions(self: &Arc<Self>, now: &mut RaftState) {
         let leader =
             now.leader.filter(|id| *id != self.id).and_then(|id| now.agreed.members.get(&id));
         let Some(enode) = leader.map(|m| m.enode.clone()).filter(|_| !now.pool.is_empty()) else {
@@ -380,13 +382,13 @@ impl Raft {
             let id = now.leader.ok_or("no leader is currently elected")?;
             if id == self.id { None } else { now.agreed.members.get(&id).map(|m| m.enode.clone()) }
         };
-        let Some(enode) = leader else { return self.settle(change) };
+        let Some(enode) = leader else { return self.commit_as_leader(change) };
         let answer =
             wire::ask(&enode, &Message::Propose { change }).ok_or("the leader does not answer")?;
         answer.refused.map_or(Ok(answer.raft_id), Err)
     }
 
-    fn settle(&self, change: Change) -> Result<u16, String> {
+    fn commit_as_leader(&self, change: Change) -> Result<u16, String> {
         let (index, term, id) = {
             let mut now = self.now();
             let open = &now.log[now.state.commit..];
@@ -400,7 +402,7 @@ impl Raft {
             | Change::Promote { raft_id }
             | Change::Remove { raft_id }) = change
             else {
-                return Err("this is no change of members".into());
+                return Err("this is not a membership change".into());
             };
             self.append(&mut now, change);
             (now.log.len(), now.state.term, raft_id)
@@ -420,7 +422,7 @@ impl Raft {
     /// Handles a message from another member.
     pub(crate) fn answer(&self, message: Message) -> Answer {
         if let Message::Propose { change } = message {
-            return match self.settle(change) {
+            return match self.commit_as_leader(change) {
                 Ok(raft_id) => Answer { agrees: true, raft_id, ..Answer::default() },
                 Err(why) => Answer { refused: Some(why), ..Answer::default() },
             };
@@ -454,7 +456,7 @@ impl Raft {
     }
 
     /// Checks that the sender belongs to the same cluster and has not been removed.
-    fn accepts(&self, now: &mut Now, cluster: &Cluster, from: u16) -> Result<(), String> {
+    fn accepts(&self, now: &mut RaftState, cluster: &Cluster, from: u16) -> Result<(), String> {
         if cluster.genesis != self.genesis {
             return Err(format!("{} has another genesis", self.id));
         }
@@ -464,7 +466,7 @@ impl Raft {
         }
         if cluster.initial != now.state.initial {
             return Err(format!(
-                "the list of static-nodes.json, or its order, is another one on {}",
+                "the list of static-nodes.json, or its order, differs on {}",
                 self.id
             ));
         }
@@ -476,7 +478,7 @@ impl Raft {
         Ok(())
     }
 
-    fn vote(&self, now: &mut Now, term: u64, from: u16, theirs: (u64, usize)) -> bool {
+    fn vote(&self, now: &mut RaftState, term: u64, from: u16, theirs: (u64, usize)) -> bool {
         let led = now.leader.is_some()
             && (now.role == Role::Leader || now.heard.elapsed() < ELECTION_TIMEOUT);
         if led || term < now.state.term {
@@ -496,7 +498,7 @@ impl Raft {
 
     fn take(
         &self,
-        now: &mut Now,
+        now: &mut RaftState,
         leader: (u64, u16),
         before: (usize, u64),
         entries: Vec<Entry>,
@@ -532,7 +534,7 @@ impl Raft {
     }
 
     /// Replaces everything after the first `keep` entries with `entries`.
-    fn replace(&self, now: &mut Now, keep: usize, entries: Vec<Entry>) {
+    fn replace(&self, now: &mut RaftState, keep: usize, entries: Vec<Entry>) {
         let replaces = keep < now.log.len();
         now.log.truncate(keep);
         now.log.extend(entries);

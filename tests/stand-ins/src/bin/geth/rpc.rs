@@ -30,12 +30,12 @@ pub(crate) fn answer(node: &Node, request: &Request) -> (u16, Value) {
 }
 
 fn call(node: &Node, method: &str, params: &Value) -> Result<Value, String> {
-    let text = || params[0].as_str().ok_or("the first parameter is a text");
+    let text = || params[0].as_str().ok_or("the first parameter must be a string");
     let raft_id = || {
         params[0]
             .as_u64()
             .and_then(|n| u16::try_from(n).ok())
-            .ok_or("the first parameter is a raft id")
+            .ok_or("the first parameter must be a raft id")
     };
     let agreed = || node.raft.now().agreed.clone();
     let missing = || format!("the method {method} does not exist/is not available");
@@ -81,7 +81,7 @@ fn call(node: &Node, method: &str, params: &Value) -> Result<Value, String> {
                     hex.strip_prefix("0x").and_then(|digits| usize::from_str_radix(digits, 16).ok())
                 }
             };
-            Ok(agreed.block(number.ok_or("the first parameter is a block's number")?))
+            Ok(agreed.block(number.ok_or("the first parameter must be a block number")?))
         }
         "eth_getTransactionReceipt" => Ok(agreed().receipt(text()?)),
         "eth_sendRawTransaction" => {
@@ -99,7 +99,7 @@ fn call(node: &Node, method: &str, params: &Value) -> Result<Value, String> {
 
 fn change_membership(node: &Node, change: Change) -> Result<u16, String> {
     if role(node, node.raft.id) == "learner" {
-        return Err("a learner cannot change who is a member".into());
+        return Err("a learner cannot change the membership".into());
     }
     node.raft.propose(change)
 }

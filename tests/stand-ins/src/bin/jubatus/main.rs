@@ -21,7 +21,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
-use zookeeper::{Session, Trouble};
+use zookeeper::{Session, SessionError};
 
 /// The options of a proxy, which servers have too.
 #[derive(Parser)]
@@ -87,17 +87,17 @@ impl Kind {
 
 #[derive(Debug, thiserror::Error)]
 enum Error {
-    #[error("this program is called jubavisor, jubactl, jubaTYPE or jubaTYPE_proxy")]
+    #[error("this program must be named jubavisor, jubactl, jubaTYPE or jubaTYPE_proxy")]
     Name,
     #[error("{0}")]
-    ZooKeeper(#[from] Trouble),
+    ZooKeeper(#[from] SessionError),
     #[error("there is no configuration {0}: write it with jubaconfig first")]
     Unconfigured(String),
     #[error("{0}: {1}")]
     Configuration(String, serde_json::Error),
     #[error("{0}: {1}")]
     Io(String, std::io::Error),
-    #[error("a server of a cluster needs --name, one that stands alone --configpath")]
+    #[error("a cluster server needs --name, and a standalone server needs --configpath")]
     Arguments,
     #[error("no supervisor is registered")]
     NoSupervisor,

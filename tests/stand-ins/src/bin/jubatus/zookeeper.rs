@@ -22,14 +22,14 @@ const NODE_EXISTS: i32 = -110;
 
 /// A lost session or a rejected request.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum Trouble {
-    #[error("no server of {0} takes the session: {1}")]
+pub(crate) enum SessionError {
+    #[error("no server of {0} accepts the session: {1}")]
     Lost(String, String),
     #[error("the session has expired")]
     Expired,
-    #[error("ZooKeeper refuses it with {0}")]
+    #[error("ZooKeeper rejected the request with {0}")]
     Refused(i32),
-    #[error("the answer is not ZooKeeper's")]
+    #[error("invalid ZooKeeper response")]
     Answer,
 }
 
@@ -44,37 +44,37 @@ pub(crate) struct Session {
 
 impl Session {
     /// Opens a session with one of the servers in `host:port,host:port`.
-    pub(crate) fn open(servers: &str) -> Result<Session, Trouble> {
+    pub(crate) fn open(servers: &str) -> Result<Session, SessionError> {
         let (stream, id, password) = attach(servers, 0, &[0; 16])?;
         Ok(Session { servers: servers.to_owned(), stream, id, password, xid: 0 })
     }
 
     /// Keeps the session alive.
-    pub(crate) fn ping(&mut self) -> Result<(), Trouble> {
+    pub(crate) fn ping(&mut self) -> Result<(), SessionError> {
         self.ask(PING, &[]).map(|_| ())
     }
 
     /// Returns a node's data.
-    pub(crate) fn read(&mut self, path: &str) -> Result<Option<Vec<u8>>, Trouble> {
+    pub(crate) fn read(&mut self, path: &str) -> Result<Option<Vec<u8>>, SessionError> {
         let answer = self.ask(GET, &with_path(path, &[0]))?;
-        answer.map(|bytes| Fields(&bytes).buffer().ok_or(Trouble::Answer)).transpose()
+        answer.map(|bytes| Fields(&bytes).buffer().ok_or(SessionError::Answer)).transpose()
     }
 
     /// Returns the names of a node's children.
-    pub(crate) fn children(&mut self, path: &str) -> Result<Vec<String>, Trouble> {
+    pub(crate) fn children(&mut self, path: &str) -> Result<Vec<String>, SessionError> {
         let Some(bytes) = self.ask(CHILDREN, &with_path(path, &[0]))? else {
             return Ok(Vec::new());
         };
         let mut fields = Fields(&bytes);
-        let count = fields.int().ok_or(Trouble::Answer)?;
+        let count = fields.int().ok_or(SessionError::Answer)?;
         let names = (0..count)
             .map(|_| fields.buffer().map(|name| String::from_utf8_lossy(&name).into_owned()));
-        names.collect::<Option<Vec<_>>>().ok_or(Trouble::Answer)
+        names.collect::<Option<Vec<_>>>().ok_or(SessionError::Answer)
     }
 
     /// Creates an ephemeral node and its persistent parents. Waits for any node left by an earlier
     /// session to expire.
-    pub(crate) fn register(&mut self, path: &str) -> Result<(), Trouble> {
+    pub(crate) fn register(&mut self, path: &str) -> Result<(), SessionError> {
         for (at, _) in path.char_indices().skip(1).filter(|(_, c)| *c == '/') {
             self.create(&path[..at], false)?;
         }
@@ -86,7 +86,7 @@ impl Session {
     }
 
     /// Creates a node. Returns `false` if it already exists.
-    fn create(&mut self, path: &str, ephemeral: bool) -> Result<bool, Trouble> {
+    fn create(&mut self, path: &str, ephemeral: bool) -> Result<bool, SessionError> {
         let mut more = Record::default();
         more.buffer(b"")
             .int(1)
@@ -95,27 +95,27 @@ impl Session {
             .buffer(b"anyone")
             .int(i32::from(ephemeral));
         match self.ask(CREATE, &with_path(path, &more.0)) {
-            Err(Trouble::Refused(NODE_EXISTS)) => Ok(false),
+            Err(SessionError::Refused(NODE_EXISTS)) => Ok(false),
             answer => answer.map(|_| true),
         }
     }
 
     /// Returns the session that owns an ephemeral node.
-    fn owner(&mut self, path: &str) -> Result<Option<i64>, Trouble> {
+    fn owner(&mut self, path: &str) -> Result<Option<i64>, SessionError> {
         let Some(bytes) = self.ask(EXISTS, &with_path(path, &[0]))? else { return Ok(None) };
         // The owner follows four 8-byte fields and three 4-byte versions.
         let owner = bytes.get(44..52).and_then(|b| b.try_into().ok()).map(i64::from_be_bytes);
-        owner.ok_or(Trouble::Answer).map(Some)
+        owner.ok_or(SessionError::Answer).map(Some)
     }
 
     /// Sends a request, failing over to another server if necessary. Returns `None` if the node
     /// does not exist.
-    fn ask(&mut self, kind: i32, body: &[u8]) -> Result<Option<Vec<u8>>, Trouble> {
+    fn ask(&mut self, kind: i32, body: &[u8]) -> Result<Option<Vec<u8>>, SessionError> {
         loop {
             match self.exchange(kind, body) {
                 Ok((0, bytes)) => return Ok(Some(bytes)),
                 Ok((NO_NODE, _)) => return Ok(None),
-                Ok((code, _)) => return Err(Trouble::Refused(code)),
+                Ok((code, _)) => return Err(SessionError::Refused(code)),
                 Err(_) => {
                     (self.stream, self.id, self.password) =
                         attach(&self.servers, self.id, &self.password)?
@@ -144,20 +144,24 @@ impl Session {
 }
 
 /// Resumes a session on the first server that accepts it, or opens a new one.
-fn attach(servers: &str, id: i64, password: &[u8]) -> Result<(TcpStream, i64, Vec<u8>), Trouble> {
+fn attach(
+    servers: &str,
+    id: i64,
+    password: &[u8],
+) -> Result<(TcpStream, i64, Vec<u8>), SessionError> {
     let end = Instant::now() + SESSION_TIMEOUT;
     let mut why = String::from("none is named");
     loop {
         for server in servers.split(',') {
             match greet(server, id, password) {
                 // A timeout of zero means that the session has expired.
-                Ok((_, 0, ..)) => return Err(Trouble::Expired),
+                Ok((_, 0, ..)) => return Err(SessionError::Expired),
                 Ok((stream, _, id, password)) => return Ok((stream, id, password)),
                 Err(error) => why = format!("{server}: {error}"),
             }
         }
         if Instant::now() > end {
-            return Err(Trouble::Lost(servers.to_owned(), why));
+            return Err(SessionError::Lost(servers.to_owned(), why));
         }
         std::thread::sleep(Duration::from_millis(200));
     }

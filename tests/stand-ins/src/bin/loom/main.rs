@@ -31,9 +31,9 @@ enum Error {
     Initialized(PathBuf),
     #[error("cannot listen on {address}: {cause}")]
     Listen { address: String, cause: std::io::Error },
-    #[error("`{0}` is not a peer: tcp://ID@HOST:PORT is")]
+    #[error("`{0}` is not a peer: expected tcp://ID@HOST:PORT")]
     Peer(String),
-    #[error("`{0}` is not an address: tcp://HOST:PORT is")]
+    #[error("`{0}` is not an address: expected tcp://HOST:PORT")]
     Address(String),
 }
 

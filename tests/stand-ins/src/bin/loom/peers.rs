@@ -135,7 +135,7 @@ mod tests {
         address
     }
 
-    fn soon(what: impl Fn() -> bool) -> bool {
+    fn eventually(what: impl Fn() -> bool) -> bool {
         let end = Instant::now() + Duration::from_secs(5);
         while Instant::now() < end {
             if what() {
@@ -153,11 +153,11 @@ mod tests {
         let end = stream.try_clone().unwrap();
         let (dialer, expected) = (Arc::clone(&a), id(&b));
         thread::spawn(move || dialer.converse(stream, Some(&expected)));
-        assert!(soon(|| a.reached() == [id(&b)] && b.connected() == [id(&a)]));
+        assert!(eventually(|| a.reached() == [id(&b)] && b.connected() == [id(&a)]));
         assert_eq!(b.reached(), Vec::<String>::new());
         assert_eq!(status(&a)["peers"], json!([id(&b)]));
         end.shutdown(std::net::Shutdown::Both).unwrap();
-        assert!(soon(|| a.reached().is_empty() && b.connected().is_empty()));
+        assert!(eventually(|| a.reached().is_empty() && b.connected().is_empty()));
     }
 
     #[test]
