@@ -1,4 +1,4 @@
-# A machine for Vagrant's docker provider: Debian with systemd and sshd, as boxes for virtual machines have them.
+# A machine for Vagrant's docker provider: Debian with systemd and sshd, like a virtual machine box.
 FROM debian:bookworm
 ENV DEBIAN_FRONTEND=noninteractive
 RUN apt-get update && apt-get install -y --no-install-recommends \
@@ -7,7 +7,7 @@ RUN apt-get update && apt-get install -y --no-install-recommends \
 RUN useradd -m -s /bin/bash vagrant \
     && echo "vagrant ALL=(ALL) NOPASSWD:ALL" >/etc/sudoers.d/vagrant \
     && systemctl mask getty.target console-getty.service systemd-logind.service systemd-firstboot.service systemd-networkd.service
-# The key that Vagrant logs in with for the first time, to put a new one in its place.
+# The key for Vagrant's first login. Vagrant then replaces it.
 ARG KEY
 RUN install -d -m 700 -o vagrant -g vagrant /home/vagrant/.ssh \
     && echo "$KEY" >/home/vagrant/.ssh/authorized_keys \

@@ -43,7 +43,7 @@ fn list(metadata: &Value, date: u32) -> Result<Value> {
     let own = packages
         .iter()
         .find(|(_, package)| package["name"] == "engine" && package["source"].is_null());
-    let own = own.map(|(id, _)| id.clone()).ok_or("cargo knows no package `engine`")?;
+    let own = own.map(|(id, _)| id.clone()).ok_or("cargo metadata lists no package `engine`")?;
     let (mut found, mut next) = (BTreeSet::new(), vec![own.clone()]);
     while let Some(id) = next.pop() {
         if found.insert(id.clone()) {

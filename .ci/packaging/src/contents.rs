@@ -59,7 +59,7 @@ impl Contents {
         self.items
             .iter()
             .find(|item| item.path == "bin/engine")
-            .ok_or_else(|| "there is no program".into())
+            .ok_or_else(|| "there is no binary in the package".into())
     }
 }
 
