@@ -334,6 +334,22 @@ fn undefined_items_are_neither_selected_nor_rejected() {
 }
 
 #[test]
+fn a_key_exists_even_if_its_value_is_undefined() {
+    let scope = scope("{d: {k: '{{ missing }}'}, x: '{{ missing }}'}");
+    for test in ["KEY in MAP", "not (KEY not in MAP)", "KEY is in MAP", "MAP is contains KEY"] {
+        for (key, map, expected) in [
+            ("'k'", "d", "True"),
+            ("'x'", "d", "False"),
+            ("'x'", "vars", "True"),
+            ("'missing'", "vars", "False"),
+        ] {
+            let test = test.replace("KEY", key).replace("MAP", map);
+            prints(&format!("{{{{ {test} }}}}"), &scope, expected);
+        }
+    }
+}
+
+#[test]
 fn other_hosts_variables_are_found() {
     let scope = scope("{h: bb}");
     prints(

@@ -10,6 +10,7 @@ use super::rendering::plugins;
 use super::values::call_arguments::{Call, float};
 use super::values::convert::{argument, list_of, text_of};
 use super::values::errors::{plugin_error, template_error};
+use super::values::keys::Keys;
 use super::values::undefined::first_gap;
 use super::values::{comparison, frame, integers, sequences, taint, unicode};
 use crate::plugins::Kind;
@@ -234,12 +235,15 @@ fn contains_item(container: &JinjaValue, item: &JinjaValue) -> Result<bool, Erro
     if matches!(container.kind(), ValueKind::Seq | ValueKind::Iterable) {
         return Ok(comparison::position(&sequences::items(container)?, item)?.is_some());
     }
+    if let Some(keys) = Keys::of(container) {
+        return Ok(keys.contains(item));
+    }
     Ok(match argument(container)? {
         Value::Map(m) => m.contains_key(&needle),
         Value::Str(s) => s.contains(needle.to_string().as_str()),
         other => {
             return Err(template_error(format!(
-                "a value of type {} holds nothing",
+                "a value of type {} is not a container",
                 other.type_name()
             )));
         }

@@ -9,6 +9,7 @@ pub(crate) mod frame;
 pub(crate) mod group;
 pub(crate) mod identify;
 pub(crate) mod integers;
+pub(crate) mod keys;
 pub(crate) mod lazy_value;
 pub(crate) mod limits;
 mod location;

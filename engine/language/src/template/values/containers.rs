@@ -245,7 +245,7 @@ impl Dict {
         Some(resolved.value())
     }
     /// Returns the error of an entry whose own template turned out to be undefined.
-    fn undefined(&self, key: &JinjaValue) -> Option<Arc<Diagnostic>> {
+    pub(super) fn undefined(&self, key: &JinjaValue) -> Option<Arc<Diagnostic>> {
         let key = self.stored_key(key);
         match lock(&self.entries).get(&key)? {
             LazyValue::Undefined(cause) => Some(cause.clone()),

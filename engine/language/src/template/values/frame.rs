@@ -239,6 +239,11 @@ impl Frame {
         }
     }
 
+    /// Returns true if a variable that has been looked up exists, but its template is undefined.
+    pub(super) fn has_undefined_value(&self, name: &str) -> bool {
+        matches!(self.cached(name), Some(LazyValue::Undefined(_)))
+    }
+
     fn cached(&self, name: &str) -> Option<LazyValue> {
         self.cache.lock().unwrap_or_else(PoisonError::into_inner).get(name).cloned()
     }

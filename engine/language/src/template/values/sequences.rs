@@ -4,6 +4,7 @@ use super::call_arguments::Call;
 use super::containers::{List, list};
 use super::convert::{argument, python_type};
 use super::errors::template_error;
+use super::keys::Keys;
 use super::{comparison, integers};
 use minijinja::value::{Tuple, ValueKind};
 use minijinja::{Error, ErrorKind, Value as JinjaValue};
@@ -56,7 +57,7 @@ pub(crate) fn searchable(value: JinjaValue) -> JinjaValue {
             };
             list.items().into_iter().map(strict).collect()
         }
-        _ => value,
+        _ => Keys::of(&value).map_or(value, JinjaValue::from_object),
     }
 }
 
