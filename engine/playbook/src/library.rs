@@ -1,6 +1,7 @@
 //! Finds external modules: in `library` directories, in collections, and in an installed
 //! ansible-core.
 
+mod module_file;
 pub mod originals;
 pub mod routes;
 pub mod search;
@@ -14,6 +15,7 @@ use language::collections::installed::{core_package, home};
 use language::collections::redirects;
 use language::plugins::{self, Plugin};
 use language::yaml::{Data, Node};
+use module_file::find_module_file;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -24,9 +26,6 @@ pub use crate::compat::library::*;
 /// The number of ancestor directories of a task file that are searched for `library`. A role's
 /// tasks are four levels below the playbook.
 const MAX_ANCESTOR_DIRS: usize = 6;
-/// Extensions of documentation and generated files, which are never modules.
-const NON_MODULE_EXTENSIONS: [&str; 10] =
-    ["md", "txt", "rst", "pyc", "yml", "yaml", "json", "ini", "bak", "swp"];
 
 /// Finds the file of an external module. The directories in `priority_dirs` are searched before
 /// those derived from the task file `task_file`.
@@ -294,29 +293,6 @@ fn loaded_module_dirs() -> Vec<PathBuf> {
     folders
 }
 
-/// Finds the module `name` in a directory: a file with that name and any extension, or none.
-fn find_module_file(folder: &Path, name: &str) -> Option<PathBuf> {
-    // A collection can have hundreds of modules, so rule out most of them cheaply.
-    let mut candidates: Vec<PathBuf> = std::fs::read_dir(folder)
-        .ok()?
-        .flatten()
-        .filter(|entry| entry.file_name().as_encoded_bytes().starts_with(name.as_bytes()))
-        .map(|entry| entry.path())
-        .collect();
-    candidates.retain(|path| {
-        let extension = path
-            .extension()
-            .map(|extension| extension.to_string_lossy().into_owned())
-            .unwrap_or_default();
-        let matches_name = path.file_name().is_some_and(|file| file == name);
-        let stem = path.file_stem().is_some_and(|stem| stem == name)
-            && !NON_MODULE_EXTENSIONS.contains(&extension.as_str());
-        (matches_name || stem) && path.is_file()
-    });
-    candidates.sort();
-    candidates.into_iter().next()
-}
-
 /// Finds the file of a module by its fully qualified name, following the redirects of collections.
 fn find_via_collection_redirects(name: &str, task_file: &Path) -> Option<PathBuf> {
     let search_from = [task_file.to_path_buf()];
@@ -332,12 +308,9 @@ fn find_in_collection(name: &str, task_file: &Path) -> Option<PathBuf> {
     let module = parts.pop()?;
     let relative_path: PathBuf = ["plugins", "modules"].iter().chain(&parts[2..]).collect();
     let collection = parts[..2].join(".");
-    let collection_dirs = collection_folders(&collection, task_file);
-    let collection_dir =
-        |root: PathBuf| root.join("ansible_collections").join(parts[0]).join(parts[1]);
-    let mut roots =
-        collection_dirs.into_iter().chain(collections(task_file).into_iter().map(collection_dir));
-    roots.find_map(|root| find_module_file(&root.join(&relative_path), module))
+    let find = |directory: PathBuf| find_module_file(&directory.join(&relative_path), module);
+    let found = collection_folders(&collection, task_file).into_iter().find_map(find);
+    found.or_else(|| find(short_names::bundled_collection_dir(&collection)?))
 }
 
 /// Finds the Python action plugin for a task's module name, in an `action_plugins` directory or a

@@ -238,14 +238,17 @@ fn shebang_interpreter(program: &Path) -> Option<PathBuf> {
 /// Returns the directory of the `ansible` package that this interpreter imports, or `None` if it is
 /// not installed.
 fn ansible_package_dir(python: &Path) -> Option<PathBuf> {
-    // Importing the module library would take ten times as long as starting Python.
-    let script = "import ansible, os; print(os.path.dirname(ansible.__file__))";
+    // Importing the package, or even `importlib.util`, takes longer than starting Python.
+    let script = "import os; \
+        specs = (f.find_spec('ansible', None) for f in sys.meta_path if hasattr(f, 'find_spec')); \
+        print(os.path.dirname(next(filter(None, specs)).origin))";
     let output = crate::python::code(python, &[], script)
         .stderr(std::process::Stdio::null())
         .output()
         .ok()?;
     let folder = PathBuf::from(String::from_utf8_lossy(&output.stdout).trim());
-    (output.status.success() && folder.join("module_utils/basic.py").is_file()).then_some(folder)
+    let is_package = folder.is_absolute() && folder.join("module_utils/basic.py").is_file();
+    (output.status.success() && is_package).then_some(folder)
 }
 
 #[cfg(test)]

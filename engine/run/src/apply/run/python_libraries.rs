@@ -208,7 +208,7 @@ fn add_python_files(directory: &Path, archive_path: &Path, files: &mut Files) ->
         let name = archive_path.join(path.file_name().unwrap_or_default());
         if path.extension().is_some_and(|extension| extension == "py") {
             files.insert(name, std::fs::read(path)?);
-        } else if path.is_dir() {
+        } else if !path.ends_with("__pycache__") && path.is_dir() {
             add_python_files(&path, &name, files)?;
         }
     }
