@@ -11,6 +11,7 @@ import array
 import atexit
 import gc
 import importlib.machinery
+import itertools
 import json
 import marshal
 import os
@@ -57,7 +58,8 @@ class Source:
         return None
 
     def exec_module(self, module: types.ModuleType) -> None:
-        exec(self.get_code(module.__name__), vars(module))  # noqa: S102
+        if self.source:
+            exec(self.get_code(module.__name__), vars(module))  # noqa: S102
 
     def get_source(self, name: str) -> str:
         return self.source.decode("utf-8", "replace")
@@ -137,8 +139,16 @@ class ProgramSource:
 
 
 def read(path: str) -> bytes:
-    with open(path, "rb") as file:
+    with open(path, "rb", buffering=0) as file:
         return file.read()
+
+
+def shared_library_mappings() -> Optional[int]:
+    """Returns a number that grows when this process loads a shared library, or None if that is unknown."""
+    try:
+        return read("/proc/self/maps").count(b" r-xp ")
+    except OSError:
+        return None
 
 
 def interpreter_candidates(name: str) -> List[str]:
@@ -257,6 +267,9 @@ class Shutdown:
 
     def __init__(self) -> None:
         self.inherited: Dict[str, types.ModuleType] = {}
+        self.last_inherited = ""
+        self.mappings: Optional[int] = None
+        self.flush_c_streams: Any = None
         self.exit_code: object = None
         # Exit handlers run in reverse order, so ours is last unless `site` has registered one.
         self.is_last_handler = getattr(atexit, "_ncallbacks", lambda: None)() == 0
@@ -264,9 +277,21 @@ class Shutdown:
         # The collector ignores frozen objects, so this cycle keeps the inherited modules from being freed.
         self.cycle = self
 
+    def record_server_state(self) -> None:
+        self.inherited.update(sys.modules)
+        self.last_inherited = list(sys.modules)[-1]
+        self.mappings = shared_library_mappings()
+        self.flush_c_streams = getattr(getattr(sys.modules.get("ctypes"), "pythonapi", None), "fflush", None)
+
+    def new_modules(self) -> Set[str]:
+        if not hasattr(dict, "__reversed__") or sys.modules.get(self.last_inherited) is not self.inherited[self.last_inherited]:
+            return sys.modules.keys() - self.inherited.keys()
+        # Reading an inherited name changes its reference count, which copies its page.
+        return set(itertools.takewhile(self.last_inherited.__ne__, reversed(sys.modules)))
+
     def has_pending_cleanup(self) -> bool:
         """Returns true if destroying the module's objects may have an effect, such as flushing an unclosed file."""
-        for name in sys.modules.keys() - self.inherited.keys() - PURE_EXTENSIONS:
+        for name in self.new_modules() - PURE_EXTENSIONS:
             # The collector does not know all objects of an extension module.
             if not str(getattr(sys.modules[name], "__file__", "")).endswith(".py"):
                 return True
@@ -280,7 +305,10 @@ class Shutdown:
             for stream in (sys.stdout, sys.stderr, sys.__stdout__, sys.__stderr__):
                 if stream and not getattr(stream, "closed", False):
                     stream.flush()
-            # With ctypes, the module may have used the C library's buffers and exit handlers.
+            # With ctypes, the module may have used C streams, or loaded a library that has exit handlers.
+            if self.flush_c_streams and self.mappings and shared_library_mappings() == self.mappings:
+                self.flush_c_streams(None)
+                os._exit(0)
             c_library = getattr(sys.modules.get("ctypes"), "pythonapi", None)
             getattr(c_library, "exit", os._exit)(0)
         for name in self.inherited.keys() - {"__main__", "builtins", "sys"}:
@@ -306,7 +334,7 @@ def main() -> None:
     sys.stdout.flush()
     control = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM, 0, os.dup(0))
     control.sendall(b"".join(os.fsencode(path) + b"\0" for path in state_sources(python, library)) + b"\0")
-    shutdown.inherited.update(sys.modules)
+    shutdown.record_server_state()
     try:
         run(serve(control, libraries), basic)
     except SystemExit as exited:
