@@ -71,11 +71,12 @@ def visit_task(task: Task, around: Surroundings) -> None:
 
 
 def avoid_fatal_unreachable_host(task: Task, around: Surroundings) -> None:
-    """Keeps an unreachable host from exceeding `max_fail_percentage`, and from stopping the other hosts if a batch or a play may follow."""
+    """Keeps an unreachable host from exceeding `max_fail_percentage`, from being revived, and from stopping others if more may follow."""
     if task.get("delegate_to") != "down":
         return
     if not task.get("ignore_unreachable"):
         around.play.pop("max_fail_percentage", None)
+        around.unsafe_actions.add("clear_host_errors")
     if task.get("ignore_errors"):
         return
     if "serial" in around.play or around.play is not around.project["plays"][-1]:
