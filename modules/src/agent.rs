@@ -474,7 +474,7 @@ fn forward_events(
                 children.end();
                 if let Some(RunningStep { id, limit: Some(limit), .. }) = running {
                     let why = format!(
-                        "gave up: the module did not end within its time limit of {} s",
+                        "the module did not finish within its time limit of {} s",
                         limit.as_secs()
                     );
                     report_abort(output, id, Failure::new(why))?;

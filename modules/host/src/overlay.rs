@@ -14,7 +14,7 @@ use crate::formats::path_serialization;
 use crate::large_content::LargeContent;
 use makers::{CreatorQuery, HostObject, PossibleCreator, PossibleEffects, likeliest_package};
 use package_archive::files_of_archive;
-pub(crate) use package_lists::{FileLists, cache_of_dnf, is_dnf5, private_dnf_cache};
+pub(crate) use package_lists::{FileLists, dnf_cache_dir, is_dnf5, private_dnf_cache};
 pub(crate) use package_names::{MatchStrength, PackageName, ProvidingPackage};
 use protocol::change::{Change, PACKAGE_LISTS};
 use protocol::outcome::ModuleError;
@@ -50,7 +50,7 @@ pub struct Overlay {
     pub(crate) makers: Vec<PossibleCreator>,
     /// If true, lookups also allow for files that services create when they start.
     #[serde(skip)]
-    pub(crate) heeds_starts: bool,
+    pub(crate) includes_service_files: bool,
     /// The cached results of searches since the last change.
     #[serde(skip)]
     pub(crate) searches: Vec<searches::Search>,
@@ -228,7 +228,7 @@ impl Overlay {
     fn creator_since(&self, before: usize, object: HostObject<'_>) -> Option<&str> {
         let query = CreatorQuery::of(object);
         let mut creators = self.makers.get(before..).unwrap_or_default().iter().filter(|creator| {
-            let started = self.heeds_starts
+            let started = self.includes_service_files
                 && matches!(
                     (&creator.makes, object),
                     (PossibleEffects::Started, HostObject::Path(_) | HostObject::Other)

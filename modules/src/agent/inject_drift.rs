@@ -14,7 +14,7 @@ use std::path::Path;
 ///
 /// # Errors
 /// Returns the host's errors.
-pub(crate) fn disturb(find: ModuleLookup, task: &Task, host: &mut Host) -> Result<(), ModuleError> {
+pub(crate) fn inject(find: ModuleLookup, task: &Task, host: &mut Host) -> Result<(), ModuleError> {
     let module = find(&task.module).map_or(task.module.as_str(), |module| module.name);
     let traits = registry::traits(module);
     if task.args.is_none() {
@@ -27,7 +27,7 @@ pub(crate) fn disturb(find: ModuleLookup, task: &Task, host: &mut Host) -> Resul
         let created = task.resources.iter().filter(|resource| resource.made && !resource.absent);
         return created
             .rev()
-            .try_for_each(|resource| disturb_path(resource, traits.sets_whole_content, host));
+            .try_for_each(|resource| inject_path_drift(resource, traits.sets_whole_content, host));
     }
     remove(find, task, host)
 }
@@ -74,7 +74,7 @@ fn stop(find: ModuleLookup, task: &Task, host: &mut Host) -> Result<(), ModuleEr
 
 /// Introduces drift at a managed path: appends a line to a file if the task sets its whole
 /// content; otherwise removes the file, link or empty directory.
-fn disturb_path(
+fn inject_path_drift(
     resource: &Resource,
     sets_whole_content: bool,
     host: &mut Host,

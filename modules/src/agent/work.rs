@@ -342,7 +342,7 @@ fn execute_request(
         host.limit(limit);
     }
     let result = match undo {
-        Some(undo) => inject_drift::disturb(find, &undo.task, host).map(|()| Outcome::new()),
+        Some(undo) => inject_drift::inject(find, &undo.task, host).map(|()| Outcome::new()),
         None => host.run_checked(&module, |host| run(find, host, &module, &args)),
     };
     // A drift check or a check-mode task only compares, which any user may do.

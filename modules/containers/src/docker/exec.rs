@@ -99,7 +99,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     if created.status == 409 {
         return Err(Failure::new(format!(
-            "The container \"{}\" has been paused or does not run ({})",
+            "The container \"{}\" has been paused or is not running ({})",
             args.container,
             created.message()
         ))

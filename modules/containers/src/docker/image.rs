@@ -631,7 +631,7 @@ fn require_unused(
     match names.into_iter().find(|name| !planned.iter().any(|(other, _)| other == name)) {
         Some(container) => {
             let failure = Failure::new(format!(
-                "Error removing image {name}: the container {container} has it"
+                "Error removing image {name}: the container {container} uses it"
             ));
             Err(host.defer_failure(failure.hint("remove the container first")))
         }

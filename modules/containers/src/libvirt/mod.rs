@@ -303,7 +303,7 @@ pub(crate) fn attribute<'t>(tree: &'t Tree, id: Id, name: &str) -> Option<&'t st
 
 /// Returns the facts of every object of this kind, by name: the common ones plus those that
 /// `describe` adds.
-pub(crate) fn facts_of_all(
+pub(crate) fn gather_all_facts(
     object_kind: &ObjectKind<'_>,
     host: &mut Host,
     describe: impl Fn(&mut Host, &str, &[(String, String)], &Tree) -> Result<Map, ModuleError>,

@@ -1,6 +1,6 @@
 //! The `virt_net` module: manages libvirt networks.
 
-use super::{DesiredState, ObjectKind, attribute, elements, facts_of_all, field};
+use super::{DesiredState, ObjectKind, attribute, elements, field, gather_all_facts};
 use crate::arguments;
 use contract::module;
 use host::Host;
@@ -98,7 +98,7 @@ fn run_command(
     let answer = match verb {
         Verb::List => Value::from(object_kind.names(host)?),
         Verb::Info | Verb::Facts => {
-            let found = facts_of_all(object_kind, host, |host, name, info, tree| {
+            let found = gather_all_facts(object_kind, host, |host, name, info, tree| {
                 describe(object_kind, host, name, info, tree)
             })?;
             let facts = Value::map([("ansible_libvirt_networks", found.clone())]);

@@ -1,6 +1,6 @@
 //! The `virt_pool` module: manages libvirt storage pools.
 
-use super::{DesiredState, ObjectKind, elements, facts_of_all, field};
+use super::{DesiredState, ObjectKind, elements, field, gather_all_facts};
 use crate::arguments;
 use contract::module;
 use host::Host;
@@ -114,7 +114,7 @@ fn run_command(
     let answer = match verb {
         Verb::List => Value::from(object_kind.names(host)?),
         Verb::Info | Verb::Facts => {
-            let found = facts_of_all(object_kind, host, |host, name, info, tree| {
+            let found = gather_all_facts(object_kind, host, |host, name, info, tree| {
                 describe(object_kind, host, name, info, tree)
             })?;
             let facts = Value::map([("ansible_libvirt_pools", found.clone())]);

@@ -27,6 +27,7 @@ choices! {
 }
 
 arguments! {
+    /// The arguments that are not in the table of Podman options.
     pub struct Own {
         /// Name of the container.
         name: String,

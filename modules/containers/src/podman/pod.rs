@@ -24,6 +24,7 @@ choices! {
 }
 
 arguments! {
+    /// The arguments that are not in the table of Podman options.
     pub struct Own {
         /// Name of the pod.
         name: String,

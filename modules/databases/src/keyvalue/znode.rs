@@ -62,7 +62,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         _ => {}
     }
     if args.use_tls || args.auth_scheme == Scheme::Sasl {
-        return Err(Failure::new("znode: neither TLS nor SASL is spoken")
+        return Err(Failure::new("znode: TLS and SASL are not supported")
             .hint("use a server's plain port, and `digest`")
             .into());
     }
@@ -248,7 +248,7 @@ mod tests {
             (json!({"hosts": "a:1", "name": "a", "op": "get"}), "is not a node path"),
             (
                 json!({"hosts": "a:1", "name": "/a", "op": "get", "use_tls": true}),
-                "neither TLS nor SASL",
+                "TLS and SASL are not supported",
             ),
             (
                 json!({"hosts": "127.0.0.1:1", "name": "/a", "op": "get", "timeout": 0}),

@@ -143,7 +143,7 @@ fn widen_device_number(number: i32) -> u64 {
 /// Fails as unsupported: macOS has no rtnetlink, so callers run programs instead.
 pub(crate) fn route_netlink_request(
     _request: &[u8],
-    _hear: impl FnMut(&[u8]) -> bool,
+    _on_message: impl FnMut(&[u8]) -> bool,
 ) -> io::Result<()> {
     Err(linux_only_error())
 }

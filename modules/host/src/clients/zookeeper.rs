@@ -364,7 +364,7 @@ fn describe_error_code(code: i32) -> &'static str {
     match code {
         NO_NODE => "no such node",
         EXISTS => "it already exists",
-        -4 => "the server lost its ensemble",
+        -4 => "the server lost its connection to the ensemble",
         -102 => "permission denied (see `auth_credential`)",
         -103 => "it was modified concurrently",
         -108 => "its parent node is ephemeral",

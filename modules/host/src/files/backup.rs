@@ -158,7 +158,7 @@ impl Files<'_> {
         let result = self
             .host
             .query(&command)
-            .and_then(|output| output.require(&format!("`{validate}` refuses the new content")));
+            .and_then(|output| output.require(&format!("`{validate}` rejected the new content")));
         if !self.host.live && !self.host.overlay.is_pristine() {
             return Ok(());
         }

@@ -95,10 +95,10 @@ pub fn encoding_failure(
     protocol::outcome::ModuleError::failed(match why {
         EncodingError::Unknown => format!("unknown encoding: {name}"),
         EncodingError::Unfit => {
-            format!("{}: the text does not fit the encoding {name}", path.display())
+            format!("{}: the text is not valid in the encoding {name}", path.display())
         }
         EncodingError::Helpless => format!(
-            "{}: the encoding {name} needs the program `iconv`, which does not run",
+            "{}: the encoding {name} needs the program `iconv`, which cannot be run",
             path.display()
         ),
         EncodingError::Long => format!(

@@ -483,7 +483,7 @@ fn backs_up_and_validates() -> io::Result<()> {
         let mut host = host(live);
         host.files().validate(b"good\n", "grep -q good %s").expect("valid");
         let refused = message(host.files().validate(b"bad\n", "sh -c 'echo wrong: $0; exit 4' %s"));
-        assert!(refused.contains("refuses the new content: exit code 4: wrong: "), "{refused}");
+        assert!(refused.contains("rejected the new content: exit code 4: wrong: "), "{refused}");
         assert!(message(host.files().validate(b"", "true")).contains("must contain %s"));
     }
     let mut plan = host(false);

@@ -122,7 +122,7 @@ impl<'a> Checker<'a> {
             // A replay would report the same file again, or fail because it is missing.
             Check::Replay
                 if !has_named
-                    && (!result.differences.is_empty() || self.lacks_a_path(host, task)) => {}
+                    && (!result.differences.is_empty() || self.has_missing_path(host, task)) => {}
             Check::Replay => match replay::differences(host, modules, task) {
                 None => result.unchecked = (!is_compared).then_some(NO_ARGUMENTS),
                 Some(Ok(changes)) => result
@@ -176,7 +176,7 @@ impl<'a> Checker<'a> {
     }
 
     /// Returns true if a path of the task is missing, and is reported as such.
-    fn lacks_a_path(&self, host: &mut Host, task: &TaskRecord) -> bool {
+    fn has_missing_path(&self, host: &mut Host, task: &TaskRecord) -> bool {
         let compared = task.claims.iter().filter(|claim| self.paths.contains_key(&claim.id));
         let mut present = compared.filter(|claim| {
             self.deployment.resources.get(&claim.id).is_some_and(|entry| !entry.absent)

@@ -239,7 +239,10 @@ impl Steps {
 
     /// Returns the ledger entries that other agent processes of this same run wrote to the journal.
     pub fn seen_before(&mut self, run: &Run) -> Vec<Seen> {
-        self.shared_declarations(run, false).iter().filter_map(version1::seen_of).collect()
+        self.shared_declarations(run, false)
+            .iter()
+            .filter_map(version1::declaration_to_seen)
+            .collect()
     }
 
     /// Returns the run's declarations from the journals that other agents of this user have written

@@ -61,7 +61,7 @@ impl RunLog {
     /// Returns the run's declarations as the tasks of format 1.
     pub fn as_version1(&mut self, steps: &mut Steps, run: &Run) -> Vec<protocol::ledger::Seen> {
         self.add_shared(steps, run, true);
-        self.declarations.iter().filter_map(version1::seen_of).collect()
+        self.declarations.iter().filter_map(version1::declaration_to_seen).collect()
     }
 
     /// Handles a request for which `is_query` returns true.

@@ -285,7 +285,7 @@ pub(crate) fn declaration_of(seen: Seen) -> Declaration {
     }
 }
 
-pub(crate) fn seen_of(declaration: &Declaration) -> Option<Seen> {
+pub(crate) fn declaration_to_seen(declaration: &Declaration) -> Option<Seen> {
     let (Name { project, host }, task) = (declaration.owner.clone()?, declaration.task.clone());
     let resource = |finding: &Finding| {
         let Finding { kind, name, absent, secret, .. } = finding.clone();

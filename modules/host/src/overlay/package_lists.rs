@@ -104,7 +104,7 @@ pub(crate) fn private_dnf_cache(folder: &Path) -> Result<[String; 2], ModuleErro
         entry.path().extension().is_none_or(|extension| extension != "json")
     };
     let linked = std::fs::create_dir(&cache).and_then(|()| {
-        std::fs::read_dir(cache_of_dnf())
+        std::fs::read_dir(dnf_cache_dir())
             .map_or(Ok(()), |found| found.flatten().filter(lists).try_for_each(link))
     });
     linked.map_err(|e| ModuleError::failed(format!("cannot prepare {}: {e}", cache.display())))?;
@@ -115,7 +115,7 @@ pub(crate) fn private_dnf_cache(folder: &Path) -> Result<[String; 2], ModuleErro
 }
 
 /// Returns the cache directory of the installed version of dnf.
-pub(crate) fn cache_of_dnf() -> &'static Path {
+pub(crate) fn dnf_cache_dir() -> &'static Path {
     Path::new(if is_dnf5() { "/var/cache/libdnf5" } else { "/var/cache/dnf" })
 }
 

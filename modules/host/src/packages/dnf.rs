@@ -3,7 +3,7 @@
 mod lookahead;
 
 use super::{KIND, Manager, Packages, Step, Wanted, did_not_converge, no_such_package};
-use crate::overlay::{cache_of_dnf, is_dnf5, private_dnf_cache};
+use crate::overlay::{dnf_cache_dir, is_dnf5, private_dnf_cache};
 use crate::packages::failure;
 use crate::processes::environment::PrivateFolder;
 use crate::{Command, Output};
@@ -72,7 +72,7 @@ fn label(name: &str, architecture: &str) -> String {
 
 /// Returns true if dnf has never fetched a package list.
 fn lacks_lists() -> bool {
-    let all = std::fs::read_dir(cache_of_dnf()).into_iter().flatten().flatten();
+    let all = std::fs::read_dir(dnf_cache_dir()).into_iter().flatten().flatten();
     !all.into_iter().any(|entry| entry.path().is_dir())
 }
 

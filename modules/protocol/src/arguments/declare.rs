@@ -95,7 +95,7 @@ macro_rules! choices {
     ($(#[$meta:meta])* $vis:vis enum $name:ident { $( $(#[$vmeta:meta])* $variant:ident = $first:literal $(| $other:literal)* ),* $(,)? }) => {
         $(#[$meta])*
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-        #[doc = "The words that the argument allows."]
+        #[doc = "The values that the argument accepts."]
         $vis enum $name { $( $(#[$vmeta])* #[doc = concat!("`", $first, "`")] $variant ),* }
         impl $name {
             /// Returns the value as written in a task.
@@ -107,8 +107,8 @@ macro_rules! choices {
             const KIND: $crate::arguments::Kind = $crate::arguments::Kind::of("string");
             const CHOICES: &'static [&'static str] = &[$( $first $(, $other)* ),*];
             fn from_value(value: &$crate::value::Value) -> Result<Self, String> {
-                const MEANT: &[$name] = &[$( $name::$variant $(, { let _ = $other; $name::$variant })* ),*];
-                $crate::arguments::chosen(value, <Self as $crate::arguments::FromValue>::CHOICES).map(|at| MEANT[at])
+                const VARIANTS: &[$name] = &[$( $name::$variant $(, { let _ = $other; $name::$variant })* ),*];
+                $crate::arguments::chosen(value, <Self as $crate::arguments::FromValue>::CHOICES).map(|at| VARIANTS[at])
             }
             fn blank() -> Self {
                 [$( $name::$variant ),*][0]

@@ -91,15 +91,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         && (is_address || args.exclusive && existing.texts().any(|line| Key::parse(line).is_some()))
     {
         let from = if is_address {
-            format!("what is at {} holds", without_password(args.key.trim_end()))
+            format!("the response from {} contains", without_password(args.key.trim_end()))
         } else {
-            "argument `key` of `authorized_key` holds".into()
+            "argument `key` of `authorized_key` contains".into()
         };
-        return Err(Failure::new(format!(
-            "{from} no key, though `state: present` says that there is one"
-        ))
-        .hint("is the list of keys empty? To remove keys, name them with `state: absent`")
-        .into());
+        return Err(Failure::new(format!("{from} no key, but `state: present` requires one"))
+            .hint("is the list of keys empty? To remove keys, name them with `state: absent`")
+            .into());
     }
     let text = existing.whole();
     for key in keys.iter().filter(|_| args.state == State::Present) {

@@ -56,7 +56,7 @@ contract::module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.use_nfsv4_acls {
         let failure = Failure::new("NFSv4 access control lists are not supported");
-        return Err(failure.hint("call `nfs4_setfacl` by `command`").into());
+        return Err(failure.hint("run `nfs4_setfacl` with the `command` module").into());
     }
     if host.files().stat_followed(&args.path)?.is_none() {
         return Err(ModuleError::failed("Path not found or not accessible."));
@@ -68,7 +68,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let option = if args.state == State::Present { "-m" } else { "-x" };
         let test_output =
             host.query(&Command::new(setfacl_argv(args, &["--test", option, &entry])))?;
-        let test_output = test_output.require("`setfacl` refuses the entry")?;
+        let test_output = test_output.require("`setfacl` rejected the entry")?;
         // `setfacl --test` prints `*` for an unchanged list.
         if test_output.text().lines().any(|line| !line.trim_end().ends_with("*,*")) {
             let (before, after) = if args.state == State::Present {

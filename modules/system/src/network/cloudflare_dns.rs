@@ -150,7 +150,7 @@ fn parse_response(response: Response) -> Result<Json, ModuleError> {
         })
         .collect();
     let failure = Failure::new(format!(
-        "Cloudflare refuses it: {} {}: {}",
+        "Cloudflare rejected the request: {} {}: {}",
         response.status.unwrap_or(0),
         response.reason,
         errors.join(", ")

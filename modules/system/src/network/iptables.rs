@@ -157,7 +157,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                     converge_chain(args, program, chain, host)?;
                 }
                 if let Some(name) = empty_match_options(args, &rule).first() {
-                    host.warn(format!("`{name}` of `iptables` is empty: the rule of {chain} is for every packet{}", protocol_suffix(args)));
+                    host.warn(format!("`{name}` of `iptables` is empty: the rule of {chain} matches every packet{}", protocol_suffix(args)));
                 }
                 converge_rule(args, program, chain, &rule, host)?;
             }

@@ -29,6 +29,7 @@ choices! {
 }
 
 arguments! {
+    /// The arguments that are not in the table of connection options.
     pub struct Own {
         /// Name of the connection.
         conn_name: String,
@@ -301,12 +302,12 @@ fn ensure_present(
         match differing_properties(Some(&existing)).into_iter().next() {
             None => Ok(()),
             Some((key, _)) if is_secret(&key) => {
-                Err(ModuleError::failed(format!("the connection {name} did not converge: NetworkManager refuses {key}")))
+                Err(ModuleError::failed(format!("the connection {name} did not converge: NetworkManager rejected {key}")))
             }
             Some((key, value)) => {
                 let current = existing.get(&key).cloned().unwrap_or_default();
                 Err(ModuleError::failed(format!(
-                    "the connection {name} did not converge: {key} is `{current}`, not `{value}`, though nmcli did not complain"
+                    "the connection {name} did not converge: {key} is `{current}`, not `{value}`, though nmcli reported no error"
                 )))
             }
         }

@@ -291,7 +291,7 @@ fn set_rule(args: &Args, rule: Rule, host: &mut Host) -> Result<(), ModuleError>
     let dry_run_command =
         Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(dry_run_argv) };
     let observe = |host: &mut Host| {
-        let output = host.query(&dry_run_command)?.require("ufw refuses the rule")?;
+        let output = host.query(&dry_run_command)?.require("ufw rejected the rule")?;
         let text = output.text() + &output.errors();
         Ok(if text.contains("Skipping adding existing rule") {
             present_value.clone()

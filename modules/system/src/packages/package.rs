@@ -74,9 +74,7 @@ fn merge_declarations() -> Vec<Argument> {
         required: false,
         default: Some("auto"),
         choices: &[],
-        doc: page(
-            "The module of the package manager; by default that of the one that the host has.",
-        ),
+        doc: page("The package manager module to use. Detected from the host by default."),
     }];
     for argument in Common::declared()
         .iter()

@@ -104,7 +104,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             entry::check_user(path, user, host)?;
         }
         if has_unescaped_percent(job) {
-            warnings.push("cron ends the command at the first `%` and gives it the rest as input; `\\%` is the sign itself".to_string());
+            warnings.push("cron ends the command at the first `%` and gives it the rest as input; `\\%` is a literal percent sign".to_string());
         }
     }
     if let Some(value) = args.job.as_deref().filter(|_| args.state == State::Present && args.env) {

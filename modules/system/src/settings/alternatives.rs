@@ -52,7 +52,9 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let program = ["update-alternatives", "alternatives"].into_iter().find(|p| host.has_program(p));
     let Some(program) = program else {
-        return Err(host.missing_program("update-alternatives", "install the package that has it"));
+        return Err(
+            host.missing_program("update-alternatives", "install the package that provides it")
+        );
     };
     let Some(path) = &args.path else {
         if args.state == State::Auto {

@@ -183,7 +183,7 @@ impl Git<'_> {
         };
         let dir = after.split('\'').next().unwrap_or_default();
         let failure = Failure::new(format!(
-            "git refuses to work in {dir}: it belongs to another user than the one that this task runs as"
+            "git refuses to work in {dir}: it belongs to another user, not the user that this task runs as"
         ));
         let trust = format!("git config --global --add safe.directory {dir}");
         Err(failure
@@ -308,8 +308,10 @@ impl Git<'_> {
     fn update(&self, host: &mut Host, before: Option<String>) -> Result<Outcome, ModuleError> {
         let args = self.args;
         let status = self.query(host, &["status", "--porcelain", "--untracked-files=no"])?;
-        let status = status
-            .require(&format!("cannot tell whether {} has local changes", self.display_path()))?;
+        let status = status.require(&format!(
+            "cannot determine whether {} has local changes",
+            self.display_path()
+        ))?;
         let modified = !status.text().trim().is_empty();
         if modified && !args.force {
             return Err(Failure::new(format!(
@@ -417,7 +419,7 @@ impl Git<'_> {
         }
         if !self.args.force && !commits.is_empty() {
             let message = format!(
-                "{} has commits that no server has, and would lose them: {}",
+                "{} has unpushed commits that would be lost: {}",
                 self.display_path(),
                 commits.join(", ")
             );

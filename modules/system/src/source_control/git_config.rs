@@ -78,7 +78,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         && host.files().stat_followed(repo)?.is_none()
     {
         return Err(host.defer_failure(Failure::new(format!(
-            "the repository {} is not there",
+            "the repository {} does not exist",
             repo.display()
         ))));
     }

@@ -155,7 +155,7 @@ fn export(
     words.extend([args.repo.as_str(), &escaped_dest]);
     let command = svn(args, words);
     if dest_exists && !args.force {
-        return Err(Failure::new(format!("cannot export to {dest}: the folder already exists"))
+        return Err(Failure::new(format!("cannot export to {dest}: the directory already exists"))
             .hint("to overwrite it, set `force: true`")
             .into());
     }
@@ -229,7 +229,7 @@ fn escape_peg_revision(dir: &str) -> String {
 /// Runs `svn info` on the repository URL at the task's revision.
 fn remote_info(args: &Args, host: &mut Host, url: &str) -> Result<Info, ModuleError> {
     let output = host.query(&svn(args, ["info", "-r", &args.revision, url]))?;
-    let text = output.require(&format!("cannot ask the repository {url}"))?.text();
+    let text = output.require(&format!("cannot query the repository {url}"))?.text();
     Info::parse(&text).ok_or_else(|| {
         ModuleError::failed(format!("`svn info` returned no information about {url}: {text}"))
     })

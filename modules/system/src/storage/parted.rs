@@ -272,7 +272,7 @@ fn check_table_replacement(args: &Args, host: &mut Host) -> Result<(), ModuleErr
             ),
         };
         let message = format!(
-            "{} is not empty: it holds {contents}, which a new table ({}) would take away",
+            "{} is not empty: it holds {contents}, which a new table ({}) would destroy",
             args.device,
             args.label.word()
         );

@@ -119,7 +119,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             None => Ok(()),
             Some((key, value)) => {
                 let actual = current.get(key).map_or("nothing", String::as_str);
-                Err(Failure::new(format!("{name} did not converge: its {key} is {actual}, not {value}, though zfs did not complain")).into())
+                Err(Failure::new(format!("{name} did not converge: its {key} is {actual}, not {value}, though zfs reported no error")).into())
             }
         }
     })?;
@@ -166,7 +166,7 @@ fn read_properties(name: &str, host: &mut Host) -> Result<Option<Properties>, Mo
         return if missing {
             Ok(None)
         } else {
-            output.require(&format!("cannot look at {name}")).map(|_| None)
+            output.require(&format!("cannot inspect {name}")).map(|_| None)
         };
     }
     Ok(Some(

@@ -104,7 +104,7 @@ fn check_config(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
         true if lacks_mpm && !args.warn_mpm_absent => {}
         true if lacks_mpm => host
             .warn("No MPM module loaded! apache2 reload AND other module actions will fail if no MPM module is loaded immediately.".into()),
-        true => host.warn(format!("Apache refuses its configuration: {stderr}")),
+        true => host.warn(format!("Apache rejected its configuration: {stderr}")),
         false => {
             let failure =
                 Failure::new(format!("Error executing {program}: {stderr}")).hint("to continue anyway, set `ignore_configcheck: true`");

@@ -361,7 +361,7 @@ impl Checksum {
         match find_digest(&text, &name) {
             Some(hex) => Checksum::parse(&format!("{algorithm}:{hex}")),
             None => Err(ModuleError::failed(format!(
-                "{} holds no digest of {name:?}",
+                "{} contains no checksum for {name:?}",
                 without_password(list)
             ))),
         }

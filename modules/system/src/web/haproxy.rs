@@ -316,7 +316,7 @@ fn wait(
             .find(|current| current.name == name && is_ready(current)))
     })?;
     found.map(drop).ok_or_else(|| {
-        ModuleError::failed(format!("{name} {timeout_message} after {} looks", args.wait_retries))
+        ModuleError::failed(format!("{name} {timeout_message} after {} checks", args.wait_retries))
     })
 }
 

@@ -184,7 +184,7 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
 /// Returns a hint with the requested URL, without its password, since the URL may point to a
 /// different host than the task's.
 fn url_hint(args: &Args) -> String {
-    format!("the address was {}", without_password(&args.url))
+    format!("the URL was {}", without_password(&args.url))
 }
 
 /// Rewrites a connection failure as Ansible's "Status code was -1", adding `url` and `redirected`

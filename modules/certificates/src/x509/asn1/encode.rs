@@ -137,7 +137,7 @@ pub(crate) fn general_name(name: &str) -> Result<Vec<u8>, ModuleError> {
         "dirName" => element(0xa4, &distinguished_name(&directory_name(name, text)?)?),
         "otherName" => other_name(text)?,
         other => {
-            let hint = "known are DNS, IP, URI, RID, email, dirName, otherName";
+            let hint = "valid types: DNS, IP, URI, RID, email, dirName, otherName";
             return Err(Failure::new(format!("unknown name type {other:?}")).hint(hint).into());
         }
     })

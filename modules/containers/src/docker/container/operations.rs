@@ -371,7 +371,7 @@ impl ContainerTask<'_> {
                 Some("healthy") => return Ok(()),
                 _ if json_at(&container, "State.Running") != &json!(true) => {
                     return Err(Failure::new(format!(
-                        "Unexpected state: the container {} does not run",
+                        "Unexpected state: the container {} is not running",
                         self.args.name
                     ))
                     .into());

@@ -97,7 +97,7 @@ impl ContainerTask<'_> {
         if is_being_removed {
             Ok(())
         } else {
-            answer.require(&format!("Error giving a container the name {name}")).map(|_| ())
+            answer.require(&format!("Error renaming a container to {name}")).map(|_| ())
         }
     }
 

@@ -129,7 +129,7 @@ impl Host {
         Ok(Some(
             answer
                 .require(&format!(
-                    "the Docker Engine refuses {}",
+                    "the Docker Engine rejected {}",
                     path.split('?').next().unwrap_or(path)
                 ))?
                 .json(),

@@ -229,7 +229,7 @@ impl Host {
         let overlay = self.overlay.clone();
         let presumed = &overlay.presumed;
         self.overlay.certain.retain(|path, _| !presumed.contains(path));
-        self.overlay.heeds_starts = true;
+        self.overlay.includes_service_files = true;
         let done = self.without_changes(work);
         self.overlay = overlay;
         match done {

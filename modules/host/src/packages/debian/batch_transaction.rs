@@ -458,31 +458,31 @@ impl BatchTransaction {
 impl Packages<'_> {
     /// Parses the steps that `command` would take for the packages `requested` from its output
     /// `apt_output`, and looks up the relationships between those packages.
-    pub(super) fn joint(
+    pub(super) fn build_batch_transaction(
         &mut self,
         apt_output: &str,
         requested: &[&str],
         command: &[String],
     ) -> Result<BatchTransaction, ModuleError> {
-        let mut joint =
+        let mut transaction =
             BatchTransaction::parse(apt_output, requested, &*self.predicted_database()?);
-        if joint.affected.is_empty() {
-            return Ok(joint);
+        if transaction.affected.is_empty() {
+            return Ok(transaction);
         }
-        let versions: Vec<String> = joint
+        let versions: Vec<String> = transaction
             .versions()
             .map(|control| format!("{}={}", control.name, control.version))
             .collect();
-        joint.load_relationships(
+        transaction.load_relationships(
             self.paragraphs(&versions)?.iter().flatten().map(|paragraph| &**paragraph),
         );
-        let are_recommended = joint
+        let are_recommended = transaction
             .versions()
             .flat_map(|control| &control.dependencies)
             .any(|dependency| dependency.recommended);
-        joint.recommends = are_recommended && self.installs_recommends(command)?;
-        joint.discard_if_unexplained();
-        Ok(joint)
+        transaction.recommends = are_recommended && self.installs_recommends(command)?;
+        transaction.discard_if_unexplained();
+        Ok(transaction)
     }
 
     /// Returns true if recommended packages are installed too. The command's options override the

@@ -30,7 +30,7 @@ pub(crate) struct BatchSimulation {
     /// The number of tasks that have used a share of this simulation; `None` if it includes no
     /// guessed packages.
     use_count: Option<usize>,
-    pub(super) joint: BatchTransaction,
+    pub(super) transaction: BatchTransaction,
 }
 
 /// The output of failed multi-task simulations, each with its command minus the packages.
@@ -55,11 +55,12 @@ impl Packages<'_> {
         let (expected, lists) = (self.predicted_database()?, self.lists_fetched());
         let installed_versions = expected.with_unfinished();
         let is_reusable = |simulated: &BatchSimulation| {
-            let is_known = task_packages.iter().all(|name| simulated.joint.includes_package(name));
+            let is_known =
+                task_packages.iter().all(|name| simulated.transaction.includes_package(name));
             let has_same_inputs = simulated.command == words
                 && simulated.lists == lists
                 && simulated.held == expected.held;
-            is_known && has_same_inputs && simulated.joint.is_valid_for(&installed_versions)
+            is_known && has_same_inputs && simulated.transaction.is_valid_for(&installed_versions)
         };
         if !self.host.memory.agent.get::<BatchSimulation>().is_some_and(is_reusable) {
             if !self.simulate_with_later_tasks(command, words, &task_packages)? {
@@ -70,12 +71,12 @@ impl Packages<'_> {
             }
         }
         let is_live = self.host.is_live();
-        let BatchSimulation { joint, not_upgraded, use_count, .. } =
+        let BatchSimulation { transaction, not_upgraded, use_count, .. } =
             self.host.memory.agent.of::<BatchSimulation>();
-        let is_done = |name: &str| installed_versions.get(name) != joint.version_before(name);
-        let share = joint
-            .share_of(&task_packages, is_done)
-            .filter(|share| is_live || joint.is_share_independent(&task_packages, share, is_done));
+        let is_done = |name: &str| installed_versions.get(name) != transaction.version_before(name);
+        let share = transaction.share_of(&task_packages, is_done).filter(|share| {
+            is_live || transaction.is_share_independent(&task_packages, share, is_done)
+        });
         tracing::debug!(
             packages = task_packages.len(),
             is_usable = share.is_some(),
@@ -83,7 +84,9 @@ impl Packages<'_> {
         );
         use_count.iter_mut().for_each(|use_count| *use_count += usize::from(share.is_some()));
         Ok(share.map(|share| Output {
-            stdout: joint.simulation_output(&share, &task_packages, *not_upgraded).into_bytes(),
+            stdout: transaction
+                .simulation_output(&share, &task_packages, *not_upgraded)
+                .into_bytes(),
             ..Output::default()
         }))
     }
@@ -96,7 +99,7 @@ impl Packages<'_> {
             .agent
             .get::<BatchSimulation>()
             .filter(|simulated| simulated.use_count.is_some());
-        simulated.is_some_and(|simulated| simulated.joint.includes_package(name))
+        simulated.is_some_and(|simulated| simulated.transaction.includes_package(name))
     }
 
     /// In a plan, returns the earlier output of the command `words` if it reported one of these
@@ -154,7 +157,7 @@ impl Packages<'_> {
         let all = self.add_later_packages(&certain, &guessed, words)?;
         if all.len() > certain.len() {
             let simulated = self.simulate_all(command, words, &all)?;
-            if simulated.joint.len() > 0
+            if simulated.transaction.len() > 0
                 || all.iter().all(|name| self.cached_failure(words, &[name]).is_some())
             {
                 self.host.memory.agent.set(BatchSimulation { use_count: Some(0), ..simulated });
@@ -223,7 +226,7 @@ impl Packages<'_> {
                 break;
             }
         }
-        let mut batch = self.joint(&stdout, requested, words)?;
+        let mut batch = self.build_batch_transaction(&stdout, requested, words)?;
         if !self.host.is_live() {
             self.load_offers(&mut batch)?;
         }
@@ -234,7 +237,7 @@ impl Packages<'_> {
             held,
             not_upgraded: not_upgraded(&stdout),
             use_count: None,
-            joint: batch,
+            transaction: batch,
         })
     }
 }

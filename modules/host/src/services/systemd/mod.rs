@@ -412,7 +412,7 @@ impl Units<'_> {
             names.iter().filter_map(|n| n.strip_suffix(".service")),
         );
         let failure = Failure::new(format!(
-            "Could not find the requested service {stem}: systemd knows no unit {name}"
+            "Could not find the requested service {stem}: systemd has no unit {name}"
         ));
         failure
             .hint(suggestion.map_or("is its package installed?".to_string(), |n| {

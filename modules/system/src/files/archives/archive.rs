@@ -141,7 +141,7 @@ fn bunzip(bytes: LargeContent, what: &str, host: &mut Host) -> Result<LargeConte
         Err(_) => Err(Failure::new(format!(
             "{what} is packed with bzip2, which this host does not have"
         ))
-        .hint("install the package bzip2 before, or use an archive packed with gzip, xz or zstd")
+        .hint("install the package bzip2 first, or use an archive packed with gzip, xz or zstd")
         .into()),
     }
 }
@@ -335,7 +335,7 @@ pub(super) fn check_symlinks(
         // The directory's owner and mode would be applied to the symlink's target.
         if member.kind == Kind::Directory && links.contains_key(&member.path) {
             return Err(ModuleError::failed(format!(
-                "{what} holds {path} both as a folder and as a link"
+                "{what} holds {path} both as a directory and as a link"
             )));
         }
         if let Kind::Hard(other) = &member.kind {

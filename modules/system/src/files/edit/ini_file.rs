@@ -267,7 +267,7 @@ fn format_option(
     if field(name, |c| c == '=')?.trim().is_empty() || has_reserved_prefix {
         return Err(refused(
             name,
-            "cannot be the name of an option: it would read as something else",
+            "cannot be the name of an option: it would be parsed differently",
         ));
     }
     let text = match value.map(one).transpose()? {

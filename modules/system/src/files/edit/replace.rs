@@ -199,7 +199,7 @@ mod tests {
             &MODULE,
             json!({"path": "/scratch/f", "regexp": "x", "replace": "y", "encoding": "ascii"}),
         );
-        assert!(reason.ends_with("the text does not fit the encoding ascii"), "{reason}");
+        assert!(reason.ends_with("the text is not valid in the encoding ascii"), "{reason}");
         bench.write("f", b"\xe9=1\r\nx=1\r\n");
         bench.assert_converges(
             &MODULE,

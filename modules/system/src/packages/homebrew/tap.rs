@@ -42,7 +42,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let observe = |host: &mut Host| {
             let listed = host
                 .query(&brew.query_command(&["tap"]))?
-                .require("brew does not list its taps")?
+                .require("brew cannot list its taps")?
                 .text();
             Ok(if listed.lines().any(|line| line.trim() == short) {
                 present_value.clone()

@@ -80,7 +80,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Some(reason) => {
                 ModuleError::Unknown(format!("the folder {} ({reason})", dir.display()))
             }
-            None => Failure::new(format!("there is no folder {}", dir.display())).into(),
+            None => Failure::new(format!("there is no directory {}", dir.display())).into(),
         });
     }
     let words = words(&args.arguments)

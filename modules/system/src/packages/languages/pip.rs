@@ -379,7 +379,7 @@ fn read_requirements(args: &Args, file: &str, host: &mut Host) -> Result<Vec<Spe
     let path = args.chdir.as_deref().unwrap_or(Path::new("/")).join(file);
     let Some(content) = host.files().read(&path)? else {
         return Err(Failure::new(format!(
-            "there is no file of requirements {} on the host",
+            "there is no requirements file {} on the host",
             path.display()
         ))
         .into());

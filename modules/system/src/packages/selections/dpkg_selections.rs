@@ -48,7 +48,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ));
         return Err(match host.pending_creator(HostObject::Other) {
             Some(reason) => ModuleError::Unknown(format!("the package {} ({reason})", args.name)),
-            None => failure.hint("dpkg knows packages that are installed, and those of `apt-cache dumpavail | dpkg --merge-avail`").into(),
+            None => failure.hint("dpkg only tracks installed packages and those added with `apt-cache dumpavail | dpkg --merge-avail`").into(),
         });
     }
     let stdin = Some(format!("{} {wanted}\n", args.name).into_bytes());

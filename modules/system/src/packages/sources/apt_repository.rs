@@ -307,7 +307,8 @@ fn resolve_ppa(args: &Args, ppa: &str, host: &mut Host) -> Result<(String, Strin
                 .find_map(|l| l.strip_prefix("VERSION_CODENAME="))
                 .map(|v| v.trim_matches('"').to_string());
             field.ok_or_else(|| {
-                Failure::new("the release of this host has no name").hint("give `codename`")
+                Failure::new("cannot determine this host's release codename")
+                    .hint("give `codename`")
             })?
         }
     };

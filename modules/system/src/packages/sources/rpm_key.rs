@@ -98,7 +98,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let known = host.setting(setting, observe)? != Value::Null;
         let failure = || {
             Failure::new(format!(
-                "When importing a key, a valid file must be given: rpm knows no {}",
+                "When importing a key, a valid file must be given: rpm has no key {}",
                 args.key
             ))
         };

@@ -161,7 +161,7 @@ fn desired_repository(args: &Args, host: &mut Host) -> Result<Repository, Module
         let text = match repo.contains("://") {
             true => host.download_from(repo, true)?,
             false => host.files().bulk(Path::new(repo))?.ok_or_else(|| {
-                Failure::new(format!("Error reading file {repo}: it is not there"))
+                Failure::new(format!("Error reading file {repo}: it does not exist"))
             })?,
         };
         let (alias, url) = parse_repo_file(&String::from_utf8_lossy(&text)).ok_or_else(|| {

@@ -92,7 +92,7 @@ pub(super) fn check(args: &Args, job: &str, host: &mut Host) -> Result<(), Modul
         }
         if text.trim().split(',').any(|part| field.check_item(part) == Some(false)) {
             host.warn(format!(
-                "cron finds no time in the {} {text:?}: a range goes from the lower to the higher",
+                "cron never matches the {} {text:?}: a range must be in ascending order",
                 field.0
             ));
         }

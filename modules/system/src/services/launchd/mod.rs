@@ -202,7 +202,7 @@ fn update_plist(args: &Args, plist: &Path, host: &mut Host) -> Result<bool, Modu
     let mut text = String::from_utf8_lossy(&bytes).into_owned();
     if is_stopping && !args.force_stop && property_list::is_enabled(&text, "KeepAlive") {
         host.warn(format!(
-            "launchd starts {} again, as its `KeepAlive` says; `force_stop: true` changes that",
+            "launchd starts {} again because of its `KeepAlive` setting; `force_stop: true` changes that",
             args.name
         ));
     }

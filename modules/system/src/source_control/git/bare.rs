@@ -162,7 +162,7 @@ impl Git<'_> {
             super::unpushed::truncate_list(output.text().lines().map(str::to_string).collect());
         if !self.args.force && !lost.is_empty() {
             let message = format!(
-                "{} has commits that no server has, and would lose them: {}",
+                "{} has unpushed commits that would be lost: {}",
                 self.display_path(),
                 lost.join(", ")
             );

@@ -142,7 +142,7 @@ mod tests {
             json!({"repo": repo, "dest": "/scratch/here"}),
         );
         assert!(
-            message.contains(&format!("cannot ask the repository {}/r", server.url))
+            message.contains(&format!("cannot query the repository {}/r", server.url))
                 && !message.contains("s3cret"),
             "{message}"
         );

@@ -160,7 +160,7 @@ fn unpushed_commits_are_kept() {
     git(&bench.path("site"), "commit -q -a -m mended");
     let message = bench.failure(&MODULE, args.clone());
     assert!(
-        message.contains("commits that no server has") && message.ends_with("mended"),
+        message.contains("unpushed commits that would be lost") && message.ends_with("mended"),
         "{message}"
     );
     // Commits on a separate branch are safe, and commits that the remote once had do not count as
@@ -304,7 +304,7 @@ fn repositories_without_a_working_tree_follow_all_branches() {
     for _ in 0..2 {
         let message = bench.failure(&MODULE, args(false));
         assert!(
-            message.contains("commits that no server has") && message.ends_with("mine"),
+            message.contains("unpushed commits that would be lost") && message.ends_with("mine"),
             "{message}"
         );
     }

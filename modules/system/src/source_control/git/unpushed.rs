@@ -225,7 +225,7 @@ impl Git<'_> {
         after: &str,
     ) -> Result<Vec<Difference>, ModuleError> {
         let error_context = format!(
-            "cannot tell which files of {} the version {after} has as well",
+            "cannot determine which files in {} also exist in version {after}",
             self.display_path()
         );
         let diff_args = ["diff-tree", "-r", "--raw", "--no-renames", "-z", before, after];

@@ -17,7 +17,7 @@ impl Git<'_> {
         )?;
         let output = match self
             .require_trusted_owner(output)?
-            .require(&format!("cannot ask the repository {}", self.repo_url.url))
+            .require(&format!("cannot query the repository {}", self.repo_url.url))
         {
             // An earlier task may still provide the key, the host name or the repository itself.
             Err(ModuleError::Failed(failure)) => return Err(host.defer_failure(*failure)),

@@ -134,7 +134,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.state == State::Absent {
         if present && !args.force {
             let message = format!("Sorry, no removal of logical volume {name} without force=true.");
-            return Err(Failure::new(message).hint("what is on it would be lost").into());
+            return Err(Failure::new(message).hint("its data would be lost").into());
         }
         if present {
             host.require_unmounted(&format!("/dev/{full_name}"))?;

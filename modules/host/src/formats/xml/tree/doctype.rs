@@ -149,7 +149,7 @@ impl Entities {
         };
         self.expanded_bytes.set(self.expanded_bytes.get() + value.len());
         if depth >= MAX_ENTITY_DEPTH || self.expanded_bytes.get() > MAX_EXPANDED_BYTES {
-            return Err(format!("Entity '{name}' grows without end"));
+            return Err(format!("Entity '{name}' exceeds the expansion limit"));
         }
         let markup = value.contains('<');
         if markup && attribute {

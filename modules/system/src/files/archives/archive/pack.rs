@@ -69,7 +69,7 @@ pub(super) fn build_zip(members: &[&Member], host: &mut Host) -> Result<Vec<u8>,
             .last_modified_time(time.unwrap_or_default());
         let Some(name) = member.path.to_str() else {
             let failure = Failure::new(format!(
-                "cannot pack {}: its name is not UTF-8, as names in zip archives are",
+                "cannot pack {}: its name is not UTF-8, which zip archives require",
                 shown_path(&member.path)
             ));
             return Err(failure.hint("use another `format` to preserve such names").into());

@@ -300,9 +300,9 @@ fn refuses_invalid_input() {
         (json!({"path": "/scratch/none", "xpath": "/a"}), "does not exist"),
         (json!({"path": "/scratch/bad", "xpath": "/a"}), "tag mismatch: b and a, line 1"),
         (json!({"path": "/scratch/entity", "xpath": "/a"}), "Entity 'f' not defined"),
-        (json!({"path": "/scratch/growing", "xpath": "/a"}), "grows without end"),
-        (json!({"path": "/scratch/circle", "xpath": "/a"}), "grows without end"),
-        (json!({"path": "/scratch/rings", "xpath": "/a"}), "grows without end"),
+        (json!({"path": "/scratch/growing", "xpath": "/a"}), "exceeds the expansion limit"),
+        (json!({"path": "/scratch/circle", "xpath": "/a"}), "exceeds the expansion limit"),
+        (json!({"path": "/scratch/rings", "xpath": "/a"}), "exceeds the expansion limit"),
     ] {
         let error_message = bench.failure(&MODULE, args.clone());
         assert!(error_message.contains(message), "{args}: {error_message}");
