@@ -18,7 +18,8 @@ impl Checkout {
     /// If the copy cannot be created.
     #[expect(clippy::new_without_default, reason = "it copies files")]
     pub fn new() -> Checkout {
-        let folder = tempfile::tempdir().unwrap_or_else(|e| panic!("cannot make a folder: {e}"));
+        let folder =
+            tempfile::tempdir().unwrap_or_else(|e| panic!("cannot create a directory: {e}"));
         let script = r#"set -e
             mkdir -p "$2/home" "$2/repository/target/$(uname -m)-unknown-linux-gnu/release"
             cp -r "$1/playbooks" "$1/inventory" "$2/repository"

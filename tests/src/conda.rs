@@ -25,7 +25,7 @@ pub fn programs(name: &str, packages: &[&str]) -> Result<PathBuf, Failure> {
         std::fs::remove_dir_all(&environment)?;
     }
     let list = packages.join(" and ");
-    eprintln!("installing {list}, once");
+    eprintln!("installing {list} (first use only)");
     let created = Command::new("micromamba")
         .args(["create", "--yes", "--quiet", "--override-channels", "--channel", "conda-forge"])
         .arg("--prefix")

@@ -21,11 +21,11 @@ pub use program::{Program, Run};
 pub use stand_ins::{http, links};
 pub use system::System;
 
-/// Polls `ask` until it returns `Some`, for up to a minute, because machines may be busy.
-pub fn soon<T>(mut ask: impl FnMut() -> Option<T>) -> Option<T> {
+/// Polls `probe` until it returns `Some`, for up to a minute, because machines may be busy.
+pub fn soon<T>(mut probe: impl FnMut() -> Option<T>) -> Option<T> {
     let end = std::time::Instant::now() + std::time::Duration::from_secs(60);
     loop {
-        let answer = ask();
+        let answer = probe();
         if answer.is_some() || std::time::Instant::now() > end {
             return answer;
         }
@@ -38,13 +38,14 @@ pub fn soon<T>(mut ask: impl FnMut() -> Option<T>) -> Option<T> {
 ///
 /// # Panics
 /// If `ENGINE_PART` is not a valid shard.
-pub fn part() -> (usize, usize) {
-    let Ok(asked) = std::env::var("ENGINE_PART") else { return (1, 1) };
-    let numbers =
-        asked.split_once('/').and_then(|(part, of)| Some((part.parse().ok()?, of.parse().ok()?)));
+pub fn shard() -> (usize, usize) {
+    let Ok(requested) = std::env::var("ENGINE_PART") else { return (1, 1) };
+    let numbers = requested
+        .split_once('/')
+        .and_then(|(part, of)| Some((part.parse().ok()?, of.parse().ok()?)));
     numbers
         .filter(|(part, of)| (1..=*of).contains(part))
-        .unwrap_or_else(|| panic!("ENGINE_PART is a part such as 2/4, not `{asked}`"))
+        .unwrap_or_else(|| panic!("ENGINE_PART must be a shard such as 2/4, not `{requested}`"))
 }
 
 /// An error that prevents one of this crate's tools from reaching a verdict.
@@ -52,8 +53,8 @@ pub type Failure = Box<dyn std::error::Error>;
 
 /// Converts a tool's result to an exit code: 0 if the check passed, 2 if it failed, and 1 on an
 /// error, which is printed.
-pub fn verdict(well: Result<bool, Failure>) -> std::process::ExitCode {
-    match well {
+pub fn exit_code(result: Result<bool, Failure>) -> std::process::ExitCode {
+    match result {
         Ok(true) => std::process::ExitCode::SUCCESS,
         Ok(false) => std::process::ExitCode::from(2),
         Err(error) => {

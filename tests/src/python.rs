@@ -34,8 +34,8 @@ pub fn installed(name: &str, packages: &[&str]) -> Result<PathBuf, Failure> {
             .is_ok_and(|output| output.status.success())
     };
     let python = ["python3.14", "python3.13", "python3.12", "python3"].into_iter().find(runs);
-    let python = python.ok_or("there is no Python with its module `venv` on this machine")?;
-    eprintln!("installing {}, once", packages.join(" and "));
+    let python = python.ok_or("no Python with the `venv` module was found")?;
+    eprintln!("installing {} (first use only)", packages.join(" and "));
     let made = Command::new(python).args(["-m", "venv", "--clear"]).arg(&environment).status()?;
     let installed = Command::new(environment.join("bin/pip"))
         .args(["install", "-q"])

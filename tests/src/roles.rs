@@ -23,9 +23,9 @@ pub fn playbooks(wanted: &[String]) -> Result<Vec<PathBuf>, Failure> {
 }
 
 /// Copies the roles' packages to a host and makes them its only apt source.
-pub fn stock(hosts: &Hosts, host: usize) -> Result<(), Failure> {
+pub fn provide_packages(hosts: &Hosts, host: usize) -> Result<(), Failure> {
     let packages = std::env::var_os("ENGINE_PACKAGES")
-        .ok_or("ENGINE_PACKAGES names no folder of packages: `tests/roles/take` makes one")?;
+        .ok_or("set ENGINE_PACKAGES to a package directory created by `tests/roles/take`")?;
     let copied = Command::new("cp")
         .arg("-rT")
         .arg(packages)

@@ -37,7 +37,7 @@ impl Sandbox {
         let received = holder.stdout.take().map(|out| BufReader::new(out).read_line(&mut output));
         assert!(
             matches!(received, Some(Ok(_))) && output == "ready\n",
-            "no network namespace can be made; as another user than root it needs user namespaces"
+            "cannot create a network namespace; non-root users need user namespaces"
         );
         Sandbox { holder, root }
     }

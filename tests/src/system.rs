@@ -18,7 +18,7 @@ pub struct System {
 impl System {
     /// Boots hosts with these packages. Returns `None` if tests on real hosts are skipped.
     pub fn new(name: &'static str, count: usize, packages: &[&str]) -> Option<System> {
-        Some(System { name, hosts: Hosts::for_case(count, packages)?, checkout: Checkout::new() })
+        Some(System { name, hosts: Hosts::for_test(count, packages)?, checkout: Checkout::new() })
     }
 
     /// Returns the sample inventory up to its first list of hosts.
@@ -82,7 +82,7 @@ impl System {
 
     /// Applies, then asserts that a plan has nothing left to do.
     #[track_caller]
-    pub fn settle(&self, more: &[&str]) {
+    pub fn converge(&self, more: &[&str]) {
         self.engine(&["apply", "--yes"], "site.yaml", more).expect(0);
         self.plan(more, 0);
     }

@@ -1,6 +1,6 @@
 //! Runs tasks on one real host.
 
-#![expect(clippy::unwrap_used, reason = "a case may panic")]
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use crate::{Hosts, Program, Run};
 use std::path::Path;
@@ -14,9 +14,9 @@ pub struct Bench {
 
 impl Bench {
     /// Boots a host with these Debian packages. Returns `None` in the same cases as
-    /// [`Hosts::for_case`].
+    /// [`Hosts::for_test`].
     pub fn new(packages: &[&str]) -> Option<Bench> {
-        let hosts = Hosts::for_case(1, packages)?;
+        let hosts = Hosts::for_test(1, packages)?;
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
         Some(Bench { hosts, folder })
@@ -42,7 +42,7 @@ impl Bench {
 
     /// Plans and applies tasks, asserts that nothing is left to do, and returns the first plan.
     #[track_caller]
-    pub fn settles(&self, tasks: &str) -> Run {
+    pub fn converge(&self, tasks: &str) -> Run {
         let plan = self.engine(&["plan"], tasks).expect(0);
         self.engine(&["apply", "--yes"], tasks).expect(0);
         self.engine(&["plan", "--detailed-exitcode"], tasks).expect(0);

@@ -8,7 +8,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 /// The directories that are compared, which hold configuration, programs and data.
-const FOLDERS: [&str; 8] =
+const COMPARED_DIRECTORIES: [&str; 8] =
     ["etc", "usr/local", "home", "root", "opt", "srv", "var/lib", "var/spool"];
 
 /// Directories that a host updates by itself: random seeds, clocks, timer stamps and sudo's lecture
@@ -41,7 +41,7 @@ impl State {
 
     /// Removes timestamps, so that two hosts can be compared.
     #[must_use]
-    pub fn lasting(self) -> State {
+    pub fn without_timestamps(self) -> State {
         let untimed = |(name, row): (String, String)| {
             let words = row.split(' ').enumerate();
             let is_time = |(at, word): &(usize, &str)| {
@@ -87,7 +87,7 @@ const UNITS: &str = "systemctl show --property=Id,UnitFileState,ActiveState,Exec
 /// Returns every file in the compared directories under `root`.
 fn files(root: &Path, without: &[&str]) -> BTreeMap<String, String> {
     let mut entries = BTreeMap::new();
-    for folder in FOLDERS {
+    for folder in COMPARED_DIRECTORIES {
         walk(root, Path::new(folder), without, &mut entries);
     }
     entries

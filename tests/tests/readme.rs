@@ -1,6 +1,6 @@
 //! Checks that every command in the README works as described.
 
-#![expect(clippy::unwrap_used, reason = "a case may panic")]
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,9 +30,9 @@ fn every_command_is_run_by_a_test() {
         // The workspace has several binaries, so `cargo run` needs `--bin`.
         assert!(
             !command.contains("cargo run") || command.contains(" --bin "),
-            "`{command}` does not say which program"
+            "`{command}` does not specify a binary"
         );
-        assert!(known || elsewhere.contains(&command.as_str()), "no case runs `{command}`");
+        assert!(known || elsewhere.contains(&command.as_str()), "no test runs `{command}`");
         if let Some(path) = command
             .split(' ')
             .next()
@@ -45,7 +45,7 @@ fn every_command_is_run_by_a_test() {
 
 #[test]
 fn first_plan_matches_two_real_hosts() {
-    let Some(hosts) = Hosts::for_case(2, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(2, &[]) else { return };
     let desk = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| {
         let path = desk.path().join(name);
@@ -71,7 +71,7 @@ fn first_plan_matches_two_real_hosts() {
     let lasting = |line: &str| line.split(" nginx 1.").next().map(str::to_owned);
     assert_eq!(
         run.out.lines().map(lasting).collect::<Vec<_>>(),
-        shown.iter().map(|line| lasting(line)).collect::<Vec<_>>(),
+        shown.iter().map(|line| without_timestamps(line)).collect::<Vec<_>>(),
         "{}",
         run.out
     );

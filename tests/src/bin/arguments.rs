@@ -26,30 +26,30 @@ struct Cli {
 type Differences = BTreeMap<String, String>;
 
 fn main() -> ExitCode {
-    ::tests::verdict(run(&Cli::parse()))
+    ::tests::exit_code(run(&Cli::parse()))
 }
 
 fn run(cli: &Cli) -> Result<bool, Failure> {
     let output = Command::new(built("engine")).args(["modules", "--json"]).output()?;
     let own: Vec<Value> = serde_json::from_slice(&output.stdout)?;
-    let asked = |m: &&Value| {
+    let is_selected = |m: &&Value| {
         cli.modules.is_empty() || cli.modules.iter().any(|name| m["name"] == name.as_str())
     };
     let own: Vec<&Value> =
-        own.iter().filter(|m| m["collection"] != "engine").filter(asked).collect();
+        own.iter().filter(|m| m["collection"] != "engine").filter(is_selected).collect();
     let names: Vec<String> =
         own.iter().map(|m| format!("{}.{}", text(&m["collection"]), text(&m["name"]))).collect();
     let output =
         Command::new(&cli.ansible_doc).args(["-t", "module", "-j"]).args(&names).output()?;
     let documented: Map<String, Value> = serde_json::from_slice(&output.stdout).map_err(|e| {
         format!(
-            "{} answers no JSON ({e}): {}",
+            "{} printed invalid JSON ({e}): {}",
             cli.ansible_doc.display(),
             String::from_utf8_lossy(&output.stderr)
         )
     })?;
     let file = repository().join("tests/arguments.yaml");
-    let meant: Differences = serde_yaml::from_str(&std::fs::read_to_string(&file)?)?;
+    let intentional: Differences = serde_yaml::from_str(&std::fs::read_to_string(&file)?)?;
 
     let mut found = BTreeSet::new();
     let mut undocumented = 0;
@@ -59,27 +59,27 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
             None => undocumented += 1,
         }
     }
-    let meant = meant
+    let intentional = intentional
         .keys()
         .map(|line| Ok((line, pattern(line)?)))
         .collect::<Result<Vec<_>, regex::Error>>()?;
-    let fresh: Vec<&String> = found
+    let unexpected: Vec<&String> = found
         .iter()
-        .filter(|line| !meant.iter().any(|(_, pattern)| pattern.is_match(line)))
+        .filter(|line| !intentional.iter().any(|(_, pattern)| pattern.is_match(line)))
         .collect();
-    let stale = meant.iter().filter(|(_, pattern)| {
+    let stale = intentional.iter().filter(|(_, pattern)| {
         cli.modules.is_empty() && !found.iter().any(|line| pattern.is_match(line))
     });
     let stale: Vec<&String> = stale.map(|(line, _)| *line).collect();
-    fresh.iter().for_each(|line| println!("differs   {line}"));
-    stale.iter().for_each(|line| println!("no longer {line}"));
+    unexpected.iter().for_each(|line| println!("differs   {line}"));
+    stale.iter().for_each(|line| println!("stale     {line}"));
     println!(
-        "{} modules, {undocumented} of them without documentation there; {} differences, {} of them with a reason",
+        "{} modules, {undocumented} of them undocumented in Ansible; {} differences, {} of them with a reason",
         own.len(),
         found.len(),
-        found.len() - fresh.len()
+        found.len() - unexpected.len()
     );
-    Ok(fresh.is_empty() && stale.is_empty())
+    Ok(unexpected.is_empty() && stale.is_empty())
 }
 
 /// Compiles a key of `arguments.yaml` into a regex that matches differences.
@@ -91,17 +91,17 @@ fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-fn texts(value: &Value) -> BTreeSet<String> {
-    let list = value.as_array().into_iter().flatten().map(plain);
+fn strings(value: &Value) -> BTreeSet<String> {
+    let list = value.as_array().into_iter().flatten().map(format_value);
     list.chain(value.as_object().into_iter().flat_map(|map| map.keys().cloned())).collect()
 }
 
 /// Formats a value as it would be written in a task.
-fn plain(value: &Value) -> String {
+fn format_value(value: &Value) -> String {
     match value {
         Value::Null => String::new(),
         Value::String(s) => s.clone(),
-        Value::Array(l) => l.iter().map(plain).collect::<Vec<_>>().join(","),
+        Value::Array(l) => l.iter().map(format_value).collect::<Vec<_>>().join(","),
         Value::Object(map) if map.is_empty() => String::new(),
         Value::Number(n) if n.as_f64().is_some_and(|f| f.fract() == 0.0) => {
             n.as_f64().map_or_else(String::new, |f| format!("{f:.0}"))
@@ -118,12 +118,12 @@ fn differences(module: &Value, options: &Value) -> Vec<String> {
     let name = text(&module["name"]);
     let mut all = Vec::new();
     let names = |a: &Value| {
-        texts(&a["aliases"])
+        strings(&a["aliases"])
             .into_iter()
             .chain([text(&a["name"]).to_owned()])
             .collect::<BTreeSet<_>>()
     };
-    for (option, said) in options {
+    for (option, spec) in options {
         let Some(ours) = own.iter().find(|a| text(&a["name"]) == option) else {
             let elsewhere = own.iter().any(|a| names(a).contains(option));
             all.push(format!(
@@ -142,31 +142,31 @@ fn differences(module: &Value, options: &Value) -> Vec<String> {
             // Modules that run on the controller list only their argument names.
             continue;
         }
-        differ("aliases", joined(texts(&ours["aliases"])), joined(texts(&said["aliases"])));
+        differ("aliases", joined(strings(&ours["aliases"])), joined(strings(&spec["aliases"])));
         let choices = |value: &Value| {
             joined(
-                texts(value)
+                strings(value)
                     .iter()
                     .filter(|c| !c.is_empty())
                     .map(|c| normalize_bool(c).to_owned())
                     .collect(),
             )
         };
-        differ("choices", choices(&ours["choices"]), choices(&said["choices"]));
-        let default = |value: &Value| match plain(value).as_str() {
+        differ("choices", choices(&ours["choices"]), choices(&spec["choices"]));
+        let default = |value: &Value| match format_value(value).as_str() {
             "[]" | "{}" => String::new(),
             other => normalize_bool(other).to_owned(),
         };
-        differ("default", default(&ours["default"]), default(&said["default"]));
+        differ("default", default(&ours["default"]), default(&spec["default"]));
         differ(
             "required",
             (ours["required"] == true).to_string(),
-            (said["required"] == true).to_string(),
+            (spec["required"] == true).to_string(),
         );
         differ(
             "type",
             ansible_type_name(text(&ours["type"])).to_owned(),
-            said["type"].as_str().unwrap_or("str").replace("string", "str"),
+            spec["type"].as_str().unwrap_or("str").replace("string", "str"),
         );
     }
     for ours in own
@@ -174,7 +174,7 @@ fn differences(module: &Value, options: &Value) -> Vec<String> {
         .filter(|a| !text(&a["name"]).starts_with('_') && !options.contains_key(text(&a["name"])))
     {
         let elsewhere =
-            options.values().any(|said| texts(&said["aliases"]).contains(text(&ours["name"])));
+            options.values().any(|spec| strings(&spec["aliases"]).contains(text(&ours["name"])));
         all.push(format!(
             "{name} {} {}",
             text(&ours["name"]),
@@ -220,19 +220,19 @@ mod tests {
             {"name": "here", "description": "carried out by the controller"},
             {"name": "own", "aliases": ["once"], "type": "string", "required": false, "default": null, "choices": []},
         ]});
-        let meant = pattern("m * is (really) *").unwrap();
+        let intentional = pattern("m * is (really) *").unwrap();
         assert!(
-            meant.is_match("m x is (really) missing")
-                && !meant.is_match("mm x is (really) missing")
+            intentional.is_match("m x is (really) missing")
+                && !intentional.is_match("mm x is (really) missing")
         );
-        let said = json!({
+        let spec = json!({
             "same": {"aliases": ["s"], "type": "list", "default": []},
             "other": {"type": "path", "required": true, "choices": ["a"], "default": "b", "aliases": ["o"]},
             "once": {"type": "str"},
             "here": {"type": "bool", "default": true},
             "gone": {},
         });
-        let mut found = differences(&own, &said);
+        let mut found = differences(&own, &spec);
         found.sort();
         assert_eq!(
             found,

@@ -35,7 +35,7 @@ struct Usage {
 }
 
 fn main() -> ExitCode {
-    ::tests::verdict(run(&Cli::parse()))
+    ::tests::exit_code(run(&Cli::parse()))
 }
 
 fn run(cli: &Cli) -> Result<bool, Failure> {
@@ -46,7 +46,7 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
         usage_from_table(&std::fs::read_to_string(&cli.input)?)
     };
     if usage.total == 0.0 {
-        return Err(format!("{} names no tasks", cli.input.display()).into());
+        return Err(format!("{} contains no tasks", cli.input.display()).into());
     }
     let share = |part: f64| 100.0 * part / usage.total;
     let has = |module: &str| arguments_of(module, &native).is_some();
@@ -54,7 +54,7 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
     let own: f64 =
         usage.tasks.iter().filter(|(module, _)| has(module)).map(|(_, tasks)| tasks).sum();
     println!("tasks                          {:>8.0}", usage.total);
-    println!("of modules named here          {:>8.0}  {:>5.1} %", named, share(named));
+    println!("whose module is listed         {:>8.0}  {:>5.1} %", named, share(named));
     println!("whose module is native         {own:>8.0}  {:>5.1} %", share(own));
     let of = |kind: Kind| {
         usage
@@ -64,15 +64,15 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
             .map(|(_, tasks)| tasks)
             .sum::<f64>()
     };
-    let (library, elsewhere) = (of(Kind::Library), of(Kind::Elsewhere));
-    println!("  a repository's own, run so   {library:>8.0}  {:>5.1} %", share(library));
-    println!("  for clouds, Windows, devices {elsewhere:>8.0}  {:>5.1} %", share(elsewhere));
+    let (library, non_linux) = (of(Kind::Library), of(Kind::NonLinux));
+    println!("  a repository's own modules   {library:>8.0}  {:>5.1} %", share(library));
+    println!("  for clouds, Windows, devices {non_linux:>8.0}  {:>5.1} %", share(non_linux));
     println!(
-        "native, without these two                {:>5.1} %",
-        100.0 * own / (usage.total - library - elsewhere)
+        "native, excluding these two              {:>5.1} %",
+        100.0 * own / (usage.total - library - non_linux)
     );
-    let refused = refused(&usage, &native);
-    let lost: f64 = refused.iter().map(|(_, _, tasks)| tasks).sum();
+    let unsupported_arguments = unsupported_arguments(&usage, &native);
+    let lost: f64 = unsupported_arguments.iter().map(|(_, _, tasks)| tasks).sum();
     println!(
         "with every argument accepted   {:>8.0}  {:>5.1} % (at least)",
         own - lost,
@@ -80,10 +80,10 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
     );
     let mut missing: Vec<_> = usage.tasks.iter().filter(|(module, _)| !has(module)).collect();
     missing.sort_by(|a, b| b.1.total_cmp(a.1));
-    println!("\nnot native, the most used:");
+    println!("\nmost used non-native modules:");
     missing.iter().take(20).for_each(|(module, tasks)| println!("  {tasks:>6.0}  {module}"));
     println!("\narguments not accepted:");
-    refused
+    unsupported_arguments
         .iter()
         .take(30)
         .for_each(|(module, argument, tasks)| println!("  {tasks:>6.1}  {module} {argument}"));
@@ -98,7 +98,7 @@ enum Kind {
     Library,
     /// A module for cloud APIs, Windows or devices without a shell, none of which acts on a Linux
     /// host.
-    Elsewhere,
+    NonLinux,
     Other,
 }
 
@@ -120,19 +120,19 @@ fn kind_of(module: &str, usage: &Usage) -> Kind {
         |list: &str, name: &str| list.split_whitespace().any(|start| name.starts_with(start));
     let from = usage.from.get(module).map_or(module, String::as_str);
     if begins(NON_LINUX_COLLECTIONS, from) {
-        return Kind::Elsewhere;
+        return Kind::NonLinux;
     }
     match (
-        begins(BUNDLED_MODULE_PREFIXES, short(module)),
-        begins(NON_LINUX_MODULE_PREFIXES, short(module)),
+        begins(BUNDLED_MODULE_PREFIXES, short_name(module)),
+        begins(NON_LINUX_MODULE_PREFIXES, short_name(module)),
     ) {
         (true, _) => Kind::Library,
-        (false, true) => Kind::Elsewhere,
+        (false, true) => Kind::NonLinux,
         (false, false) => Kind::Other,
     }
 }
 
-fn short(module: &str) -> &str {
+fn short_name(module: &str) -> &str {
     module.rsplit('.').next().unwrap_or(module)
 }
 
@@ -147,14 +147,14 @@ fn arguments_of<'n>(module: &str, native: &'n Native) -> Option<&'n BTreeSet<Str
     let is_other = ["ansible.controller", "ansible.platform", "community.zabbix"]
         .iter()
         .any(|other| module.starts_with(other));
-    let is_kin = |collection: &str| {
+    let is_related = |collection: &str| {
         !module.contains('.')
             || ["ansible", "community", &space(collection)].contains(&space(module).as_str())
     };
     native
-        .get(short(module))?
+        .get(short_name(module))?
         .iter()
-        .find(|(collection, _)| is_kin(collection) && !is_other)
+        .find(|(collection, _)| is_related(collection) && !is_other)
         .map(|(_, arguments)| arguments)
 }
 
@@ -190,12 +190,12 @@ fn native() -> Result<Native, Failure> {
 
 /// Lists the arguments that native modules lack, with the number of tasks that use each, most used
 /// first.
-fn refused(usage: &Usage, native: &Native) -> Vec<(String, String, f64)> {
+fn unsupported_arguments(usage: &Usage, native: &Native) -> Vec<(String, String, f64)> {
     let mut all = Vec::new();
     for (module, arguments) in &usage.arguments {
         // Skip modules that accept any argument name.
         let lists = |known: &&BTreeSet<String>| {
-            !known.is_empty() && !["set_fact", "add_host"].contains(&short(module))
+            !known.is_empty() && !["set_fact", "add_host"].contains(&short_name(module))
         };
         let Some(known) = arguments_of(module, native).filter(lists) else { continue };
         for (argument, tasks) in arguments.iter().filter(|(argument, _)| !known.contains(argument))
@@ -298,7 +298,7 @@ fn count(item: &Value, usage: &mut Usage) {
             .flatten()
             .for_each(|item| count(item, usage));
     }
-    let is_play = |key: &String| key == "hosts" || short(key) == "import_playbook";
+    let is_play = |key: &String| key == "hosts" || short_name(key) == "import_playbook";
     if map.contains_key("block") || map.keys().any(is_play) {
         return;
     }
@@ -331,12 +331,15 @@ mod tests {
         let kind = |module: &str| kind_of(module, &usage);
         assert_eq!(
             [kind("kolla_container"), kind("win_shell"), kind("amazon.aws.ec2_tag"), kind("odd")],
-            [Kind::Library, Kind::Elsewhere, Kind::Elsewhere, Kind::Other]
+            [Kind::Library, Kind::NonLinux, Kind::NonLinux, Kind::Other]
         );
         let arguments = BTreeSet::from(["path".to_owned(), "mode".to_owned()]);
         let native =
             BTreeMap::from([("file".to_owned(), vec![("ansible.builtin".to_owned(), arguments)])]);
-        assert_eq!(refused(&usage, &native), [("file".to_owned(), "whim".to_owned(), 2.0)]);
+        assert_eq!(
+            unsupported_arguments(&usage, &native),
+            [("file".to_owned(), "whim".to_owned(), 2.0)]
+        );
 
         let folder = tempfile::tempdir().unwrap();
         let text = "- hosts: all\n  tasks:\n  - name: x\n    ansible.builtin.file: {path: /x, whim: 1}\n    when: y\n  - block:\n    - odd: z\n\
@@ -347,7 +350,7 @@ mod tests {
             (usage.total, usage.tasks["ansible.builtin.file"], usage.tasks["odd"]),
             (2.0, 1.0, 1.0)
         );
-        assert_eq!(refused(&usage, &native).len(), 1);
+        assert_eq!(unsupported_arguments(&usage, &native).len(), 1);
         assert!(
             arguments_of("awx.awx.file", &native).is_none()
                 && arguments_of("file", &native).is_some()

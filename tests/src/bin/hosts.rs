@@ -42,7 +42,7 @@ fn run(action: Action) -> Result<ExitCode, Box<dyn std::error::Error>> {
             let hosts = Hosts::start_with(count, &packages)?;
             print!("{}", hosts.inventory("root"));
             let folder = hosts.keep()?;
-            eprintln!("as a file: {}", folder.join("inventory.yaml").display());
+            eprintln!("inventory file: {}", folder.join("inventory.yaml").display());
         }
         Action::Ssh { host, line } => {
             let folder = Hosts::kept()?

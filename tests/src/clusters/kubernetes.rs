@@ -20,7 +20,7 @@ pub use control_plane::ControlPlane;
 type Store = BTreeMap<String, Value>;
 
 /// An error response: the status code, reason and message.
-type Refusal = (u16, &'static str, String);
+type ApiError = (u16, &'static str, String);
 
 /// The supported kinds: group and version, kind, plural name, and whether it is namespaced.
 const KINDS: [(&str, &str, &str, bool); 5] = [
@@ -40,7 +40,7 @@ pub fn start() -> String {
     let url = format!("http://{}", listener.local_addr().unwrap_or_else(|e| panic!("{e}")));
     let store: Arc<Mutex<Store>> = Arc::default();
     std::thread::spawn(move || {
-        serve(&listener, move |request| match answer(request, &mut lock(&store)) {
+        serve(&listener, move |request| match handle_request(request, &mut lock(&store)) {
             Ok(document) => (200, document),
             Err((code, reason, message)) => {
                 let status = json!({"kind": "Status", "apiVersion": "v1", "status": "Failure", "code": code, "reason": reason, "message": message});
@@ -51,7 +51,7 @@ pub fn start() -> String {
     url
 }
 
-fn not_found(path: &str) -> Refusal {
+fn not_found(path: &str) -> ApiError {
     let mut words = path.rsplit('/');
     let (name, plural) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
     (404, "NotFound", format!("{plural} {name:?} not found"))
@@ -65,21 +65,24 @@ fn now() -> u128 {
 /// Deletes terminating namespaces and their contents after a delay, like the real namespace
 /// controller.
 fn reap_namespaces(store: &mut Store) {
-    let is_over = |object: &Value| {
+    let is_expired = |object: &Value| {
         object["metadata"]["deletionTimestamp"]
             .as_str()
             .and_then(|since| since.parse().ok())
             .is_some_and(|since: u128| now() > since + 1000)
     };
-    let over: Vec<String> =
-        store.iter().filter(|(_, object)| is_over(object)).map(|(path, _)| path.clone()).collect();
-    for path in over {
+    let expired: Vec<String> = store
+        .iter()
+        .filter(|(_, object)| is_expired(object))
+        .map(|(path, _)| path.clone())
+        .collect();
+    for path in expired {
         let inside = format!("{}/", path.replacen("/api/v1", "", 1));
         store.retain(|name, _| *name != path && !name.contains(&inside));
     }
 }
 
-fn answer(request: &Request, store: &mut Store) -> Result<Value, Refusal> {
+fn handle_request(request: &Request, store: &mut Store) -> Result<Value, ApiError> {
     reap_namespaces(store);
     let path = request.path.as_str();
     let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
@@ -171,17 +174,17 @@ fn server_side_apply(
     before: Option<&Value>,
     body: &Value,
     store: &Store,
-) -> Result<Value, Refusal> {
+) -> Result<Value, ApiError> {
     let namespace = body["metadata"]["namespace"].as_str();
     if let Some(namespace) =
         namespace.filter(|name| !store.contains_key(&format!("/api/v1/namespaces/{name}")))
     {
         return Err((404, "NotFound", format!("namespaces {namespace:?} not found")));
     }
-    let is_leaving = |name: &str| {
+    let is_terminating = |name: &str| {
         !store[&format!("/api/v1/namespaces/{name}")]["metadata"]["deletionTimestamp"].is_null()
     };
-    if let Some(namespace) = namespace.filter(|name| before.is_none() && is_leaving(name)) {
+    if let Some(namespace) = namespace.filter(|name| before.is_none() && is_terminating(name)) {
         return Err((
             403,
             "Forbidden",
@@ -230,7 +233,7 @@ fn immutable_fields(set: &Value) -> BTreeMap<&String, &Value> {
 }
 
 /// Validates the object and adds the server's defaults and its next generation.
-fn validate(before: Option<&Value>, mut after: Value) -> Result<Value, Refusal> {
+fn validate(before: Option<&Value>, mut after: Value) -> Result<Value, ApiError> {
     let (kind, name) = (
         after["kind"].as_str().unwrap_or_default().to_owned(),
         after["metadata"]["name"].as_str().unwrap_or_default().to_owned(),

@@ -124,7 +124,7 @@ fn base() -> Result<PathBuf, Error> {
     if new.exists() {
         std::fs::remove_dir_all(&new).map_err(io(&new))?;
     }
-    eprintln!("making the test hosts' image, once: about a minute");
+    eprintln!("building the test host image (first use only, about a minute)");
     let packages = format!("--include={PACKAGES}");
     // The image is disposable, so skip disk syncs. Keep the package lists, as real machines do.
     let options = [
@@ -209,9 +209,12 @@ fn install(root: &Path, packages: &[&str]) -> Result<(), Error> {
     apt.env("DEBIAN_FRONTEND", "noninteractive").stdin(Stdio::null());
     let output = apt.output().map_err(io(Path::new("chroot")))?;
     if !output.status.success() {
-        let words = String::from_utf8_lossy(&output.stdout).into_owned()
+        let message = String::from_utf8_lossy(&output.stdout).into_owned()
             + &String::from_utf8_lossy(&output.stderr);
-        return Err(Error::Failed { doing: format!("installing {}", packages.join(" ")), words });
+        return Err(Error::Failed {
+            operation: format!("installing {}", packages.join(" ")),
+            message,
+        });
     }
     std::fs::remove_file(&refuse).map_err(io(&refuse))?;
     std::fs::write(&resolver, "").map_err(io(&resolver))?;

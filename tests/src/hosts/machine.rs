@@ -48,7 +48,7 @@ impl Machine {
     }
 
     /// The name of the outer end of its veth pair.
-    pub(super) fn cable(&self) -> String {
+    pub(super) fn veth_name(&self) -> String {
         format!("vb-{}", self.name())
     }
 
@@ -111,10 +111,13 @@ impl Machine {
     }
 
     /// Waits until the host reports that it has booted.
-    pub(super) fn wait(&self, ask: impl Fn() -> std::io::Result<Output>) -> Result<(), Error> {
+    pub(super) fn wait(
+        &self,
+        query_state: impl Fn() -> std::io::Result<Output>,
+    ) -> Result<(), Error> {
         let end = Instant::now() + Duration::from_secs(BOOT_SECONDS);
         while Instant::now() < end {
-            let output = ask().map_err(io(Path::new("ssh")))?.stdout;
+            let output = query_state().map_err(io(Path::new("ssh")))?.stdout;
             // A unit that cannot run in a container leaves the host `degraded` but booted.
             if output.starts_with(b"running") || output.starts_with(b"degraded") {
                 return Ok(());
@@ -129,8 +132,8 @@ impl Machine {
     }
 
     /// The machine's CPU time since it was created.
-    pub(super) fn worked(&self) -> Duration {
-        accounts().map_or(Duration::ZERO, |accounts| worked(&accounts.join(self.name())))
+    pub(super) fn cpu_time(&self) -> Duration {
+        cpu_cgroup().map_or(Duration::ZERO, |cpu_cgroup| cpu_time(&cpu_cgroup.join(self.name())))
     }
 
     /// Its cgroup in every hierarchy.
@@ -146,7 +149,7 @@ impl Machine {
 }
 
 /// Returns the cgroup directory that accounts for CPU time, if there is one.
-pub(super) fn accounts() -> Option<PathBuf> {
+pub(super) fn cpu_cgroup() -> Option<PathBuf> {
     let mounts = std::fs::read_to_string("/proc/mounts").unwrap_or_default();
     let rows: Vec<Vec<&str>> = mounts.lines().map(|row| row.split(' ').collect()).collect();
     let of = |kind: &str, option: &str| {
@@ -161,7 +164,7 @@ pub(super) fn accounts() -> Option<PathBuf> {
 }
 
 /// Returns the CPU time of a cgroup and its descendants.
-pub(super) fn worked(group: &Path) -> Duration {
+pub(super) fn cpu_time(group: &Path) -> Duration {
     let read = |name: &str| std::fs::read_to_string(group.join(name));
     if let Some(nanoseconds) = read("cpuacct.usage").ok().and_then(|text| text.trim().parse().ok())
     {
@@ -173,13 +176,13 @@ pub(super) fn worked(group: &Path) -> Duration {
 }
 
 /// Lists a cgroup and its descendants, deepest first.
-fn below(group: &Path) -> Vec<PathBuf> {
+fn descendant_cgroups(group: &Path) -> Vec<PathBuf> {
     let children = std::fs::read_dir(group)
         .into_iter()
         .flatten()
         .flatten()
         .filter(|e| e.file_type().is_ok_and(|t| t.is_dir()));
-    let mut all: Vec<PathBuf> = children.flat_map(|e| below(&e.path())).collect();
+    let mut all: Vec<PathBuf> = children.flat_map(|e| descendant_cgroups(&e.path())).collect();
     all.push(group.to_owned());
     all
 }
@@ -189,7 +192,7 @@ pub(super) fn remove_all(machines: &[Machine]) -> Result<(), Error> {
     let groups: Vec<PathBuf> = machines.iter().flat_map(Machine::cgroups).collect();
     let end = Instant::now() + Duration::from_secs(20);
     loop {
-        let all = groups.iter().flat_map(|g| below(g));
+        let all = groups.iter().flat_map(|g| descendant_cgroups(g));
         let lists = all.filter_map(|g| std::fs::read_to_string(g.join("cgroup.procs")).ok());
         let mut pids: Vec<String> =
             lists.flat_map(|l| l.lines().map(str::to_owned).collect::<Vec<_>>()).collect();
@@ -200,15 +203,15 @@ pub(super) fn remove_all(machines: &[Machine]) -> Result<(), Error> {
         }
         if Instant::now() > end {
             return Err(Error::Failed {
-                doing: "ending test hosts".into(),
-                words: format!("processes {} stay", pids.join(" ")),
+                operation: "stopping test hosts".into(),
+                message: format!("processes {} are still running", pids.join(" ")),
             });
         }
         // `kill` fails for a process that has already exited; the next iteration checks again.
         let _ = Command::new("kill").arg("-KILL").args(&pids).stderr(Stdio::null()).status();
         std::thread::sleep(Duration::from_millis(50));
     }
-    for group in groups.iter().flat_map(|g| below(g)) {
+    for group in groups.iter().flat_map(|g| descendant_cgroups(g)) {
         // If an empty cgroup is briefly still busy, the next machine with this name reuses it.
         let _ = std::fs::remove_dir(group);
     }
@@ -218,9 +221,9 @@ pub(super) fn remove_all(machines: &[Machine]) -> Result<(), Error> {
         for _ in mounts.lines().filter(|row| row.split(' ').nth(1) == Some(&root)) {
             call("umount", &["-l", &root])?;
         }
-        if Path::new("/sys/class/net").join(machine.cable()).exists() {
+        if Path::new("/sys/class/net").join(machine.veth_name()).exists() {
             // The interface disappears with its peer, which may happen at any moment.
-            let _ = call("ip", &["link", "delete", &machine.cable()]);
+            let _ = call("ip", &["link", "delete", &machine.veth_name()]);
         }
         if machine.folder.exists() {
             std::fs::remove_dir_all(&machine.folder).map_err(io(&machine.folder))?;

@@ -22,7 +22,7 @@ use transport::BusTransport;
 
 pub use cloud_image::cloud_image;
 pub use image::{CAROLS_PASSWORD, prepare};
-pub use sites::Sites;
+pub use sites::Partition;
 
 /// How many sets of hosts may exist at once.
 const SETS: u8 = 16;
@@ -47,7 +47,7 @@ pub const SERVICES: [&str; 10] = [
 pub enum Error {
     /// nspawn, overlays and bridges require root.
     #[error(
-        "test hosts need root; as another user set ENGINE_TESTS=local to run only the cases without them"
+        "test hosts need root; as another user set ENGINE_TESTS=local to run only the tests that need no hosts"
     )]
     NotRoot,
     /// A program is missing.
@@ -56,12 +56,12 @@ pub enum Error {
     )]
     Missing(&'static str),
     /// A command failed.
-    #[error("{doing}: {words}")]
+    #[error("{operation}: {message}")]
     Failed {
         /// The operation that was attempted.
-        doing: String,
+        operation: String,
         /// The command's output.
-        words: String,
+        message: String,
     },
     /// An I/O error.
     #[error("{path}: {cause}")]
@@ -73,7 +73,7 @@ pub enum Error {
     },
     /// All sets are in use.
     #[error(
-        "all {SETS} sets of test hosts are in use; `cargo run -p tests --bin hosts -- down` removes those kept by hand"
+        "all {SETS} sets of test hosts are in use; `cargo run -p tests --bin hosts -- down` removes those left running by `hosts up`"
     )]
     Full,
     /// A host did not boot in time.
@@ -103,14 +103,14 @@ fn call(program: &'static str, args: &[&str]) -> Result<String, Error> {
     if output.status.success() {
         return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
     }
-    let words = format!(
+    let message = format!(
         "{}{}",
         String::from_utf8_lossy(&output.stdout),
         String::from_utf8_lossy(&output.stderr)
     );
     Err(Error::Failed {
-        doing: format!("{program} {}", args.join(" ")),
-        words: words.trim_end().to_owned(),
+        operation: format!("{program} {}", args.join(" ")),
+        message: message.trim_end().to_owned(),
     })
 }
 
@@ -146,31 +146,31 @@ impl SetNumber {
 
     /// The marker file that keeps the hosts running without an owning process. It names the
     /// checkout that kept them.
-    fn mark(&self) -> PathBuf {
+    fn marker(&self) -> PathBuf {
         self.folder.join("kept")
     }
 
     /// Whether the hosts are kept running without an owning process.
     fn kept(&self) -> bool {
-        self.mark().exists()
+        self.marker().exists()
     }
 
     /// Whether the number is in use by another cache directory. Bridge and machine names are
     /// system-wide.
-    fn is_of_another_cache(&self) -> bool {
+    fn is_used_by_another_cache(&self) -> bool {
         !self.folder.exists() && Path::new("/sys/class/net").join(self.bridge()).exists()
     }
 
     /// Whether this checkout kept the hosts. Hosts kept by other checkouts must be left alone.
     fn kept_here(&self) -> bool {
-        std::fs::read_to_string(self.mark()).is_ok_and(|by| Path::new(&by) == repository())
+        std::fs::read_to_string(self.marker()).is_ok_and(|by| Path::new(&by) == repository())
     }
 
     /// Reserves the lowest free number and removes anything that a killed run left behind.
     fn free() -> Result<SetNumber, Error> {
         for number in 0..SETS {
             if let Some(number) =
-                SetNumber::take(number)?.filter(|n| !n.kept() && !n.is_of_another_cache())
+                SetNumber::take(number)?.filter(|n| !n.kept() && !n.is_used_by_another_cache())
             {
                 number.clear()?;
                 std::fs::create_dir_all(&number.folder).map_err(io(&number.folder))?;
@@ -292,9 +292,9 @@ impl Hosts {
     ///
     /// # Panics
     /// If the hosts cannot be started, because a test that did not run must not appear to pass.
-    pub fn for_case(count: usize, packages: &[&str]) -> Option<Hosts> {
+    pub fn for_test(count: usize, packages: &[&str]) -> Option<Hosts> {
         if std::env::var_os("ENGINE_TESTS").is_some_and(|v| v == "local") {
-            eprintln!("not run: ENGINE_TESTS=local leaves out cases on real hosts");
+            eprintln!("not run: ENGINE_TESTS=local skips tests on real hosts");
             return None;
         }
         match Hosts::start_with(count, packages) {
@@ -311,7 +311,7 @@ impl Hosts {
             machine.start(self.machines.len(), &self.number.bridge())?;
         }
         // The previous user of this number may have exited while its hosts were partitioned.
-        self.unite();
+        self.remove_partition();
         machines.iter().try_for_each(|machine| {
             machine.wait(|| self.run(machine.index(), "systemctl is-system-running --wait"))
         })
@@ -322,7 +322,7 @@ impl Hosts {
     /// # Errors
     /// If a host does not boot.
     pub fn reset(&self) -> Result<(), Error> {
-        self.renew(&self.machines)
+        self.recreate(&self.machines)
     }
 
     /// Kills a host and boots a new one with the same name and address.
@@ -330,10 +330,10 @@ impl Hosts {
     /// # Errors
     /// If the new host does not boot.
     pub fn replace(&self, index: usize) -> Result<(), Error> {
-        self.renew(&self.machines[index..=index])
+        self.recreate(&self.machines[index..=index])
     }
 
-    fn renew(&self, machines: &[Machine]) -> Result<(), Error> {
+    fn recreate(&self, machines: &[Machine]) -> Result<(), Error> {
         for machine in machines {
             let _ = call(
                 "ssh",
@@ -353,8 +353,8 @@ impl Hosts {
     /// # Errors
     /// If the marker file cannot be written.
     pub fn keep(mut self) -> Result<PathBuf, Error> {
-        let mark = self.number.mark();
-        std::fs::write(&mark, repository().to_string_lossy().as_bytes()).map_err(io(&mark))?;
+        let marker = self.number.marker();
+        std::fs::write(&marker, repository().to_string_lossy().as_bytes()).map_err(io(&marker))?;
         self.keep = true;
         Ok(self.number.folder.clone())
     }
@@ -377,20 +377,20 @@ impl Hosts {
         Ok(SetNumber::all_kept()?.into_iter().map(|n| n.folder).collect())
     }
 
-    /// The total CPU time of the hosts and of commands started with [`Hosts::counted`].
-    pub fn worked(&self) -> Duration {
-        self.machines.iter().map(Machine::worked).sum::<Duration>() + self.worked_outside()
+    /// The total CPU time of the hosts and of commands started with [`Hosts::metered_command`].
+    pub fn cpu_time(&self) -> Duration {
+        self.machines.iter().map(Machine::cpu_time).sum::<Duration>() + self.controller_cpu_time()
     }
 
-    /// The CPU time of only the commands started with [`Hosts::counted`].
-    pub fn worked_outside(&self) -> Duration {
-        self.accounts().map_or(Duration::ZERO, |group| machine::worked(&group))
+    /// The CPU time of only the commands started with [`Hosts::metered_command`].
+    pub fn controller_cpu_time(&self) -> Duration {
+        self.cpu_cgroup().map_or(Duration::ZERO, |group| machine::cpu_time(&group))
     }
 
     /// Builds a command whose CPU time, including its descendants', is counted by
-    /// [`Hosts::worked`].
-    pub fn counted(&self, program: &str) -> Command {
-        let Some(group) = self.accounts().filter(|group| std::fs::create_dir_all(group).is_ok())
+    /// [`Hosts::cpu_time`].
+    pub fn metered_command(&self, program: &str) -> Command {
+        let Some(group) = self.cpu_cgroup().filter(|group| std::fs::create_dir_all(group).is_ok())
         else {
             return Command::new(program);
         };
@@ -399,8 +399,8 @@ impl Hosts {
         command
     }
 
-    fn accounts(&self) -> Option<PathBuf> {
-        Some(machine::accounts()?.join(format!("e{}", self.number.number)))
+    fn cpu_cgroup(&self) -> Option<PathBuf> {
+        Some(machine::cpu_cgroup()?.join(format!("e{}", self.number.number)))
     }
 
     /// The number of hosts.
@@ -448,7 +448,12 @@ impl Hosts {
     ///
     /// # Errors
     /// If the packages are unavailable or the command fails.
-    pub fn feed_image(&self, index: usize, packages: &[&str], line: &str) -> Result<String, Error> {
+    pub fn pipe_image_to(
+        &self,
+        index: usize,
+        packages: &[&str],
+        line: &str,
+    ) -> Result<String, Error> {
         // The hosts' network cannot reach any package mirror.
         let script = "
             tree=$1
@@ -465,7 +470,7 @@ impl Hosts {
 
     /// Polls `port` on the first `count` hosts while `work` runs. Returns the lowest number of
     /// hosts that accepted connections, and the number of polls.
-    pub fn answering_while(
+    pub fn min_listening_during(
         &self,
         count: usize,
         port: u16,
@@ -479,16 +484,16 @@ impl Hosts {
         let answers = |address: &&SocketAddr| {
             TcpStream::connect_timeout(address, Duration::from_secs(10)).is_ok()
         };
-        let (mut least, mut looks) = (count, 0);
+        let (mut least, mut polls) = (count, 0);
         std::thread::scope(|scope| {
             let working = scope.spawn(work);
             while !working.is_finished() {
                 least = least.min(addresses.iter().filter(answers).count());
-                looks += 1;
+                polls += 1;
                 std::thread::sleep(Duration::from_millis(10));
             }
         });
-        (least, looks)
+        (least, polls)
     }
 
     /// Takes a host's network link down.
@@ -496,7 +501,7 @@ impl Hosts {
     /// # Errors
     /// If the interface does not exist.
     pub fn unplug(&self, index: usize) -> Result<(), Error> {
-        call("ip", &["link", "set", &self.machines[index].cable(), "down"]).map(|_| ())
+        call("ip", &["link", "set", &self.machines[index].veth_name(), "down"]).map(|_| ())
     }
 
     /// Brings a host's network link back up.
@@ -504,7 +509,7 @@ impl Hosts {
     /// # Errors
     /// If the interface does not exist.
     pub fn plug(&self, index: usize) -> Result<(), Error> {
-        call("ip", &["link", "set", &self.machines[index].cable(), "up"]).map(|_| ())
+        call("ip", &["link", "set", &self.machines[index].veth_name(), "up"]).map(|_| ())
     }
 
     /// Runs a shell command on a host as root.
@@ -534,7 +539,7 @@ impl Hosts {
 
     /// Removes Debian's package sources from a host that does not need them, because apt takes a
     /// second to read their lists each time.
-    pub fn forget_debian(&self, index: usize) {
+    pub fn remove_debian_sources(&self, index: usize) {
         self.sh(index, "rm -f /etc/apt/sources.list /var/lib/apt/lists/*_dists_*");
     }
 

@@ -4,7 +4,7 @@
 use super::{Error, Hosts, call, io};
 
 /// A network partition, removed on drop.
-pub struct Sites<'a>(&'a Hosts);
+pub struct Partition<'a>(&'a Hosts);
 
 impl Hosts {
     /// Puts the first `count` hosts in one network and the rest in another. Only the `open` ports
@@ -12,7 +12,7 @@ impl Hosts {
     ///
     /// # Errors
     /// If the filter cannot be installed.
-    pub fn part(&self, count: usize, open: &str) -> Result<Sites<'_>, Error> {
+    pub fn partition(&self, count: usize, open: &str) -> Result<Partition<'_>, Error> {
         let list = |from: usize, to: usize| {
             (from..to).map(|index| self.address(index)).collect::<Vec<_>>().join(", ")
         };
@@ -34,11 +34,11 @@ impl Hosts {
         let file = self.root(0).join("run/parted");
         std::fs::write(&file, rules).map_err(io(&file))?;
         self.nft(&["-f", "/run/parted"])?;
-        Ok(Sites(self))
+        Ok(Partition(self))
     }
 
     /// Removes the partition.
-    pub(super) fn unite(&self) {
+    pub(super) fn remove_partition(&self) {
         // This usually fails because there is no partition.
         let _ = self.nft(&["delete", "table", "bridge", &self.table()]);
     }
@@ -54,8 +54,8 @@ impl Hosts {
     }
 }
 
-impl Drop for Sites<'_> {
+impl Drop for Partition<'_> {
     fn drop(&mut self) {
-        self.0.unite();
+        self.0.remove_partition();
     }
 }

@@ -1,6 +1,6 @@
 //! A Loom cluster on real hosts: planning, applying, repairing and growing it.
 
-#![expect(clippy::unwrap_used, reason = "a case may panic")]
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use serde_json::Value;
 use stand_ins::release::copy_as;
@@ -15,7 +15,7 @@ use tests::{Hosts, Program, Run, soon};
 
 /// Paths excluded from snapshots: the agent cache, which is all that a plan leaves on a host, and
 /// the directory in which a run records its lock.
-const OWN: [&str; 3] = ["root/.cache", "home/ubuntu/.cache", "var/lib/engine"];
+const IGNORED_PATHS: [&str; 3] = ["root/.cache", "home/ubuntu/.cache", "var/lib/engine"];
 
 /// A typical strict packet filter, which allows only ssh.
 const FILTER: &str = "#!/usr/sbin/nft -f\nflush ruleset\ntable inet filter {\n  chain input {\n    type filter hook input priority filter; policy drop;\n    ct state established,related accept\n    iif lo accept\n    icmp type echo-request accept\n    tcp dport 22 accept\n  }\n}\n";
@@ -51,7 +51,7 @@ struct Cluster {
 
 impl Cluster {
     fn new(count: usize) -> Option<Cluster> {
-        let hosts = Hosts::for_case(count, &[])?;
+        let hosts = Hosts::for_test(count, &[])?;
         Some(Cluster { hosts, checkout: Checkout::new() })
     }
 
@@ -121,7 +121,7 @@ impl Cluster {
     }
 
     fn states(&self) -> Vec<State> {
-        (0..self.hosts.count()).map(|i| State::of(&self.hosts, i, &OWN)).collect()
+        (0..self.hosts.count()).map(|i| State::of(&self.hosts, i, &IGNORED_PATHS)).collect()
     }
 
     #[track_caller]
@@ -342,8 +342,8 @@ fn a_cluster_between_private_addresses_gets_another_build() {
     )
     .unwrap();
     cluster.write_inventory_with(3, &build, old, private);
-    let (least, looks) = cluster.hosts.answering_while(3, 9999, || drop(apply(0)));
-    assert!(least >= 2 && looks > 10, "only {least} nodes answered at a time, of {looks} looks");
+    let (least, polls) = cluster.hosts.min_listening_during(3, 9999, || drop(apply(0)));
+    assert!(least >= 2 && polls > 10, "only {least} nodes responded at a time, in {polls} polls");
     for index in 0..3 {
         let line = "tail -c 13 /proc/$(systemctl show -P MainPID loom)/exe";
         assert_eq!(cluster.hosts.sh(index, line), "another build");
@@ -460,7 +460,7 @@ fn a_cluster_that_only_workers_reach_is_applied_as_by_ssh() {
     let Some(cluster) = Cluster::new(8) else { return };
     let hosts = &cluster.hosts;
     let Some(bus) = Bus::at(&hosts.gateway(), 3) else { return };
-    bus.introduce(&["desk"], &WORKERS.map(|(_, name, _)| name));
+    bus.exchange_keys(&["desk"], &WORKERS.map(|(_, name, _)| name));
     cluster.write_inventory(8);
     let mut inventory = std::fs::read_to_string(cluster.inventory()).unwrap();
     for index in 0..8 {
@@ -495,7 +495,7 @@ fn a_cluster_that_only_workers_reach_is_applied_as_by_ssh() {
     }
 
     // Leave open the ports for status queries and for peer connections between the two networks.
-    let sites = hosts.part(4, "9999, 46656").unwrap();
+    let sites = hosts.partition(4, "9999, 46656").unwrap();
     let direct = cluster.engine(&["plan", "-i", "inventory/loom.yaml"]).expect(4);
     assert!(direct.err.contains("loom-7"), "{}", direct.err);
     let (url, folder) = (bus.url(), bus.path("desk/.config/engine/bus"));

@@ -5,7 +5,7 @@ use tests::soon;
 use tests::tasks::Bench;
 
 /// Returns the response of a container's web server.
-fn said(bench: &Bench, port: u16) -> String {
+fn fetch_page(bench: &Bench, port: u16) -> String {
     let ask = || {
         Some(bench.sh(&format!("curl -s --max-time 2 localhost:{port}/word || true")))
             .filter(|output| !output.is_empty())
@@ -37,24 +37,24 @@ fn containers_and_services_are_created_changed_and_removed() {
 "#
         )
     };
-    bench.settles(&container("one"));
-    assert_eq!(said(&bench, 8000), "one");
+    bench.converge(&container("one"));
+    assert_eq!(fetch_page(&bench, 8000), "one");
     let limits = "docker inspect -f '{{.HostConfig.Memory}} {{.HostConfig.RestartPolicy.Name}} {{.NetworkSettings.Networks.back.IPAddress}}' web";
     assert_eq!(bench.sh(limits), "67108864 always 172.40.0.9");
     // A new environment recreates the container; the volume keeps its content.
     let before = bench.sh("docker inspect -f '{{.Id}}' web");
-    assert!(bench.settles(&container("two")).out.contains("WORD"));
+    assert!(bench.converge(&container("two")).out.contains("WORD"));
     assert_ne!(bench.sh("docker inspect -f '{{.Id}}' web"), before);
-    assert_eq!(said(&bench, 8000), "one");
+    assert_eq!(fetch_page(&bench, 8000), "one");
     bench
         .engine(
             &["apply", "--yes"],
             "- docker_container_exec: {container: web, command: sh -c 'echo three >/data/word'}\n",
         )
         .expect(0);
-    assert_eq!(said(&bench, 8000), "three");
-    bench.settles("- docker_container: {name: web, state: stopped}\n");
-    bench.settles(
+    assert_eq!(fetch_page(&bench, 8000), "three");
+    bench.converge("- docker_container: {name: web, state: stopped}\n");
+    bench.converge(
         "- docker_container: {name: web, state: absent}\n- docker_network: {name: back, state: absent}\n- docker_volume: {name: data, state: absent}\n",
     );
     assert_eq!(
@@ -85,14 +85,14 @@ fn containers_and_services_are_created_changed_and_removed() {
             port = 8000 + u16::from(replicas)
         )
     };
-    bench.settles(&swarm("one", 1));
-    assert_eq!(said(&bench, 8001), "one");
-    bench.settles(&swarm("two", 1));
+    bench.converge(&swarm("one", 1));
+    assert_eq!(fetch_page(&bench, 8001), "one");
+    bench.converge(&swarm("two", 1));
     assert!(
-        soon(|| (said(&bench, 8001) == "two").then_some(())).is_some(),
+        soon(|| (fetch_page(&bench, 8001) == "two").then_some(())).is_some(),
         "the service has the old configuration"
     );
-    bench.settles("- docker_swarm_service: {name: web, state: absent}\n- docker_secret: {name: key, state: absent}\n");
+    bench.converge("- docker_swarm_service: {name: web, state: absent}\n- docker_secret: {name: key, state: absent}\n");
 
     let stack = |replicas: u8| {
         format!(
@@ -108,11 +108,11 @@ fn containers_and_services_are_created_changed_and_removed() {
 "#
         )
     };
-    bench.settles(&stack(1));
-    let plan = bench.settles(&stack(2));
+    bench.converge(&stack(1));
+    let plan = bench.converge(&stack(2));
     assert!(plan.out.contains("service shop_web Mode Replicated Replicas 1 -> 2"), "{}", plan.out);
-    bench.settles("- docker_stack: {name: shop, state: absent, absent_retries: 60}\n");
-    bench.settles("- docker_swarm: {state: absent, force: true}\n");
+    bench.converge("- docker_stack: {name: shop, state: absent, absent_retries: 60}\n");
+    bench.converge("- docker_swarm: {state: absent, force: true}\n");
     assert_eq!(bench.sh("docker info -f '{{.Swarm.LocalNodeState}}'"), "inactive");
 }
 
@@ -150,7 +150,7 @@ fn an_engine_is_reached_with_certificates() {
         )
     };
     let named = "validate_certs: true, tls_hostname: engine.example";
-    bench.settles(&tasks(named));
+    bench.converge(&tasks(named));
     assert_eq!(bench.sh("docker ps --format '{{.Names}} {{.Status}}' | cut -c1-6"), "web Up");
     // The command's stdin is sent over the same connection, up to EOF.
     let ask = |more: &str| {
@@ -192,8 +192,8 @@ fn an_engine_is_reached_with_certificates() {
         )
     };
     let login = "{docker_host: \"tcp://127.0.0.1:2376\", tls: true, ca_path: /etc/docker/ca.pem, client_cert: /etc/docker/client.pem, client_key: /etc/docker/client.key}";
-    bench.settles(&stack(1, &format!("<<: {login}")));
-    bench.settles(&stack(2, "cli_context: far"));
+    bench.converge(&stack(1, &format!("<<: {login}")));
+    bench.converge(&stack(2, "cli_context: far"));
     assert_eq!(
         bench.sh("docker service inspect -f '{{.Spec.Mode.Replicated.Replicas}}' shop_web"),
         "2"
@@ -225,17 +225,17 @@ fn compose_projects_are_planned_from_planned_files() {
 "#
         )
     };
-    let plan = bench.settles(&project("one", "present")).out;
+    let plan = bench.converge(&project("one", "present")).out;
     assert!(
         plan.contains("+ container shop-db-1, shop-web-1") && plan.contains("+ volume shop_data"),
         "{plan}"
     );
-    let plan = bench.settles(&project("two", "present")).out;
+    let plan = bench.converge(&project("two", "present")).out;
     assert!(plan.contains("env.WORD") && !plan.contains("shop-db-1"), "{plan}");
     assert_eq!(bench.sh("docker inspect -f '{{index .Config.Env 0}}' shop-web-1"), "WORD=two");
-    assert!(!bench.settles(&project("two", "stopped")).out.contains("no longer declared"));
+    assert!(!bench.converge(&project("two", "stopped")).out.contains("no longer declared"));
     assert_eq!(bench.sh("docker ps -q"), "");
-    assert!(bench.settles(&project("two", "absent")).out.contains("- volume shop_data"));
+    assert!(bench.converge(&project("two", "absent")).out.contains("- volume shop_data"));
     assert_eq!(bench.sh("docker ps -aq; docker volume ls -q"), "");
 }
 
@@ -259,7 +259,7 @@ fn databases_admit_the_declared_users() {
 "#
         )
     };
-    bench.settles(&tasks("first", "SELECT"));
+    bench.converge(&tasks("first", "SELECT"));
     let ask = |user: &str, password: &str, sql: &str| {
         bench.sh(&format!(
             "PGPASSWORD={password} psql -h 127.0.0.1 -U {user} shop -Atqc \"{sql}\" 2>&1 || true"
@@ -283,11 +283,11 @@ fn databases_admit_the_declared_users() {
     assert!(ask("reader", "first", "DELETE FROM sales.things").contains("permission denied"));
 
     // Change the password, and grant more privileges on existing tables.
-    let plan = bench.settles(&tasks("second", "SELECT"));
+    let plan = bench.converge(&tasks("second", "SELECT"));
     assert!(!plan.out.contains("second") && plan.out.contains("(sensitive)"), "{}", plan.out);
     assert!(ask("reader", "first", "SELECT 1").contains("password authentication failed"));
     let more = "- postgresql_privs: {login_db: shop, schema: sales, objs: ALL_IN_SCHEMA, privs: \"SELECT,DELETE\", roles: reader}\n  become: true\n  become_user: postgres\n";
-    bench.settles(more);
+    bench.converge(more);
     assert_eq!(ask("reader", "second", "DELETE FROM sales.things RETURNING name"), "thing");
 
     let gone = r#"
@@ -298,6 +298,6 @@ fn databases_admit_the_declared_users() {
     - postgresql_user: {name: "{{ item }}", state: absent}
       loop: [reader, owner]
 "#;
-    bench.settles(gone);
+    bench.converge(gone);
     assert!(ask("reader", "second", "SELECT 1").contains("failed"));
 }

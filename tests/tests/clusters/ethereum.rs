@@ -1,6 +1,6 @@
 //! A real Ethereum chain on real hosts: planning, applying, repairing, growing and removing it.
 
-#![expect(clippy::unwrap_used, reason = "a case may panic")]
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use super::cluster::{expect_refused, unreachable_inventory};
 use serde_json::{Value, json};
@@ -32,7 +32,7 @@ impl Chain {
         self.system.write_inventory(&head, count, account);
     }
 
-    fn ask(&self, index: usize, method: &str, params: &Value) -> Value {
+    fn rpc(&self, index: usize, method: &str, params: &Value) -> Value {
         let body = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params});
         let line = format!(
             "curl -sS --max-time 8 -H 'Content-Type: application/json' -d '{body}' http://127.0.0.1:8545"
@@ -48,7 +48,7 @@ impl Chain {
         self.system.check(&[]);
         let others = format!("{:#x}", count - 1);
         let of_all = |method: &str, params: &Value| {
-            (0..count).map(|index| self.ask(index, method, params)).collect::<Vec<Value>>()
+            (0..count).map(|index| self.rpc(index, method, params)).collect::<Vec<Value>>()
         };
         // After a partition, nodes need time to reconnect and to agree on the latest block.
         let agree = || {
@@ -88,10 +88,10 @@ fn three_hosts_seal_one_chain() {
         "ethereum-1",
         "genesis of ethereum-0, ethereum-2",
     );
-    chain.system.settle(&[]);
+    chain.system.converge(&[]);
     chain.expect_one_chain(3);
     let genesis = hosts.sh(1, "cat /var/lib/ethereum/genesis.json");
-    let first = chain.ask(0, "eth_getBlockByNumber", &json!(["0x1", false]))["hash"].clone();
+    let first = chain.rpc(0, "eth_getBlockByNumber", &json!(["0x1", false]))["hash"].clone();
 
     // Every node seals blocks in turn. If one is disconnected, the others continue, and it catches
     // up later.
@@ -104,14 +104,17 @@ fn three_hosts_seal_one_chain() {
     hosts.unplug(2).unwrap();
     let height = || {
         chain
-            .ask(0, "eth_blockNumber", &json!([]))
+            .rpc(0, "eth_blockNumber", &json!([]))
             .as_str()
             .map(|hex| u64::from_str_radix(&hex[2..], 16).unwrap())
             .unwrap()
     };
     let before = height();
     let later = || (height() > before + 2).then_some(());
-    assert!((0..6).any(|_| soon(later).is_some()), "the chain stands still without one of three");
+    assert!(
+        (0..6).any(|_| soon(later).is_some()),
+        "the chain stalls if one of three nodes is down"
+    );
     hosts.plug(2).unwrap();
     chain.expect_one_chain(3);
 
@@ -153,19 +156,19 @@ fn three_hosts_seal_one_chain() {
          systemctl daemon-reload",
     );
     chain.write_inventory(4);
-    chain.system.settle(&[]);
+    chain.system.converge(&[]);
     chain.expect_one_chain(4);
     assert_eq!(
-        chain.ask(0, "eth_getBlockByNumber", &json!(["0x1", false]))["hash"],
+        chain.rpc(0, "eth_getBlockByNumber", &json!(["0x1", false]))["hash"],
         first,
-        "the chain began anew"
+        "the chain restarted from genesis"
     );
     assert!(
         (0..4).all(|index| hosts.sh(index, "cat /var/lib/ethereum/genesis.json") == genesis),
         "the genesis changed"
     );
 
-    chain.system.settle(&["-e", "ethereum_state=absent"]);
+    chain.system.converge(&["-e", "ethereum_state=absent"]);
     for index in 0..4 {
         let left = "ls -d /var/lib/ethereum /opt/ethereum /etc/systemd/system/ethereum.service 2>/dev/null || true; getent passwd ethereum || true";
         assert_eq!(hosts.sh(index, left), "");

@@ -4,7 +4,7 @@
 //! Each test starts a real API server, or a mock with `ENGINE_TESTS=local`. To use another server,
 //! set `ENGINE_KUBERNETES` to `URL TOKEN`. No pods run, so the test itself marks the nodes as ready.
 
-#![expect(clippy::unwrap_used, reason = "a case may panic")]
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use serde_json::{Value, json};
 use std::process::Command;
@@ -35,7 +35,7 @@ struct Api {
 }
 
 impl Api {
-    fn ask(&self, method: &str, path: &str, body: &Value) -> Value {
+    fn request(&self, method: &str, path: &str, body: &Value) -> Value {
         self.send(method, path, "application/merge-patch+json", body)
     }
 
@@ -66,7 +66,7 @@ impl Api {
     }
 
     fn nodes(&self, environment: &str) -> Value {
-        self.ask(
+        self.request(
             "GET",
             &format!("/apis/apps/v1/namespaces/geth-{environment}/statefulsets/geth"),
             &Value::Null,
@@ -74,7 +74,7 @@ impl Api {
     }
 
     /// Acts as the controller manager by reporting the nodes as ready.
-    fn play_controller(&self, finalize_namespaces: bool) {
+    fn simulate_controller(&self, finalize_namespaces: bool) {
         for (environment, ..) in ENVIRONMENTS {
             let nodes = self.nodes(environment);
             let (count, seen) = (&nodes["spec"]["replicas"], &nodes["metadata"]["generation"]);
@@ -82,14 +82,14 @@ impl Api {
             if count.is_u64() && nodes["status"]["observedGeneration"] != *seen {
                 let path =
                     format!("/apis/apps/v1/namespaces/geth-{environment}/statefulsets/geth/status");
-                self.ask("PATCH", &path, &json!({"status": status}));
+                self.request("PATCH", &path, &json!({"status": status}));
             }
             if !finalize_namespaces {
                 continue;
             }
             // An API server alone does not finalize a terminating namespace either.
             let path = format!("/api/v1/namespaces/geth-{environment}");
-            let namespace = self.ask("GET", &path, &Value::Null);
+            let namespace = self.request("GET", &path, &Value::Null);
             if namespace["metadata"]["deletionTimestamp"].is_string()
                 && namespace["spec"]["finalizers"].is_array()
             {
@@ -103,7 +103,7 @@ impl Api {
 struct Environments {
     api: Api,
     checkout: Checkout,
-    ends: Arc<AtomicBool>,
+    stop_requested: Arc<AtomicBool>,
     controller: Option<JoinHandle<()>>,
     control_plane: Option<ControlPlane>,
 }
@@ -111,7 +111,7 @@ struct Environments {
 impl Environments {
     fn new() -> Environments {
         let given = std::env::var("ENGINE_KUBERNETES").ok();
-        let control_plane = if given.is_some() { None } else { ControlPlane::for_case() };
+        let control_plane = if given.is_some() { None } else { ControlPlane::for_test() };
         let given = given.unwrap_or_else(|| match &control_plane {
             Some(real) => format!("{} {}", real.url(), real.token()),
             None => format!("{} t0ken", kubernetes::start()),
@@ -125,16 +125,16 @@ impl Environments {
             "clusters": [{"name": "c", "cluster": {"server": url, "insecure-skip-tls-verify": true}}]});
         std::fs::create_dir(checkout.home().join(".kube")).unwrap();
         std::fs::write(checkout.home().join(".kube/config"), config.to_string()).unwrap();
-        let (ends, controlled) = (Arc::new(AtomicBool::new(false)), api.clone());
-        let ended = Arc::clone(&ends);
+        let (stop_requested, controlled) = (Arc::new(AtomicBool::new(false)), api.clone());
+        let ended = Arc::clone(&stop_requested);
         let finalize_namespaces = control_plane.is_none();
         let controller = std::thread::spawn(move || {
             while !ended.load(Ordering::Relaxed) {
-                controlled.play_controller(finalize_namespaces);
+                controlled.simulate_controller(finalize_namespaces);
                 std::thread::sleep(Duration::from_secs(1));
             }
         });
-        Environments { api, checkout, ends, controller: Some(controller), control_plane }
+        Environments { api, checkout, stop_requested, controller: Some(controller), control_plane }
     }
 
     fn engine(&self, command: &[&str], environment: &str, playbook: &str, more: &[&str]) -> Run {
@@ -148,7 +148,7 @@ impl Environments {
             .run();
         assert!(
             !run.out.contains(&JWT[..12]) && !run.err.contains(&JWT[..12]),
-            "the secret shows:\n{}\n{}",
+            "the secret is shown:\n{}\n{}",
             run.out,
             run.err
         );
@@ -162,7 +162,7 @@ impl Environments {
 
     /// Applies, then asserts that a plan has nothing left to do.
     #[track_caller]
-    fn settle(&self, environment: &str, more: &[&str]) {
+    fn converge(&self, environment: &str, more: &[&str]) {
         self.engine(&["apply", "--yes"], environment, "site.yaml", more).expect(0);
         self.plan(environment, more, 0);
     }
@@ -170,7 +170,7 @@ impl Environments {
 
 impl Drop for Environments {
     fn drop(&mut self) {
-        self.ends.store(true, Ordering::Relaxed);
+        self.stop_requested.store(true, Ordering::Relaxed);
         // The thread must end before the server does. If it panicked, it has printed the reason.
         drop(self.controller.take().map(JoinHandle::join));
     }
@@ -182,13 +182,13 @@ fn five_environments_from_one_playbook() {
     for (environment, count, disk, service, objects) in ENVIRONMENTS {
         let plan = all.plan(environment, &[], 2);
         assert_eq!(plan.resources(environment).len(), objects, "{}", plan.out);
-        assert_eq!(all.api.nodes(environment)["code"], 404, "a plan made something");
-        all.settle(environment, &[]);
+        assert_eq!(all.api.nodes(environment)["code"], 404, "a plan created something");
+        all.converge(environment, &[]);
         all.engine(&["apply", "--yes"], environment, "check.yaml", &[]).expect(0);
         let nodes = all.api.nodes(environment);
         let claim =
             &nodes["spec"]["volumeClaimTemplates"][0]["spec"]["resources"]["requests"]["storage"];
-        let rpc = all.api.ask(
+        let rpc = all.api.request(
             "GET",
             &format!("/api/v1/namespaces/geth-{environment}/services/geth-rpc"),
             &Value::Null,
@@ -201,7 +201,7 @@ fn five_environments_from_one_playbook() {
 
     // Changes are shown field by field, and other managers' fields are kept.
     let path = "/apis/apps/v1/namespaces/geth-qa/statefulsets/geth?fieldManager=somebody";
-    all.api.ask(
+    all.api.request(
         "PATCH",
         path,
         &json!({"metadata": {"annotations": {"theirs": "stays"}}, "spec": {"replicas": 5}}),
@@ -218,7 +218,7 @@ fn five_environments_from_one_playbook() {
         plan.out
     );
     assert_eq!(plan.resources("qa").len(), 1, "{}", plan.out);
-    all.settle("qa", &["-e", "geth_memory=12Gi"]);
+    all.converge("qa", &["-e", "geth_memory=12Gi"]);
     let nodes = all.api.nodes("qa");
     assert_eq!(
         (&nodes["spec"]["replicas"], &nodes["metadata"]["annotations"]["theirs"]),
@@ -226,7 +226,7 @@ fn five_environments_from_one_playbook() {
     );
 
     // A namespace that someone else relabelled is still recognized as existing.
-    all.api.ask(
+    all.api.request(
         "PATCH",
         "/api/v1/namespaces/geth-qa",
         &json!({"metadata": {"labels": {"app.kubernetes.io/name": "other"}}}),
@@ -247,18 +247,18 @@ fn five_environments_from_one_playbook() {
         "{}",
         plan.out
     );
-    all.settle("production", &["-e", "geth_p2p_service="]);
+    all.converge("production", &["-e", "geth_p2p_service="]);
     // An environment that is still terminating is recreated completely.
     all.engine(&["apply", "--yes"], "develop", "site.yaml", &["-e", "geth_state=absent"]).expect(0);
-    all.settle("develop", &[]);
+    all.converge("develop", &[]);
     assert_eq!(
         all.api.nodes("develop")["spec"]["template"]["spec"]["securityContext"]["seccompProfile"],
         json!({"type": "RuntimeDefault"})
     );
     for (environment, ..) in ENVIRONMENTS {
-        all.settle(environment, &["-e", "geth_state=absent"]);
+        all.converge(environment, &["-e", "geth_state=absent"]);
         let namespace =
-            all.api.ask("GET", &format!("/api/v1/namespaces/geth-{environment}"), &Value::Null);
+            all.api.request("GET", &format!("/api/v1/namespaces/geth-{environment}"), &Value::Null);
         assert!(
             namespace["code"] == 404 || namespace["metadata"]["deletionTimestamp"].is_string(),
             "{namespace}"
@@ -279,7 +279,7 @@ fn a_consensus_client_and_a_snapshot_are_deployed_with_exec_credentials() {
     let lighthouse = ["-e", "geth_consensus_image=sigp/lighthouse", "-e", "geth_snapshot=synced"];
     assert!(all.plan("staging", &lighthouse, 3).out.contains("set geth_checkpoint_url"));
     let checkpoint = ["-e", "geth_checkpoint_url=https://beacon.example.org"];
-    all.settle("staging", &[&lighthouse[..], &checkpoint[..]].concat());
+    all.converge("staging", &[&lighthouse[..], &checkpoint[..]].concat());
     let spec = &all.api.nodes("staging")["spec"];
     let arguments = spec["template"]["spec"]["containers"][1]["args"].as_array().unwrap();
     assert!(arguments.contains(&json!("--network=mainnet")), "{spec}");
@@ -289,7 +289,7 @@ fn a_consensus_client_and_a_snapshot_are_deployed_with_exec_credentials() {
     if all.control_plane.is_some() {
         let namespace = "/api/v1/namespaces/geth-staging";
         let labels = json!({"pod-security.kubernetes.io/enforce": "restricted"});
-        all.api.ask("PATCH", namespace, &json!({"metadata": {"labels": labels}}));
+        all.api.request("PATCH", namespace, &json!({"metadata": {"labels": labels}}));
         let mut pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "geth-0"}, "spec": spec["template"]["spec"]});
         let volume = json!({"name": "data", "persistentVolumeClaim": {"claimName": "data-geth-0"}});
         pod["spec"]["volumes"].as_array_mut().unwrap().push(volume);
@@ -299,7 +299,7 @@ fn a_consensus_client_and_a_snapshot_are_deployed_with_exec_credentials() {
         pod["spec"]["securityContext"] = json!({});
         assert_eq!(all.api.send("POST", &path, "application/json", &pod)["code"], 403);
     }
-    all.settle("staging", &["-e", "geth_state=absent"]);
+    all.converge("staging", &["-e", "geth_state=absent"]);
 }
 
 const PLAYBOOK_WITH_SECRET: &str = "- hosts: here
@@ -324,7 +324,7 @@ fn secrets_are_not_stored_and_drift_queries_the_server() {
         Program::engine(args, &home, &root).with("XDG_STATE_HOME", home.join("state")).run()
     };
     engine(&["apply", "--yes", "own/site.yaml"]).expect(0);
-    let solo = || all.api.ask("GET", "/api/v1/namespaces/own/configmaps/solo", &Value::Null);
+    let solo = || all.api.request("GET", "/api/v1/namespaces/own/configmaps/solo", &Value::Null);
     assert_eq!(solo()["data"], json!({"a": "1", "b": "2"}), "each task declares its own part");
     let run = engine(&["apply", "--yes", "-vvv", "own/site.yaml"]).expect(0);
     assert!((run.out.clone() + &run.err).contains("no changes"), "{}\n{}", run.out, run.err);
@@ -343,7 +343,7 @@ fn secrets_are_not_stored_and_drift_queries_the_server() {
             .out
             .contains("Drift: no differences in what was checked on 1 host.\nNot checked: 1 task")
     );
-    all.api.ask(
+    all.api.request(
         "PATCH",
         "/api/v1/namespaces/own/configmaps/solo",
         &json!({"data": {"a": "drifted"}}),
@@ -391,7 +391,7 @@ fn templates_of_the_controller_become_objects() {
     };
     let run = engine("apply").expect(0);
     for name in ["red", "blue", "red-x"] {
-        let namespace = all.api.ask("GET", &format!("/api/v1/namespaces/{name}"), &Value::Null);
+        let namespace = all.api.request("GET", &format!("/api/v1/namespaces/{name}"), &Value::Null);
         assert_eq!(namespace["metadata"]["name"], json!(name), "{}", run.out);
     }
 }

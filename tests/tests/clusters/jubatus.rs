@@ -1,7 +1,7 @@
 //! A ZooKeeper ensemble and a Jubatus cluster on real hosts: planning, applying, repairing,
 //! growing, stopping and removing them.
 
-#![expect(clippy::unwrap_used, reason = "a case may panic")]
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use super::cluster::{expect_refused, unreachable_inventory};
 use serde_json::Value;
@@ -20,7 +20,7 @@ struct Cluster {
 
 impl Cluster {
     fn new(count: usize) -> Option<Cluster> {
-        let hosts = Hosts::for_case(count, &["zookeeper"])?;
+        let hosts = Hosts::for_test(count, &["zookeeper"])?;
         let cluster = Cluster { hosts, checkout: Checkout::new() };
         std::fs::create_dir_all(cluster.programs()).unwrap();
         for name in PROGRAMS {
@@ -70,7 +70,7 @@ impl Cluster {
 
     /// Applies, then asserts that a plan has nothing left to do.
     #[track_caller]
-    fn settle(&self, more: &[&str]) {
+    fn converge(&self, more: &[&str]) {
         self.engine(&["apply", "--yes"], &["playbooks/jubatus/site.yaml"], more).expect(0);
         self.plan(more, 0);
     }
@@ -81,7 +81,7 @@ impl Cluster {
     }
 
     /// Queries the cluster through a host's proxy.
-    fn ask(&self, index: usize) -> Value {
+    fn query_proxy(&self, index: usize) -> Value {
         let line = format!(
             "bash -c 'exec 3<>/dev/tcp/{}/9190; echo demo >&3; timeout 5 cat <&3'",
             self.hosts.address(index)
@@ -91,18 +91,21 @@ impl Cluster {
 
     /// Returns the servers that respond through one proxy, querying often enough to reach each of
     /// them.
-    fn answering(&self, index: usize, count: usize) -> BTreeSet<String> {
-        (0..count * 2).filter_map(|_| Some(self.ask(index)["node"].as_str()?.to_owned())).collect()
+    fn responding_servers(&self, index: usize, count: usize) -> BTreeSet<String> {
+        (0..count * 2)
+            .filter_map(|_| Some(self.query_proxy(index)["node"].as_str()?.to_owned()))
+            .collect()
     }
 
     #[track_caller]
-    fn expect_answering(&self, index: usize, nodes: &[String]) {
+    fn expect_responding(&self, index: usize, nodes: &[String]) {
         let wanted: BTreeSet<String> = nodes.iter().cloned().collect();
-        let answered = soon(|| (self.answering(index, wanted.len()) == wanted).then_some(()));
+        let answered =
+            soon(|| (self.responding_servers(index, wanted.len()) == wanted).then_some(()));
         assert!(
             answered.is_some(),
-            "{:?} answer, not {wanted:?}",
-            self.answering(index, wanted.len())
+            "{:?} respond, expected {wanted:?}",
+            self.responding_servers(index, wanted.len())
         );
     }
 
@@ -135,9 +138,9 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
     let Some(cluster) = Cluster::new(4) else { return };
     cluster.write_inventory(3, "");
     cluster.plan(&[], 2);
-    cluster.settle(&[]);
+    cluster.converge(&[]);
     cluster.check();
-    (0..3).for_each(|index| cluster.expect_answering(index, &cluster.nodes(3)));
+    (0..3).for_each(|index| cluster.expect_responding(index, &cluster.nodes(3)));
     let status = cluster.engine(&["apply"], &["playbooks/jubatus/status.yaml"], &[]).expect(0);
     assert!(cluster.nodes(3).iter().all(|node| status.err.contains(node)), "{}", status.err);
 
@@ -157,7 +160,7 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
     cluster
         .hosts
         .sh(follower, "rm /etc/zookeeper/conf/zoo.cfg /etc/systemd/system/jubavisor.service");
-    cluster.settle(&["--limit", &follower_name]);
+    cluster.converge(&["--limit", &follower_name]);
     cluster.plan(&[], 0);
     let unreachable = unreachable_inventory(&cluster.checkout, "juba-0");
     let plan = cluster.plan(&["-i", &unreachable], 4);
@@ -181,14 +184,14 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
     cluster.hosts.sh(leader, "systemctl stop zookeeper");
     let other = soon(|| cluster.leader(3)).unwrap();
     assert_ne!(other, leader);
-    cluster.expect_answering(other, &cluster.nodes(3));
+    cluster.expect_responding(other, &cluster.nodes(3));
     let drift = cluster.engine(&["drift", "-b"], &[], &[]).expect(2);
     assert!(
         drift.resources(&format!("juba-{leader}")).join("\n").contains("zookeeper.service"),
         "{}",
         drift.out
     );
-    cluster.settle(&[]);
+    cluster.converge(&[]);
 
     // A wiped host is restored, and ZooKeeper's data survives.
     let wiped = (other + 1) % 3;
@@ -197,13 +200,13 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
         "systemctl stop zookeeper 'juba*'; rm -rf /var/lib/zookeeper /var/lib/jubatus /usr/local/bin/juba* /etc/systemd/system/juba* \
          /etc/systemd/system/zookeeper.service; systemctl daemon-reload",
     );
-    cluster.settle(&[]);
+    cluster.converge(&[]);
     cluster.check();
-    cluster.expect_answering(wiped, &cluster.nodes(3));
+    cluster.expect_responding(wiped, &cluster.nodes(3));
 
     // A killed server restarts automatically. A stopped one is reported and repaired.
     cluster.hosts.sh(0, "systemctl kill -s KILL jubaclassifier-demo-9199");
-    cluster.expect_answering(1, &cluster.nodes(3));
+    cluster.expect_responding(1, &cluster.nodes(3));
     cluster.hosts.sh(0, "systemctl stop jubaclassifier-demo-9199");
     let plan = cluster.plan(&[], 2);
     assert!(
@@ -211,32 +214,35 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
         "{}",
         plan.out
     );
-    cluster.settle(&[]);
+    cluster.converge(&[]);
 
     // A new configuration is written to ZooKeeper, and every server reads it.
     cluster.write_inventory(
         3,
         "    jubatus_config: {method: PA, converter: {num_rules: [{key: '*', type: num}]}}\n",
     );
-    cluster.settle(&[]);
-    cluster.expect_answering(0, &cluster.nodes(3));
-    assert!((0..3).all(|_| cluster.ask(0)["method"] == "PA"), "a server has the old configuration");
+    cluster.converge(&[]);
+    cluster.expect_responding(0, &cluster.nodes(3));
+    assert!(
+        (0..3).all(|_| cluster.query_proxy(0)["method"] == "PA"),
+        "a server has the old configuration"
+    );
 
     // The cluster is stopped and started.
-    cluster.settle(&["-e", "jubatus_state=stopped"]);
-    assert_eq!(cluster.ask(0)["error"], "no server is alive");
+    cluster.converge(&["-e", "jubatus_state=stopped"]);
+    assert_eq!(cluster.query_proxy(0)["error"], "no server is alive");
     let status = cluster.engine(&["apply"], &["playbooks/jubatus/status.yaml"], &[]).expect(0);
     assert!(!cluster.nodes(3).iter().any(|node| status.err.contains(node)), "{}", status.err);
-    cluster.settle(&[]);
+    cluster.converge(&[]);
 
     // A new host joins both the ensemble and the cluster.
     cluster.write_inventory(4, "");
-    cluster.settle(&[]);
+    cluster.converge(&[]);
     cluster.check();
-    cluster.expect_answering(3, &cluster.nodes(4));
+    cluster.expect_responding(3, &cluster.nodes(4));
 
     let absent = ["-e", "jubatus_state=absent", "-e", "zookeeper_state=absent"];
-    cluster.settle(&absent);
+    cluster.converge(&absent);
     cluster.expect_removed(4);
 }
 
@@ -244,14 +250,14 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
 fn one_machine_runs_three_servers() {
     let Some(cluster) = Cluster::new(1) else { return };
     cluster.write_inventory(1, "    jubatus_ports: [9180, 9181, 9182]\n");
-    cluster.settle(&[]);
+    cluster.converge(&[]);
     cluster.check();
     let nodes: Vec<String> = [9180, 9181, 9182]
         .iter()
         .map(|port| format!("{}_{port}", cluster.hosts.address(0)))
         .collect();
-    cluster.expect_answering(0, &nodes);
-    cluster.settle(&["-e", "jubatus_state=absent", "-e", "zookeeper_state=absent"]);
+    cluster.expect_responding(0, &nodes);
+    cluster.converge(&["-e", "jubatus_state=absent", "-e", "zookeeper_state=absent"]);
     cluster.expect_removed(1);
 }
 
@@ -269,13 +275,13 @@ fn jubactl_starts_servers_on_a_host_with_two_addresses() {
             .hosts
             .sh(0, "pgrep -cx -P $(systemctl show -P MainPID jubavisor) jubaclassifier || true")
     };
-    cluster.settle(&[]);
+    cluster.converge(&[]);
     cluster.check();
     assert_eq!(servers().trim(), "2");
-    cluster.settle(&["-e", "jubatus_state=stopped"]);
+    cluster.converge(&["-e", "jubatus_state=stopped"]);
     assert_eq!(servers().trim(), "0");
-    cluster.settle(&[]);
+    cluster.converge(&[]);
     assert_eq!(servers().trim(), "2");
-    cluster.settle(&["-e", "jubatus_state=absent", "-e", "zookeeper_state=absent"]);
+    cluster.converge(&["-e", "jubatus_state=absent", "-e", "zookeeper_state=absent"]);
     cluster.expect_removed(1);
 }

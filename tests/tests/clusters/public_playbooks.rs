@@ -36,7 +36,7 @@ fn with_addresses(inventory: &str, hosts: &Hosts) -> String {
 fn loom_playbooks_run_unmodified() {
     let source = std::env::var("ENGINE_LOOM_PLAYBOOKS")
         .expect("ENGINE_LOOM_PLAYBOOKS names a checkout of loomnetwork/loom-playbooks");
-    let Some(hosts) = Hosts::for_case(4, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(4, &[]) else { return };
     let folder = tempfile::tempdir().unwrap();
     let work = folder.path().join("playbooks");
     assert!(Command::new("cp").arg("-r").arg(&source).arg(&work).status().unwrap().success());

@@ -1,7 +1,7 @@
 //! A Quorum Raft cluster on real hosts: planning, applying, repairing, growing, shrinking and
 //! removing it.
 
-#![expect(clippy::unwrap_used, reason = "a case may panic")]
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use super::cluster::{expect_refused, unreachable_inventory};
 use serde_json::{Value, json};
@@ -47,7 +47,7 @@ struct Cluster {
 
 impl Cluster {
     fn new(count: usize) -> Option<Cluster> {
-        let hosts = Hosts::for_case(count, &[])?;
+        let hosts = Hosts::for_test(count, &[])?;
         let listener = TcpListener::bind((hosts.gateway(), 0)).unwrap();
         let (catalog_of, entries) =
             (format!("http://{}", listener.local_addr().unwrap()), Entries::default());
@@ -124,12 +124,12 @@ impl Cluster {
 
     /// Applies, then asserts that a plan has nothing left to do.
     #[track_caller]
-    fn settle(&self) {
+    fn converge(&self) {
         self.engine(&["apply", "--yes"], "site.yaml", &[]).expect(0);
         self.plan(0);
     }
 
-    fn ask(&self, index: usize, method: &str, params: &Value) -> Value {
+    fn rpc(&self, index: usize, method: &str, params: &Value) -> Value {
         let body = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params});
         serde_json::from_str(
             &self
@@ -141,7 +141,7 @@ impl Cluster {
 
     /// Returns the member IDs according to this node.
     fn members(&self, index: usize) -> Vec<u64> {
-        let answer = self.ask(index, "raft_cluster", &json!([]));
+        let answer = self.rpc(index, "raft_cluster", &json!([]));
         answer["result"].as_array().unwrap().iter().map(|m| m["raftId"].as_u64().unwrap()).collect()
     }
 
@@ -172,7 +172,7 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
         "a new cluster needs every node",
     );
     assert!(lock(&cluster.entries).is_empty(), "a plan registered something");
-    cluster.settle();
+    cluster.converge();
     cluster.expect_registered(&[0, 1, 2]);
     cluster.expect_blocks("0x01");
     assert_eq!(cluster.members(0), [1, 2, 3]);
@@ -186,7 +186,7 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     assert!(cluster.hosts.sh(1, other).contains("incompatible genesis"));
     let enodes: Vec<String> = serde_json::from_str(&list).unwrap();
     assert!(
-        cluster.ask(0, "raft_addPeer", &json!([enodes[1]]))["error"]["message"]
+        cluster.rpc(0, "raft_addPeer", &json!([enodes[1]]))["error"]["message"]
             .as_str()
             .unwrap()
             .contains("already been added")
@@ -226,13 +226,13 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     let drift = cluster.engine(&["drift", "-b"], "", &[]).expect(2);
     assert!(drift.resources("quorum-2").join("\n").contains("quorum.service"), "{}", drift.out);
     assert!(cluster.plan(2).resources("quorum-2").join("\n").contains("quorum.service"));
-    cluster.settle();
+    cluster.converge();
 
     // A new binary is rolled out one node at a time, so a majority keeps running.
     let upgrade = cluster.checkout.path("geth-2");
     copy_as("24.4.1", &built("geth"), &upgrade).unwrap();
     let binary = format!("quorum_binary={}", upgrade.display());
-    let (least, polls) = cluster.hosts.answering_while(3, 50400, || {
+    let (least, polls) = cluster.hosts.min_listening_during(3, 50400, || {
         cluster.engine(&["apply", "--yes"], "site.yaml", &["-e", &binary]).expect(0);
     });
     assert!(least >= 2 && polls > 10, "only {least} nodes ran at a time, in {polls} polls");
@@ -247,7 +247,7 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
         cluster.engine(&["apply", "--yes"], "site.yaml", &broken).expect(3);
         assert!((1..3).all(|index| cluster.members(index) == [1, 2, 3]));
     }
-    cluster.settle();
+    cluster.converge();
 
     // A wiped node rejoins with a new ID.
     cluster.hosts.sh(1, "systemctl stop quorum && rm -rf /var/lib/quorum /etc/systemd/system/quorum.service && systemctl daemon-reload");
@@ -259,7 +259,7 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
         .collect();
     assert_eq!(asks.len(), 3, "the plan shows only that it will {asks:?}: {}", plan.out);
     assert!(plan.resources("quorum-0").is_empty(), "{}", plan.out);
-    cluster.settle();
+    cluster.converge();
     assert_eq!(cluster.members(0), [1, 3, 4]);
     cluster.expect_blocks("0x02");
 
@@ -268,9 +268,9 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     cluster.write_inventory(4, &[]);
     cluster.engine(&["apply", "--yes"], "site.yaml", &["--limit", "quorum-3"]).expect(0);
     assert_eq!(cluster.members(3), [1, 3, 4, 5]);
-    cluster.settle();
+    cluster.converge();
     assert_eq!(cluster.members(0), [1, 3, 4, 5]);
-    assert_eq!(cluster.list(0), list, "the list that the cluster began with changed");
+    assert_eq!(cluster.list(0), list, "the initial member list changed");
     let own: Vec<String> = serde_json::from_str(&cluster.list(3)).unwrap();
     assert!(own.len() == 1 && own[0].contains(&cluster.hosts.address(3)), "{own:?}");
     cluster.expect_registered(&[0, 1, 2, 3]);
@@ -288,7 +288,7 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
 
     // A node leaves.
     cluster.write_inventory(4, &[3]);
-    cluster.settle();
+    cluster.converge();
     assert!(soon(|| (cluster.members(0) == [1, 3, 4]).then_some(())).is_some());
     cluster.expect_registered(&[0, 1, 2]);
     assert_eq!(
@@ -323,14 +323,14 @@ fn version_2_2_5_forms_a_cluster_that_grows_and_shrinks() {
     copy_as("2.2.5", &built("geth"), &geth).unwrap();
     let binary = format!("quorum_binary={}", geth.display());
     let options = ["-e", binary.as_str(), "-e", r#"{"quorum_learner_first": false}"#];
-    let settle = |count: usize, absent: &[usize], members: &[u64]| {
+    let converge = |count: usize, absent: &[usize], members: &[u64]| {
         cluster.write_inventory(count, absent);
         cluster.engine(&["apply", "--yes"], "site.yaml", &options).expect(0);
         cluster.plan_with(&options).expect(0);
         assert_eq!(cluster.members(0), members);
     };
-    settle(2, &[], &[1, 2]);
+    converge(2, &[], &[1, 2]);
     assert!(cluster.hosts.sh(0, "! geth --http 2>&1").contains("not defined: --http"));
-    settle(3, &[], &[1, 2, 3]);
-    settle(3, &[2], &[1, 2]);
+    converge(3, &[], &[1, 2, 3]);
+    converge(3, &[2], &[1, 2]);
 }

@@ -1,7 +1,7 @@
 //! One cluster of Docker Swarm, GlusterFS, PostgreSQL and Pgpool-II on real hosts: planning,
 //! applying, repairing, growing and removing it.
 
-#![expect(clippy::unwrap_used, reason = "a case may panic")]
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use super::cluster::{expect_refused, unreachable_inventory};
 use std::time::{Duration, Instant};
@@ -22,7 +22,7 @@ struct Cluster {
 
 impl Cluster {
     fn new(count: usize) -> Option<Cluster> {
-        let hosts = Hosts::for_case(count, &SERVICES)?;
+        let hosts = Hosts::for_test(count, &SERVICES)?;
         (0..count).for_each(|index| drop(hosts.sh(index, SSH_ONLY_FIREWALL)));
         hosts.sh(0, include_str!("swarm/image.sh"));
         let checkout = Checkout::new();
@@ -121,15 +121,15 @@ impl Cluster {
 
     /// Applies, then asserts that a plan has nothing left to do.
     #[track_caller]
-    fn settle(&self, more: &[&str]) {
+    fn converge(&self, more: &[&str]) {
         self.engine(&["apply", "--yes"], "site.yaml", more).expect(0);
         self.plan(0, more);
     }
 
-    /// Like `settle`, and then checks that the system works.
+    /// Like `converge`, and then checks that the system works.
     #[track_caller]
-    fn works(&self) {
-        self.settle(&[]);
+    fn converge_and_check(&self) {
+        self.converge(&[]);
         self.engine(&["apply", "--yes"], "check.yaml", &[]).expect(0);
     }
 
@@ -157,7 +157,7 @@ impl Cluster {
             if output.ends_with(word) {
                 return;
             }
-            assert!(Instant::now() < end, "the database does not take writes: {output}");
+            assert!(Instant::now() < end, "the database does not accept writes: {output}");
             std::thread::sleep(Duration::from_millis(500));
         }
     }
@@ -204,7 +204,7 @@ fn deploy_compose_files(cluster: &Cluster) {
     let key = "/mnt/shared/var/.secret_key";
     assert_eq!(cluster.hosts.sh(1, &format!("cat {key} && printf generated >{key}")), "");
     write_inventory("second");
-    cluster.settle(&[]);
+    cluster.converge(&[]);
     assert_eq!(cluster.page(3), "two\nfile\nsecond compose-token\n");
     assert_eq!(cluster.hosts.sh(2, &format!("cat {key}")), "generated");
 }
@@ -214,7 +214,7 @@ fn three_servers_become_a_cluster_that_survives_one() {
     let Some(cluster) = Cluster::new(4) else { return };
     cluster.write_inventory(3, "");
     cluster.plan(2, &[]);
-    cluster.works();
+    cluster.converge_and_check();
     cluster.expect_written(1, "one");
     cluster.hosts.sh(1, "echo file >/mnt/shared/word");
     (0..3).for_each(|index| assert_eq!(cluster.page(index), "one\nfile\n\n"));
@@ -312,7 +312,7 @@ fn three_servers_become_a_cluster_that_survives_one() {
     ["pg_basebackup", "swarm swarm", "/etc/fstab"]
         .iter()
         .for_each(|part| assert!(planned.contains(part), "no {part}: {}", plan.out));
-    cluster.works();
+    cluster.converge_and_check();
     assert_eq!(
         (cluster.page(0).as_str(), cluster.hosts.sh(0, keys)),
         ("two\nfile\n\n", kept.clone())
@@ -338,17 +338,17 @@ fn three_servers_become_a_cluster_that_survives_one() {
         "{}",
         plan.out
     );
-    cluster.works();
+    cluster.converge_and_check();
     assert_eq!(cluster.page(3), "two\nfile\nhello\n");
 
     deploy_compose_files(&cluster);
 
     // Stopping the application keeps its data.
-    cluster.settle(&["-e", "stack_state=absent"]);
+    cluster.converge(&["-e", "stack_state=absent"]);
     assert_eq!(cluster.hosts.sh(0, "docker ps -q | wc -l; cat /mnt/shared/word"), "0\nfile\n");
     assert_eq!(cluster.hosts.sh(1, keys), kept);
 
-    cluster.settle(&["-e", "cluster_state=absent"]);
+    cluster.converge(&["-e", "cluster_state=absent"]);
     for index in 0..3 {
         let left = "ls -d /mnt/shared /var/lib/shared /var/lib/glusterd /var/lib/postgresql/15 /etc/pgpool2 2>/dev/null; \
                     dpkg-query -W -f '${Package} ${db:Status-Status}\\n' docker.io glusterfs-server postgresql-15 pgpool2 2>/dev/null | grep ' installed' || true";
@@ -362,7 +362,7 @@ fn three_servers_become_a_cluster_that_survives_one() {
 
 #[test]
 fn hosts_without_anything_installed_are_planned() {
-    let Some(hosts) = Hosts::for_case(3, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(3, &[]) else { return };
     let cluster = Cluster { hosts, checkout: Checkout::new() };
     std::fs::write(cluster.checkout.home().join("password"), "vault\n").unwrap();
     cluster.write_inventory(3, "");

@@ -1,7 +1,7 @@
 //! Checks the Vagrant instructions in `README.md` and `vagrant/README.md`, using Vagrant's Docker
 //! provider on a test host.
 
-#![expect(clippy::unwrap_used, reason = "a case may panic")]
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use serde_json::Value;
 use std::process::Command;
@@ -37,7 +37,7 @@ impl Workstation {
         image: &str,
         of: &[&str],
     ) -> Option<Workstation> {
-        let hosts = Hosts::for_case(1, packages)?;
+        let hosts = Hosts::for_test(1, packages)?;
         let script = r#"set -e
             release=$2/root/project/target/$(uname -m)-unknown-linux-gnu/release
             mkdir -p "$release"
@@ -51,7 +51,7 @@ impl Workstation {
         copy.args(["engine", "loom", "geth", "bootnode", "jubatus"].map(built));
         copy.args(agents());
         assert!(copy.status().unwrap().success());
-        hosts.feed_image(0, of, image).unwrap();
+        hosts.pipe_image_to(0, of, image).unwrap();
         Some(Workstation { hosts, provider })
     }
 
@@ -62,7 +62,7 @@ impl Workstation {
 
     /// Runs a command in the project directory as a user would, and returns its output and exit
     /// code.
-    fn line(&self, line: &str) -> (String, i32) {
+    fn try_sh(&self, line: &str) -> (String, i32) {
         let environment = format!(
             "PATH=$PATH:$(echo $PWD/target/*/release) VAGRANT_DEFAULT_PROVIDER={} NO_COLOR=1",
             self.provider
@@ -76,14 +76,14 @@ impl Workstation {
 
     #[track_caller]
     fn sh(&self, line: &str) -> String {
-        let (words, code) = self.line(line);
+        let (words, code) = self.try_sh(line);
         assert_eq!(code, 0, "{line}\n{words}");
         words
     }
 
     /// Runs a `vagrant/try` command and asserts that every step, from boot to teardown, succeeds.
     #[track_caller]
-    fn tries(&self, line: &str) {
+    fn assert_try_succeeds(&self, line: &str) {
         let words = self.sh(line);
         for step in ["up", "plan", "apply", "apply again", "no changes", "check", "destroy"] {
             assert!(
@@ -98,14 +98,15 @@ impl Workstation {
 
 #[test]
 fn vagrant_up_gives_the_cluster() {
-    let Some(desk) = Workstation::with_docker(&[]) else { return };
+    let Some(workstation) = Workstation::with_docker(&[]) else { return };
     let all = commands();
     let up =
         all.iter().find(|line| line.contains("vagrant up")).expect("the README boots machines");
-    desk.sh(up);
+    workstation.sh(up);
 
     let inventory: Value =
-        serde_json::from_str(&desk.sh("engine inventory -i vagrant/ --list 2>/dev/null")).unwrap();
+        serde_json::from_str(&workstation.sh("engine inventory -i vagrant/ --list 2>/dev/null"))
+            .unwrap();
     assert_eq!(
         inventory["loom"]["hosts"],
         serde_json::json!(["loom-0", "loom-1", "loom-2", "loom-3"])
@@ -118,7 +119,8 @@ fn vagrant_up_gives_the_cluster() {
     }
     for index in 0..4 {
         let status: Value = serde_json::from_str(
-            &desk.sh(&format!("curl -sS --max-time 5 http://172.31.99.{}:9999/status", 10 + index)),
+            &workstation
+                .sh(&format!("curl -sS --max-time 5 http://172.31.99.{}:9999/status", 10 + index)),
         )
         .unwrap();
         assert_eq!(
@@ -128,12 +130,12 @@ fn vagrant_up_gives_the_cluster() {
         );
     }
     for line in all.iter().filter(|line| line.contains("-i vagrant/")) {
-        desk.sh(line);
+        workstation.sh(line);
     }
-    desk.sh("engine plan --detailed-exitcode -i vagrant/ playbooks/loom/site.yaml");
+    workstation.sh("engine plan --detailed-exitcode -i vagrant/ playbooks/loom/site.yaml");
 
-    desk.sh("cd vagrant && vagrant halt loom-2");
-    let (words, code) = desk.line("engine plan -i vagrant/ playbooks/loom/site.yaml");
+    workstation.sh("cd vagrant && vagrant halt loom-2");
+    let (words, code) = workstation.try_sh("engine plan -i vagrant/ playbooks/loom/site.yaml");
     assert!(
         code == 1 && words.contains("machine `loom-2` (stopped) does not run"),
         "{code}: {words}"
@@ -142,25 +144,25 @@ fn vagrant_up_gives_the_cluster() {
 
 #[test]
 fn a_playbook_is_tried_on_fresh_machines() {
-    let Some(desk) = Workstation::with_docker(&[]) else { return };
+    let Some(workstation) = Workstation::with_docker(&[]) else { return };
     let all = commands();
     let line = all
         .iter()
         .find(|line| line.starts_with("vagrant/try"))
         .expect("the README tries a playbook");
-    desk.tries(&format!("NODES=2 {line}"));
+    workstation.assert_try_succeeds(&format!("NODES=2 {line}"));
 
     // A failing playbook is reported, and its machines are removed too.
-    desk.sh("printf -- '- hosts: bad\\n  tasks:\\n    - command: \"false\"\\n' >bad.yaml");
-    let (words, code) = desk.line("NODES=1 vagrant/try bad.yaml");
+    workstation.sh("printf -- '- hosts: bad\\n  tasks:\\n    - command: \"false\"\\n' >bad.yaml");
+    let (words, code) = workstation.try_sh("NODES=1 vagrant/try bad.yaml");
     assert!(
         code == 1 && words.contains("apply        FAILED") && !words.contains("apply again"),
         "{code}: {words}"
     );
-    assert_eq!(desk.sh("docker ps --all --quiet"), "");
+    assert_eq!(workstation.sh("docker ps --all --quiet"), "");
 
     // A playbook that does not run on machines is rejected before any are booted.
-    let (words, code) = desk.line("vagrant/try geth");
+    let (words, code) = workstation.try_sh("vagrant/try geth");
     assert!(
         code == 1 && words.contains("geth runs in Kubernetes") && !words.contains("up "),
         "{code}: {words}"
@@ -169,44 +171,46 @@ fn a_playbook_is_tried_on_fresh_machines() {
 
 #[test]
 fn quorum_is_tried() {
-    let Some(desk) = Workstation::with_docker(&[]) else { return };
-    desk.tries("NODES=2 vagrant/try quorum");
+    let Some(workstation) = Workstation::with_docker(&[]) else { return };
+    workstation.assert_try_succeeds("NODES=2 vagrant/try quorum");
 }
 
 #[test]
 fn jubatus_is_tried() {
-    let Some(desk) = Workstation::with_docker(&["zookeeper"]) else { return };
-    desk.tries("NODES=3 vagrant/try jubatus");
+    let Some(workstation) = Workstation::with_docker(&["zookeeper"]) else { return };
+    workstation.assert_try_succeeds("NODES=3 vagrant/try jubatus");
 }
 
 #[test]
 fn ethereum_is_tried() {
-    let Some(desk) = Workstation::with_docker(&["nodejs"]) else { return };
-    std::fs::copy(client(), desk.hosts.root(0).join("root/ethereumjs.tar.gz")).unwrap();
-    desk.tries("NODES=2 vagrant/try ethereum -e ethereum_client=/root/ethereumjs.tar.gz");
+    let Some(workstation) = Workstation::with_docker(&["nodejs"]) else { return };
+    std::fs::copy(client(), workstation.hosts.root(0).join("root/ethereumjs.tar.gz")).unwrap();
+    workstation.assert_try_succeeds(
+        "NODES=2 vagrant/try ethereum -e ethereum_client=/root/ethereumjs.tar.gz",
+    );
 }
 
 /// These machines run their own containers, mount GlusterFS and host a database.
 #[test]
 fn swarm_is_tried() {
-    let Some(desk) = Workstation::with_docker(&SERVICES) else { return };
+    let Some(workstation) = Workstation::with_docker(&SERVICES) else { return };
     let image = "zcat /root/app.tar.gz | docker load && docker tag app:1 nginx:stable && docker save nginx:stable >/root/nginx.tar";
-    desk.hosts.sh(0, &format!("{}\n{image}", include_str!("swarm/image.sh")));
+    workstation.hosts.sh(0, &format!("{}\n{image}", include_str!("swarm/image.sh")));
     // The machine image already has nginx on port 80.
     let options = r#"{"stack_archives": {"nginx:stable": "/root/nginx.tar"}, "stack_command": ["httpd", "-f", "-p", "80", "-h", "/www"],
         "stack_http_port": 8080, "stack_https_port": 8443, "swarm_data_path_port": 4790}"#;
-    desk.tries(&format!("NODES=3 vagrant/try swarm -e '{options}'"));
+    workstation.assert_try_succeeds(&format!("NODES=3 vagrant/try swarm -e '{options}'"));
 }
 
 #[test]
 #[ignore = "takes ten minutes: processors are emulated"]
 fn virtual_machines_become_the_cluster() {
-    let Some(desk) =
+    let Some(workstation) =
         Workstation::new("libvirt", &LIBVIRT_PACKAGES, include_str!("vagrant/box.sh"), &[])
     else {
         return;
     };
-    println!("{}", desk.sh("BOX=debian/bookworm64 NODES=2 vagrant/try loom"));
+    println!("{}", workstation.sh("BOX=debian/bookworm64 NODES=2 vagrant/try loom"));
 }
 
 /// Creates `vagrant/`, the Loom playbook, and programs in `bin/` that succeed and record their use.

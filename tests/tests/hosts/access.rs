@@ -50,7 +50,7 @@ const SITE: &str = r#"
 
 #[test]
 fn nobody_is_locked_out() {
-    let Some(hosts) = Hosts::for_case(1, &["ufw", "iptables"]) else { return };
+    let Some(hosts) = Hosts::for_test(1, &["ufw", "iptables"]) else { return };
     let folder = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
     write("hosts.yaml", &hosts.inventory("ubuntu"));

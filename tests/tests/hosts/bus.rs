@@ -5,7 +5,7 @@ use tests::bus::Bus;
 use tests::{Hosts, Program, Run, soon};
 
 /// Returns a run's stdout and stderr.
-fn said(run: &Run) -> String {
+fn combined_output(run: &Run) -> String {
     format!("{}{}", run.out, run.err)
 }
 
@@ -29,9 +29,12 @@ fn outbound_host_is_applied_to_and_traffic_is_private() {
         made.display()
     );
     let first = bus.apply(OUTBOUND_INVENTORY, &tasks, &[]).expect(0);
-    assert!(said(&first).contains("1 changed"), "{}", said(&first));
+    assert!(combined_output(&first).contains("1 changed"), "{}", combined_output(&first));
     assert_eq!(std::fs::read_to_string(&made).unwrap(), "the-password-of-the-shop");
-    assert!(said(&bus.apply(OUTBOUND_INVENTORY, &tasks, &[]).expect(0)).contains("no changes"));
+    assert!(
+        combined_output(&bus.apply(OUTBOUND_INVENTORY, &tasks, &[]).expect(0))
+            .contains("no changes")
+    );
     let all = received.lock().unwrap().clone();
     assert!(
         contains_text(&all, "engine.tunnel.") && all.len() > 100_000,
@@ -43,14 +46,22 @@ fn outbound_host_is_applied_to_and_traffic_is_private() {
     }
 
     // A controller that is no longer trusted is rejected with an explanation.
-    let line = bus.line("other");
+    let line = bus.public_key_line("other");
     std::fs::write(bus.path("edge/.config/engine/bus/controllers"), line).unwrap();
     let refused = bus.apply(OUTBOUND_INVENTORY, &tasks, &[]);
     assert_eq!(refused.code, 4, "{}", refused.err);
-    assert!(said(&refused).contains("does not trust this controller"), "{}", said(&refused));
+    assert!(
+        combined_output(&refused).contains("does not trust this controller"),
+        "{}",
+        combined_output(&refused)
+    );
     drop(edge);
     let gone = bus.apply(OUTBOUND_INVENTORY, &tasks, &[]);
-    assert!(gone.code == 4 && said(&gone).contains("`edge` is not on the bus"), "{}", said(&gone));
+    assert!(
+        gone.code == 4 && combined_output(&gone).contains("`edge` is not on the bus"),
+        "{}",
+        combined_output(&gone)
+    );
 }
 
 #[test]
@@ -65,7 +76,7 @@ fn run_survives_a_broker_restart() {
     let run = std::thread::scope(|scope| {
         let applied = scope.spawn(|| bus.apply(OUTBOUND_INVENTORY, &tasks, &[]));
         soon(|| std::fs::read_to_string(&mark).ok().filter(|text| text.contains('2')))
-            .expect("it is under way");
+            .expect("the run has started");
         bus.stop(0);
         std::thread::sleep(Duration::from_secs(1));
         bus.start(0);
@@ -75,14 +86,14 @@ fn run_survives_a_broker_restart() {
     assert_eq!(
         std::fs::read_to_string(&mark).unwrap(),
         "0\n1\n2\n3\n4\n5\n6\n7\n",
-        "each once, in order"
+        "each task runs once, in order"
     );
 }
 
 #[test]
 fn run_continues_elsewhere_if_its_controller_dies() {
-    let Some(bus) = Bus::guarded(&["edge"]) else { return };
-    bus.introduce(&["desk", "spare"], &["edge"]);
+    let Some(bus) = Bus::with_permissions(&["edge"]) else { return };
+    bus.exchange_keys(&["desk", "spare"], &["edge"]);
     let _edge = bus.work("edge", &["agent"]);
     let mark = bus.path("mark");
     let task =
@@ -123,13 +134,13 @@ fn run_continues_elsewhere_if_its_controller_dies() {
     let begin = || bus.run("desk", "shop", &["apply", "--yes", "-i", inventory]);
     let look = || {
         let mut looking = bus.run("spare", "shop", &["serve", "--once"]);
-        (looking.wait(), bus.said("spare"))
+        (looking.wait(), bus.output("spare"))
     };
     assert_eq!(look(), (Some(0), String::new()));
 
     // Kill the run while the standby is at a different commit.
     let run = begin();
-    soon(|| (marks() == "0\n").then_some(())).expect("it is under way");
+    soon(|| (marks() == "0\n").then_some(())).expect("the run has started");
     drop(run);
     git("spare", &["commit", "-q", "--allow-empty", "-m", "two"]);
     let (code, reported) = look();
@@ -156,17 +167,18 @@ fn run_continues_elsewhere_if_its_controller_dies() {
     );
     assert_eq!(ended.wait(), Some(0));
     assert!(
-        bus.said("spare").contains("no host has a record of the run 20260101T000000Z-0001"),
+        bus.output("spare").contains("no host has a record of the run 20260101T000000Z-0001"),
         "{}",
-        bus.said("spare")
+        bus.output("spare")
     );
     assert_eq!(marks(), "0\n1\n2\n");
 
     // A run that the user interrupted is not taken over.
     let run = begin();
-    soon(|| (marks().lines().count() == 4).then_some(())).expect("it is under way");
+    soon(|| (marks().lines().count() == 4).then_some(())).expect("the run has started");
     run.signal("INT");
-    soon(|| bus.said("desk").contains("Interrupted").then_some(())).expect("it has heard");
+    soon(|| bus.output("desk").contains("Interrupted").then_some(()))
+        .expect("the run received the interrupt");
     assert_eq!(look(), (Some(0), String::new()));
     drop(run);
 }
@@ -174,7 +186,7 @@ fn run_continues_elsewhere_if_its_controller_dies() {
 #[test]
 fn a_standby_resumes_only_with_the_original_environment() {
     let Some(bus) = Bus::new() else { return };
-    bus.introduce(&["desk", "spare"], &["unused"]);
+    bus.exchange_keys(&["desk", "spare"], &["unused"]);
     let shop = bus.path("shop");
     std::fs::create_dir(&shop).unwrap();
     let site = "- hosts: all
@@ -203,7 +215,7 @@ fn a_standby_resumes_only_with_the_original_environment() {
         let began = soon(|| shop.join("began").exists().then_some(()));
         run.kill().unwrap();
         run.wait().unwrap();
-        began.expect("it is under way");
+        began.expect("the run has started");
         let traffic = String::from_utf8_lossy(&received.lock().unwrap()).into_owned();
         let subject = traffic.split_once("MSG $KV.engine-runs.").unwrap().1;
         subject.split(' ').next().unwrap().to_owned()
@@ -236,7 +248,7 @@ fn task_that_kills_an_outbound_host_is_not_repeated() {
     let tasks = format!("    - shell: echo down >>{}; sleep 60\n", mark.display());
     let run = std::thread::scope(|scope| {
         let applied = scope.spawn(|| bus.apply(OUTBOUND_INVENTORY, &tasks, &[]));
-        soon(|| mark.exists().then_some(())).expect("it is under way");
+        soon(|| mark.exists().then_some(())).expect("the run has started");
         drop(edge);
         let _again = bus.work("edge", &["agent"]);
         applied.join().unwrap()
@@ -247,7 +259,7 @@ fn task_that_kills_an_outbound_host_is_not_repeated() {
 
 #[test]
 fn workers_reach_the_hosts_of_their_site() {
-    let Some(hosts) = Hosts::for_case(2, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(2, &[]) else { return };
     let Some(bus) = Bus::new() else { return };
     bus.trust(&["west-1", "west-2", "east-1", "edge"]);
     let west = ["west-1", "west-2"].map(|name| bus.work(name, &["worker"]));
@@ -280,9 +292,9 @@ fn workers_reach_the_hosts_of_their_site() {
     let placed = inventory.replace("  vars:\n", "  vars:\n    engine_site: east\n");
     let alone = bus.apply(&placed, tasks, &[]);
     assert!(
-        alone.code == 4 && said(&alone).contains("no worker for site `east`"),
+        alone.code == 4 && combined_output(&alone).contains("no worker for site `east`"),
         "{}",
-        said(&alone)
+        combined_output(&alone)
     );
     let _east = bus.work("east-1", &["worker", "--site", "east"]);
     bus.apply(&placed, tasks, &[]).expect(0);
@@ -290,9 +302,9 @@ fn workers_reach_the_hosts_of_their_site() {
 
 #[test]
 fn an_enrolled_host_needs_no_login() {
-    let Some(hosts) = Hosts::for_case(1, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
     let Some(bus) = Bus::at(&hosts.gateway(), 1) else { return };
-    bus.line("desk");
+    bus.public_key_line("desk");
     let (desk, url) = (bus.path("desk"), bus.url());
     std::fs::write(desk.join("hosts.yaml"), hosts.inventory("ubuntu")).unwrap();
     let enroll = || {
@@ -301,7 +313,7 @@ fn an_enrolled_host_needs_no_login() {
             .expect(0)
     };
     enroll();
-    assert!(said(&enroll()).contains("no changes"));
+    assert!(combined_output(&enroll()).contains("no changes"));
     let outward = "all:\n  hosts:\n    node-0:\n      ansible_connection: bus\n";
     // The host's service restarts two seconds after it is changed.
     let tasks = "    - copy: {dest: /root/note, content: hello}\n    - shell: systemctl stop ssh.socket ssh\n";
@@ -312,9 +324,9 @@ fn an_enrolled_host_needs_no_login() {
 
 #[test]
 fn an_enrolled_host_behaves_like_one_with_ssh() {
-    let Some(hosts) = Hosts::for_case(1, &["iptables"]) else { return };
+    let Some(hosts) = Hosts::for_test(1, &["iptables"]) else { return };
     let Some(bus) = Bus::at(&hosts.gateway(), 1) else { return };
-    bus.line("desk");
+    bus.public_key_line("desk");
     let (desk, url) = (bus.path("desk"), bus.url());
     // `other` matches the limit but not the pattern, and could not be reached.
     let inventory = hosts.inventory("ubuntu") + "    other: {ansible_connection: bus}\n";
@@ -322,7 +334,7 @@ fn an_enrolled_host_behaves_like_one_with_ssh() {
     let to = url.replace("nats://", "nats://edge:open%40sesame@");
     let enroll = ["enroll", "node-*", "-l", "node-0,other", "--to", &to, "-y", "-i", "hosts.yaml"];
     let enrolled = Program::engine(enroll, &desk, &desk).run().expect(0);
-    assert!(!said(&enrolled).contains("sesame"), "{}", said(&enrolled));
+    assert!(!combined_output(&enrolled).contains("sesame"), "{}", combined_output(&enrolled));
     let search = "grep -rl 'open.*sesame' /etc/engine /etc/systemd /var/lib/engine; stat -c %a /etc/engine/bus/login";
     assert_eq!(hosts.sh(0, search), "/etc/engine/bus/login\n600\n");
     assert_eq!(
@@ -343,7 +355,11 @@ fn an_enrolled_host_behaves_like_one_with_ssh() {
         "ubuntu ubuntu /home/ubuntu\n/home/ubuntu\nroot\n"
     );
     let refused = bus.apply(&outward("dave"), who, &[]).expect(4);
-    assert!(said(&refused).contains("as `dave`: the user does not exist"), "{}", said(&refused));
+    assert!(
+        combined_output(&refused).contains("as `dave`: the user does not exist"),
+        "{}",
+        combined_output(&refused)
+    );
 
     let reject = |port: &str, keywords: &str| {
         let task = format!(
@@ -355,7 +371,7 @@ fn an_enrolled_host_behaves_like_one_with_ssh() {
     reject("23", "").expect(0);
     for keywords in ["", "      revert_after: 3s\n"] {
         let shut = reject(port, keywords).expect(3);
-        assert!(said(&shut).contains("as before: rule"), "{}", said(&shut));
+        assert!(combined_output(&shut).contains("as before: rule"), "{}", combined_output(&shut));
         let rules = hosts.sh(0, "iptables -S OUTPUT");
         assert!(rules.contains("--dport 23 ") && !rules.contains(port), "{rules}");
     }

@@ -1,6 +1,6 @@
 //! Connection types and `become`, including their error messages.
 
-#![expect(clippy::unwrap_used, reason = "a case may panic")]
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::path::PathBuf;
 use tempfile::TempDir;
@@ -15,7 +15,7 @@ struct Case {
 
 impl Case {
     fn new(count: usize) -> Option<Case> {
-        let hosts = Hosts::for_case(count, &[])?;
+        let hosts = Hosts::for_test(count, &[])?;
         Some(Case { hosts, folder: tempfile::tempdir().unwrap() })
     }
 
@@ -131,7 +131,7 @@ fn errors_are_reported() {
     settings.add_filter(&case.hosts.folder().to_string_lossy(), "[hosts]");
     settings.add_filter(r"SHA256:[\w+/]+", "SHA256:[key]");
     let expect = |name: &str, run: Run| {
-        assert_ne!(run.code, 0, "{name}: nothing was wrong:\n{}", run.err);
+        assert_ne!(run.code, 0, "{name}: expected a failure:\n{}", run.err);
         settings.bind(|| {
             insta::assert_snapshot!(name, format!("exit code {}\n{}{}", run.code, run.err, run.out))
         });
@@ -165,7 +165,7 @@ fn errors_are_reported() {
         "disk_full",
         case.apply(&good, "    - copy: {src: large, dest: /mnt/small/large}\n", &[]),
     );
-    assert_eq!(case.hosts.sh(0, "ls -A /mnt/small").trim(), "", "a piece of the file is left");
+    assert_eq!(case.hosts.sh(0, "ls -A /mnt/small").trim(), "", "a partial file is left");
 
     // The timeout is long enough for the kernel to find that no host has this address.
     let absent =
@@ -330,7 +330,7 @@ fn plan_continues_across_connections_of_other_users() {
 }
 
 /// Adds a key to an existing account and a second port to sshd.
-const OTHER_WAYS: &str = r#"
+const EXTRA_KEY_AND_PORT: &str = r#"
 - hosts: all
   gather_facts: false
   remote_user: root
@@ -361,7 +361,7 @@ fn plan_continues_if_it_creates_the_access_itself() {
         case.hosts.inventory("root").replace("    ansible_user: root\n", ""),
     )
     .unwrap();
-    std::fs::write(case.path("site.yaml"), OTHER_WAYS).unwrap();
+    std::fs::write(case.path("site.yaml"), EXTRA_KEY_AND_PORT).unwrap();
     case.hosts.sh(0, "useradd -m ops");
     let key = format!("key={}.pub", case.hosts.key().display());
     let engine = |args: &[&str]| {

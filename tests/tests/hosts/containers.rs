@@ -63,7 +63,7 @@ fn a_container_stays_until_its_successor_runs() {
     assert_eq!(bench.sh(place), names);
     // A recreated network keeps its subnet and its containers' aliases and addresses. Stopped
     // containers can still start.
-    bench.settles("- docker_network: {name: front, labels: {tier: front}}\n");
+    bench.converge("- docker_network: {name: front, labels: {tier: front}}\n");
     assert_eq!(bench.sh(place), names);
     bench.sh("docker start asleep && docker rm -f asleep");
     assert_eq!(bench.sh(LIST_CONTAINERS), before);
@@ -75,7 +75,7 @@ fn container_data_is_carried_over_to_its_replacement() {
     bench.sh(IMAGES);
     bench.sh("docker run -d --name db box:1; docker exec db sh -c 'echo precious >/data/table'");
     bench.sh("docker network create --subnet 172.40.1.0/24 back; docker network connect --ip 172.40.1.7 --alias store back db");
-    let plan = bench.settles("- docker_container: {name: db, image: 'box:2', stop_timeout: 1}\n");
+    let plan = bench.converge("- docker_container: {name: db, image: 'box:2', stop_timeout: 1}\n");
     assert!(plan.out.contains("box:1 -> box:2"), "{}", plan.out);
     assert_eq!(
         bench.sh(
@@ -86,13 +86,14 @@ fn container_data_is_carried_over_to_its_replacement() {
     let place = "docker inspect -f '{{.NetworkSettings.Networks.back.IPAddress}} {{.NetworkSettings.Networks.back.Aliases}}' db";
     assert!(bench.sh(place).starts_with("172.40.1.7 [store"), "{}", bench.sh(place));
     // Repeat with a strict comparison of volumes.
-    bench.settles(
+    bench.converge(
         "- docker_container: {name: db, image: 'box:1', volumes: ['more:/more'], comparisons: {volumes: strict}, stop_timeout: 1}\n",
     );
     assert_eq!(bench.sh("docker exec db cat /data/table"), "precious");
     // The plan names a mount that is not carried over.
     bench.sh("docker run -d --name logs -v kept:/var/log box:1");
-    let plan = bench.settles("- docker_container: {name: logs, image: 'box:2', stop_timeout: 1}\n");
+    let plan =
+        bench.converge("- docker_container: {name: logs, image: 'box:2', stop_timeout: 1}\n");
     assert!(plan.out.contains("kept:/var/log"), "{}", plan.out);
 }
 
@@ -107,11 +108,11 @@ fn dependent_containers_are_recreated_too() {
             let task = format!(
                 "- docker_container: {{name: tools, image: 'box:1', {option}: 'container:{name}', stop_timeout: 1}}\n"
             );
-            bench.settles(&task);
+            bench.converge(&task);
         }
     }
     let both = "- docker_container: {name: main, image: 'box:2', ipc_mode: shareable, stop_timeout: 1}\n- docker_container: {name: tools, image: 'box:1', network_mode: 'container:main', stop_timeout: 1}\n";
-    let plan = bench.settles(both);
+    let plan = bench.converge(both);
     assert!(
         plan.out.contains("container main") && plan.out.contains("container tools"),
         "{}",
@@ -127,7 +128,7 @@ fn a_plan_names_what_is_pruned() {
         .sh("docker run -d --name web -v pages:/data box:1; docker run --name nightly -v sales:/data box:2 sh -c 'echo precious >/data/x'");
     bench.sh("docker network create unused; docker volume create --label keep spare");
     let task = "- docker_prune: {containers: true, images: true, images_filters: {dangling: false}, networks: true, volumes: true, volumes_filters: {'label!': keep}}\n";
-    let plan = bench.settles(task);
+    let plan = bench.converge(task);
     for gone in ["container nightly", "image box:2", "network unused", "volume sales"] {
         assert!(plan.out.contains(gone), "{gone} is not in the plan:\n{}", plan.out);
     }

@@ -11,8 +11,8 @@ fn root_password_does_not_lock_users_out_of_mariadb() {
             "- mysql_user: {{name: root, login_unix_socket: /run/mysqld/mysqld.sock, {more}}}\n"
         )
     };
-    bench.settles(&task("password: first"));
-    bench.settles(&task("password: second, priv: '*.*:ALL,GRANT'"));
+    bench.converge(&task("password: first"));
+    bench.converge(&task("password: second, priv: '*.*:ALL,GRANT'"));
     assert_eq!(
         bench.sh("mariadb -Ne 'select 1'; mariadb -h127.0.0.1 -psecond -Ne 'select 2'"),
         "1\n2"
@@ -40,7 +40,7 @@ fn root_password_does_not_lock_users_out_of_mariadb() {
 
     // An incomplete dump is not imported.
     bench.sh("mariadb -e 'create database shop; create table shop.t select seq id from mysql.seq_1_to_9' 2>/dev/null || mariadb -e 'create table shop.t (id int); insert into shop.t values (1),(2)'");
-    bench.settles("- mysql_db: {name: copy}\n");
+    bench.converge("- mysql_db: {name: copy}\n");
     bench
         .engine(
             &["apply", "--yes"],

@@ -40,17 +40,17 @@ fn devices_with_data_are_used_only_with_force() {
         "it is mounted at /mnt/a",
     );
     bench.sh("umount /mnt/a");
-    let plan = bench.settles(&group(", force: true"));
+    let plan = bench.converge(&group(", force: true"));
     assert!(plan.out.contains("ext4"), "{}", plan.out);
     assert_eq!(bench.sh("pvs --noheadings -o vg_name"), "data");
     // LVM may report the device under either name.
-    bench.settles(&group(""));
+    bench.converge(&group(""));
     assert_refused(
         &bench,
         "- filesystem: {dev: /dev/loop7, fstype: ext4}\n",
         "already used as LVM2_member",
     );
-    bench.settles("- community.general.lvg: {vg: data, state: absent}\n");
+    bench.converge("- community.general.lvg: {vg: data, state: absent}\n");
     bench.sh("losetup -d /dev/loop7; parted -s /var/b.img mklabel gpt mkpart x 1MiB 100%");
     assert_refused(
         &bench,
@@ -62,7 +62,7 @@ fn devices_with_data_are_used_only_with_force() {
         "- parted: {device: /var/b.img, number: 1, state: present, label: msdos}\n",
         "with 1 partition",
     );
-    bench.settles(
+    bench.converge(
         "- parted: {device: /var/b.img, number: 1, state: present, label: msdos, force: true}\n",
     );
     assert_eq!(bench.sh("blkid -p -o value -s PTTYPE /var/b.img"), "dos");
@@ -77,9 +77,9 @@ fn mounts_match_their_declarations() {
             "- mount: {{path: /mnt/data, src: {source}, fstype: none, opts: bind, state: mounted}}\n"
         )
     };
-    bench.settles(&data("/srv/old"));
+    bench.converge(&data("/srv/old"));
     assert_refused(&bench, &data("/srv/none"), "it does not exist");
-    bench.settles(&data("/srv/new"));
+    bench.converge(&data("/srv/new"));
     assert_eq!(bench.sh("ls -m /mnt/data; grep -c /mnt/data /etc/fstab"), "in, new\n1");
     bench.sh("mount -t tmpfs none /mnt/data");
     bench.engine(&["apply", "--yes"], &data("/srv/new")).expect(0);
@@ -92,10 +92,10 @@ fn mounts_match_their_declarations() {
     let disk = |source: &str| {
         format!("- mount: {{path: /mnt/disk, src: {source}, fstype: ext4, state: mounted}}\n")
     };
-    bench.settles(&disk("/dev/loop6"));
+    bench.converge(&disk("/dev/loop6"));
     let before = bench.sh("findmnt -no ID /mnt/disk");
-    bench.settles(&disk("UUID=11111111-2222-3333-4444-555555555555"));
-    assert_eq!(bench.sh("findmnt -no ID /mnt/disk"), before, "two names of one device are one");
+    bench.converge(&disk("UUID=11111111-2222-3333-4444-555555555555"));
+    assert_eq!(bench.sh("findmnt -no ID /mnt/disk"), before, "two names refer to the same device");
     bench.sh("umount /mnt/disk; losetup -d /dev/loop6");
 }
 
@@ -139,6 +139,6 @@ fn trees_are_removed_without_their_nested_mounts() {
     assert_refused(&bench, &alike(""), "something is mounted at /srv/all/in");
     bench.engine(&["apply", "--yes"], &alike(", rsync_opts: [--exclude=/in]")).expect(0);
     assert_eq!(bench.sh("cat /srv/all/in/file; ls /srv/all"), "kept\nin");
-    bench.settles("- user: {name: dora, state: absent, remove: true}\n");
+    bench.converge("- user: {name: dora, state: absent, remove: true}\n");
     assert_eq!(bench.sh("ls -d /home/dora 2>/dev/null; cat /srv/share/photo"), "precious");
 }

@@ -29,7 +29,7 @@ const SITE: &str = r#"
 
 #[test]
 fn changes_that_block_ssh_are_rolled_back() {
-    let Some(hosts) = Hosts::for_case(1, &["iptables"]) else { return };
+    let Some(hosts) = Hosts::for_test(1, &["iptables"]) else { return };
     let folder = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
     write("hosts.yaml", &hosts.inventory("ubuntu"));
@@ -79,7 +79,7 @@ fn changes_that_block_ssh_are_rolled_back() {
     run.wait().unwrap();
     soon(|| Some(()).filter(|()| !rules().contains("--dport 22"))).expect("the rule stays");
     let kept = || hosts.sh(0, "ls -A /var/lib/engine/guards 2>/dev/null | wc -l").trim().to_owned();
-    assert_ne!(kept(), "0", "what was kept is there until a run ends well");
+    assert_ne!(kept(), "0", "rollback data is kept until a run succeeds");
     apply("port=24").expect(0);
     assert_eq!(kept(), "0");
 }
@@ -130,7 +130,7 @@ const FIREWALLS: &str = r#"
 
 #[test]
 fn every_firewall_rolls_back_a_lockout() {
-    let Some(hosts) = Hosts::for_case(1, &["firewalld", "ufw"]) else { return };
+    let Some(hosts) = Hosts::for_test(1, &["firewalld", "ufw"]) else { return };
     let folder = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
     write("hosts.yaml", &hosts.inventory("ubuntu"));
@@ -145,7 +145,7 @@ fn every_firewall_rolls_back_a_lockout() {
             .map(String::from);
         assert!(
             std::process::Command::new("ssh").args(new).status().unwrap().success(),
-            "ssh is shut out: {firewall}"
+            "ssh is blocked: {firewall}"
         );
     };
     let sh = |line: &str| hosts.sh(0, line);

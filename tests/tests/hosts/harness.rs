@@ -7,7 +7,7 @@ use tests::tree::State;
 
 #[test]
 fn hosts_match_their_specification() {
-    let Some(hosts) = Hosts::for_case(2, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(2, &[]) else { return };
     assert_eq!(hosts.sh(0, "systemctl is-system-running").trim(), "running");
     assert_eq!(hosts.sh(1, "hostname").trim(), "node-1");
     assert_ne!(hosts.sh(0, "cat /etc/machine-id"), hosts.sh(1, "cat /etc/machine-id"));
@@ -48,7 +48,7 @@ fn hosts_match_their_specification() {
 
 #[test]
 fn state_diff_shows_only_actual_changes() {
-    let Some(hosts) = Hosts::for_case(1, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
     let before = State::of(&hosts, 0, &[]);
     hosts.sh(0, "cat /etc/passwd; systemctl list-units");
     std::thread::sleep(std::time::Duration::from_secs(2));
@@ -66,8 +66,8 @@ fn state_diff_shows_only_actual_changes() {
 
 #[test]
 fn host_sets_are_isolated_and_cleaned_up() {
-    let Some(first) = Hosts::for_case(1, &[]) else { return };
-    let second = Hosts::for_case(1, &[]).unwrap();
+    let Some(first) = Hosts::for_test(1, &[]) else { return };
+    let second = Hosts::for_test(1, &[]).unwrap();
     assert_ne!(first.address(0), second.address(0));
     assert_ne!(first.sh(0, "cat /etc/machine-id"), second.sh(0, "cat /etc/machine-id"));
     second.unplug(0).unwrap();

@@ -13,7 +13,7 @@ struct Site {
 
 impl Site {
     fn new() -> Option<Site> {
-        let site = Site { hosts: Hosts::for_case(1, &[])?, folder: tempfile::tempdir().unwrap() };
+        let site = Site { hosts: Hosts::for_test(1, &[])?, folder: tempfile::tempdir().unwrap() };
         std::fs::write(site.folder.path().join("hosts.yaml"), site.hosts.inventory("root"))
             .unwrap();
         Some(site)

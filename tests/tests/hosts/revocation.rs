@@ -92,7 +92,7 @@ impl Drop for Apply<'_> {
 
 #[test]
 fn losing_the_controller_restores_nothing() {
-    let Some(hosts) = Hosts::for_case(4, &["ufw", "iptables"]) else { return };
+    let Some(hosts) = Hosts::for_test(4, &["ufw", "iptables"]) else { return };
     let signals =
         [&[Signal::TERM][..], &[Signal::INT, Signal::INT], &[Signal::KILL], &[Signal::STOP]];
     let interrupt = |(index, signals): (usize, &&[Signal])| {
@@ -125,7 +125,7 @@ fn losing_the_controller_restores_nothing() {
 
 #[test]
 fn a_real_lockout_is_rolled_back_when_the_controller_is_ended() {
-    let Some(hosts) = Hosts::for_case(4, &["ufw", "iptables"]) else { return };
+    let Some(hosts) = Hosts::for_test(4, &["ufw", "iptables"]) else { return };
 
     // The host detects these by itself, and undoes only their cause.
     let cut = |chain: &str| {

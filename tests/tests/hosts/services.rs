@@ -7,11 +7,11 @@ struct Site(tempfile::TempDir);
 
 impl Site {
     fn new(hosts: &Hosts, playbook: &str) -> Site {
-        let folder = tempfile::tempdir().expect("there is room for a folder");
+        let folder = tempfile::tempdir().expect("the directory can be created");
         for (name, text) in
             [("hosts.yaml", hosts.inventory("root").as_str()), ("site.yaml", playbook)]
         {
-            std::fs::write(folder.path().join(name), text).expect("there is room for a file");
+            std::fs::write(folder.path().join(name), text).expect("the file can be written");
         }
         Site(folder)
     }
@@ -42,7 +42,7 @@ const SERVICE: &str = r#"
 
 #[test]
 fn unit_files_are_read_when_they_changed_and_only_then() {
-    let Some(hosts) = Hosts::for_case(1, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
     let site = Site::new(&hosts, SERVICE);
     let reads = || {
         hosts
@@ -60,7 +60,7 @@ fn unit_files_are_read_when_they_changed_and_only_then() {
     assert_eq!(apply(), 1, "enabled, started and, by the handler, restarted");
     assert_eq!(apply(), 0, "nothing changed");
     hosts.sh(0, "mkdir /etc/systemd/system/app.service.d && echo '[Service]' > /etc/systemd/system/app.service.d/more.conf");
-    assert_eq!(apply(), 1, "somebody changed what systemd reads");
+    assert_eq!(apply(), 1, "systemd's configuration was changed externally");
     assert_eq!(
         hosts.sh(0, "systemctl is-enabled app; systemctl is-active app; systemctl show -p NeedDaemonReload app"),
         "enabled\nactive\nNeedDaemonReload=no\n"
@@ -80,7 +80,7 @@ const UNITS: &str = r#"
 
 #[test]
 fn units_of_all_kinds() {
-    let Some(hosts) = Hosts::for_case(1, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
     let site = Site::new(&hosts, UNITS);
     let apply = |seconds: &str| site.apply(&["-e", &format!("seconds={seconds}")]);
     apply("1000");
@@ -106,7 +106,7 @@ const PORTS: &str = r#"
 
 #[test]
 fn ports_of_a_zone() {
-    let Some(hosts) = Hosts::for_case(1, &["firewalld"]) else { return };
+    let Some(hosts) = Hosts::for_test(1, &["firewalld"]) else { return };
     let site = Site::new(&hosts, PORTS);
     let ports = |wanted: &str| {
         site.apply(&["-e", &format!("wanted={wanted}")]);
@@ -119,7 +119,7 @@ fn ports_of_a_zone() {
 
 #[test]
 fn systemd_is_asked_over_the_system_bus_which_is_not_started_for_that() {
-    let Some(hosts) = Hosts::for_case(1, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
     let site = Site::new(&hosts, SERVICE);
     site.apply(&[]);
     hosts.sh(
@@ -152,7 +152,7 @@ const MASK: &str = r#"
 
 #[test]
 fn a_mask_applies_to_the_alias_and_not_to_its_target() {
-    let Some(hosts) = Hosts::for_case(1, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
     hosts.sh(
         0,
         r"cd /lib/systemd/system; printf '[Service]\nExecStart=/bin/sleep infinity\n' >app.service; ln -s app.service nickname.service",

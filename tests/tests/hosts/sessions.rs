@@ -30,14 +30,14 @@ const STRICT: &str = "mkdir -p /etc/systemd/logind.conf.d; \
 fn wait(hosts: &Hosts, file: &str) {
     let began = Instant::now();
     while !hosts.root(0).join(file).exists() {
-        assert!(began.elapsed() < Duration::from_secs(40), "never: /{file}");
+        assert!(began.elapsed() < Duration::from_secs(40), "timed out waiting for /{file}");
         std::thread::sleep(Duration::from_millis(100));
     }
 }
 
 #[test]
 fn package_managers_outlive_the_session_and_the_service_that_began_them() {
-    let Some(hosts) = Hosts::for_case(1, &["libpam-systemd"]) else { return };
+    let Some(hosts) = Hosts::for_test(1, &["libpam-systemd"]) else { return };
     let folder = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
     write("hosts.yaml", &hosts.inventory("ubuntu"));
@@ -56,7 +56,7 @@ fn package_managers_outlive_the_session_and_the_service_that_began_them() {
     wait(&hosts, "srv/begun");
     hosts.sh(0, "loginctl terminate-user ubuntu");
     apply.wait().unwrap();
-    assert!(!hosts.root(0).join("srv/done").exists(), "it is at work");
+    assert!(!hosts.root(0).join("srv/done").exists(), "the package manager is still running");
     Program::engine(
         ["apply", "--yes", "--resume", "-i", "hosts.yaml"],
         folder.path(),
@@ -76,7 +76,7 @@ fn package_managers_outlive_the_session_and_the_service_that_began_them() {
     hosts.sh(0, &format!("systemd-run --unit=runner -- {engine}"));
     wait(&hosts, "srv/begun");
     hosts.sh(0, "systemctl stop runner");
-    assert!(!hosts.root(0).join("srv/done").exists(), "it is at work");
+    assert!(!hosts.root(0).join("srv/done").exists(), "the package manager is still running");
     hosts.sh(0, &format!("{engine} --resume"));
     reported("the end of the service");
 }

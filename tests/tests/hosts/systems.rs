@@ -1,7 +1,7 @@
 //! System modules on real hosts, checked by their real effects: packet filters, mounted file
 //! systems, logins, cron jobs, packages and reboots.
 
-#![expect(clippy::unwrap_used, reason = "a case may panic")]
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::net::{SocketAddr, TcpStream};
 use std::process::{Command, Stdio};
@@ -28,35 +28,35 @@ fn listen(bench: &Bench, port: u16) {
 fn packet_filters_filter() {
     let Some(bench) = Bench::new(&["firewalld", "ufw"]) else { return };
     listen(&bench, 8080);
-    bench.settles("- service: {name: firewalld, state: started, enabled: true}\n");
-    assert!(!accepts(&bench, 8080), "firewalld lets in what it should not");
-    bench.settles(
+    bench.converge("- service: {name: firewalld, state: started, enabled: true}\n");
+    assert!(!accepts(&bench, 8080), "firewalld allows a port that should be blocked");
+    bench.converge(
         "- firewalld: {port: 8080/tcp, state: enabled, permanent: true, immediate: true}\n",
     );
-    assert!(accepts(&bench, 8080), "firewalld does not let in what was enabled");
-    bench.settles(
+    assert!(accepts(&bench, 8080), "firewalld blocks an enabled port");
+    bench.converge(
         "- firewalld: {port: 8080/tcp, state: disabled, permanent: true, immediate: true}\n",
     );
     assert!(!accepts(&bench, 8080));
-    bench.settles("- service: {name: firewalld, state: stopped, enabled: false}\n");
+    bench.converge("- service: {name: firewalld, state: stopped, enabled: false}\n");
     assert!(accepts(&bench, 8080), "nothing filters any more");
 
-    bench.settles(
+    bench.converge(
         "- ufw: {rule: allow, port: '22', proto: tcp}\n- ufw: {state: enabled, policy: deny}\n",
     );
-    assert!(!accepts(&bench, 8080), "ufw lets in what it should not");
-    bench.settles("- ufw: {rule: allow, port: '8080', proto: tcp}\n");
-    assert!(accepts(&bench, 8080), "ufw does not let in what was allowed");
-    bench.settles("- ufw: {rule: allow, port: '8080', proto: tcp, delete: true}\n");
+    assert!(!accepts(&bench, 8080), "ufw allows a port that should be blocked");
+    bench.converge("- ufw: {rule: allow, port: '8080', proto: tcp}\n");
+    assert!(accepts(&bench, 8080), "ufw blocks an allowed port");
+    bench.converge("- ufw: {rule: allow, port: '8080', proto: tcp, delete: true}\n");
     assert!(!accepts(&bench, 8080));
-    bench.settles("- ufw: {state: disabled}\n");
+    bench.converge("- ufw: {state: disabled}\n");
     assert!(accepts(&bench, 8080));
 
     let reject =
         "iptables: {chain: INPUT, protocol: tcp, destination_port: '8080', jump: REJECT, state: ";
-    bench.settles(&format!("- {reject}present}}\n"));
-    assert!(!accepts(&bench, 8080), "iptables lets in what it should not");
-    bench.settles(&format!("- {reject}absent}}\n"));
+    bench.converge(&format!("- {reject}present}}\n"));
+    assert!(!accepts(&bench, 8080), "iptables allows a port that should be blocked");
+    bench.converge(&format!("- {reject}absent}}\n"));
     assert!(accepts(&bench, 8080));
 
     let rules = r#"
@@ -75,12 +75,12 @@ fn packet_filters_filter() {
     validate: nft -c -f %s
 - systemd: {name: nftables, state: STATE, enabled: true}
 "#;
-    bench.settles(&rules.replace("PORT", "").replace("STATE", "started"));
-    assert!(!accepts(&bench, 8080), "nftables lets in what it should not");
+    bench.converge(&rules.replace("PORT", "").replace("STATE", "started"));
+    assert!(!accepts(&bench, 8080), "nftables allows a port that should be blocked");
     bench
         .engine(&["apply", "--yes"], &rules.replace("PORT", ", 8080").replace("STATE", "reloaded"))
         .expect(0);
-    assert!(accepts(&bench, 8080), "nftables does not let in what was added");
+    assert!(accepts(&bench, 8080), "nftables blocks an added port");
 }
 
 #[test]
@@ -97,7 +97,7 @@ fn file_systems_are_made_and_mounted() {
 - copy: {dest: "/mnt/{{ item }}/kept", content: "on {{ item }}\n"}
   loop: [ext4, xfs]
 "#;
-    bench.settles(tasks);
+    bench.converge(tasks);
     for kind in ["ext4", "xfs"] {
         assert_eq!(bench.sh(&format!("findmnt -no FSTYPE /mnt/{kind}")), kind);
         assert!(bench.sh(&format!("findmnt -no OPTIONS /mnt/{kind}")).contains("noatime"));
@@ -108,13 +108,13 @@ fn file_systems_are_made_and_mounted() {
     bench.engine(&["apply", "--yes"], reboot).expect(0);
     assert_ne!(bench.sh("cat /proc/sys/kernel/random/boot_id"), boot, "the host did not reboot");
     assert_eq!(bench.sh("cat /mnt/ext4/kept /mnt/xfs/kept"), "on ext4\non xfs");
-    bench.settles(
+    bench.converge(
         "- mount: {path: /mnt/xfs, state: absent}\n- mount: {path: /mnt/ext4, state: unmounted}\n",
     );
     assert_eq!(bench.sh("findmnt -no TARGET /mnt/xfs /mnt/ext4 || echo none"), "none");
     assert_eq!(bench.sh("grep -c /mnt /etc/fstab"), "1");
     bench.sh("truncate -s 600M /var/ext4.img; e2fsck -fy /var/ext4.img 2>&1");
-    bench.settles("- filesystem: {dev: /var/ext4.img, fstype: ext4, resizefs: true}\n");
+    bench.converge("- filesystem: {dev: /var/ext4.img, fstype: ext4, resizefs: true}\n");
     assert_eq!(
         bench.sh("dumpe2fs -h /var/ext4.img 2>/dev/null | awk '/^Block count/ {c = $3} /^Block size/ {s = $3} END {print c * s}'"),
         "629145600"
@@ -145,7 +145,7 @@ fn users_log_in_and_their_jobs_run() {
 - cron: {name: tell, user: dora, job: "id -un >/tmp/told"}
 - copy: {dest: /etc/sudoers.d/dora, content: "dora ALL=(ALL) ALL\n", mode: "0440", validate: "visudo -cf %s"}
 "#;
-    bench.settles(tasks);
+    bench.converge(tasks);
     let login = |line: &str| {
         let mut ssh = Command::new("ssh");
         ssh.arg("-F")
@@ -159,7 +159,7 @@ fn users_log_in_and_their_jobs_run() {
     assert_eq!(login("id -un; id -gn; id -Gn; echo $SHELL"), "dora\nmakers\nmakers adm\n/bin/bash");
     assert_eq!(login("echo 'open sesame' | sudo -S -p '' id -u"), "0");
 
-    bench.settles(
+    bench.converge(
         r##"
 - copy: {dest: "/usr/local/lib/tool-{{ item }}", content: "#!/bin/sh\necho {{ item }}\n", mode: "0755"}
   loop: [one, two]
@@ -168,19 +168,19 @@ fn users_log_in_and_their_jobs_run() {
 "##,
     );
     assert_eq!(bench.sh("tool"), "two");
-    bench.settles("- alternatives: {name: tool, path: /usr/local/lib/tool-one}\n");
+    bench.converge("- alternatives: {name: tool, path: /usr/local/lib/tool-one}\n");
     assert_eq!(bench.sh("tool"), "one");
 
-    bench.settles(
+    bench.converge(
         r#"
 - copy: {dest: /etc/supervisor/conf.d/nap.conf, content: "[program:nap]\ncommand=/bin/sleep 1000\nautostart=false\n"}
 - service: {name: supervisor, state: started}
 "#,
     );
     bench.engine(&["apply", "--yes"], "- supervisorctl: {name: nap, state: present}\n").expect(0);
-    bench.settles("- supervisorctl: {name: nap, state: started}\n");
+    bench.converge("- supervisorctl: {name: nap, state: started}\n");
     assert!(bench.sh("supervisorctl status nap").contains("RUNNING"));
-    bench.settles("- supervisorctl: {name: nap, state: stopped}\n");
+    bench.converge("- supervisorctl: {name: nap, state: stopped}\n");
     assert!(bench.sh("supervisorctl status nap || true").contains("STOPPED"));
 
     bench.sh("git init -q --bare -b main /srv/git/app.git; git clone -q /srv/git/app.git /root/app 2>/dev/null; cd /root/app; \
@@ -190,9 +190,9 @@ fn users_log_in_and_their_jobs_run() {
     let clone = |version: &str| {
         format!("- git: {{repo: 'git://127.0.0.1/app.git', dest: /srv/app, version: {version}}}\n")
     };
-    bench.settles(&clone("v1"));
+    bench.converge(&clone("v1"));
     assert_eq!(bench.sh("cat /srv/app/f"), "1");
-    bench.settles(&clone("main"));
+    bench.converge(&clone("main"));
     assert_eq!(bench.sh("cat /srv/app/f"), "2");
 
     // Cron starts jobs on the minute.
@@ -204,7 +204,7 @@ fn users_log_in_and_their_jobs_run() {
     assert_eq!(bench.sh("cat /tmp/told"), "dora", "the job did not run");
     // A user with running processes cannot be removed.
     soon(|| bench.sh("pgrep -u dora || true").is_empty().then_some(()));
-    bench.settles("- cron: {name: tell, user: dora, state: absent}\n- user: {name: dora, state: absent, remove: true}\n");
+    bench.converge("- cron: {name: tell, user: dora, state: absent}\n- user: {name: dora, state: absent, remove: true}\n");
     assert_eq!(login("id -un"), "");
 }
 
@@ -230,16 +230,16 @@ fn packages_come_and_go() {
   when: source is changed
 - apt: {name: one=1.0}
 "#;
-    bench.settles(tasks);
+    bench.converge(tasks);
     let version =
         || bench.sh("dpkg-query -W -f '${Version} ${db:Status-Status}' one 2>/dev/null || true");
     assert_eq!(version(), "1.0 installed");
-    bench.settles("- apt: {name: one, state: present}\n");
+    bench.converge("- apt: {name: one, state: present}\n");
     assert_eq!(version(), "1.0 installed");
-    bench.settles("- apt: {name: [one, two], state: latest}\n");
+    bench.converge("- apt: {name: [one, two], state: latest}\n");
     assert_eq!(version(), "2.0 installed");
     bench.engine(&["apply", "--yes"], "- apt: {name: one=1.0}\n").expect(3);
-    bench.settles("- apt: {name: one=1.0, allow_downgrade: true}\n- dpkg_selections: {name: one, selection: hold}\n");
+    bench.converge("- apt: {name: one=1.0, allow_downgrade: true}\n- dpkg_selections: {name: one, selection: hold}\n");
     assert_eq!(
         (version(), bench.sh("apt-mark showhold")),
         ("1.0 installed".to_owned(), "one".to_owned())
@@ -252,16 +252,16 @@ fn packages_come_and_go() {
         (version(), bench.sh("ls /etc/one.conf")),
         ("1.0 config-files".to_owned(), "/etc/one.conf".to_owned())
     );
-    bench.settles("- apt: {name: one, state: absent, purge: true}\n");
+    bench.converge("- apt: {name: one, state: absent, purge: true}\n");
     assert_eq!(bench.sh("ls /etc/one.conf 2>/dev/null || echo gone"), "gone");
-    bench.settles("- apt: {name: 'one=?.*0'}\n");
+    bench.converge("- apt: {name: 'one=?.*0'}\n");
     assert_eq!(version(), "2.0 installed");
     let older =
         bench.engine(&["apply", "--yes"], "- apt: {deb: /root/repo/one_1.0_all.deb}\n").expect(3);
     assert!(older.err.contains("A later version is already installed"), "{}", older.err);
-    bench.settles("- apt: {deb: /root/repo/one_1.0_all.deb, allow_downgrade: true}\n");
+    bench.converge("- apt: {deb: /root/repo/one_1.0_all.deb, allow_downgrade: true}\n");
     assert_eq!(version(), "1.0 installed");
-    bench.settles("- apt: {deb: /root/repo/three_1.0_all.deb}\n");
+    bench.converge("- apt: {deb: /root/repo/three_1.0_all.deb}\n");
     assert_eq!(bench.sh("cat /usr/share/three/version"), "1.0");
 }
 
@@ -272,13 +272,13 @@ fn a_masked_unit_is_disabled_and_mount_options_are_restored() {
     for before in ["true", "systemctl unmask cron; systemctl enable cron; systemctl mask cron"] {
         bench.sh(before);
         assert_ne!(links(), "");
-        bench.settles("- systemd: {name: cron, enabled: false, masked: true}\n");
+        bench.converge("- systemd: {name: cron, enabled: false, masked: true}\n");
         assert_eq!(links(), "");
     }
     let mount = "- mount: {src: tmpfs, path: /srv/scratch, fstype: tmpfs, opts: 'noexec,size=8m', state: mounted}\n";
-    bench.settles(mount);
+    bench.converge(mount);
     bench.sh("mount -o remount,exec,size=16m /srv/scratch");
-    assert!(bench.settles(mount).out.contains("without noexec,size=8m"));
+    assert!(bench.converge(mount).out.contains("without noexec,size=8m"));
     assert!(bench.sh("findmnt -no OPTIONS /srv/scratch").contains("noexec"));
 }
 

@@ -5,7 +5,7 @@
 //! By default, the test picks a few fault points at random. Set `ENGINE_FAULTS` to `all` or to a
 //! comma-separated list such as `7,12`.
 
-#![expect(clippy::unwrap_used, reason = "a case may panic")]
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
@@ -13,7 +13,7 @@ use tests::bus::{Bus, Running};
 use tests::program::engine_command;
 use tests::{Hosts, Program};
 
-const MOMENTS: usize = 60;
+const FAULT_POINTS: usize = 60;
 const DEFAULT_SAMPLE_SIZE: usize = 3;
 const TASKS: usize = 10;
 const WORKERS: [(&str, &str); 4] =
@@ -42,9 +42,9 @@ const JOBS: &str = "jobs:\n  - {name: others, every: 5s, take_over: true}\n";
 
 impl Fleet {
     fn new() -> Option<Fleet> {
-        let hosts = Hosts::for_case(4, &[])?;
+        let hosts = Hosts::for_test(4, &[])?;
         let bus = Bus::at("127.0.0.1", 3)?;
-        bus.introduce(&CONTROLLERS, &WORKERS.map(|(name, _)| name));
+        bus.exchange_keys(&CONTROLLERS, &WORKERS.map(|(name, _)| name));
         let mut inventory = hosts.inventory("root");
         for (index, (_, site)) in WORKERS.iter().enumerate() {
             let name = format!("    node-{index}:\n");
@@ -78,15 +78,15 @@ impl Fleet {
         self.workers[number] = Some(self.bus.work(name, &["worker", "--site", site]));
     }
 
-    fn words(&self) -> [String; 7] {
+    fn apply_args(&self) -> [String; 7] {
         ["apply", "--yes", "--bus", &self.bus.url(), "-i", "hosts.yaml", "site.yaml"]
             .map(str::to_owned)
     }
 
-    fn begin(&self) -> Child {
+    fn start_apply(&self) -> Child {
         let home = self.bus.path(CONTROLLERS[0]);
         let mut line = engine_command(&home, &home.join("shop"));
-        line.args(self.words())
+        line.args(self.apply_args())
             .env_remove("XDG_CONFIG_HOME")
             .stdin(Stdio::null())
             .stdout(Stdio::null())
@@ -104,7 +104,7 @@ impl Fleet {
     fn wait_for_takeover(&self, received: &str) -> (Option<i32>, String) {
         let began = Instant::now();
         loop {
-            let output = self.bus.said(CONTROLLERS[1])[received.len()..].to_owned();
+            let output = self.bus.output(CONTROLLERS[1])[received.len()..].to_owned();
             let code = output
                 .split_once("others: exited with code ")
                 .and_then(|(_, rest)| rest.split(' ').next()?.parse().ok());
@@ -116,20 +116,20 @@ impl Fleet {
     }
 
     /// Injects a fault during a run, and returns a description of anything that went wrong.
-    fn fail_at(&mut self, moment: usize) -> Option<String> {
+    fn fail_at(&mut self, fault_point: usize) -> Option<String> {
         let began = Instant::now();
         (0..4).for_each(|index| drop(self.hosts.sh(index, "rm -f /srv/marks")));
-        let received = self.bus.said(CONTROLLERS[1]);
-        let mut run = self.begin();
-        let (fault, which) = (FAULTS[moment % FAULTS.len()], moment / FAULTS.len());
+        let received = self.bus.output(CONTROLLERS[1]);
+        let mut run = self.start_apply();
+        let (fault, which) = (FAULTS[fault_point % FAULTS.len()], fault_point / FAULTS.len());
         while self.marks(which % 4).lines().count() <= which % (TASKS - 1) {
             assert!(
                 began.elapsed() < Duration::from_secs(90) && run.try_wait().unwrap().is_none(),
-                "it is not under way"
+                "the run has not started"
             );
             std::thread::sleep(Duration::from_millis(50));
         }
-        match moment % FAULTS.len() {
+        match fault_point % FAULTS.len() {
             0 => self.workers[which % 4] = None,
             1 => run.kill().unwrap(),
             2 => {
@@ -147,18 +147,18 @@ impl Fleet {
         let mut output =
             std::fs::read_to_string(self.bus.path(CONTROLLERS[0]).join("said")).unwrap();
         let mut last = code;
-        if moment % FAULTS.len() == 1 {
+        if fault_point % FAULTS.len() == 1 {
             let taken = self.wait_for_takeover(&received);
             output += &format!("\nthen, by itself:\n{}", taken.1);
             last = taken.0;
         } else if code != Some(0) {
             let home = self.bus.path(CONTROLLERS[1]);
-            let words = self.words().into_iter().chain(["--resume".to_owned()]);
+            let words = self.apply_args().into_iter().chain(["--resume".to_owned()]);
             let again = Program::engine(words, &home, &home.join("shop")).run();
             output += &format!("\nthen:\n{}{}", again.err, again.out);
             last = Some(again.code);
         }
-        if moment.is_multiple_of(FAULTS.len()) {
+        if fault_point.is_multiple_of(FAULTS.len()) {
             self.work(which % 4);
         }
         let once: String = (0..TASKS).map(|number| format!("{number}\n")).collect();
@@ -168,24 +168,24 @@ impl Fleet {
             .map(|marks| marks.replace('\n', " "))
             .collect();
         eprintln!(
-            "moment {moment}, {fault}: exit {code:?}, then {last:?}, {} wrong, {:.0} s",
+            "fault point {fault_point}, {fault}: exit {code:?}, then {last:?}, {} wrong, {:.0} s",
             wrong.len(),
             began.elapsed().as_secs_f64()
         );
         // The other faults must need neither intervention nor a takeover.
-        let alone = code == Some(0) || matches!(moment % FAULTS.len(), 1 | 4);
+        let alone = code == Some(0) || matches!(fault_point % FAULTS.len(), 1 | 4);
         let alone = alone
-            && (moment % FAULTS.len() == 1
-                || !self.bus.said(CONTROLLERS[1])[received.len()..]
+            && (fault_point % FAULTS.len() == 1
+                || !self.bus.output(CONTROLLERS[1])[received.len()..]
                     .contains("is gone; resuming its run"));
         (last != Some(0) || !alone || !wrong.is_empty())
-            .then(|| format!("moment {moment}, {fault}: {last:?} {wrong:?}\n{output}"))
+            .then(|| format!("fault point {fault_point}, {fault}: {last:?} {wrong:?}\n{output}"))
     }
 }
 
-fn selected_moments() -> Vec<usize> {
+fn selected_fault_points() -> Vec<usize> {
     match std::env::var("ENGINE_FAULTS").unwrap_or_default().as_str() {
-        "all" => (0..MOMENTS).collect(),
+        "all" => (0..FAULT_POINTS).collect(),
         "" => {
             let seed = std::time::SystemTime::now()
                 .duration_since(std::time::UNIX_EPOCH)
@@ -194,8 +194,8 @@ fn selected_moments() -> Vec<usize> {
                 / 1000;
             // Skip the faults that take a minute.
             (0..DEFAULT_SAMPLE_SIZE)
-                .map(|at| (seed + at * (MOMENTS / DEFAULT_SAMPLE_SIZE + 1)) % MOMENTS)
-                .map(|moment| moment - usize::from(moment % 5 == 4))
+                .map(|at| (seed + at * (FAULT_POINTS / DEFAULT_SAMPLE_SIZE + 1)) % FAULT_POINTS)
+                .map(|fault_point| fault_point - usize::from(fault_point % 5 == 4))
                 .collect()
         }
         some => some.split(',').map(|number| number.parse().unwrap()).collect(),
@@ -205,9 +205,9 @@ fn selected_moments() -> Vec<usize> {
 #[test]
 fn each_task_runs_once_despite_bus_faults() {
     let Some(mut fleet) = Fleet::new() else { return };
-    let moments = selected_moments();
-    eprintln!("moments (ENGINE_FAULTS): {moments:?}");
+    let fault_points = selected_fault_points();
+    eprintln!("fault points (ENGINE_FAULTS): {fault_points:?}");
     let wrong: Vec<String> =
-        moments.into_iter().filter_map(|moment| fleet.fail_at(moment)).collect();
+        fault_points.into_iter().filter_map(|fault_point| fleet.fail_at(fault_point)).collect();
     assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
 }

@@ -2,7 +2,7 @@
 //! output, nor in a process's command line or a log unless the argument is inherently public, such
 //! as a name. `ENGINE_PART=2/4` tests the second of every four modules.
 
-#![expect(clippy::unwrap_used, reason = "a case may panic")]
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use serde_json::{Map, Value, json};
 use sha2::{Digest, Sha256};
@@ -28,23 +28,23 @@ const SKIPPED_MODULES: [&str; 5] = ["import_", "include", "meta", "assert", "reb
 /// `MODULE.ARGUMENT`, with `*` as a wildcard.
 const PUBLIC_ARGUMENTS: [(&str, &str); 4] = [
     (
-        "says which one is meant, or where it is",
+        "identifies or locates a resource",
         "*.name *.path *.dest *.file *.fstab *.own_copy *.prefix *.suffix *.sysctl_file *.config *.divert *.holder *.node *.nodes *.vhost \
          *.repo *.repo_url *.repo_name *.repository *.registry *.gem_source *.release_name *.release_namespace *.context *.cli_context *.host \
          *.login_host *.login_db *.replica_set *.uri *.server_url *.ca_cert *.kubeconfig *.revision *.version *.names *.tag *.cron_file *.question *.source *.domain *.store *.installroot deploy_helper.*_path \
          getent.*",
     ),
     (
-        "says who it is: passwords go another way",
+        "identifies a user; passwords are passed separately",
         "*.username *.repo_username user.comment user.home user.shell user.umask",
     ),
     (
-        "a program, or words of its own",
+        "a program or its arguments",
         "*.executable *.binary_path *.supervisorctl_path *.bindir *.command *.cmd *.cmd_args *.build_flags *.extra_args *.extra_args_precommand \
          *.update_cache_extra_args *.connection_options *.log_level pip.umask git.umask",
     ),
     (
-        "everybody on the host may read it",
+        "readable by every user on the host",
         "iptables.* nmcli.* gluster_volume.* openvswitch_* rabbitmq_policy.* sysctl.value modprobe.params mount.opts \
          mount.src",
     ),
@@ -70,10 +70,10 @@ const SEARCHED_PATHS: &str =
 
 #[test]
 fn secrets_are_never_shown() {
-    let (part, of) = tests::part();
+    let (part, of) = tests::shard();
     // Split the modules between two hosts to halve the run time.
     let count = if of == 1 { 2 } else { 1 };
-    let Some(hosts) = Hosts::for_case(count, &["strace", "git"]) else { return };
+    let Some(hosts) = Hosts::for_test(count, &["strace", "git"]) else { return };
     let home = tempfile::tempdir().unwrap();
     let known =
         Program::engine(["modules", "--json"], home.path(), home.path()).run().expect(0).out;

@@ -145,7 +145,7 @@ fn check_contract(group: &str, inventory: &str) {
 }
 
 fn check_on_test_host(group: &str, packages: &[&str]) {
-    let Some(hosts) = Hosts::for_case(1, packages) else { return };
+    let Some(hosts) = Hosts::for_test(1, packages) else { return };
     check_contract(group, &hosts.inventory("root"));
 }
 
@@ -201,7 +201,7 @@ fn kubernetes() {
 
 #[test]
 fn kubernetes_with_a_real_api_server() {
-    let Some(real) = tests::kubernetes::ControlPlane::for_case() else { return };
+    let Some(real) = tests::kubernetes::ControlPlane::for_test() else { return };
     let host = json!({"ansible_connection": "local", "server": real.url(), "token": real.token(), "certificate": real.certificate()});
     check_contract("kubernetes", &json!({"all": {"hosts": {HOST: host}}}).to_string());
 }

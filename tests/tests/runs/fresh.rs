@@ -40,7 +40,7 @@ fn lines_to_write(playbook: &Value) -> Vec<String> {
 
 #[test]
 fn usual_playbooks_show_what_they_will_write() {
-    let Some(hosts) = Hosts::for_case(1, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
     let folder = program::repository().join("tests/fresh");
     let home = tempfile::tempdir().unwrap();
     std::fs::write(home.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
@@ -87,17 +87,17 @@ fn usual_playbooks_show_what_they_will_write() {
 }
 
 /// A seeded random number generator.
-struct Dice(u64);
+struct Rng(u64);
 
-impl Dice {
-    fn throw(&mut self, sides: usize) -> usize {
+impl Rng {
+    fn below(&mut self, sides: usize) -> usize {
         self.0 =
             self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (self.0 >> 33) as usize % sides
     }
 
     fn one_of<'a>(&mut self, all: &[&'a str]) -> &'a str {
-        all[self.throw(all.len())]
+        all[self.below(all.len())]
     }
 }
 
@@ -139,12 +139,12 @@ const FOLDERS: [&str; 5] =
     ["/etc/plum", "/etc/plum/conf.d", "/var/lib/plum", "/var/lib/quince", "/srv/data"];
 
 /// Generates a random task.
-fn task(dice: &mut Dice, number: usize) -> Value {
-    let file = dice.one_of(&FILES);
-    let text = ["size = 1\n", "size = 2\n", "from = plum\nsize = 1\n"][dice.throw(3)];
-    let mut task = match dice.throw(14) {
+fn task(rng: &mut Rng, number: usize) -> Value {
+    let file = rng.one_of(&FILES);
+    let text = ["size = 1\n", "size = 2\n", "from = plum\nsize = 1\n"][rng.below(3)];
+    let mut task = match rng.below(14) {
         0 | 1 => {
-            json!({"apt": {"name": dice.one_of(&["plum", "plum-common", "quince", "quince-extras"])}})
+            json!({"apt": {"name": rng.one_of(&["plum", "plum-common", "quince", "quince-extras"])}})
         }
         2..=4 => json!({"copy": {"dest": file, "content": text}}),
         5 => {
@@ -153,20 +153,20 @@ fn task(dice: &mut Dice, number: usize) -> Value {
         6 => json!({"blockinfile": {"path": file, "block": "more = 1", "create": true}}),
         7 => json!({"file": {"path": file, "state": "absent"}}),
         8 => {
-            json!({"file": {"path": dice.one_of(&FOLDERS), "state": "directory", "mode": dice.one_of(&["0755", "0750"])}})
+            json!({"file": {"path": rng.one_of(&FOLDERS), "state": "directory", "mode": rng.one_of(&["0755", "0750"])}})
         }
         9 => {
-            json!({"user": {"name": dice.one_of(&["plum", "own"]), "system": true, "create_home": false, "shell": "/bin/sh"}})
+            json!({"user": {"name": rng.one_of(&["plum", "own"]), "system": true, "create_home": false, "shell": "/bin/sh"}})
         }
         10 => json!({"stat": {"path": file}, "register": "seen"}),
         11 => {
             json!({"copy": {"dest": "/srv/seen", "content": "seen\n"}, "when": "seen.stat.exists | default(false)"})
         }
         12 => {
-            json!({"systemd": {"name": dice.one_of(&["plum", "quince-worker"]), "state": "started", "enabled": true}})
+            json!({"systemd": {"name": rng.one_of(&["plum", "quince-worker"]), "state": "started", "enabled": true}})
         }
         _ => {
-            json!({"file": {"src": dice.one_of(&FILES), "dest": "/srv/link", "state": "link", "force": true}})
+            json!({"file": {"src": rng.one_of(&FILES), "dest": "/srv/link", "state": "link", "force": true}})
         }
     };
     // A task fails if a package that it needs is missing; the other tasks continue.
@@ -193,7 +193,7 @@ const IGNORED_PATHS: [&str; 12] = [
 
 #[test]
 fn what_a_plan_says_of_random_tasks_is_what_their_apply_does() {
-    let Some(hosts) = Hosts::for_case(1, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
     let folder = tempfile::tempdir().unwrap();
     let write = |name: &str, text: String| std::fs::write(folder.path().join(name), text).unwrap();
     write("hosts.yaml", hosts.inventory("root"));
@@ -202,18 +202,18 @@ fn what_a_plan_says_of_random_tasks_is_what_their_apply_does() {
     let clean = "apt-get -qq -y purge plum plum-common quince quince-extras >/dev/null 2>&1; userdel plum; userdel own; \
         rm -rf /etc/plum /etc/quince.conf /etc/default/plum /etc/own.conf /srv/own.conf /srv/seen /srv/link /srv/data /usr/local/bin/own \
         /var/lib/plum /var/lib/quince /etc/logrotate.d/quince; systemctl daemon-reload; systemctl reset-failed; true";
-    hosts.forget_debian(0);
+    hosts.remove_debian_sources(0);
     hosts.sh(0, PACKAGES);
     let mut wrong = Vec::new();
     for seed in 0..count {
-        let mut dice = Dice(seed * 7919 + 1);
-        let tasks: Vec<Value> = (0..12).map(|number| task(&mut dice, number)).collect();
+        let mut rng = Rng(seed * 7919 + 1);
+        let tasks: Vec<Value> = (0..12).map(|number| task(&mut rng, number)).collect();
         write(
             "site.yaml",
             format!("{:#}", json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}])),
         );
         hosts.run(0, clean).unwrap();
-        let before = State::of(&hosts, 0, &IGNORED_PATHS).lasting();
+        let before = State::of(&hosts, 0, &IGNORED_PATHS).without_timestamps();
         let planned = engine(&["plan", "-i", "hosts.yaml", "site.yaml", "--out", "plan.json"]);
         let plan: Value = serde_json::from_str(
             &std::fs::read_to_string(folder.path().join("plan.json")).unwrap(),
@@ -232,12 +232,12 @@ fn what_a_plan_says_of_random_tasks_is_what_their_apply_does() {
             report(format!("the reviewed plan ended with {}", applied.code));
             continue;
         }
-        let changed = before.changes(&State::of(&hosts, 0, &IGNORED_PATHS).lasting());
+        let changed = before.changes(&State::of(&hosts, 0, &IGNORED_PATHS).without_timestamps());
         for why in plan_mismatches(&plan, &changed, hosts.root(0)) {
             report(why);
         }
     }
-    assert!(wrong.is_empty(), "{} faults:\n{}", wrong.len(), wrong.join("\n\n"));
+    assert!(wrong.is_empty(), "{} mismatches:\n{}", wrong.len(), wrong.join("\n\n"));
 }
 
 /// Lists the ways in which the host differs from what the plan predicted.
@@ -295,7 +295,7 @@ fn plan_mismatches(plan: &Value, changed: &[String], root: &Path) -> Vec<String>
             || named.contains(&path)
             || brought.iter().any(|brought| brought == path);
         if path.starts_with('/') && !is_told {
-            wrong.push(format!("no plan tells of {line}"));
+            wrong.push(format!("the plan omits {line}"));
         }
     }
     wrong

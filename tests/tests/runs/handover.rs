@@ -1,7 +1,7 @@
 //! A host starts with the core agent, and the full agent takes over mid-run without losing anything
 //! that the run has done or planned.
 
-#![expect(clippy::unwrap_used, reason = "a case may panic")]
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::process::Stdio;
 use std::time::{Duration, Instant};
@@ -16,7 +16,7 @@ struct Fixture {
 
 impl Fixture {
     fn new() -> Option<Fixture> {
-        let (hosts, folder) = (Hosts::for_case(1, &[])?, tempfile::tempdir().unwrap());
+        let (hosts, folder) = (Hosts::for_test(1, &[])?, tempfile::tempdir().unwrap());
         std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
         for agent in ["engine-agent", "engine-core-agent"] {
             std::fs::copy(
@@ -29,7 +29,7 @@ impl Fixture {
     }
 
     /// Writes the playbook and removes all agents from the host.
-    fn begin(&self, tasks: &str) {
+    fn prepare(&self, tasks: &str) {
         std::fs::write(
             self.folder.path().join("site.yaml"),
             format!("- hosts: all\n  gather_facts: false\n  tasks:{tasks}"),
@@ -61,7 +61,7 @@ impl Fixture {
     fn wait_for(&self, line: &str) {
         let began = Instant::now();
         while !self.hosts.run(0, line).unwrap().status.success() {
-            assert!(began.elapsed() < Duration::from_secs(90), "never: {line}");
+            assert!(began.elapsed() < Duration::from_secs(90), "timed out waiting for: {line}");
             std::thread::sleep(Duration::from_millis(200));
         }
     }
@@ -86,13 +86,13 @@ const TASKS: &str = r#"
 #[test]
 fn full_agent_continues_plans_and_runs_of_the_core_agent() {
     let Some(desk) = Fixture::new() else { return };
-    desk.begin("\n    - stat: {path: /srv}");
+    desk.prepare("\n    - stat: {path: /srv}");
     for _ in 0..2 {
         desk.engine(&["plan"]).expect(0);
         assert_eq!(desk.agents(), ["engine-core-agent"]);
     }
 
-    desk.begin(TASKS);
+    desk.prepare(TASKS);
     let plan = desk.engine(&["plan", "--diff"]).expect(0).out;
     assert_eq!(desk.agents(), BOTH);
     assert!(plan.contains("b = 2") && !plan.contains("swordfish"), "{plan}");
@@ -102,9 +102,9 @@ fn full_agent_continues_plans_and_runs_of_the_core_agent() {
         plan,
         "the full agent plans the same by itself"
     );
-    assert_eq!(desk.sh("ls -i .cache/engine/agent-*"), files, "and is not sent again");
+    assert_eq!(desk.sh("ls -i .cache/engine/agent-*"), files, "the agent is not sent again");
 
-    desk.begin(TASKS);
+    desk.prepare(TASKS);
     let run = desk.engine(&["apply", "--yes", "--diff"]).expect(0);
     assert!(!format!("{}{}", run.out, run.err).contains("swordfish"), "{}", run.err);
     assert_eq!(
@@ -121,7 +121,7 @@ fn full_agent_continues_plans_and_runs_of_the_core_agent() {
     let modules =
         desk.sh("grep -oE '\"module\": ?\"(file|copy|ini_file|lineinfile)\"' /var/lib/engine/ledger.json | cut -d'\"' -f4 | xargs");
     assert_eq!(modules, "file copy copy ini_file lineinfile\n");
-    desk.begin(&TASKS.replace("/srv/app/ini", "/srv/app/other"));
+    desk.prepare(&TASKS.replace("/srv/app/ini", "/srv/app/other"));
     let plan = desk.engine(&["plan", "--prune"]).expect(0).out;
     assert!(plan.contains("/srv/app/ini") && !plan.contains("- file /srv/app/key"), "{plan}");
 }
@@ -135,9 +135,9 @@ fn a_run_that_fails_before_and_after_a_handover_is_resumed() {
     - ini_file: {path: /srv/ini, section: one, option: a, value: 1}
     - file: {path: /srv/second, state: file}
     - shell: echo last >>/srv/log";
-    desk.begin(tasks);
+    desk.prepare(tasks);
     desk.engine(&["apply", "--yes"]).expect(3);
-    assert_eq!(desk.agents(), ["engine-core-agent"], "what was sent ahead is not begun");
+    assert_eq!(desk.agents(), ["engine-core-agent"], "pipelined tasks are not started");
 
     desk.sh("touch /srv/first");
     desk.engine(&["apply", "--yes", "--resume"]).expect(3);
@@ -156,13 +156,13 @@ fn damaged_agent_is_not_started_after_tasks_alter_its_directory() {
         "mount -B -o noexec .cache/engine .cache/engine",
     ] {
         let job = "{ini_file: {path: /srv/ini, option: a, value: 1}, async: 60, poll: 1}";
-        desk.begin(&format!(
+        desk.prepare(&format!(
             "\n    - shell: cd; {spoils}\n    - find: {{paths: /srv}}\n    - {job}"
         ));
         desk.engine(&["apply", "--yes"]).expect(0);
         desk.sh("umount -l .cache/engine; rm /srv/ini");
     }
-    desk.begin("\n    - ping:\n    - {shell: 'echo more | tee -a engine-agent-*', delegate_to: localhost}\n    - find: {paths: /srv}");
+    desk.prepare("\n    - ping:\n    - {shell: 'echo more | tee -a engine-agent-*', delegate_to: localhost}\n    - find: {paths: /srv}");
     let output = desk.engine(&["apply", "--yes"]).expect(3).err;
     assert!(
         output.contains("could not be transferred to the host: it arrived damaged"),
@@ -174,7 +174,7 @@ fn damaged_agent_is_not_started_after_tasks_alter_its_directory() {
 #[test]
 fn lock_and_lockout_rollback_survive_a_handover() {
     let Some(desk) = Fixture::new() else { return };
-    desk.begin(
+    desk.prepare(
         "
     - copy: {dest: /etc/ssh/sshd_config.d/who.conf, content: AllowUsers nobody}
     - systemd: {name: ssh, state: stopped}

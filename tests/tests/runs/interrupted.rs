@@ -17,7 +17,7 @@ use tests::tree::State;
 use tests::{Hosts, Program, Run};
 
 /// The number of interruption points, and how many are picked at random by default.
-const MOMENTS: usize = 40;
+const FAULT_POINTS: usize = 40;
 const DEFAULT_SAMPLE_SIZE: usize = 3;
 
 /// How many hosts are tested in parallel. They spend most of their time waiting.
@@ -119,24 +119,28 @@ const IGNORED_PATHS: [&str; 13] = [
 /// The ways to interrupt a run.
 const FAULTS: [&str; 6] = ["KILL", "TERM", "INT twice", "HUP", "agent killed", "connection lost"];
 
-fn selected_moments() -> Vec<usize> {
+fn selected_fault_points() -> Vec<usize> {
     let asked = std::env::var("ENGINE_MOMENTS").unwrap_or_default();
     let seed =
         std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap().subsec_nanos()
             as usize;
     let by_chance = |count: usize| {
-        (0..count).map(|at| (seed / 1000 + at * (MOMENTS / count + 1)) % MOMENTS).collect()
+        (0..count)
+            .map(|at| (seed / 1000 + at * (FAULT_POINTS / count + 1)) % FAULT_POINTS)
+            .collect()
     };
     match asked.as_str() {
-        "" => match tests::part() {
+        "" => match tests::shard() {
             (1, 1) => by_chance(DEFAULT_SAMPLE_SIZE),
             // Take one point from each group, at a shifting offset so that the faults vary.
-            (part, of) => {
-                (0..MOMENTS).filter(|moment| (moment + moment / of) % of == part % of).collect()
-            }
+            (part, of) => (0..FAULT_POINTS)
+                .filter(|fault_point| (fault_point + fault_point / of) % of == part % of)
+                .collect(),
         },
-        "all" => (0..MOMENTS).collect(),
-        one if !one.contains(',') => by_chance(one.parse::<usize>().unwrap().clamp(1, MOMENTS)),
+        "all" => (0..FAULT_POINTS).collect(),
+        one if !one.contains(',') => {
+            by_chance(one.parse::<usize>().unwrap().clamp(1, FAULT_POINTS))
+        }
         some => some
             .split(',')
             .filter(|number| !number.is_empty())
@@ -146,14 +150,14 @@ fn selected_moments() -> Vec<usize> {
 }
 
 /// A host and the working directory for its applies.
-struct Disturbed<'a> {
+struct Fixture<'a> {
     hosts: &'a Hosts,
     index: usize,
     folder: tempfile::TempDir,
 }
 
-impl Disturbed<'_> {
-    fn new(hosts: &Hosts, index: usize) -> Disturbed<'_> {
+impl Fixture<'_> {
+    fn new(hosts: &Hosts, index: usize) -> Fixture<'_> {
         let folder = tempfile::tempdir().unwrap();
         let write =
             |name: &str, text: &[u8]| std::fs::write(folder.path().join(name), text).unwrap();
@@ -170,10 +174,10 @@ impl Disturbed<'_> {
             .current_dir(folder.path())
             .status();
         assert!(packed.unwrap().success());
-        Disturbed { hosts, index, folder }
+        Fixture { hosts, index, folder }
     }
 
-    fn words(&self, more: &[&str]) -> Vec<String> {
+    fn apply_args(&self, more: &[&str]) -> Vec<String> {
         let node = format!("node-{}", self.index);
         ["apply", "--yes", "-i", "hosts.yaml", "-l", &node]
             .iter()
@@ -183,20 +187,20 @@ impl Disturbed<'_> {
     }
 
     fn apply(&self, more: &[&str]) -> Run {
-        Program::engine(self.words(more), self.folder.path(), self.folder.path()).run()
+        Program::engine(self.apply_args(more), self.folder.path(), self.folder.path()).run()
     }
 
     fn state(&self) -> (String, State) {
         (
             self.hosts.sh(self.index, STATUS_SCRIPT),
-            State::of(self.hosts, self.index, &IGNORED_PATHS).lasting(),
+            State::of(self.hosts, self.index, &IGNORED_PATHS).without_timestamps(),
         )
     }
 
-    /// Starts an apply and interrupts it shortly after it has printed `moment` lines.
-    fn disturb(&self, moment: usize) {
+    /// Starts an apply and interrupts it shortly after it has printed `fault_point` lines.
+    fn interrupt_apply(&self, fault_point: usize) {
         let mut apply = engine_command(self.folder.path(), self.folder.path());
-        apply.args(self.words(&[])).env("NO_COLOR", "1");
+        apply.args(self.apply_args(&[])).env("NO_COLOR", "1");
         let mut apply = apply
             .stdin(Stdio::null())
             .stdout(Stdio::null())
@@ -204,10 +208,10 @@ impl Disturbed<'_> {
             .spawn()
             .unwrap();
         let mut lines = BufReader::new(apply.stderr.take().unwrap()).lines();
-        let before = lines.by_ref().take(moment).map_while(Result::ok).count();
+        let before = lines.by_ref().take(fault_point).map_while(Result::ok).count();
         // Keep draining stderr, or the process would block.
         let rest = std::thread::spawn(move || lines.map_while(Result::ok).count());
-        std::thread::sleep(Duration::from_millis((moment * 7 % 5) as u64 * 120));
+        std::thread::sleep(Duration::from_millis((fault_point * 7 % 5) as u64 * 120));
         let send = |signal: &str| {
             drop(
                 Command::new("kill")
@@ -216,7 +220,7 @@ impl Disturbed<'_> {
                     .status(),
             )
         };
-        match FAULTS[moment % FAULTS.len()] {
+        match FAULTS[fault_point % FAULTS.len()] {
             "INT twice" => {
                 send("-INT");
                 std::thread::sleep(Duration::from_millis(200));
@@ -227,16 +231,19 @@ impl Disturbed<'_> {
             signal => send(&format!("-{signal}")),
         }
         apply.wait().unwrap();
-        eprintln!("  moment {moment}: after {before} lines, {} followed", rest.join().unwrap());
+        eprintln!(
+            "  fault point {fault_point}: after {before} lines, {} followed",
+            rest.join().unwrap()
+        );
     }
 
     /// Interrupts an apply, runs it again, and returns a description of anything that went wrong.
-    fn goes_on(&self, moment: usize, undisturbed: &(String, State)) -> Option<String> {
+    fn check_recovery(&self, fault_point: usize, undisturbed: &(String, State)) -> Option<String> {
         let began = Instant::now();
         self.hosts.replace(self.index).unwrap();
         self.hosts.sh(self.index, PACKAGES);
-        self.disturb(moment);
-        let way = if moment.is_multiple_of(2) { &[][..] } else { &["--resume"] };
+        self.interrupt_apply(fault_point);
+        let way = if fault_point.is_multiple_of(2) { &[][..] } else { &["--resume"] };
         let mut again = self.apply(way);
         if again.code == 1 && again.err.contains("was interrupted on these hosts") {
             // The run had already finished or not yet started.
@@ -245,9 +252,10 @@ impl Disturbed<'_> {
         let now = self.state();
         let mut differs = undisturbed.1.difference(&now.1);
         if now.0 != undisturbed.0 {
-            differs.push(format!("told:\n{}\nand not:\n{}", now.0, undisturbed.0));
+            differs.push(format!("status:\n{}\nexpected:\n{}", now.0, undisturbed.0));
         }
-        let what = format!("moment {moment}, {}, {way:?}", FAULTS[moment % FAULTS.len()]);
+        let what =
+            format!("fault point {fault_point}, {}, {way:?}", FAULTS[fault_point % FAULTS.len()]);
         eprintln!(
             "{what}: exit {}, {} differences, {:.0} s",
             again.code,
@@ -261,22 +269,25 @@ impl Disturbed<'_> {
 
 #[test]
 fn apply_converges_after_any_interruption() {
-    let moments = selected_moments();
-    let count = HOSTS.min(moments.len());
-    let Some(hosts) = Hosts::for_case(count, &["cron"]) else { return };
-    eprintln!("moments (ENGINE_MOMENTS): {moments:?}");
-    let next = Mutex::new(moments.into_iter());
-    let disturb = |index: usize| {
-        let host = Disturbed::new(&hosts, index);
+    let fault_points = selected_fault_points();
+    let count = HOSTS.min(fault_points.len());
+    let Some(hosts) = Hosts::for_test(count, &["cron"]) else { return };
+    eprintln!("fault points (ENGINE_MOMENTS): {fault_points:?}");
+    let next = Mutex::new(fault_points.into_iter());
+    let interrupt_apply = |index: usize| {
+        let host = Fixture::new(&hosts, index);
         hosts.sh(index, PACKAGES);
         host.apply(&[]).expect(0);
         let undisturbed = host.state();
-        let moments = std::iter::from_fn(|| next.lock().unwrap().next());
-        moments.filter_map(|moment| host.goes_on(moment, &undisturbed)).collect::<Vec<_>>()
+        let fault_points = std::iter::from_fn(|| next.lock().unwrap().next());
+        fault_points
+            .filter_map(|fault_point| host.check_recovery(fault_point, &undisturbed))
+            .collect::<Vec<_>>()
     };
     let wrong: Vec<String> = std::thread::scope(|scope| {
-        let disturb = &disturb;
-        let all: Vec<_> = (0..count).map(|index| scope.spawn(move || disturb(index))).collect();
+        let interrupt_apply = &interrupt_apply;
+        let all: Vec<_> =
+            (0..count).map(|index| scope.spawn(move || interrupt_apply(index))).collect();
         all.into_iter().flat_map(|one| one.join().unwrap()).collect()
     });
     assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));

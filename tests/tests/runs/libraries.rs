@@ -1,7 +1,7 @@
 //! Python and Node.js libraries requested by loop items or consecutive tasks are installed one at a
 //! time, each with its own result.
 
-#![expect(clippy::unwrap_used, reason = "a case may panic")]
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use serde_json::{Value, json};
 use std::io::{Read, Write};
@@ -54,7 +54,7 @@ fn playbook_of_tasks(module: &str, args: &Value, report_path: &str) -> String {
 
 #[test]
 fn python_packages_are_installed_one_after_another() {
-    let Some(hosts) = Hosts::for_case(2, &["python3-venv"]) else { return };
+    let Some(hosts) = Hosts::for_test(2, &["python3-venv"]) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     let args =

@@ -31,13 +31,13 @@ const FRUIT: [&str; 14] = [
     "orange", "stone", "fig", "grape",
 ];
 
-/// Installs all packages, in a loop or with one task each. `singly` disables pipelining, so that
+/// Installs all packages, in a loop or with one task each. `sequential` disables pipelining, so that
 /// apt is asked about one package at a time.
-fn playbook(looped: bool, singly: bool) -> String {
+fn playbook(looped: bool, sequential: bool) -> String {
     let task = |name: &str, number: usize| {
         let mut task = json!({"apt": {"name": format!("fruit-{name}")}, "register": format!("result{number}"), "ignore_errors": true,
             "until": format!("result{number} is success"), "retries": 1, "delay": 0, "notify": format!("after {name}")});
-        if singly {
+        if sequential {
             task["throttle"] = json!(1);
         }
         task
@@ -69,16 +69,16 @@ fn playbook(looped: bool, singly: bool) -> String {
 
 #[test]
 fn package_tasks_that_are_sent_ahead_run_one_after_another() {
-    let Some(hosts) = Hosts::for_case(4, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(4, &[]) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     let mut left = Vec::new();
-    for (host, (looped, singly)) in
+    for (host, (looped, sequential)) in
         [(true, false), (true, true), (false, false), (false, true)].into_iter().enumerate()
     {
-        hosts.forget_debian(host);
+        hosts.remove_debian_sources(host);
         hosts.sh(host, REPOSITORY);
-        std::fs::write(folder.path().join("site.yaml"), playbook(looped, singly)).unwrap();
+        std::fs::write(folder.path().join("site.yaml"), playbook(looped, sequential)).unwrap();
         let apply = || {
             let limit = format!("node-{host}");
             Program::engine(
@@ -91,7 +91,7 @@ fn package_tasks_that_are_sent_ahead_run_one_after_another() {
         let first = apply().expect(0);
         assert!(
             first.err.contains("too sour"),
-            "the task that it belongs to tells why:\n{}",
+            "the package's own task reports the cause:\n{}",
             first.err
         );
         let runs: usize =
@@ -104,8 +104,8 @@ fn package_tasks_that_are_sent_ahead_run_one_after_another() {
         left.push(([reported, state, again], runs));
     }
     let [together, alone, tasks_together, tasks_alone] = &left[..] else { panic!("four hosts") };
-    assert_eq!(together.0, alone.0, "by a loop");
-    assert_eq!(tasks_together.0, tasks_alone.0, "by tasks");
+    assert_eq!(together.0, alone.0, "with a loop");
+    assert_eq!(tasks_together.0, tasks_alone.0, "with separate tasks");
     assert_eq!(
         together.0[0].lines().filter(|line| *line == "True").count(),
         FRUIT.len() - 1,
@@ -143,18 +143,18 @@ fn packages_by_task(plan: &str, host: &str) -> Vec<String> {
 
 #[test]
 fn a_plan_resolves_upgrades_removals_and_unknown_packages_together() {
-    let Some(hosts) = Hosts::for_case(2, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(2, &[]) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     let names =
         ["x-old", "x-part", "x-new", "x-a", "x-watch", "x-b", "x-c", "x-sundial", "x-d", "x-none"];
-    let [together, alone] = [false, true].map(|singly| {
-        let (host, limit) = (usize::from(singly), format!("node-{}", usize::from(singly)));
-        hosts.forget_debian(host);
+    let [together, alone] = [false, true].map(|sequential| {
+        let (host, limit) = (usize::from(sequential), format!("node-{}", usize::from(sequential)));
+        hosts.remove_debian_sources(host);
         hosts.sh(host, OUTDATED_PACKAGES);
         count_runs(&hosts, host, "apt-get");
         let engine = |words: &[&str], names: &[&str]| {
-            std::fs::write(folder.path().join("site.yaml"), tasks_for("apt", names, singly))
+            std::fs::write(folder.path().join("site.yaml"), tasks_for("apt", names, sequential))
                 .unwrap();
             let words = words.iter().copied().chain(["-i", "hosts.yaml", "--limit", &limit]);
             Program::engine(words, folder.path(), folder.path()).run().expect(0).out
@@ -189,10 +189,10 @@ fn a_plan_resolves_upgrades_removals_and_unknown_packages_together() {
 
 #[test]
 fn a_saved_plan_installs_what_was_reviewed_and_nothing_else() {
-    let Some(hosts) = Hosts::for_case(1, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
-    hosts.forget_debian(0);
+    hosts.remove_debian_sources(0);
     hosts.sh(0, OUTDATED_PACKAGES);
     let engine =
         |words: &[&str]| Program::engine(words.iter().copied(), folder.path(), folder.path()).run();
@@ -245,12 +245,12 @@ apt-get -qq -o Dir::Etc::sourcelist=sources.list.d/own.list -o Dir::Etc::sourcep
 
 #[test]
 fn a_pin_that_one_task_installs_applies_to_the_next() {
-    let Some(hosts) = Hosts::for_case(1, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     std::fs::write(folder.path().join("site.yaml"), tasks_for("apt", &["x-base", "x-tool"], false))
         .unwrap();
-    hosts.forget_debian(0);
+    hosts.remove_debian_sources(0);
     hosts.sh(0, PINNED);
     Program::engine(["apply", "--yes", "-i", "hosts.yaml"], folder.path(), folder.path())
         .run()
@@ -260,10 +260,10 @@ fn a_pin_that_one_task_installs_applies_to_the_next() {
 
 #[test]
 fn apt_installs_even_if_its_hook_fails() {
-    let Some(hosts) = Hosts::for_case(1, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
-    hosts.forget_debian(0);
+    hosts.remove_debian_sources(0);
     hosts.sh(0, OUTDATED_PACKAGES);
     let apply = |names: &[&str]| {
         std::fs::write(folder.path().join("site.yaml"), tasks_for("apt", names, false)).unwrap();
@@ -299,7 +299,7 @@ apt-get -qq -o Dir::Etc::sourcelist=sources.list.d/own.list -o Dir::Etc::sourcep
 
 #[test]
 fn host_with_a_package_provides_its_file_list_to_a_new_host() {
-    let Some(hosts) = Hosts::for_case(2, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(2, &[]) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     (0..2).for_each(|host| drop(hosts.sh(host, UNNAMED_REPOSITORY)));
@@ -327,7 +327,7 @@ fn host_with_a_package_provides_its_file_list_to_a_new_host() {
             .map(|change| change["name"].clone())
             .collect::<Vec<_>>()
     };
-    assert_eq!(may_come(), ["/etc/elsewhere/settings", "/srv/own"], "nobody knows the package");
+    assert_eq!(may_come(), ["/etc/elsewhere/settings", "/srv/own"], "the package is unknown");
     hosts.sh(0, "apt-get -qq -y install tool >/dev/null");
     assert_eq!(may_come(), ["/etc/elsewhere/settings"]);
 }
@@ -346,13 +346,13 @@ printf '[own]\nname=own\nbaseurl=file:///srv/rpms\ngpgcheck=0\n' >/etc/yum.repos
 
 #[test]
 fn dnf_tasks_that_are_sent_ahead_run_one_after_another() {
-    let Some(hosts) = Hosts::for_case(2, &RPM) else { return };
+    let Some(hosts) = Hosts::for_test(2, &RPM) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
-    let playbook = |singly: bool| {
+    let playbook = |sequential: bool| {
         let task = |name: &str| {
             let mut task = json!({"dnf": {"name": name, "disable_gpg_check": true}, "register": name, "ignore_errors": true});
-            if singly {
+            if sequential {
                 task["throttle"] = json!(1);
             }
             task
@@ -365,10 +365,10 @@ fn dnf_tasks_that_are_sent_ahead_run_one_after_another() {
         tasks.push(json!({"copy": {"dest": "/srv/told", "content": reported}}));
         json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}]).to_string()
     };
-    let seen = [false, true].map(|singly| {
-        let host = usize::from(singly);
+    let seen = [false, true].map(|sequential| {
+        let host = usize::from(sequential);
         hosts.sh(host, RPMS);
-        std::fs::write(folder.path().join("site.yaml"), playbook(singly)).unwrap();
+        std::fs::write(folder.path().join("site.yaml"), playbook(sequential)).unwrap();
         let limit = format!("node-{host}");
         let args = ["apply", "--yes", "-i", "hosts.yaml", "site.yaml", "--limit", &limit];
         Program::engine(args, folder.path(), folder.path()).run().expect(0);
@@ -410,11 +410,11 @@ fn runs(hosts: &Hosts, host: usize, pattern: &str) -> usize {
 }
 
 /// Builds a playbook with one task per package and a final task that records their results.
-/// `singly` disables pipelining.
-fn tasks_for(module: &str, names: &[&str], singly: bool) -> String {
+/// `sequential` disables pipelining.
+fn tasks_for(module: &str, names: &[&str], sequential: bool) -> String {
     let task = |(number, name): (usize, &&str)| {
         let mut task = json!({module: {"name": name}, "register": format!("result{number}"), "ignore_errors": true});
-        if singly {
+        if sequential {
             task["throttle"] = json!(1);
         }
         task
@@ -431,13 +431,14 @@ fn tasks_for(module: &str, names: &[&str], singly: bool) -> String {
 
 #[test]
 fn plan_resolves_all_dnf_packages_once_and_attributes_them_to_tasks() {
-    let Some(hosts) = Hosts::for_case(1, &RPM) else { return };
+    let Some(hosts) = Hosts::for_test(1, &RPM) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     hosts.sh(0, &format!("{RPMS}{MORE_RPMS}"));
     count_runs(&hosts, 0, "dnf");
-    let plan = |names: &[&str], singly: bool| {
-        std::fs::write(folder.path().join("site.yaml"), tasks_for("dnf", names, singly)).unwrap();
+    let plan = |names: &[&str], sequential: bool| {
+        std::fs::write(folder.path().join("site.yaml"), tasks_for("dnf", names, sequential))
+            .unwrap();
         let plan = Program::engine(
             ["plan", "-i", "hosts.yaml", "--format", "json"],
             folder.path(),
@@ -457,7 +458,7 @@ fn plan_resolves_all_dnf_packages_once_and_attributes_them_to_tasks() {
     assert_eq!(together, alone);
     assert_eq!(together[..4], ["lib news web", "chat", "runner site", "docs wiki"]);
     assert!(few * 3 < many * 2, "{few} runs of dnf in place of {many}");
-    assert_eq!(plan(&tools, false).1, 2, "one for what comes, one for what that needs");
+    assert_eq!(plan(&tools, false).1, 2, "one for the packages, one for their dependencies");
     assert_eq!(
         plan(&["tool1", "game", "tool2"], false).0[..3],
         ["lib tool1", "game game-levels", "tool2"]
@@ -479,21 +480,21 @@ printf '[options]\nArchitecture = auto\nSigLevel = Never\n[own]\nServer = file:/
 
 /// Installs the same packages on two hosts, with and without pipelining, and asserts that task
 /// results and host state match.
-fn install_ahead_and_singly(
+fn compare_pipelined_and_sequential(
     manager: &str,
     packages: &[&str],
     setup: &str,
     (installs, listing): (&str, &str),
 ) {
-    let Some(hosts) = Hosts::for_case(2, packages) else { return };
+    let Some(hosts) = Hosts::for_test(2, packages) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
-    let [together, alone] = [false, true].map(|singly| {
-        let host = usize::from(singly);
+    let [together, alone] = [false, true].map(|sequential| {
+        let host = usize::from(sequential);
         hosts.sh(host, setup);
         count_runs(&hosts, host, manager);
         [&["web", "lib", "shop"][..], &["blog", "nowhere", "mail", "web"]].map(|names| {
-            std::fs::write(folder.path().join("site.yaml"), tasks_for(manager, names, singly))
+            std::fs::write(folder.path().join("site.yaml"), tasks_for(manager, names, sequential))
                 .unwrap();
             let limit = format!("node-{host}");
             Program::engine(
@@ -518,7 +519,7 @@ fn install_ahead_and_singly(
 
 #[test]
 fn zypper_tasks_that_are_sent_ahead_run_one_after_another() {
-    install_ahead_and_singly(
+    compare_pipelined_and_sequential(
         "zypper",
         &RPM,
         &format!("{RPMS}{FOR_ZYPPER}"),
@@ -529,7 +530,7 @@ fn zypper_tasks_that_are_sent_ahead_run_one_after_another() {
 #[test]
 fn pacman_tasks_that_are_sent_ahead_run_one_after_another() {
     let listing = "pacman -Q; echo for their own sake; pacman -Qe";
-    install_ahead_and_singly(
+    compare_pipelined_and_sequential(
         "pacman",
         &["pacman-package-manager", "makepkg", "libarchive-tools"],
         FOR_PACMAN,

@@ -153,7 +153,7 @@ impl Team<'_> {
 
     /// Plans, applies the plan, and asserts that nothing is left to do.
     #[track_caller]
-    fn day(&mut self, reported: &[&str]) -> Run {
+    fn plan_and_apply(&mut self, reported: &[&str]) -> Run {
         let plan = self.plan(&[]).expect(0);
         assert_output_contains(&plan, reported);
         self.apply(&[]).expect(0);
@@ -163,7 +163,7 @@ impl Team<'_> {
     }
 
     /// Runs any other command in its own clone.
-    fn look(&mut self, args: &[&str]) -> Run {
+    fn run_in_clone(&mut self, args: &[&str]) -> Run {
         let clone = self.clone();
         self.engine(&clone, &[args, &["-i", "hosts.yaml", "--timeout", "4"]].concat())
     }
@@ -178,7 +178,7 @@ impl Team<'_> {
 fn assert_output_contains(run: &Run, words: &[&str]) {
     let output = format!("{}{}", run.out, run.err);
     for words in words {
-        assert!(output.contains(words), "`{words}` is not said:\n{output}");
+        assert!(output.contains(words), "the output lacks `{words}`:\n{output}");
     }
 }
 
@@ -186,7 +186,7 @@ fn assert_output_contains(run: &Run, words: &[&str]) {
 fn assert_output_lacks(run: &Run, words: &str) {
     assert!(
         !run.out.contains(words) && !run.err.contains(words),
-        "`{words}` is said:\n{}{}",
+        "the output contains `{words}`:\n{}{}",
         run.out,
         run.err
     );
@@ -194,11 +194,15 @@ fn assert_output_lacks(run: &Run, words: &str) {
 
 #[test]
 fn seventeen_days_of_a_small_team() {
-    let Some(hosts) = Hosts::for_case(3, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(3, &[]) else { return };
     let mut team = Team::new(&hosts);
 
     // Day 1: everything is new.
-    team.day(&["+ file /srv/motd", "+ file /srv/site-d", "Plan: 3 hosts, 17 to create, 3 to run."]);
+    team.plan_and_apply(&[
+        "+ file /srv/motd",
+        "+ file /srv/site-d",
+        "Plan: 3 hosts, 17 to create, 3 to run.",
+    ]);
     assert_eq!(
         team.on_each("ls /srv | tr '\\n' ' '")[1],
         "motd page reloaded settings site-b site-c site-d "
@@ -218,7 +222,7 @@ fn seventeen_days_of_a_small_team() {
     team.commit("site.yaml", SITE);
     team.sites_of_db = "[d, c, a]";
     team.name_hosts(team.names);
-    team.day(&["+ file /srv/site-d", "1 to create"]);
+    team.plan_and_apply(&["+ file /srv/site-d", "1 to create"]);
 
     // Day 4: in a serial rollout, one server was edited by hand after the review.
     team.commit("group_vars/all.yaml", "motd: \"new\\nsecond line\"\nport: 80\n");
@@ -233,7 +237,7 @@ fn seventeen_days_of_a_small_team() {
         team.on_each("tail -n 1 /srv/motd /srv/page | grep -c 'second line'; true"),
         ["0\n", "2\n", "2\n"]
     );
-    team.day(&["-back up before Friday"]);
+    team.plan_and_apply(&["-back up before Friday"]);
 
     // Day 5: a server is down during the plan.
     team.commit("group_vars/all.yaml", "motd: fifth\nport: 81\n");
@@ -245,7 +249,7 @@ fn seventeen_days_of_a_small_team() {
         &["db-1 could not be reached when the plan was made; nothing is changed there"],
     );
     assert_eq!(team.on_each("tail -n 1 /srv/reloaded"), ["81\n", "81\n", "80\n"]);
-    team.day(&["+port: 81"]);
+    team.plan_and_apply(&["+port: 81"]);
 
     // Day 6: another server goes down between the two jobs.
     team.commit("group_vars/all.yaml", "motd: sixth\nport: 81\n");
@@ -258,11 +262,11 @@ fn seventeen_days_of_a_small_team() {
     assert!(began.elapsed() < Duration::from_secs(30), "{:?}", began.elapsed());
     hosts.plug(1).unwrap();
     assert_eq!(team.on_each("cat /srv/motd"), ["sixth\n", "fifth\n", "sixth\n"]);
-    team.day(&["no changes: web-1, db-1"]);
+    team.plan_and_apply(&["no changes: web-1, db-1"]);
 
     // Day 7: a harmful commit is reverted.
     team.add("    - {name: Job that does harm, copy: {dest: /srv/job, content: \"x\\n\"}}\n");
-    team.day(&["+ file /srv/job"]);
+    team.plan_and_apply(&["+ file /srv/job"]);
     team.commit("site.yaml", SITE);
     let reverted = team.plan(&[]).expect(0);
     assert_output_contains(
@@ -282,7 +286,7 @@ fn seventeen_days_of_a_small_team() {
 
     // Day 8: many resources are removed from the playbook at once.
     team.add("    - {name: Pages, copy: {dest: \"/srv/page-{{ item }}\", content: x}, loop: [1, 2, 3, 4, 5, 6]}\n");
-    team.day(&["18 to create"]);
+    team.plan_and_apply(&["18 to create"]);
     team.commit("site.yaml", SITE);
     assert_output_contains(
         &team.plan(&["--prune"]).expect(3),
@@ -321,35 +325,35 @@ fn seventeen_days_of_a_small_team() {
         &["`group_vars/all.yaml` has changed since"],
     );
     assert_eq!(team.on_each("cat /srv/motd"), ["sixth\n"; 3]);
-    team.day(&["+not reviewed"]);
+    team.plan_and_apply(&["+not reviewed"]);
 
     // Day 11: a server is renamed, and one of its resources is removed from the playbook at the
     // same time.
     team.add("    - {name: Rights, copy: {dest: /srv/rights, content: x}}\n");
-    team.day(&["3 to create"]);
+    team.plan_and_apply(&["3 to create"]);
     team.commit("site.yaml", SITE);
     team.name_hosts(["web-1", "web-2", "data-1"]);
     hosts.sh(2, "echo by hand >>/srv/settings");
-    let drift = team.look(&["drift"]).expect(2);
+    let drift = team.run_in_clone(&["drift"]).expect(2);
     assert_output_contains(&drift, &["data-1 was known as db-1 until", "\"by hand\""]);
     let plan = team.plan(&["--prune"]).expect(0);
     assert_output_contains(&plan, &["data-1 was known as db-1 until", "3 to remove"]);
     team.apply(&[]).expect(0);
     assert_eq!(team.on_each("ls /srv/rights 2>/dev/null; true"), [""; 3]);
-    assert_output_contains(&team.look(&["drift"]).expect(0), &["Drift: none on 3 hosts."]);
+    assert_output_contains(&team.run_in_clone(&["drift"]).expect(0), &["Drift: none on 3 hosts."]);
 
     // Day 12: a server is reinstalled overnight.
     hosts.replace(1).unwrap();
     assert_output_contains(
-        &team.look(&["drift"]).expect(0),
+        &team.run_in_clone(&["drift"]).expect(0),
         &["no recorded state for web-2", "Drift: none on 2 hosts. Not known for 1 host."],
     );
-    team.day(&["+ file /srv/motd", "no changes: web-1, data-1"]);
+    team.plan_and_apply(&["+ file /srv/motd", "no changes: web-1, data-1"]);
 
     // Day 13: a secret was changed by hand. The change is reported, but not the value.
     team.add("    - {name: Key, copy: {dest: /srv/key, content: \"{{ key }}\\nend\\n\", mode: '0600'}, no_log: true}\n");
     team.commit("group_vars/all.yaml", "motd: not reviewed\nport: 81\nkey: canary-1\n");
-    team.day(&["3 to create"]);
+    team.plan_and_apply(&["3 to create"]);
     team.commit("group_vars/all.yaml", "motd: not reviewed\nport: 81\nkey: canary-2\n");
     team.plan(&[]).expect(0);
     hosts.sh(0, "echo canary-3 >/srv/key");
@@ -357,7 +361,7 @@ fn seventeen_days_of_a_small_team() {
     assert_output_contains(&refused, &["web-1 no longer matches the plan", "/srv/key"]);
     assert_output_lacks(&refused, "canary");
     assert_eq!(team.on_each("head -n 1 /srv/key"), ["canary-3\n", "canary-2\n", "canary-2\n"]);
-    team.day(&["(sensitive)"]);
+    team.plan_and_apply(&["(sensitive)"]);
 
     // Day 14: a task fails halfway, and the job is rerun with `--resume`.
     team.commit("group_vars/all.yaml", "motd: not reviewed\nport: 81\n");
@@ -375,7 +379,7 @@ fn seventeen_days_of_a_small_team() {
     team.commit("site.yaml", SITE);
     let list = team.folder.path().join("cloud");
     let script = format!("#!/bin/sh\nexec cat {}\n", list.display());
-    let say = |team: &Team<'_>, count: usize| {
+    let write_dynamic_inventory = |team: &Team<'_>, count: usize| {
         let args = format!("-o UserKnownHostsFile={}", hosts.known_hosts().display());
         let all = team.names.iter().enumerate().take(count).map(|(index, name)| {
             let host = serde_json::json!({
@@ -395,32 +399,32 @@ fn seventeen_days_of_a_small_team() {
     let written = team.files["hosts.yaml"].clone();
     team.commit("hosts.yaml", script);
     team.commit("group_vars/all.yaml", "motd: fifteenth\nport: 81\n");
-    say(&team, 2);
+    write_dynamic_inventory(&team, 2);
     assert_output_contains(&team.plan(&[]).expect(0), &["Plan: 2 hosts"]);
-    say(&team, 3);
+    write_dynamic_inventory(&team, 3);
     assert_output_contains(
         &team.apply(&[]).expect(5),
         &["data-1 was not in the inventory when the plan was made"],
     );
     assert_eq!(team.on_each("cat /srv/motd"), ["fifteenth\n", "fifteenth\n", "not reviewed\n"]);
     team.plan(&[]).expect(0);
-    say(&team, 2);
+    write_dynamic_inventory(&team, 2);
     assert_output_contains(&team.apply(&[]).expect(5), &["data-1 is no longer in the inventory"]);
     team.commit("hosts.yaml", written);
-    team.day(&["+fifteenth"]);
+    team.plan_and_apply(&["+fifteenth"]);
 
     // Day 16: the daily drift check finds a change.
-    assert_output_contains(&team.look(&["drift"]).expect(0), &["Drift: none on 3 hosts."]);
+    assert_output_contains(&team.run_in_clone(&["drift"]).expect(0), &["Drift: none on 3 hosts."]);
     hosts.sh(1, "rm /srv/page");
     assert_output_contains(
-        &team.look(&["drift"]).expect(2),
+        &team.run_in_clone(&["drift"]).expect(2),
         &["+ file /srv/page", "Drift: 1 resource on 1 of 3 hosts."],
     );
-    team.day(&["+ file /srv/page"]);
+    team.plan_and_apply(&["+ file /srv/page"]);
 
     // Day 17: the history shows a single project, whatever the clones were named.
     let history: serde_json::Value =
-        serde_json::from_str(&team.look(&["history", "--json"]).expect(0).out).unwrap();
+        serde_json::from_str(&team.run_in_clone(&["history", "--json"]).expect(0).out).unwrap();
     let of = |host: &str| {
         history[host]
             .as_array()

@@ -51,7 +51,7 @@ const FRESH: &str = r#"
 
 #[test]
 fn a_plan_of_a_fresh_host_shows_what_it_can_and_does_not_fail() {
-    let Some(hosts) = Hosts::for_case(1, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
     let folder = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
     write("hosts.yaml", &hosts.inventory("ubuntu"));
@@ -118,7 +118,7 @@ const SERVICE: &str = r#"
 
 #[test]
 fn undeclared_service_is_removed() {
-    let Some(hosts) = Hosts::for_case(2, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(2, &[]) else { return };
     let folder = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
     write("hosts.yaml", &hosts.inventory("ubuntu"));
@@ -189,7 +189,7 @@ const ACCOUNTS: &str = r#"
 
 #[test]
 fn a_plan_derives_new_accounts_from_the_settings_of_the_host() {
-    let Some(hosts) = Hosts::for_case(1, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     std::fs::write(directory.path().join("site.yaml"), ACCOUNTS).unwrap();
@@ -208,7 +208,7 @@ fn a_plan_derives_new_accounts_from_the_settings_of_the_host() {
 
 #[test]
 fn a_plan_without_become_fails_as_its_apply_would() {
-    let Some(hosts) = Hosts::for_case(1, &["cron"]) else { return };
+    let Some(hosts) = Hosts::for_test(1, &["cron"]) else { return };
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("ubuntu")).unwrap();
     for task in [
@@ -263,8 +263,8 @@ const AFTER_UNCERTAIN_TASKS: &str = r#"
 
 #[test]
 fn a_saved_plan_applies_after_tasks_with_uncertain_effects() {
-    let Some(hosts) = Hosts::for_case(1, &[]) else { return };
-    hosts.forget_debian(0);
+    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
+    hosts.remove_debian_sources(0);
     hosts.sh(0, PAM_PACKAGE_AND_SERVICE);
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();

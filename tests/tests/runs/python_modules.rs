@@ -31,7 +31,7 @@ const PLAYBOOK: &str = "
 
 #[test]
 fn each_user_has_an_interpreter_that_ends_with_the_run() {
-    let Some(hosts) = Hosts::for_case(1, &["python3-venv"]) else { return };
+    let Some(hosts) = Hosts::for_test(1, &["python3-venv"]) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::create_dir(folder.path().join("library")).unwrap();
     for (name, text) in [

@@ -1,7 +1,7 @@
 //! Applies on real hosts that are interrupted and resumed give the same result as an undisturbed
 //! apply.
 
-#![expect(clippy::unwrap_used, reason = "a case may panic")]
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::process::Stdio;
 use std::time::{Duration, Instant};
@@ -54,14 +54,14 @@ fn folder(inventory: &str, playbook: &str) -> tempfile::TempDir {
 fn wait(what: &str, done: impl Fn() -> bool) {
     let began = Instant::now();
     while !done() {
-        assert!(began.elapsed() < Duration::from_secs(90), "never: {what}");
+        assert!(began.elapsed() < Duration::from_secs(90), "timed out waiting for: {what}");
         std::thread::sleep(Duration::from_millis(200));
     }
 }
 
 #[test]
 fn reboots_and_lost_connections_leave_no_trace() {
-    let Some(hosts) = Hosts::for_case(4, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(4, &[]) else { return };
     let keepalive = "ansible_ssh_common_args: -o ServerAliveInterval=2 -o ServerAliveCountMax=2";
     let folder =
         folder(&hosts.inventory("ubuntu").replace("ansible_ssh_common_args:", keepalive), SITE);
@@ -111,7 +111,7 @@ fn reboots_and_lost_connections_leave_no_trace() {
         "srv/id",
         "srv/app/conf",
     ];
-    let undisturbed = (hosts.sh(3, STATUS_SCRIPT), State::of(&hosts, 3, &own).lasting());
+    let undisturbed = (hosts.sh(3, STATUS_SCRIPT), State::of(&hosts, 3, &own).without_timestamps());
     assert!(
         undisturbed.0.starts_with("once\nlong\nafter\nreloaded\nactive\n"),
         "{}",
@@ -119,7 +119,7 @@ fn reboots_and_lost_connections_leave_no_trace() {
     );
     for index in 0..3 {
         assert_eq!(hosts.sh(index, STATUS_SCRIPT), undisturbed.0, "node-{index}");
-        let state = State::of(&hosts, index, &own).lasting();
+        let state = State::of(&hosts, index, &own).without_timestamps();
         assert_eq!(undisturbed.1.difference(&state), Vec::<String>::new(), "node-{index}");
     }
 }
@@ -137,7 +137,7 @@ const SLOW: &str = r#"
 
 #[test]
 fn live_run_is_not_resumed() {
-    let Some(hosts) = Hosts::for_case(1, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
     let folder = folder(&hosts.inventory("ubuntu"), SLOW);
     let apply = |more: &[&str]| {
         let args = ["apply", "--yes", "-i", "hosts.yaml"].iter().chain(more);
@@ -171,7 +171,7 @@ const SECRET: &str = r#"
 
 #[test]
 fn a_machine_with_the_same_key_repeats_no_command_with_secrets() {
-    let Some(hosts) = Hosts::for_case(1, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
     let folder = folder(&hosts.inventory("root"), SECRET);
     // Separate state directories simulate two controllers.
     let apply = |machine: &str| {

@@ -45,7 +45,7 @@ fn the_conftest_example_prints_what_the_manual_shows() {
 
 #[test]
 fn protected_accounts_and_packages_are_not_removed_indirectly() {
-    let Some(hosts) = Hosts::for_case(1, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
     let folder = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
     write("hosts.yaml", &hosts.inventory("ubuntu"));

@@ -14,7 +14,7 @@ const PLAYBOOK: &str = "
 
 #[test]
 fn a_snapshot_has_unit_aliases_and_versions() {
-    let Some(hosts) = Hosts::for_case(1, &[]) else { return };
+    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("ubuntu")).unwrap();
     std::fs::write(folder.path().join("site.yaml"), PLAYBOOK).unwrap();

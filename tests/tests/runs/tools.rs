@@ -29,7 +29,7 @@ fn tools() -> Option<PathBuf> {
             .status()
             .unwrap();
         if !installed.success() {
-            eprintln!("not run: {} cannot be had from PyPI", TOOLS.join(" "));
+            eprintln!("not run: {} cannot be downloaded from PyPI", TOOLS.join(" "));
             return None;
         }
         std::fs::write(ready, "").unwrap();
@@ -38,14 +38,15 @@ fn tools() -> Option<PathBuf> {
 }
 
 /// Creates a directory with these files, and with `engine` linked under Ansible's command names.
-fn desk(files: &[(&str, &str)]) -> tempfile::TempDir {
-    let desk = tempfile::tempdir().unwrap();
+fn workspace(files: &[(&str, &str)]) -> tempfile::TempDir {
+    let workspace = tempfile::tempdir().unwrap();
     for (name, text) in files {
-        let path = desk.path().join(name);
+        let path = workspace.path().join(name);
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
-        std::fs::write(path, text.replace("DESK", &desk.path().display().to_string())).unwrap();
+        std::fs::write(path, text.replace("DESK", &workspace.path().display().to_string()))
+            .unwrap();
     }
-    std::fs::create_dir(desk.path().join("bin")).unwrap();
+    std::fs::create_dir(workspace.path().join("bin")).unwrap();
     for name in [
         "ansible",
         "ansible-config",
@@ -54,20 +55,20 @@ fn desk(files: &[(&str, &str)]) -> tempfile::TempDir {
         "ansible-playbook",
         "ansible-vault",
     ] {
-        symlink(program::built("engine"), desk.path().join("bin").join(name)).unwrap();
+        symlink(program::built("engine"), workspace.path().join("bin").join(name)).unwrap();
     }
-    desk
+    workspace
 }
 
 /// Runs a tool with `engine` first on `PATH`.
-fn run(tools: &Path, desk: &Path, folder: &str, tool: &str, args: &[&str]) -> tests::Run {
+fn run(tools: &Path, workspace: &Path, folder: &str, tool: &str, args: &[&str]) -> tests::Run {
     let path = format!(
         "{}:{}:{}",
-        desk.join("bin").display(),
+        workspace.join("bin").display(),
         tools.display(),
         std::env::var("PATH").unwrap()
     );
-    Program::new(tools.join(tool), args, desk, &desk.join(folder))
+    Program::new(tools.join(tool), args, workspace, &workspace.join(folder))
         .with("PATH", path)
         .with("PYTHONWARNINGS", "ignore")
         .run()
@@ -79,7 +80,7 @@ fn molecule_tests_a_role() {
         return;
     }
     let Some(tools) = tools() else { return };
-    let desk = desk(&[
+    let workspace = workspace(&[
         (
             "roles/shop/tasks/main.yml",
             "- copy: {dest: DESK/made, content: \"hello\\n\", mode: \"0644\"}\n",
@@ -98,7 +99,7 @@ fn molecule_tests_a_role() {
             "- hosts: all\n  gather_facts: false\n  tasks: [{command: cat DESK/made, register: made}, {assert: {that: made.stdout == 'hello'}}]\n",
         ),
     ]);
-    let tested = run(&tools, desk.path(), "roles/shop", "molecule", &["test"]).expect(0);
+    let tested = run(&tools, workspace.path(), "roles/shop", "molecule", &["test"]).expect(0);
     for step in ["converge", "idempotence", "verify"] {
         assert!(
             tested.err.contains(step) || tested.out.contains(step),
@@ -107,7 +108,7 @@ fn molecule_tests_a_role() {
             tested.err
         );
     }
-    assert_eq!(std::fs::read_to_string(desk.path().join("made")).unwrap(), "hello\n");
+    assert_eq!(std::fs::read_to_string(workspace.path().join("made")).unwrap(), "hello\n");
 }
 
 #[test]
@@ -117,14 +118,20 @@ fn ansible_runner_receives_every_event() {
     }
     let Some(tools) = tools() else { return };
     let site = "- hosts: all\n  gather_facts: false\n  tasks: [{command: 'true'}, {command: 'false', ignore_errors: true}]\n";
-    let desk = desk(&[
+    let workspace = workspace(&[
         ("job/inventory/hosts", "here ansible_connection=local\n"),
         ("job/project/site.yml", site),
     ]);
-    run(&tools, desk.path(), ".", "ansible-runner", &["run", "job", "-p", "site.yml", "-i", "one"])
-        .expect(0);
+    run(
+        &tools,
+        workspace.path(),
+        ".",
+        "ansible-runner",
+        &["run", "job", "-p", "site.yml", "-i", "one"],
+    )
+    .expect(0);
     let mut events: Vec<(u32, String)> =
-        std::fs::read_dir(desk.path().join("job/artifacts/one/job_events"))
+        std::fs::read_dir(workspace.path().join("job/artifacts/one/job_events"))
             .unwrap()
             .map(|entry| {
                 let event: serde_json::Value =
@@ -155,9 +162,11 @@ fn testinfra_inspects_hosts() {
     let Some(tools) = tools() else { return };
     let test = "def test_host(host):\n    assert host.file('/etc/passwd').exists\n    assert host.ansible('command', 'echo hi', check=False)['stdout'] == 'hi'\n    \
                 assert host.ansible.get_variables()['colour'] == 'red'\n    assert host.ansible('setup')['ansible_facts']['ansible_system'] == 'Linux'\n";
-    let desk =
-        desk(&[("hosts", "here ansible_connection=local colour=red\n"), ("test_host.py", test)]);
+    let workspace = workspace(&[
+        ("hosts", "here ansible_connection=local colour=red\n"),
+        ("test_host.py", test),
+    ]);
     let args = ["-q", "--hosts=ansible://all", "--ansible-inventory=hosts", "test_host.py"];
-    let tested = run(&tools, desk.path(), ".", "pytest", &args).expect(0);
+    let tested = run(&tools, workspace.path(), ".", "pytest", &args).expect(0);
     assert!(tested.out.contains("1 passed"), "{}", tested.out);
 }

@@ -62,7 +62,7 @@ true
 
 #[test]
 fn services_accounts_and_system_settings_are_restored() {
-    let Some(hosts) = Hosts::for_case(1, &["iptables"]) else { return };
+    let Some(hosts) = Hosts::for_test(1, &["iptables"]) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("ubuntu")).unwrap();
     std::fs::write(folder.path().join("site.yaml"), SITE).unwrap();

@@ -30,16 +30,16 @@ pub(super) fn measure(hosts: usize, tasks: usize) -> Result<Vec<Row>, Failure> {
     fleet::listen(&directory.join("fleet"))?;
     let (plan_seconds, plan_memory) = scale::plan(&engine, directory)?;
     let size = format!("{tasks} tasks on {hosts} hosts");
-    let plan = Row::new(format!("plan, {size}")).figure("time", plan_seconds, "s", None).figure(
+    let plan = Row::new(format!("plan, {size}")).metric("time", plan_seconds, "s", None).metric(
         "memory",
         plan_memory / 1024.0,
         "MiB",
         None,
     );
     let diff = Row::new(format!("diff, {size}"))
-        .figure("time", seconds, "s", None)
-        .figure("memory", memory / 1024.0, "MiB", Some(MAX_MEBIBYTES))
-        .figure("of a plan", seconds / plan_seconds, "x", Some(MAX_PLANS));
+        .metric("time", seconds, "s", None)
+        .metric("memory", memory / 1024.0, "MiB", Some(MAX_MEBIBYTES))
+        .metric("vs plan", seconds / plan_seconds, "x", Some(MAX_PLANS));
     Ok(vec![plan, diff])
 }
 

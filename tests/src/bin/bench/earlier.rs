@@ -4,7 +4,7 @@
 
 use crate::connections::scale;
 use crate::fleet;
-use crate::report::{Row, median, note};
+use crate::report::{Row, log_duration, median};
 use crate::usual::{self, Contender};
 use ::tests::program::built;
 use ::tests::{Failure, Hosts, inventories};
@@ -24,25 +24,25 @@ pub(super) fn measure(earlier: &Path, rounds: usize) -> Result<Vec<Row>, Failure
     let earlier =
         earlier.canonicalize().map_err(|error| format!("{}: {error}", earlier.display()))?;
     let programs = [earlier, built("engine")];
-    let mut rows = applies(&programs, rounds)?;
-    rows.push(plans(&programs, rounds)?);
+    let mut rows = measure_applies(&programs, rounds)?;
+    rows.push(measure_plans(&programs, rounds)?);
     Ok(rows)
 }
 
-fn applies(programs: &[PathBuf; 2], rounds: usize) -> Result<Vec<Row>, Failure> {
+fn measure_applies(programs: &[PathBuf; 2], rounds: usize) -> Result<Vec<Row>, Failure> {
     let hosts = Hosts::start_with(HOSTS, &usual::PYTHON)?;
     // Separate home directories give each build its own connections.
     let homes = NAMES.map(|name| hosts.folder().join(name));
     homes.iter().try_for_each(std::fs::create_dir_all)?;
-    let ways = programs.each_ref().map(|program| usual::engines(&hosts, program));
+    let variants = programs.each_ref().map(|program| usual::engines(&hosts, program));
     let (kept, reconnecting) = (
-        ways.each_ref().map(|[kept, _]| kept),
-        ways.each_ref().map(|[_, reconnecting]| reconnecting),
+        variants.each_ref().map(|[kept, _]| kept),
+        variants.each_ref().map(|[_, reconnecting]| reconnecting),
     );
     let apply = |contenders: [&Contender; 2], which: usize, again: bool| {
         std::thread::sleep(PAUSE);
         usual::time(contenders[which], &hosts, &homes[which], again)
-            .map(|cost| [cost.seconds, cost.worked])
+            .map(|cost| [cost.seconds, cost.cpu_seconds])
     };
     let first = pairs("first apply", rounds * 2, |which| {
         hosts.reset()?;
@@ -50,13 +50,13 @@ fn applies(programs: &[PathBuf; 2], rounds: usize) -> Result<Vec<Row>, Failure> 
     })?;
     // Install both builds' agents on the hosts.
     (0..2).try_for_each(|which| apply(kept, which, true).map(drop))?;
-    let again = pairs("again", rounds * 30, |which| apply(kept, which, true))?;
+    let again = pairs("rerun", rounds * 30, |which| apply(kept, which, true))?;
     let connecting =
-        pairs("again, connecting anew", rounds * 10, |which| apply(reconnecting, which, true))?;
-    Ok([first, again, connecting].map(|pairs| pairs.row("work")).into())
+        pairs("rerun, reconnecting", rounds * 10, |which| apply(reconnecting, which, true))?;
+    Ok([first, again, connecting].map(|pairs| pairs.row("CPU")).into())
 }
 
-fn plans(programs: &[PathBuf; 2], rounds: usize) -> Result<Row, Failure> {
+fn measure_plans(programs: &[PathBuf; 2], rounds: usize) -> Result<Row, Failure> {
     let folder = tempfile::tempdir()?;
     scale::playbook(folder.path())?;
     inventories::write(folder.path(), FLEET)?;
@@ -69,7 +69,7 @@ fn plans(programs: &[PathBuf; 2], rounds: usize) -> Result<Row, Failure> {
 /// metric.
 struct Pairs {
     what: String,
-    taken: Vec<[[f64; 2]; 2]>,
+    samples: Vec<[[f64; 2]; 2]>,
 }
 
 /// Runs `count` pairs. `run` receives 0 for the earlier build and 1 for the current one.
@@ -78,31 +78,34 @@ fn pairs(
     count: usize,
     run: impl Fn(usize) -> Result<[f64; 2], Failure>,
 ) -> Result<Pairs, Failure> {
-    let mut taken = vec![[[0.0; 2]; 2]; count];
-    for (number, pair) in taken.iter_mut().enumerate() {
+    let mut samples = vec![[[0.0; 2]; 2]; count];
+    for (number, pair) in samples.iter_mut().enumerate() {
         for which in [number % 2, 1 - number % 2] {
             pair[which] = run(which)?;
-            note(what, NAMES[which], pair[which][0]);
+            log_duration(what, NAMES[which], pair[which][0]);
         }
     }
-    Ok(Pairs { what: what.to_owned(), taken })
+    Ok(Pairs { what: what.to_owned(), samples })
 }
 
 impl Pairs {
     /// Builds the table row; `other` names the second metric.
     fn row(self, other: &str) -> Row {
-        let seconds = |which: usize| median(self.taken.iter().map(|pair| pair[which][0]).collect());
-        let ratio = |figure: usize| {
-            median(self.taken.iter().map(|[earlier, now]| now[figure] / earlier[figure]).collect())
+        let seconds =
+            |which: usize| median(self.samples.iter().map(|pair| pair[which][0]).collect());
+        let ratio = |metric: usize| {
+            median(
+                self.samples.iter().map(|[earlier, now]| now[metric] / earlier[metric]).collect(),
+            )
         };
-        let row = Row::new(&self.what).figure(NAMES[0], seconds(0), "s", None).figure(
+        let row = Row::new(&self.what).metric(NAMES[0], seconds(0), "s", None).metric(
             NAMES[1],
             seconds(1),
             "s",
             None,
         );
-        row.figure("time, of earlier", ratio(0), "x", None).figure(
-            format!("{other}, of earlier"),
+        row.metric("time vs earlier", ratio(0), "x", None).metric(
+            format!("{other} vs earlier"),
             ratio(1),
             "x",
             None,

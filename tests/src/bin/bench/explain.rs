@@ -30,7 +30,7 @@ pub(super) fn measure(hosts: usize, rounds: usize) -> Result<Vec<Row>, Failure> 
     let mut rows = Vec::new();
     for (what, question) in questions {
         let time = seconds(&built("engine"), &[&common[..], question].concat(), rounds)?;
-        rows.push(Row::new(format!("{hosts} hosts: {what}")).figure(
+        rows.push(Row::new(format!("{hosts} hosts: {what}")).metric(
             "engine",
             time,
             "s",

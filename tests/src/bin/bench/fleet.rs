@@ -13,7 +13,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 use tokio::net::{UnixListener, UnixStream};
 
 /// Templates whose path contains this string are reported as out of date.
-pub(super) const BEHIND: &str = "/r0/";
+pub(super) const OUTDATED_PATH_PART: &str = "/r0/";
 
 /// Simulates hosts on a socket, in a background thread, until the process exits.
 pub(super) fn listen(path: &Path) -> Result<(), Failure> {
@@ -23,10 +23,10 @@ pub(super) fn listen(path: &Path) -> Result<(), Failure> {
     })
 }
 
-/// Accepts connections on a socket and spawns `served` for each one.
+/// Accepts connections on a socket and spawns `handle_connection` for each one.
 fn serve<S: Future<Output = io::Result<()>> + Send + 'static>(
     path: &Path,
-    served: impl Fn(UnixStream) -> S + Send + 'static,
+    handle_connection: impl Fn(UnixStream) -> S + Send + 'static,
 ) -> Result<(), Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build()?;
     let listener = std::os::unix::net::UnixListener::bind(path)?;
@@ -38,7 +38,7 @@ fn serve<S: Future<Output = io::Result<()>> + Send + 'static>(
         runtime.block_on(async move {
             while let Ok((stream, _)) = listener.accept().await {
                 // Errors are ignored here, because the client notices a connection that ends early.
-                tokio::spawn(served(stream));
+                tokio::spawn(handle_connection(stream));
             }
         });
     });
@@ -107,8 +107,8 @@ fn simulate_response(request: &Request) -> Response {
             returns.extend(state.map(|(name, value)| (Value::str(name), value)));
         }
     }
-    let is_behind = request.module == "template" && path.to_string().contains(BEHIND);
-    let changes = is_behind.then(|| {
+    let is_outdated = request.module == "template" && path.to_string().contains(OUTDATED_PATH_PART);
+    let changes = is_outdated.then(|| {
         Change::new(Action::Update, "file", path.to_string()).field("content", "old\n", "new\n")
     });
     Response {

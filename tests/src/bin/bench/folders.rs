@@ -1,7 +1,7 @@
 //! Copies directories of many small files, to check that time and memory scale linearly.
 
 use super::Failure;
-use super::report::{Goal, Row, note};
+use super::report::{Goal, Row, log_duration};
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Instant;
@@ -22,14 +22,15 @@ const MAX_APPLIED_FILES: usize = 20_000;
 const MEMORY_WATCH_SCRIPT: &str = "echo $$ >/run/watch.pid; while sleep 0.1; do for one in /proc/[0-9]*; do case $(readlink $one/exe) in */agent-*) \
                      sed -n s/^VmHWM:[^0-9]*//p $one/status;; esac; done; done >/run/agent-memory 2>/dev/null";
 
-/// Plans copying directories of up to `most` files to one host, and applies the smaller ones twice.
-pub(super) fn measure(most: usize) -> Result<Vec<Row>, Failure> {
+/// Plans copying directories of up to `max_files` files to one host, and applies the smaller ones
+/// twice.
+pub(super) fn measure(max_files: usize) -> Result<Vec<Row>, Failure> {
     let hosts = Hosts::start(1)?;
     let folder = tempfile::tempdir()?;
-    let (mut rows, mut least) = (Vec::new(), None);
+    let (mut rows, mut baseline) = (Vec::new(), None);
     let counts = std::iter::successors(Some(MIN_FILES), |count| Some(count * 10))
-        .take_while(|count| *count < most)
-        .chain([most]);
+        .take_while(|count| *count < max_files)
+        .chain([max_files]);
     for count in counts {
         let tree = folder.path().join(count.to_string());
         for file in 0..count {
@@ -47,29 +48,30 @@ pub(super) fn measure(most: usize) -> Result<Vec<Row>, Failure> {
         )?;
         let mut row = Row::new(format!("{count} files"));
         let runs: [(&str, &[&str]); 3] =
-            [("plan", &["plan"]), ("apply", &["apply", "--yes"]), ("again", &["apply", "--yes"])];
+            [("plan", &["plan"]), ("apply", &["apply", "--yes"]), ("rerun", &["apply", "--yes"])];
         let runs = if count > MAX_APPLIED_FILES { &runs[..1] } else { &runs };
         for (what, verb) in runs {
-            let (seconds, work, here) = run(&hosts, verb, &playbook, folder.path())?;
-            note(&format!("{count} files"), what, seconds);
+            let (seconds, cpu_seconds, controller_memory) =
+                run(&hosts, verb, &playbook, folder.path())?;
+            log_duration(&format!("{count} files"), what, seconds);
             let is_plan = *what == "plan";
-            let longest = (is_plan && count == most).then_some(Goal::AtMost(PLAN_LIMITS.0));
-            row = row.figure(*what, seconds, "s", longest);
-            let there = memory(&hosts)?;
+            let longest = (is_plan && count == max_files).then_some(Goal::AtMost(PLAN_LIMITS.0));
+            row = row.metric(*what, seconds, "s", longest);
+            let host_memory = memory(&hosts)?;
             if is_plan {
-                let least = least.get_or_insert(work / count as f64);
-                row = row.figure(
-                    "plan, of the least by file",
-                    work / count as f64 / *least,
+                let baseline = baseline.get_or_insert(cpu_seconds / count as f64);
+                row = row.metric(
+                    "plan CPU per file vs smallest",
+                    cpu_seconds / count as f64 / *baseline,
                     "x",
                     Some(GROWTH),
                 );
-                row = row.figure("memory here", here, "MiB", None);
-                row = row.figure(
-                    "memory there",
-                    there,
+                row = row.metric("controller memory", controller_memory, "MiB", None);
+                row = row.metric(
+                    "host memory",
+                    host_memory,
                     "MiB",
-                    (count == most).then_some(Goal::AtMost(PLAN_LIMITS.1)),
+                    (count == max_files).then_some(Goal::AtMost(PLAN_LIMITS.1)),
                 );
             }
         }
@@ -88,7 +90,7 @@ fn run(
     home: &Path,
 ) -> Result<(f64, f64, f64), Failure> {
     hosts.sh(0, &format!("nohup sh -c '{MEMORY_WATCH_SCRIPT}' >/dev/null 2>&1 &"));
-    let (start, before) = (Instant::now(), hosts.worked());
+    let (start, before) = (Instant::now(), hosts.cpu_time());
     let mut command = Command::new("/usr/bin/time");
     command
         .args(["-f", "%U %S %M measured"])
@@ -109,14 +111,14 @@ fn run(
     let measured = printed
         .lines()
         .find_map(|line| line.strip_suffix(" measured"))
-        .ok_or("`time` tells nothing")?;
-    let figures: Vec<f64> = measured.split(' ').filter_map(|figure| figure.parse().ok()).collect();
-    let [user, system, kib] = figures[..] else {
-        return Err(format!("`time` tells {measured}").into());
+        .ok_or("`time` printed no measurements")?;
+    let numbers: Vec<f64> = measured.split(' ').filter_map(|metric| metric.parse().ok()).collect();
+    let [user, system, kib] = numbers[..] else {
+        return Err(format!("unexpected output from `time`: {measured}").into());
     };
     Ok((
         start.elapsed().as_secs_f64(),
-        user + system + (hosts.worked() - before).as_secs_f64(),
+        user + system + (hosts.cpu_time() - before).as_secs_f64(),
         kib / 1024.0,
     ))
 }

@@ -4,7 +4,7 @@
 //! collections and v1 for roles.
 
 use super::Failure;
-use super::report::{Goal, Row, median, note};
+use super::report::{Goal, Row, log_duration, median};
 use serde_json::{Value as Json, json};
 use sha2::{Digest, Sha256};
 use std::collections::HashMap;
@@ -35,7 +35,7 @@ pub(super) fn measure(count: usize, rounds: usize, peer: &Path) -> Result<Vec<Ro
         for stream in listener.incoming().flatten() {
             let site = site.clone();
             // Ignore errors from clients that disconnect early.
-            std::thread::spawn(move || drop(answer(stream, &site)));
+            std::thread::spawn(move || drop(handle_request(stream, &site)));
         }
     });
     let (mut own, mut again, mut theirs) = (Vec::new(), Vec::new(), Vec::new());
@@ -46,33 +46,33 @@ pub(super) fn measure(count: usize, rounds: usize, peer: &Path) -> Result<Vec<Ro
         std::fs::write(home.join("own/requirements.yml"), &requirements)?;
         std::fs::write(home.join("theirs/requirements.yml"), &requirements)?;
         own.push(seconds(&built("engine"), &["install", "-s", &url], &home.join("own"))?);
-        note("first", "engine", own[round]);
+        log_duration("first", "engine", own[round]);
         std::fs::remove_dir_all(home.join("own/.ansible"))?;
         again.push(seconds(
             &built("engine"),
             &["install", "--locked", "-s", &url],
             &home.join("own"),
         )?);
-        note("by the lock file", "engine", again[round]);
+        log_duration("reinstall", "engine", again[round]);
         theirs.push(seconds(
             peer,
             &["install", "-r", "requirements.yml", "-s", &url],
             &home.join("theirs"),
         )?);
-        note("first", "ansible-galaxy", theirs[round]);
+        log_duration("first", "ansible-galaxy", theirs[round]);
     }
     let (own, again, theirs) = (median(own), median(again), median(theirs));
     let first =
-        Row::new(format!("{} roles and collections", 2 * count)).figure("engine", own, "s", None);
-    let first = first.figure("ansible-galaxy", theirs, "s", None).figure(
-        "engine is faster",
+        Row::new(format!("{} roles and collections", 2 * count)).metric("engine", own, "s", None);
+    let first = first.metric("ansible-galaxy", theirs, "s", None).metric(
+        "speedup",
         theirs / own,
         "x",
         Some(MIN_SPEEDUP),
     );
     Ok(vec![
         first,
-        Row::new("the same by the lock file and the cache").figure(
+        Row::new("reinstall from the lock file and cache").metric(
             "engine",
             again,
             "s",
@@ -187,7 +187,7 @@ fn site(folder: &Path, count: usize, base: &str) -> Result<(Site, String), Failu
     Ok((site, roles + &collections))
 }
 
-fn answer(mut stream: TcpStream, site: &Site) -> std::io::Result<()> {
+fn handle_request(mut stream: TcpStream, site: &Site) -> std::io::Result<()> {
     let mut reader = BufReader::new(stream.try_clone()?);
     let (mut first, mut line) = (String::new(), String::new());
     reader.read_line(&mut first)?;

@@ -22,15 +22,15 @@ pub(super) fn measure(hosts: usize, peer: &Path, rounds: usize) -> Result<Vec<Ro
         let path = folder.path().join("hosts.yaml").display().to_string();
         let own = seconds(&built("engine"), &["inventory", "-i", &path], rounds.max(3))?;
         let theirs = seconds(peer, &["--list", "-i", &path], rounds)?;
-        let row = Row::new(format!("{hosts} hosts")).figure("engine", own, "s", None).figure(
+        let row = Row::new(format!("{hosts} hosts")).metric("engine", own, "s", None).metric(
             "ansible-inventory",
             theirs,
             "s",
             None,
         );
-        let row = row.figure("engine is faster", theirs / own, "x", half.map(|_| MIN_SPEEDUP));
+        let row = row.metric("speedup", theirs / own, "x", half.map(|_| MIN_SPEEDUP));
         rows.push(match half.replace(own) {
-            Some(half) => row.figure("as long as half", own / half, "x", Some(GROWTH)),
+            Some(half) => row.metric("vs half the hosts", own / half, "x", Some(GROWTH)),
             None => row,
         });
     }

@@ -1,7 +1,7 @@
 //! Bulk workloads: small files in a loop, a directory, one large file, skipped tasks and includes.
 
 use super::peers::mitogen;
-use super::report::{Goal, Row, median, note};
+use super::report::{Goal, Row, log_duration, median};
 use ::tests::program::built;
 use ::tests::{Failure, Hosts};
 use std::io::Write as _;
@@ -14,8 +14,8 @@ const LARGE: &str = "MiB in one file";
 
 /// Each workload's description and full size.
 const LOADS: [(&str, usize); 5] = [
-    ("small files by a loop", 1000),
-    ("files of a directory", 5000),
+    ("small files in a loop", 1000),
+    ("files in a directory", 5000),
     (LARGE, 1024),
     ("skipped tasks", 100),
     ("included files", 1000),
@@ -71,7 +71,7 @@ pub(super) fn measure(part: usize, rounds: usize, programs: &Path) -> Result<Vec
                     return Err(format!("{name} failed at {what}:\n{printed}").into());
                 }
                 let seconds = start.elapsed().as_secs_f64();
-                note(&format!("{count} {what}"), name, seconds);
+                log_duration(&format!("{count} {what}"), name, seconds);
                 times.push(seconds);
             }
         }
@@ -79,14 +79,14 @@ pub(super) fn measure(part: usize, rounds: usize, programs: &Path) -> Result<Vec
         let mut own = f64::NAN;
         for ((name, _), times) in commands.iter().zip(times) {
             let time = median(times);
-            row = row.figure(*name, time, "s", None);
+            row = row.metric(*name, time, "s", None);
             if *name == "engine" {
                 own = time;
             }
             if let Some((_, goals)) = PEERS.iter().find(|(peer, _)| peer == name) {
                 let goal = goals[usize::from(*what == LARGE)];
-                row = row.figure(
-                    format!("{name}, of engine"),
+                row = row.metric(
+                    format!("{name} / engine"),
                     time / own,
                     "x",
                     Some(Goal::AtLeast(goal)),

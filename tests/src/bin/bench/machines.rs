@@ -1,7 +1,7 @@
 //! Times booting a virtual machine up to its first login, compared with plain QEMU and Vagrant.
 
 use super::Failure;
-use super::report::{Goal, Row, median, note};
+use super::report::{Goal, Row, log_duration, median};
 use std::process::Command;
 use tests::Hosts;
 use tests::hosts::cloud_image;
@@ -34,7 +34,7 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<Row>, Failure> {
     let mut times = Vec::new();
     for (contender, seconds) in output.lines().filter_map(|line| line.split_once(' ')) {
         let seconds: f64 = seconds.parse()?;
-        note("first login", contender, seconds);
+        log_duration("first login", contender, seconds);
         times.push((contender, seconds));
     }
     let [qemu, engine, vagrant] = ["qemu", "engine", "vagrant"].map(|wanted| {
@@ -47,10 +47,10 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<Row>, Failure> {
     };
     let (overhead, speedup) = (ratio(&engine, &qemu), ratio(&vagrant, &engine));
     let row = Row::new("first login")
-        .figure("QEMU", median(qemu), "s", None)
-        .figure("engine", median(engine), "s", None)
-        .figure("vagrant up", median(vagrant), "s", None)
-        .figure("engine / QEMU", overhead, "x", Some(OVERHEAD))
-        .figure("vagrant / engine", speedup, "x", None);
+        .metric("QEMU", median(qemu), "s", None)
+        .metric("engine", median(engine), "s", None)
+        .metric("vagrant up", median(vagrant), "s", None)
+        .metric("engine / QEMU", overhead, "x", Some(OVERHEAD))
+        .metric("vagrant / engine", speedup, "x", None);
     Ok(vec![row])
 }

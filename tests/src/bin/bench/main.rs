@@ -41,12 +41,12 @@ struct Cli {
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     against: Vec<String>,
     #[command(subcommand)]
-    other: Option<Other>,
+    benchmark: Option<Benchmark>,
 }
 
 /// Benchmarks other than the default playbook benchmark.
 #[derive(clap::Subcommand)]
-enum Other {
+enum Benchmark {
     /// Measure the first connection to a new host over a slow link, up to the first task
     Contact,
     /// Compare `engine diff` with a plan for as many simulated hosts
@@ -158,58 +158,60 @@ enum Other {
 }
 
 fn main() -> ExitCode {
-    ::tests::verdict(run(&Cli::parse()))
+    ::tests::exit_code(run(&Cli::parse()))
 }
 
 /// Runs the selected benchmark and returns whether all goals were met.
 fn run(cli: &Cli) -> Result<bool, Failure> {
-    let rows = match &cli.other {
+    let rows = match &cli.benchmark {
         None => usual::measure(cli.hosts, cli.rounds, &cli.against, &peers::installed()?),
-        Some(Other::Contact) => contact::measure(cli.rounds),
-        Some(Other::Diff { hosts, tasks }) => diff::measure(*hosts, *tasks),
-        Some(Other::Earlier { program }) => earlier::measure(program, cli.rounds),
-        Some(Other::Inventory { hosts, program }) => {
+        Some(Benchmark::Contact) => contact::measure(cli.rounds),
+        Some(Benchmark::Diff { hosts, tasks }) => diff::measure(*hosts, *tasks),
+        Some(Benchmark::Earlier { program }) => earlier::measure(program, cli.rounds),
+        Some(Benchmark::Inventory { hosts, program }) => {
             let program = program.clone().map_or_else(
                 || peers::installed().map(|programs| programs.join("ansible-inventory")),
                 Ok,
             )?;
             inventory::measure(*hosts, &program, cli.rounds)
         }
-        Some(Other::Explain { hosts }) => explain::measure(*hosts, cli.rounds),
-        Some(Other::Folders { files }) => folders::measure(*files),
-        Some(Other::Install { count }) => {
+        Some(Benchmark::Explain { hosts }) => explain::measure(*hosts, cli.rounds),
+        Some(Benchmark::Folders { files }) => folders::measure(*files),
+        Some(Benchmark::Install { count }) => {
             install::measure(*count, cli.rounds, &peers::installed()?.join("ansible-galaxy"))
         }
-        Some(Other::Link { delay }) => link::measure(
+        Some(Benchmark::Link { delay }) => link::measure(
             cli.hosts,
             Duration::from_millis(*delay),
             cli.rounds,
             &peers::installed()?,
         ),
-        Some(Other::Loads { part }) => {
+        Some(Benchmark::Loads { part }) => {
             loads::measure((*part).max(1), cli.rounds, &peers::installed()?)
         }
-        Some(Other::Machines) => machines::measure(cli.rounds),
-        Some(Other::Names { names }) => names::measure(cli.hosts, *names, cli.rounds),
-        Some(Other::Packages) => packages::measure(cli.rounds, &peers::installed()?),
-        Some(Other::PythonModules) => {
+        Some(Benchmark::Machines) => machines::measure(cli.rounds),
+        Some(Benchmark::Names { names }) => names::measure(cli.hosts, *names, cli.rounds),
+        Some(Benchmark::Packages) => packages::measure(cli.rounds, &peers::installed()?),
+        Some(Benchmark::PythonModules) => {
             python_modules::measure(cli.rounds, &::tests::python::ansible()?)
         }
-        Some(Other::Roles { names }) => {
+        Some(Benchmark::Roles { names }) => {
             roles::measure(names, cli.rounds, &::tests::python::ansible()?)
         }
-        Some(Other::Scale { hosts }) => scale::measure(*hosts),
-        Some(Other::Workers { hosts, workers }) => workers::measure(*hosts, *workers, cli.rounds),
-        Some(Other::Fleet { socket, logins }) => {
+        Some(Benchmark::Scale { hosts }) => scale::measure(*hosts),
+        Some(Benchmark::Workers { hosts, workers }) => {
+            workers::measure(*hosts, *workers, cli.rounds)
+        }
+        Some(Benchmark::Fleet { socket, logins }) => {
             if *logins { fleet::logins::listen(socket) } else { fleet::listen(socket) }?;
             // Serve until killed.
             loop {
                 std::thread::park();
             }
         }
-        Some(Other::Relay { host, port, hold, bits_per_second }) => {
+        Some(Benchmark::Relay { host, port, hold, bits_per_second }) => {
             return link::relay(host, *port, Duration::from_micros(*hold), *bits_per_second);
         }
     };
-    report::tell(&rows?, cli.json.as_deref())
+    report::print_results(&rows?, cli.json.as_deref())
 }

@@ -2,7 +2,7 @@
 //! ansible-core's check mode.
 
 use super::Failure;
-use super::report::{Cost, Goal, Row, median, note};
+use super::report::{Cost, Goal, Row, log_duration, median};
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Instant;
@@ -57,10 +57,10 @@ pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failur
     let tasks: String = all.iter().map(|name| format!("    - apt: {{name: {name}}}\n")).collect();
     let listed = format!("{head}    - apt: {{name: [{}]}}\n", all.join(", "));
     let playbooks =
-        [("a loop", looped), ("a task each", format!("{head}{tasks}")), ("one task", listed)];
+        [("a loop", looped), ("separate tasks", format!("{head}{tasks}")), ("one task", listed)];
     let inventory = hosts.folder().join("inventory.yaml");
     let engine = |verb: &[&str], playbook: &Path| {
-        let mut command = hosts.counted(&built("engine").display().to_string());
+        let mut command = hosts.metered_command(&built("engine").display().to_string());
         command.args(verb).arg("-i").arg(&inventory).arg(playbook);
         command
     };
@@ -97,19 +97,19 @@ pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failur
             .map(|_| run(&hosts, check(&playbook), folder.path()).map(|cost| cost.seconds));
         let checked = median(checks.collect::<Result<_, _>>()?);
         let own = |pairs: &[[Cost; 2]]| median(pairs.iter().map(|[_, own]| own.seconds).collect());
-        let by_time = |pairs: &[[Cost; 2]]| {
+        let time_ratio = |pairs: &[[Cost; 2]]| {
             median(pairs.iter().map(|[apt, own]| own.seconds / apt.seconds).collect())
         };
-        let by_work = |pairs: &[[Cost; 2]]| {
-            median(pairs.iter().map(|[apt, own]| own.worked / apt.worked).collect())
+        let cpu_ratio = |pairs: &[[Cost; 2]]| {
+            median(pairs.iter().map(|[apt, own]| own.cpu_seconds / apt.cpu_seconds).collect())
         };
         let row =
-            Row::new(format!("{COUNT} packages by {what}")).figure("plan", own(&plans), "s", None);
-        let row = row.figure("of apt's simulation", by_time(&plans), "x", Some(PLAN));
-        let row = row.figure("plan by work", by_work(&plans), "x", Some(PLAN));
+            Row::new(format!("{COUNT} packages in {what}")).metric("plan", own(&plans), "s", None);
+        let row = row.metric("plan vs apt", time_ratio(&plans), "x", Some(PLAN));
+        let row = row.metric("plan CPU vs apt", cpu_ratio(&plans), "x", Some(PLAN));
         // For a single task, ansible-core also calls apt only once.
         let check = (what != "one task").then_some(CHECK);
-        let row = row.figure("ansible-core, of plan", checked / own(&plans), "x", check).figure(
+        let row = row.metric("ansible-core / plan", checked / own(&plans), "x", check).metric(
             "apply",
             own(&applies),
             "s",
@@ -118,8 +118,8 @@ pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failur
         // An apply runs apt-get once for each task or item, so only one task can keep up with a
         // single apt-get.
         let apply = || (what == "one task").then_some(APPLY);
-        let row = row.figure("of apt's", by_time(&applies), "x", apply());
-        rows.push(row.figure("apply by work", by_work(&applies), "x", apply()));
+        let row = row.metric("apply vs apt", time_ratio(&applies), "x", apply());
+        rows.push(row.metric("apply CPU vs apt", cpu_ratio(&applies), "x", apply()));
     }
     Ok(rows)
 }
@@ -138,7 +138,7 @@ fn pair(
     turns.rotate_left(first);
     for ((command, name), cost) in turns {
         *cost = run(hosts, command, home)?;
-        note(what, name, cost.seconds);
+        log_duration(what, name, cost.seconds);
         hosts.sh(0, RESET);
     }
     Ok(costs)
@@ -156,7 +156,7 @@ fn copy_lists(from: &Hosts, to: &Hosts) -> Result<(), Failure> {
 
 /// Runs a command and returns its cost.
 fn run(hosts: &Hosts, mut command: Command, home: &Path) -> Result<Cost, Failure> {
-    let (start, before) = (Instant::now(), hosts.worked());
+    let (start, before) = (Instant::now(), hosts.cpu_time());
     let output = command.env("HOME", home).stdin(Stdio::null()).output()?;
     if !output.status.success() {
         let printed = String::from_utf8_lossy(&output.stdout).into_owned()
@@ -165,6 +165,6 @@ fn run(hosts: &Hosts, mut command: Command, home: &Path) -> Result<Cost, Failure
     }
     Ok(Cost {
         seconds: start.elapsed().as_secs_f64(),
-        worked: (hosts.worked() - before).as_secs_f64(),
+        cpu_seconds: (hosts.cpu_time() - before).as_secs_f64(),
     })
 }

@@ -34,10 +34,10 @@ pub(super) fn mitogen(programs: &Path) -> Result<Vec<(&'static str, String)>, Fa
     }
 }
 
-/// The name of Volant's rows and figures.
+/// The name of Volant's rows and columns.
 pub(super) const VOLANT: &str = "volant";
 
-/// Volant, another engine for Ansible playbooks. It is compared with only if it is in `PATH`.
+/// Volant, another engine for Ansible playbooks. It is benchmarked only if it is in `PATH`.
 pub(super) struct Volant {
     /// The command line, except for the playbook.
     pub(super) line: Vec<String>,

@@ -2,7 +2,7 @@
 
 use super::Failure;
 use super::peers::{VOLANT, Volant, mitogen};
-use super::report::{Cost, Goal, Row, note};
+use super::report::{Cost, Goal, Row, log_duration};
 use super::usual::{Contender, recap_has_changes, time};
 use std::path::Path;
 use tests::Hosts;
@@ -29,7 +29,7 @@ pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failur
     for _ in 0..rounds {
         for (contender, costs) in contenders.iter().zip(&mut costs) {
             let cost = time(contender, &hosts, &home, true)?;
-            note("Python modules", contender.name, cost.seconds);
+            log_duration("Python modules", contender.name, cost.seconds);
             costs.push(cost);
         }
     }
@@ -37,14 +37,14 @@ pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failur
     let rows = contenders.iter().zip(&medians).map(|(contender, cost)| {
         let goal = MIN_SPEEDUP.iter().find(|(peer, _)| *peer == contender.name);
         Row::new(contender.name)
-            .figure("again", cost.seconds, "s", None)
-            .figure(
-                "of engine",
+            .metric("rerun", cost.seconds, "s", None)
+            .metric(
+                "vs engine",
                 cost.seconds / medians[0].seconds,
                 "x",
                 goal.map(|(_, least)| Goal::AtLeast(*least)),
             )
-            .figure("work", cost.worked, "s", None)
+            .metric("CPU", cost.cpu_seconds, "s", None)
     });
     Ok(rows.collect())
 }
@@ -65,13 +65,13 @@ fn contenders(hosts: &Hosts, programs: &Path) -> Result<Vec<Contender>, Failure>
         name,
         line: line(&built("engine"), words),
         env: vec![("PATH", path.clone())],
-        restless: |output| !output.contains("no changes"),
+        reports_changes: |output| !output.contains("no changes"),
     };
     let ansible = |name: &'static str, env: Vec<(&'static str, String)>| Contender {
         name,
         line: line(&programs.join("ansible-playbook"), &[]),
         env,
-        restless: recap_has_changes,
+        reports_changes: recap_has_changes,
     };
     let mut contenders = vec![
         engine("engine", &["apply", "--yes"]),

@@ -8,11 +8,11 @@ use std::path::Path;
 #[derive(Serialize)]
 pub(super) struct Row {
     what: String,
-    figures: Vec<Figure>,
+    figures: Vec<Metric>,
 }
 
 #[derive(Serialize)]
-struct Figure {
+struct Metric {
     name: String,
     value: f64,
     /// `s`, `ms`, `MiB`, `KiB`, `x` (a ratio) or empty.
@@ -34,20 +34,20 @@ impl Row {
         Row { what: what.into(), figures: Vec::new() }
     }
 
-    pub(super) fn figure(
+    pub(super) fn metric(
         mut self,
         name: impl Into<String>,
         value: f64,
         unit: &'static str,
         goal: Option<Goal>,
     ) -> Row {
-        self.figures.push(Figure { name: name.into(), value, unit, goal });
+        self.figures.push(Metric { name: name.into(), value, unit, goal });
         self
     }
 }
 
-impl Figure {
-    fn is_as_wanted(&self) -> bool {
+impl Metric {
+    fn meets_goal(&self) -> bool {
         match self.goal {
             Some(Goal::AtLeast(least)) => self.value >= least,
             Some(Goal::AtMost(most)) => self.value <= most,
@@ -73,14 +73,14 @@ pub(super) struct Cost {
     pub(super) seconds: f64,
     /// CPU seconds on the controller and the hosts, which other load on the machine does not
     /// affect.
-    pub(super) worked: f64,
+    pub(super) cpu_seconds: f64,
 }
 
 impl Cost {
     /// Returns the median of each field.
     pub(super) fn median(costs: &[Cost]) -> Cost {
-        let of = |figure: fn(&Cost) -> f64| median(costs.iter().map(figure).collect());
-        Cost { seconds: of(|cost| cost.seconds), worked: of(|cost| cost.worked) }
+        let of = |metric: fn(&Cost) -> f64| median(costs.iter().map(metric).collect());
+        Cost { seconds: of(|cost| cost.seconds), cpu_seconds: of(|cost| cost.cpu_seconds) }
     }
 }
 
@@ -91,17 +91,17 @@ pub(super) fn median(mut values: Vec<f64>) -> f64 {
 }
 
 /// Prints one run's duration as progress output.
-pub(super) fn note(what: &str, program: &str, seconds: f64) {
+pub(super) fn log_duration(what: &str, program: &str, seconds: f64) {
     eprintln!("{what}: {program} took {seconds:.2} s");
 }
 
 /// Prints the rows as a table with one column per metric, followed by any missed goals. Also writes
 /// them to `json`, if given. Returns whether all goals were met.
-pub(super) fn tell(rows: &[Row], json: Option<&Path>) -> Result<bool, Failure> {
+pub(super) fn print_results(rows: &[Row], json: Option<&Path>) -> Result<bool, Failure> {
     let mut names: Vec<&str> = Vec::new();
-    for figure in rows.iter().flat_map(|row| &row.figures) {
-        if !names.contains(&figure.name.as_str()) {
-            names.push(&figure.name);
+    for metric in rows.iter().flat_map(|row| &row.figures) {
+        if !names.contains(&metric.name.as_str()) {
+            names.push(&metric.name);
         }
     }
     let first = rows.iter().map(|row| row.what.len()).max().unwrap_or_default();
@@ -118,26 +118,26 @@ pub(super) fn tell(rows: &[Row], json: Option<&Path>) -> Result<bool, Failure> {
         let cell = |name: &&str| {
             row.figures
                 .iter()
-                .find(|figure| figure.name == *name)
-                .map(Figure::text)
+                .find(|metric| metric.name == *name)
+                .map(Metric::text)
                 .unwrap_or_default()
         };
         line(&row.what, names.iter().map(cell).collect());
     }
     let mut met = true;
-    for (row, figure) in
-        rows.iter().flat_map(|row| row.figures.iter().map(move |figure| (row, figure)))
+    for (row, metric) in
+        rows.iter().flat_map(|row| row.figures.iter().map(move |metric| (row, metric)))
     {
         if let (false, Some(Goal::AtLeast(wanted) | Goal::AtMost(wanted))) =
-            (figure.is_as_wanted(), figure.goal)
+            (metric.meets_goal(), metric.goal)
         {
-            let side = if figure.value < wanted { "at least" } else { "at most" };
+            let side = if metric.value < wanted { "at least" } else { "at most" };
             println!(
-                "not as wanted: {}, {}: {}, {side} {wanted}{}",
+                "goal missed: {}, {}: {}, expected {side} {wanted}{}",
                 row.what,
-                figure.name,
-                figure.text(),
-                figure.unit
+                metric.name,
+                metric.text(),
+                metric.unit
             );
             met = false;
         }

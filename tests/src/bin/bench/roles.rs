@@ -2,10 +2,10 @@
 
 use super::Failure;
 use super::peers::{VOLANT, Volant, mitogen};
-use super::report::{Goal, Row, median, note};
+use super::report::{Goal, Row, log_duration, median};
 use ::tests::Hosts;
 use ::tests::program::built;
-use ::tests::roles::{playbooks, stock};
+use ::tests::roles::{playbooks, provide_packages};
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Instant;
@@ -27,7 +27,7 @@ pub(super) fn measure(
     for playbook in playbooks(wanted)? {
         let name = playbook.file_stem().unwrap_or_default().to_string_lossy().into_owned();
         hosts.reset()?;
-        stock(&hosts, 0)?;
+        provide_packages(&hosts, 0)?;
         let command_with = |program: &Path, words: &[&str]| {
             let mut command = Command::new(program);
             command.args(words).arg(&playbook);
@@ -51,7 +51,7 @@ pub(super) fn measure(
         for (what, own, theirs) in
             [("plan", &["plan"][..], &["--check"][..]), ("second apply", &["apply", "--yes"], &[])]
         {
-            let mut taken = [const { Vec::new() }; 3];
+            let mut samples = [const { Vec::new() }; 3];
             for _ in 0..rounds {
                 let mut with_mitogen = command(&core, theirs);
                 with_mitogen.envs(strategies.iter().cloned());
@@ -60,17 +60,17 @@ pub(super) fn measure(
                     (PEERS[0].0, command(&core, theirs)),
                     (PEERS[1].0, with_mitogen),
                 ];
-                for ((program, command), taken) in commands.into_iter().zip(&mut taken) {
+                for ((program, command), samples) in commands.into_iter().zip(&mut samples) {
                     let time = seconds(command)?;
-                    note(&format!("{name}, {what}"), program, time);
-                    taken.push(time);
+                    log_duration(&format!("{name}, {what}"), program, time);
+                    samples.push(time);
                 }
             }
-            let [engine, core, with_mitogen] = taken.map(median);
-            let mut row = Row::new(format!("{name}, {what}")).figure("engine", engine, "s", None);
+            let [engine, core, with_mitogen] = samples.map(median);
+            let mut row = Row::new(format!("{name}, {what}")).metric("engine", engine, "s", None);
             for ((peer, goal), time) in PEERS.into_iter().zip([core, with_mitogen]) {
-                row = row.figure(peer, time, "s", None).figure(
-                    format!("{peer}, of engine"),
+                row = row.metric(peer, time, "s", None).metric(
+                    format!("{peer} / engine"),
                     time / engine,
                     "x",
                     Some(Goal::AtLeast(goal)),
@@ -86,8 +86,8 @@ pub(super) fn measure(
                 });
                 match times.collect::<Result<Vec<f64>, Failure>>().map(median) {
                     Ok(time) => {
-                        row = row.figure(VOLANT, time, "s", None).figure(
-                            format!("{VOLANT}, of engine"),
+                        row = row.metric(VOLANT, time, "s", None).metric(
+                            format!("{VOLANT} / engine"),
                             time / engine,
                             "x",
                             Some(Goal::AtLeast(1.0)),

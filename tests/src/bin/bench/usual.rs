@@ -2,7 +2,7 @@
 
 use super::Failure;
 use super::peers::{VOLANT, Volant, mitogen};
-use super::report::{Cost, Goal, Row, note};
+use super::report::{Cost, Goal, Row, log_duration};
 use std::path::Path;
 use std::process::Stdio;
 use std::time::Instant;
@@ -11,7 +11,7 @@ use tests::program::{built, repository};
 
 /// The names of engine's row and of the baseline, the lower bound for anything that connects over
 /// ssh.
-const OWN: &str = "engine";
+const ENGINE: &str = "engine";
 const BASELINE: &str = "ssh host true";
 /// The same work as a purpose-written shell script.
 const BY_HAND: &str = "by hand";
@@ -20,7 +20,7 @@ const BY_HAND: &str = "by hand";
 pub(super) const PYTHON: [&str; 2] = ["python3", "python3-apt"];
 
 /// The goal for an apply without changes, relative to `ssh host true`.
-const MAX_RATIO_TO_SSH: [(&str, f64); 2] = [(OWN, 0.3), ("engine, anew", 1.25)];
+const MAX_RATIO_TO_SSH: [(&str, f64); 2] = [(ENGINE, 0.3), ("engine, reconnecting", 1.25)];
 
 /// The required speedup over each contender, for the first and second apply. The first is dominated
 /// by the work itself, which a dedicated script does no faster.
@@ -38,14 +38,14 @@ pub(super) struct Contender {
     pub(super) line: Vec<String>,
     pub(super) env: Vec<(&'static str, String)>,
     /// Returns whether the tool's output reports changes.
-    pub(super) restless: fn(&str) -> bool,
+    pub(super) reports_changes: fn(&str) -> bool,
 }
 
 impl Contender {
     /// Returns the contender that runs a playbook with Volant.
     pub(super) fn volant(Volant { mut line, env }: Volant, playbook: &str) -> Contender {
         line.push(playbook.to_owned());
-        Contender { name: VOLANT, line, env, restless: recap_has_changes }
+        Contender { name: VOLANT, line, env, reports_changes: recap_has_changes }
     }
 }
 
@@ -67,7 +67,7 @@ pub(super) fn measure(
     let mut contenders = contenders(&hosts, programs)?;
     let asked = |name: &str| {
         against.is_empty()
-            || [OWN, BASELINE].contains(&name)
+            || [ENGINE, BASELINE].contains(&name)
             || against.iter().any(|wanted| wanted == name)
     };
     contenders.retain(|contender| asked(contender.name));
@@ -77,7 +77,7 @@ pub(super) fn measure(
             hosts.reset()?;
             for (again, costs) in costs.iter_mut().enumerate() {
                 let cost = time(contender, &hosts, &home, again == 1)?;
-                note(["first apply", "again"][again], contender.name, cost.seconds);
+                log_duration(["first apply", "rerun"][again], contender.name, cost.seconds);
                 costs.push(cost);
             }
         }
@@ -90,29 +90,29 @@ pub(super) fn measure(
     };
     let row = |(contender, costs): (&Contender, &[Cost; 2])| {
         let name = contender.name;
-        let mut row = Row::new(name).figure("first", costs[0].seconds, "s", None).figure(
-            "again",
+        let mut row = Row::new(name).metric("first", costs[0].seconds, "s", None).metric(
+            "rerun",
             costs[1].seconds,
             "s",
             None,
         );
-        for (run, title) in ["of ssh, first", "of ssh, again"].into_iter().enumerate() {
+        for (run, title) in ["vs ssh, first", "vs ssh, rerun"].into_iter().enumerate() {
             let goal = MAX_RATIO_TO_SSH
                 .iter()
                 .find(|(of, _)| *of == name && run == 1)
                 .map(|(_, most)| Goal::AtMost(*most));
-            row = row.figure(title, costs[run].seconds / seconds(BASELINE, run), "x", goal);
+            row = row.metric(title, costs[run].seconds / seconds(BASELINE, run), "x", goal);
         }
-        for (run, title) in ["of engine, first", "of engine, again"].into_iter().enumerate() {
+        for (run, title) in ["vs engine, first", "vs engine, rerun"].into_iter().enumerate() {
             let goal = MIN_SPEEDUP
                 .iter()
                 .find(|(of, _)| *of == name)
                 .map(|(_, goals)| Goal::AtLeast(goals[run]));
-            row = row.figure(title, costs[run].seconds / seconds(OWN, run), "x", goal);
+            row = row.metric(title, costs[run].seconds / seconds(ENGINE, run), "x", goal);
         }
-        row.figure("work, first", costs[0].worked, "s", None).figure(
-            "work, again",
-            costs[1].worked,
+        row.metric("CPU, first", costs[0].cpu_seconds, "s", None).metric(
+            "CPU, rerun",
+            costs[1].cpu_seconds,
             "s",
             None,
         )
@@ -140,9 +140,12 @@ pub(super) fn engines(hosts: &Hosts, engine: &Path) -> [Contender; 2] {
         name,
         line,
         env: Vec::new(),
-        restless: |output| !output.contains("no changes"),
+        reports_changes: |output| !output.contains("no changes"),
     };
-    [contender(OWN, own.to_vec()), contender("engine, anew", [&reconnecting[..], &own].concat())]
+    [
+        contender(ENGINE, own.to_vec()),
+        contender("engine, reconnecting", [&reconnecting[..], &own].concat()),
+    ]
 }
 
 fn contenders(hosts: &Hosts, programs: &Path) -> Result<Vec<Contender>, Failure> {
@@ -179,31 +182,31 @@ fn contenders(hosts: &Hosts, programs: &Path) -> Result<Vec<Contender>, Failure>
             name: BASELINE,
             line: line("sh".into(), &["-c", &each("true")]),
             env: Vec::new(),
-            restless: |said| !said.is_empty(),
+            reports_changes: |output| !output.is_empty(),
         },
         Contender {
             name: BY_HAND,
             line: line("sh".into(), &["-c", &each("sh -s <by_hand.sh")]),
             env: Vec::new(),
-            restless: |said| !said.is_empty(),
+            reports_changes: |output| !output.is_empty(),
         },
         Contender {
             name: "ansible-core",
             line: ansible(),
             env: Vec::new(),
-            restless: recap_has_changes,
+            reports_changes: recap_has_changes,
         },
         Contender {
             name: "mitogen",
             line: ansible(),
             env: mitogen(programs)?,
-            restless: recap_has_changes,
+            reports_changes: recap_has_changes,
         },
         Contender {
             name: "pyinfra",
             line: line(shown(&programs.join("pyinfra")), &["-y", &shown(&targets), "deploy.py"]),
             env: Vec::new(),
-            restless: |_| false,
+            reports_changes: |_| false,
         },
     ];
     let volant = Volant::find(hosts, programs)?;
@@ -218,7 +221,7 @@ pub(super) fn time(
     home: &Path,
     again: bool,
 ) -> Result<Cost, Failure> {
-    let mut command = hosts.counted(&contender.line[0]);
+    let mut command = hosts.metered_command(&contender.line[0]);
     command
         .args(&contender.line[1..])
         .current_dir(repository().join("tests/benchmark"))
@@ -226,11 +229,11 @@ pub(super) fn time(
         .stdin(Stdio::null());
     command.env("ANSIBLE_PIPELINING", "True").env("ANSIBLE_PYTHON_INTERPRETER", "/usr/bin/python3");
     command.envs(contender.env.iter().map(|(name, value)| (name, value)));
-    let (start, before) = (Instant::now(), hosts.worked());
+    let (start, before) = (Instant::now(), hosts.cpu_time());
     let output = command.output()?;
     let cost = Cost {
         seconds: start.elapsed().as_secs_f64(),
-        worked: hosts.worked().saturating_sub(before).as_secs_f64(),
+        cpu_seconds: hosts.cpu_time().saturating_sub(before).as_secs_f64(),
     };
     let printed = String::from_utf8_lossy(&output.stdout).into_owned()
         + &String::from_utf8_lossy(&output.stderr);
@@ -238,7 +241,7 @@ pub(super) fn time(
         return Err(format!("{} failed:\n{printed}", contender.name).into());
     }
     // A tool that is fast because it left work undone must not pass.
-    if again && (contender.restless)(&printed) {
+    if again && (contender.reports_changes)(&printed) {
         return Err(format!(
             "{} still changes something when it runs again:\n{printed}",
             contender.name

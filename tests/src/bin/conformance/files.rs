@@ -103,7 +103,7 @@ fn source(distribution: &str) -> Result<Option<PathBuf>, Failure> {
         return Ok(Some(ready));
     }
     std::fs::create_dir_all(&folder)?;
-    eprintln!("fetching {distribution}, once");
+    eprintln!("downloading {distribution} (first use only)");
     let archive = folder.join("source.tar.gz");
     let fetched = Command::new("python3")
         .args(["-c", include_str!("fetch.py"), distribution])

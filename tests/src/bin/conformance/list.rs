@@ -32,7 +32,7 @@ impl Target {
 
     /// Returns the target's collection (`None` for ansible-core) and its name within the
     /// collection.
-    pub(crate) fn place(&self) -> (Option<(&str, &str)>, &str) {
+    pub(crate) fn split_name(&self) -> (Option<(&str, &str)>, &str) {
         match self.name.splitn(3, '.').collect::<Vec<_>>()[..] {
             [namespace, collection, name] => (Some((namespace, collection)), name),
             _ => (None, &self.name),
@@ -41,8 +41,8 @@ impl Target {
 
     /// Identifies the kind of host that the target needs: its collection, which implies an Ansible
     /// installation, and its extra packages.
-    pub(crate) fn kind(&self) -> (Option<(&str, &str)>, &[String]) {
-        (self.place().0, &self.packages)
+    pub(crate) fn host_kind(&self) -> (Option<(&str, &str)>, &[String]) {
+        (self.split_name().0, &self.packages)
     }
 }
 
@@ -56,7 +56,7 @@ pub(crate) enum Expected {
 }
 
 /// Parses the target list.
-pub(crate) fn listed(text: &str) -> Vec<Target> {
+pub(crate) fn parse_list(text: &str) -> Vec<Target> {
     text.lines()
         .map(str::trim)
         .filter(|line| !line.is_empty() && !line.starts_with('#'))
@@ -66,22 +66,22 @@ pub(crate) fn listed(text: &str) -> Vec<Target> {
 
 /// A shard of the list: one in `every` targets, starting at the zero-based index `first`.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) struct Part {
+pub(crate) struct Shard {
     pub(crate) first: usize,
     pub(crate) every: usize,
 }
 
-impl Part {
+impl Shard {
     /// Parses a shard such as `2/4`: every fourth target, starting with the second.
-    pub(crate) fn read(text: &str) -> Result<Part, String> {
+    pub(crate) fn read(text: &str) -> Result<Shard, String> {
         let numbers = text.split_once('/').and_then(|(part, parts)| {
             Some((part.parse::<usize>().ok()?, parts.parse::<usize>().ok()?))
         });
         match numbers {
             Some((part, every)) if (1..=every).contains(&part) => {
-                Ok(Part { first: part - 1, every })
+                Ok(Shard { first: part - 1, every })
             }
-            _ => Err("not a part of a whole, such as 2/4".into()),
+            _ => Err("expected a shard such as 2/4".into()),
         }
     }
 }
@@ -92,15 +92,15 @@ mod tests {
 
     #[test]
     fn parts_are_counted_from_one() {
-        assert_eq!(Part::read("2/4"), Ok(Part { first: 1, every: 4 }));
+        assert_eq!(Shard::read("2/4"), Ok(Shard { first: 1, every: 4 }));
         for wrong in ["0/4", "5/4", "1", "a/b", "1/0"] {
-            assert!(Part::read(wrong).is_err(), "{wrong}");
+            assert!(Shard::read(wrong).is_err(), "{wrong}");
         }
     }
 
     #[test]
     fn list_declares_expected_results() {
-        let listed = listed("# c\na\nb  fails: why: so\n\nc.d.e+f+g  left out: net\n");
+        let listed = parse_list("# c\na\nb  fails: why: so\n\nc.d.e+f+g  left out: net\n");
         let of = |name: &str, packages: &[&str], expected| Target {
             name: name.into(),
             packages: packages.iter().map(|&p| p.into()).collect(),
@@ -112,6 +112,6 @@ mod tests {
             of("c.d.e", &["f", "g"], Expected::LeftOut("net".into())),
         ];
         assert_eq!(listed, expected);
-        assert_eq!(listed[2].place(), (Some(("c", "d")), "e"));
+        assert_eq!(listed[2].split_name(), (Some(("c", "d")), "e"));
     }
 }

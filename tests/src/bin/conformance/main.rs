@@ -8,7 +8,7 @@ use ::tests::program::repository;
 use ::tests::{Failure, Hosts};
 use clap::Parser;
 use files::{Layers, Sources};
-use list::{Expected, Part, Target, listed};
+use list::{Expected, Shard, Target, parse_list};
 use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Mutex;
@@ -115,17 +115,18 @@ struct Cli {
     #[arg(long)]
     minutes: Option<u64>,
     /// Run one shard of the list; `2/4` runs every fourth target, starting with the second
-    #[arg(long, value_name = "PART/PARTS", value_parser = Part::read)]
-    part: Option<Part>,
+    #[arg(long, value_name = "PART/PARTS", value_parser = Shard::read)]
+    part: Option<Shard>,
 }
 
 fn main() -> ExitCode {
-    ::tests::verdict(run(&Cli::parse()))
+    ::tests::exit_code(run(&Cli::parse()))
 }
 
 /// Runs the targets and returns whether enough of them had the expected result.
 fn run(cli: &Cli) -> Result<bool, Failure> {
-    let list = listed(&std::fs::read_to_string(repository().join("tests/conformance/targets"))?);
+    let list =
+        parse_list(&std::fs::read_to_string(repository().join("tests/conformance/targets"))?);
     let named = |name: &String| {
         let asked = Target::read(name);
         let listed = list.iter().find(|target| target.name == asked.name);
@@ -145,7 +146,7 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
         run = run.into_iter().skip(part.first).step_by(part.every).collect();
     }
     // Group targets with the same packages, so that they can share a host.
-    run.sort_by(|a, b| a.kind().cmp(&b.kind()));
+    run.sort_by(|a, b| a.host_kind().cmp(&b.host_kind()));
     // Prepare the hosts and download the sources in parallel, because both are slow the first time.
     let sources = std::thread::scope(|scope| {
         // Any error is reported later, when a host is started.
@@ -153,7 +154,9 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
         Sources::fetch()
     })?;
     let Some(sources) = sources else {
-        eprintln!("not run: conformance, since {CORE} and {COLLECTIONS} cannot be had from PyPI");
+        eprintln!(
+            "not run: conformance, since {CORE} and {COLLECTIONS} cannot be downloaded from PyPI"
+        );
         return Ok(true);
     };
     let layers = Layers::new(sources, cli.far)?;
@@ -161,7 +164,7 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
     let work = Mutex::new(run.iter());
     let results = Mutex::new(Vec::new());
     let worker = || -> Result<(), String> {
-        let mut standing: Option<(&Target, Hosts)> = None;
+        let mut current_host: Option<(&Target, Hosts)> = None;
         loop {
             if cli
                 .minutes
@@ -174,8 +177,8 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
             else {
                 return Ok(());
             };
-            let host = match standing.take() {
-                Some((last, host)) if last.kind() == target.kind() => {
+            let host = match current_host.take() {
+                Some((last, host)) if last.host_kind() == target.host_kind() => {
                     reset_host(&host)?;
                     host
                 }
@@ -190,12 +193,13 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
                     host
                 }
             };
-            let once = || attempt(&host, target, cli).map_err(|e| format!("{}: {e}", target.name));
+            let once =
+                || run_target(&host, target, cli).map_err(|e| format!("{}: {e}", target.name));
             let mut result = once()?;
             if !result.passed && target.expected == Expected::Passes {
                 // Some targets are inherently racy (short `async` limits, `wait_for` on ports), so
                 // report the failure and retry once.
-                println!("again     {}: {}", target.name, result.stopped);
+                println!("retrying  {}: {}", target.name, result.stopped);
                 reset_host(&host)?;
                 result = once()?;
             }
@@ -204,18 +208,18 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
                 .lock()
                 .unwrap_or_else(std::sync::PoisonError::into_inner)
                 .push(Verdict { passed: result.passed, as_listed });
-            standing = Some((target, host));
+            current_host = Some((target, host));
         }
     };
     std::thread::scope(|scope| {
         let workers: Vec<_> = (0..2).map(|_| scope.spawn(worker)).collect();
         workers
             .into_iter()
-            .try_for_each(|w| w.join().unwrap_or_else(|_| Err("a worker broke off".into())))
+            .try_for_each(|w| w.join().unwrap_or_else(|_| Err("a worker thread panicked".into())))
     })?;
-    let late = work.into_inner().unwrap_or_default().count();
-    if late > 0 {
-        println!("not run   {late} targets, for which there was no time");
+    let not_started = work.into_inner().unwrap_or_default().count();
+    if not_started > 0 {
+        println!("not run   {not_started} targets, because the time limit was reached");
     }
     for target in &left {
         if let Expected::LeftOut(why) = &target.expected {
@@ -226,7 +230,7 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
     let passed = results.iter().filter(|verdict| verdict.passed).count();
     let wrong = results.iter().filter(|verdict| !verdict.as_listed).count();
     println!(
-        "{passed} of {} targets pass, {} left out, {wrong} otherwise than expected; {} s",
+        "{passed} of {} targets pass, {} left out, {wrong} with unexpected results; {} s",
         results.len(),
         left.len(),
         start.elapsed().as_secs()
@@ -250,9 +254,9 @@ fn is_success(verdicts: &[Verdict], minimum_percent: usize) -> bool {
 
 /// Starts a host for a target.
 fn host_for(target: &Target, layers: &Layers) -> Result<Hosts, String> {
-    let others: &[&str] = if target.place().0.is_some() { &COLLECTION_PACKAGES } else { &[] };
+    let others: &[&str] = if target.split_name().0.is_some() { &COLLECTION_PACKAGES } else { &[] };
     let own: Vec<&str> = target.packages.iter().map(String::as_str).collect();
-    let files = layers.of(target.place().0).map_err(|e| e.to_string())?;
+    let files = layers.of(target.split_name().0).map_err(|e| e.to_string())?;
     Hosts::start_with_files(1, &[&PACKAGES, others, &own], Some(&files)).map_err(|e| e.to_string())
 }
 
@@ -265,7 +269,7 @@ fn reset_host(host: &Hosts) -> Result<(), String> {
             Err(error) if attempts < 3 => {
                 attempts += 1;
                 eprintln!(
-                    "again, since a host did not start: {}",
+                    "retrying, because a host did not start: {}",
                     error.to_string().lines().next().unwrap_or_default()
                 );
                 std::thread::sleep(Duration::from_secs(20));
@@ -283,15 +287,15 @@ fn report_result(target: &Target, result: &Outcome, show: bool) -> bool {
             ("passes (not listed as run)".to_string(), true)
         }
         (true, Expected::Fails(_)) => {
-            ("passes, though it is listed to fail: mend the list".to_string(), false)
+            ("passes, but is listed as failing: update the list".to_string(), false)
         }
         (false, Expected::Fails(why)) => (format!("fails as expected: {why}"), true),
         (false, _) => (format!("FAILS: {}", result.stopped), false),
     };
-    println!("{word:<9} {} ({:.1} s)", target.name, result.took.as_secs_f64());
-    result.broken.iter().for_each(|line| println!("    - {line}"));
+    println!("{word:<9} {} ({:.1} s)", target.name, result.duration.as_secs_f64());
+    result.failed_assertions.iter().for_each(|line| println!("    - {line}"));
     if show && !result.passed {
-        result.said.lines().for_each(|line| println!("    | {line}"));
+        result.excerpt.lines().for_each(|line| println!("    | {line}"));
     }
     right
 }
@@ -307,7 +311,7 @@ fn check_canaries(host: &Hosts) -> Result<(), Failure> {
         )?;
         let status = host.run(0, ". /conf/env; cd /conf/test/integration; ansible-playbook -i inventory /conf/canary.yml")?.status;
         if status.success() != good {
-            return Err(format!("the canary `{name}` ends with {status}").into());
+            return Err(format!("the canary `{name}` exited with {status}").into());
         }
     }
     Ok(())
@@ -319,15 +323,15 @@ struct Outcome {
     /// The task at which it stopped, and why.
     stopped: String,
     /// The failed assertions, collected only with `--all`.
-    broken: Vec<String>,
+    failed_assertions: Vec<String>,
     /// The output around the failure.
-    said: String,
-    took: Duration,
+    excerpt: String,
+    duration: Duration,
 }
 
-fn attempt(host: &Hosts, target: &Target, cli: &Cli) -> Result<Outcome, Failure> {
+fn run_target(host: &Hosts, target: &Target, cli: &Cli) -> Result<Outcome, Failure> {
     let all = cli.all;
-    let (collection, name) = target.place();
+    let (collection, name) = target.split_name();
     let conf = host.root(0).join("conf");
     let folder = conf.join("test/integration/targets").join(name);
     if !folder.exists() {
@@ -368,7 +372,7 @@ fn attempt(host: &Hosts, target: &Target, cli: &Cli) -> Result<Outcome, Failure>
             "cd {place} && timeout {TIMEOUT_SECONDS} ansible-playbook -i inventory {place}/conformance.yml"
         )
     };
-    let began = Instant::now();
+    let started = Instant::now();
     // Hosts have no network, so `pip install` can only confirm the packages that the list has put
     // there.
     let has_pip = target.packages.iter().any(|package| package == "python3-pip");
@@ -376,8 +380,9 @@ fn attempt(host: &Hosts, target: &Target, cli: &Cli) -> Result<Outcome, Failure>
     let output = host.run(0, &format!(". /conf/env; {pip}{{ {line}; }} 2>&1"))?;
     let printed = String::from_utf8_lossy(&output.stdout).into_owned();
     let lines: Vec<&str> = printed.lines().collect();
-    let broken = if all { broken(&lines) } else { Vec::new() };
-    let passed = output.status.success() && conf.join("done").exists() && broken.is_empty();
+    let failed_assertions = if all { failed_assertions(&lines) } else { Vec::new() };
+    let passed =
+        output.status.success() && conf.join("done").exists() && failed_assertions.is_empty();
     let at = failed_at(&lines).unwrap_or(lines.len().saturating_sub(1));
     let task = lines[..at]
         .iter()
@@ -387,14 +392,14 @@ fn attempt(host: &Hosts, target: &Target, cli: &Cli) -> Result<Outcome, Failure>
     Ok(Outcome {
         passed,
         stopped: format!("{} {cut}", task.unwrap_or(&"").trim_end_matches([' ', '*'])),
-        broken,
-        said: lines[at.saturating_sub(20)..lines.len().min(at + 20)].join("\n"),
-        took: began.elapsed(),
+        failed_assertions,
+        excerpt: lines[at.saturating_sub(20)..lines.len().min(at + 20)].join("\n"),
+        duration: started.elapsed(),
     })
 }
 
 /// Lists the failed assertions with their location and expression.
-fn broken(lines: &[&str]) -> Vec<String> {
+fn failed_assertions(lines: &[&str]) -> Vec<String> {
     let mut origin = "";
     let mut all = Vec::new();
     for line in lines {

@@ -36,7 +36,7 @@ pub(crate) enum Only {
 
 /// The location of a difference between two results.
 #[derive(Debug)]
-pub(crate) struct Place<'a> {
+pub(crate) struct Location<'a> {
     pub(crate) table: &'a str,
     pub(crate) module: &'a str,
     pub(crate) case: usize,
@@ -59,17 +59,17 @@ impl Known {
     }
 
     /// Returns whether this difference is listed, and marks its entry as used.
-    pub(crate) fn explains(&mut self, place: &Place<'_>) -> bool {
+    pub(crate) fn explains(&mut self, location: &Location<'_>) -> bool {
         let fits = |d: &&mut Difference| {
-            (place.failing || !d.failing)
-                && (d.only.is_none() || d.only == place.only)
-                && d.case.is_none_or(|n| n == place.case)
+            (location.failing || !d.failing)
+                && (d.only.is_none() || d.only == location.only)
+                && d.case.is_none_or(|n| n == location.case)
                 && d.table
                     .as_ref()
                     .or(d.case.and(Some(&d.module)))
-                    .is_none_or(|table| matches(table, place.table))
-                && matches(&d.module, place.module)
-                && d.keys.iter().any(|pattern| matches(pattern, place.key))
+                    .is_none_or(|table| matches(table, location.table))
+                && matches(&d.module, location.module)
+                && d.keys.iter().any(|pattern| matches(pattern, location.key))
         };
         self.0.iter_mut().find(fits).is_some_and(|difference| {
             difference.used = true;

@@ -42,11 +42,11 @@ const PACKAGES: [&str; 23] = [
 ];
 
 /// Host packages that ansible-core needs to run roles.
-const ROLES: [&str; 2] = ["python3", "python3-apt"];
+const ROLE_PACKAGES: [&str; 2] = ["python3", "python3-apt"];
 
 /// Paths excluded from the comparison: each program's own files, and crontabs, whose header
 /// contains the installation time.
-const OWN: [&str; 6] =
+const IGNORED_PATHS: [&str; 6] =
     ["/.ansible", "/.cache", "/.local", "/.rpmdb", "/var/lib/engine", "/var/spool/cron/crontabs/"];
 
 /// Run the same tasks with ansible-core and engine, and compare the results.
@@ -64,7 +64,7 @@ struct Cli {
 }
 
 fn main() -> ExitCode {
-    ::tests::verdict(run(&Cli::parse()).map(|different| different == 0))
+    ::tests::exit_code(run(&Cli::parse()).map(|different| different == 0))
 }
 
 /// Returns the number of playbooks and tables that differ.
@@ -116,7 +116,7 @@ fn run(cli: &Cli) -> Result<usize, Failure> {
 
 /// Returns the number of roles that behave differently than with ansible-core.
 fn run_roles(cli: &Cli) -> Result<usize, Failure> {
-    let hosts = Hosts::start_with(2, &ROLES)?;
+    let hosts = Hosts::start_with(2, &ROLE_PACKAGES)?;
     let roles = ::tests::roles::playbooks(&cli.names)?;
     let mut known = Known::read()?;
     let mut different = 0;

@@ -1,9 +1,9 @@
 //! Compares tables of module arguments: each program's return values and its changes to the host.
 
-use crate::known::{Known, Only, Place};
-use crate::peer::{By, apply};
+use crate::known::{Known, Location, Only};
+use crate::peer::{Tool, apply};
 use crate::table::{HOST, Table};
-use crate::{Failure, OWN, PACKAGES};
+use crate::{Failure, IGNORED_PATHS, PACKAGES};
 use ::tests::Hosts;
 use ::tests::hosts::cache;
 use ::tests::program::repository;
@@ -18,18 +18,18 @@ use std::process::Command;
 use std::sync::LazyLock;
 
 /// The file on the host to which a playbook writes its results.
-const ANSWERS: &str = "/root/.cache/answers.json";
+const RESULTS_FILE: &str = "/root/.cache/answers.json";
 
 /// One program's results for a table.
 #[derive(Debug, Serialize, Deserialize)]
-struct Answers {
+struct TableResults {
     cases: Vec<BTreeMap<String, Value>>,
     /// What changed on the host over the whole table.
     changes: Vec<String>,
 }
 
 /// The result of a comparison.
-pub(crate) struct Found {
+pub(crate) struct Comparison {
     pub(crate) lines: Vec<String>,
     /// How many values were compared.
     pub(crate) values: usize,
@@ -41,9 +41,9 @@ pub(crate) fn compare(
     table: &Table,
     known: &mut Known,
     fresh: bool,
-) -> Result<Found, Failure> {
+) -> Result<Comparison, Failure> {
     let playbook = hosts.folder().join(format!("{}.json", table.name));
-    std::fs::write(&playbook, table.playbook(ANSWERS))?;
+    std::fs::write(&playbook, table.playbook(RESULTS_FILE))?;
     for folder in ["files", "templates"] {
         let link = hosts.folder().join(folder);
         if !link.exists() {
@@ -55,10 +55,10 @@ pub(crate) fn compare(
     let ansible = match std::fs::read(&record) {
         Ok(text) if !fresh => serde_json::from_slice(&text)?,
         _ => {
-            let answers = match run_table(By::Ansible, hosts, table, &playbook)? {
+            let answers = match run_table(Tool::Ansible, hosts, table, &playbook)? {
                 Ok(answers) => answers,
                 Err(output) => {
-                    return Ok(Found {
+                    return Ok(Comparison {
                         lines: vec![format!("  ansible-core cannot run the table:\n{output}")],
                         values: 0,
                     });
@@ -69,26 +69,26 @@ pub(crate) fn compare(
             answers
         }
     };
-    let engine = match run_table(By::Engine, hosts, table, &playbook)? {
+    let engine = match run_table(Tool::Engine, hosts, table, &playbook)? {
         Ok(answers) => answers,
         Err(output) => {
-            return Ok(Found {
+            return Ok(Comparison {
                 lines: vec![format!("  engine cannot run the table:\n{output}")],
                 values: 0,
             });
         }
     };
-    let mut found = Found { lines: Vec::new(), values: 0 };
+    let mut found = Comparison { lines: Vec::new(), values: 0 };
     for (number, case) in table.cases.iter().enumerate() {
         let mut lines = Vec::new();
-        let answered = |answers: &Answers, run: &str| {
+        let result_of = |answers: &TableResults, run: &str| {
             answers.cases[number].get(run).cloned().unwrap_or_default()
         };
         let fail = |run: &str| {
-            [&ansible, &engine].iter().all(|answers| answered(answers, run)["failed"] == true)
+            [&ansible, &engine].iter().all(|answers| result_of(answers, run)["failed"] == true)
         };
         for run in table.runs().iter().chain([&HOST]) {
-            let (theirs, ours) = (answered(&ansible, run), answered(&engine, run));
+            let (theirs, ours) = (result_of(&ansible, run), result_of(&engine, run));
             let failing = fail(run) || *run == "check" && fail("first");
             let flat = |answer: Value| {
                 let mut values = BTreeMap::new();
@@ -98,7 +98,7 @@ pub(crate) fn compare(
             let (theirs, ours) = (flat(theirs), flat(ours));
             found.values += theirs.len();
             lines.extend(differing(&theirs, &ours, |key, only| {
-                known.explains(&Place {
+                known.explains(&Location {
                     table: &table.name,
                     module: &case.module,
                     case: number,
@@ -122,7 +122,7 @@ pub(crate) fn compare(
     ] {
         let unexplained = lines.into_iter().filter(|line| {
             let key = format!("after.{line}");
-            !known.explains(&Place {
+            !known.explains(&Location {
                 table: &table.name,
                 module: &table.name,
                 case: 0,
@@ -131,19 +131,19 @@ pub(crate) fn compare(
                 only: None,
             })
         });
-        found.lines.extend(unexplained.map(|line| format!("  after all, {who}: {line}")));
+        found.lines.extend(unexplained.map(|line| format!("  final state, {who}: {line}")));
     }
     Ok(found)
 }
 
 /// Runs a table. Returns its results, or the program's output if the run did not finish.
 fn run_table(
-    by: By,
+    tool: Tool,
     hosts: &Hosts,
     table: &Table,
     playbook: &Path,
-) -> Result<Result<Answers, String>, Failure> {
-    let host = by.host();
+) -> Result<Result<TableResults, String>, Failure> {
+    let host = tool.host();
     let files = repository().join("tests/differential/modules/files");
     let copied = Command::new("cp")
         .arg("-rT")
@@ -164,14 +164,17 @@ fn run_table(
         }
     }
     let without: Vec<&str> = table.without.iter().map(String::as_str).collect();
-    let before = State::of(hosts, host, &without).lasting();
-    let (_, printed) = apply(by, hosts, playbook)?;
-    let Ok(text) = std::fs::read(hosts.root(host).join(ANSWERS.trim_start_matches('/'))) else {
+    let before = State::of(hosts, host, &without).without_timestamps();
+    let (_, printed) = apply(tool, hosts, playbook)?;
+    let Ok(text) = std::fs::read(hosts.root(host).join(RESULTS_FILE.trim_start_matches('/')))
+    else {
         return Ok(Err(printed));
     };
-    let mut changes = before.changes(&State::of(hosts, host, &without).lasting());
-    changes.retain(|line| !OWN.iter().any(|own| line.contains(own)) && !line.contains("/srv/m"));
-    Ok(Ok(Answers {
+    let mut changes = before.changes(&State::of(hosts, host, &without).without_timestamps());
+    changes.retain(|line| {
+        !IGNORED_PATHS.iter().any(|own| line.contains(own)) && !line.contains("/srv/m")
+    });
+    Ok(Ok(TableResults {
         cases: serde_json::from_str(&quote_big_integers(&String::from_utf8(text)?))?,
         changes,
     }))
@@ -202,7 +205,7 @@ fn digest(table: &Table) -> PathBuf {
         "{ANSIBLE:?} {PACKAGES:?} {} {:?} {}",
         table.once,
         table.without,
-        table.playbook(ANSWERS)
+        table.playbook(RESULTS_FILE)
     );
     all += &table.packages.join(" ");
     let mut files: Vec<PathBuf> =

@@ -10,17 +10,17 @@ use std::process::{Command, Stdio};
 
 /// The program that runs a playbook.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum By {
+pub(crate) enum Tool {
     Ansible,
     Engine,
 }
 
-impl By {
+impl Tool {
     /// The index of the program's host.
     pub(crate) fn host(self) -> usize {
         match self {
-            By::Ansible => 0,
-            By::Engine => 1,
+            Tool::Ansible => 0,
+            Tool::Engine => 1,
         }
     }
 }
@@ -42,27 +42,27 @@ fn inventory(hosts: &Hosts, host: usize) -> Result<PathBuf, Failure> {
 }
 
 /// Applies a playbook and returns whether it succeeded, and the tail of the output.
-pub(crate) fn apply(by: By, hosts: &Hosts, playbook: &Path) -> Result<(bool, String), Failure> {
-    let (code, output) = run(by, hosts, playbook, &["apply", "--yes"])?;
+pub(crate) fn apply(tool: Tool, hosts: &Hosts, playbook: &Path) -> Result<(bool, String), Failure> {
+    let (code, output) = run(tool, hosts, playbook, &["apply", "--yes"])?;
     Ok((code == Some(0), output))
 }
 
 /// Runs a playbook and returns the exit code and the tail of the output. `words` is engine's
 /// subcommand and options; Ansible ignores it.
 pub(crate) fn run(
-    by: By,
+    tool: Tool,
     hosts: &Hosts,
     playbook: &Path,
     words: &[&str],
 ) -> Result<(Option<i32>, String), Failure> {
     let home = hosts.folder().join("home");
     std::fs::create_dir_all(&home)?;
-    let inventory = inventory(hosts, by.host())?;
-    let mut command = match by {
-        By::Ansible => Command::new(python::ansible()?.join("ansible-playbook")),
-        By::Engine => Command::new(built("engine")),
+    let inventory = inventory(hosts, tool.host())?;
+    let mut command = match tool {
+        Tool::Ansible => Command::new(python::ansible()?.join("ansible-playbook")),
+        Tool::Engine => Command::new(built("engine")),
     };
-    if by == By::Engine {
+    if tool == Tool::Engine {
         command.args(words);
     }
     command.arg("-i").arg(inventory).arg(playbook);

@@ -1,7 +1,7 @@
 //! Compares how each program changes a host when it runs a whole playbook.
 
-use crate::peer::{By, apply};
-use crate::{Failure, OWN};
+use crate::peer::{Tool, apply};
+use crate::{Failure, IGNORED_PATHS};
 use ::tests::Hosts;
 use ::tests::program::repository;
 use ::tests::tree::State;
@@ -29,13 +29,13 @@ pub(crate) fn all(wanted: &[String]) -> Result<Vec<PathBuf>, Failure> {
 
 /// Describes how the hosts differ after a playbook. Empty if they ended up the same.
 pub(crate) fn compare(hosts: &Hosts, playbook: &Path) -> Result<Vec<String>, Failure> {
-    let before = [0, 1].map(|host| State::of(hosts, host, &[]).lasting());
-    let ansible = apply(By::Ansible, hosts, playbook)?;
-    let engine = apply(By::Engine, hosts, playbook)?;
-    let after = [0, 1].map(|host| State::of(hosts, host, &[]).lasting());
+    let before = [0, 1].map(|host| State::of(hosts, host, &[]).without_timestamps());
+    let ansible = apply(Tool::Ansible, hosts, playbook)?;
+    let engine = apply(Tool::Engine, hosts, playbook)?;
+    let after = [0, 1].map(|host| State::of(hosts, host, &[]).without_timestamps());
     let [by_ansible, by_engine] = [0, 1].map(|host: usize| {
         let mut changes = before[host].changes(&after[host]);
-        changes.retain(|line| !OWN.iter().any(|own| line.contains(own)));
+        changes.retain(|line| !IGNORED_PATHS.iter().any(|own| line.contains(own)));
         changes
     });
     let mut lines: Vec<String> = by_ansible

@@ -1,11 +1,11 @@
 //! Plans, applies and reapplies unmodified third-party roles, and compares the result with
 //! ansible-core's.
 
-use crate::known::{Known, Place};
-use crate::peer::{By, apply, run};
-use crate::{Failure, OWN};
+use crate::known::{Known, Location};
+use crate::peer::{Tool, apply, run};
+use crate::{Failure, IGNORED_PATHS};
 use ::tests::Hosts;
-use ::tests::roles::stock;
+use ::tests::roles::provide_packages;
 use ::tests::tree::State;
 use std::path::Path;
 
@@ -33,18 +33,18 @@ pub(crate) fn compare(
 ) -> Result<Vec<String>, Failure> {
     hosts.reset()?;
     for host in [0, 1] {
-        stock(hosts, host)?;
+        provide_packages(hosts, host)?;
     }
-    let state = |host| State::of(hosts, host, &VOLATILE_PATHS).lasting();
+    let state = |host| State::of(hosts, host, &VOLATILE_PATHS).without_timestamps();
     let before = [0, 1].map(state);
     let mut lines = Vec::new();
-    let (ansible, output) = apply(By::Ansible, hosts, playbook)?;
+    let (ansible, output) = apply(Tool::Ansible, hosts, playbook)?;
     if !ansible {
         lines.push(format!("  ansible-core fails:\n{output}"));
     }
-    let (_, again) = apply(By::Ansible, hosts, playbook)?;
+    let (_, again) = apply(Tool::Ansible, hosts, playbook)?;
     let untouched = State::of(hosts, 1, &VOLATILE_PATHS);
-    let planned = run(By::Engine, hosts, playbook, &["plan"])?;
+    let planned = run(Tool::Engine, hosts, playbook, &["plan"])?;
     if planned.0 != Some(0) {
         lines.push(format!("  engine's plan fails:\n{}", planned.1));
     }
@@ -54,23 +54,24 @@ pub(crate) fn compare(
             .iter()
             .map(|line| format!("  engine's plan touches {line}")),
     );
-    let (engine, output) = apply(By::Engine, hosts, playbook)?;
+    let (engine, output) = apply(Tool::Engine, hosts, playbook)?;
     if !engine {
         lines.push(format!("  engine fails:\n{output}"));
     }
     // Some roles are not idempotent, so require no changes only if ansible-core's second run made
     // none.
-    let (_, left) = run(By::Engine, hosts, playbook, &["plan"])?;
+    let (_, left) = run(Tool::Engine, hosts, playbook, &["plan"])?;
     if !plans_nothing(&left) && again.contains(" changed=0 ") {
         lines.push(format!("  engine would change something again:\n{left}"));
     }
-    let (_, second) = apply(By::Engine, hosts, playbook)?;
+    let (_, second) = apply(Tool::Engine, hosts, playbook)?;
     if !second.contains(", no changes, ") && again.contains(" changed=0 ") {
         lines.push(format!("  engine changes something again:\n{second}"));
     }
     let changes = [0, 1].map(|host: usize| {
         let mut changes = before[host].changes(&state(host));
-        changes.retain(|line| !OWN.iter().any(|own| line.contains(own)) && !is_backup(line));
+        changes
+            .retain(|line| !IGNORED_PATHS.iter().any(|own| line.contains(own)) && !is_backup(line));
         changes
     });
     let only = |these: &[String], those: &[String]| {
@@ -79,7 +80,7 @@ pub(crate) fn compare(
     let module = format!("role {}", playbook.file_stem().unwrap_or_default().to_string_lossy());
     let mut unexplained = |line: &String| {
         let key = format!("after.{line}");
-        !known.explains(&Place {
+        !known.explains(&Location {
             table: &module,
             module: &module,
             case: 0,

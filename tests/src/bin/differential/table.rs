@@ -23,7 +23,7 @@ use std::path::PathBuf;
 /// The contents of a table file.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Written {
+struct TableFile {
     #[serde(default)]
     packages: Vec<String>,
     #[serde(default)]
@@ -77,7 +77,7 @@ const RUNS: [&str; 3] = ["check", "first", "second"];
 /// The key under which a case's results hold the host's final state.
 pub(crate) const HOST: &str = "host";
 
-const LOOK: &str =
+const DEFAULT_STATE_COMMAND: &str =
     "find . -printf '%P %y %m %u:%g %l\\n' | sort; find . -type f -exec sha1sum {} + | sort -k2";
 
 /// Loads the tables whose names start with one of `wanted`, or all tables if it is empty.
@@ -89,10 +89,10 @@ pub(crate) fn all(wanted: &[String]) -> Result<Vec<Table>, Failure> {
     paths.sort();
     let name = |path: &PathBuf| path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
     let short = |path: &PathBuf| name(path).rsplit('.').next().unwrap_or_default().to_owned();
-    let is_meant = |path: &PathBuf, start: &String| {
+    let has_prefix = |path: &PathBuf, start: &String| {
         short(path).starts_with(start.as_str()) || name(path).starts_with(start.as_str())
     };
-    paths.retain(|path| wanted.is_empty() || wanted.iter().any(|start| is_meant(path, start)));
+    paths.retain(|path| wanted.is_empty() || wanted.iter().any(|start| has_prefix(path, start)));
     paths.iter().map(|path| Table::read(&name(path), &std::fs::read_to_string(path)?)).collect()
 }
 
@@ -103,7 +103,7 @@ impl Table {
             value.apply_merge()?;
             serde_yaml::from_value(value)
         };
-        let written: Written =
+        let written: TableFile =
             read().map_err(|error: serde_yaml::Error| format!("{name}: {error}"))?;
         Ok(Table {
             name: name.to_owned(),
@@ -117,7 +117,9 @@ impl Table {
                 .collect(),
             check: written.check,
             before: written.before.trim().to_owned(),
-            look: written.look.map_or_else(|| LOOK.to_owned(), |look| look.trim().to_owned()),
+            look: written
+                .look
+                .map_or_else(|| DEFAULT_STATE_COMMAND.to_owned(), |look| look.trim().to_owned()),
         })
     }
 

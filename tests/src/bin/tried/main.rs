@@ -13,7 +13,7 @@ use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
-use ways::{Ways, in_table, in_unit_test};
+use ways::{Scenarios, scan_table, unit_test_uses_symlink};
 
 /// List module arguments that no test uses, and modules that are tested neither as a non-root user
 /// nor with a symlink in their path.
@@ -24,40 +24,44 @@ struct Cli {
 }
 
 fn main() -> ExitCode {
-    ::tests::verdict(run(&Cli::parse()))
+    ::tests::exit_code(run(&Cli::parse()))
 }
 
 fn run(cli: &Cli) -> Result<bool, Failure> {
     let modules = modules()?;
-    let (given, ways) = tried(&modules)?;
-    let untried = untried(&modules, &given);
+    let (given, ways) = scan_tests(&modules)?;
+    let untested = untested(&modules, &given);
     let asked =
         |name: &str| cli.modules.is_empty() || cli.modules.iter().any(|wanted| wanted == name);
-    for (module, names) in untried.iter().filter(|(module, _)| asked(&module.name)) {
+    for (module, names) in untested.iter().filter(|(module, _)| asked(&module.name)) {
         println!("{}: {}", module.name, names.iter().copied().collect::<Vec<_>>().join(", "));
     }
-    for way in [ways::USER, ways::LINK] {
-        let missing = missing(&modules, &ways, way);
+    for scenario in [ways::USER, ways::LINK] {
+        let missing = missing(&modules, &ways, scenario);
         let all = modules
             .iter()
-            .filter(|module| ways::wanted(module).any(|wanted| wanted == way))
+            .filter(|module| ways::wanted(module).any(|wanted| wanted == scenario))
             .count();
         let named: Vec<&str> = missing
             .iter()
             .filter(|module| asked(&module.name))
             .map(|module| module.name.as_str())
             .collect();
-        println!("{} of {all} modules are not tried {way}: {}", missing.len(), named.join(", "));
+        println!(
+            "{} of {all} modules are not tested {scenario}: {}",
+            missing.len(),
+            named.join(", ")
+        );
     }
     let count = |core: bool| -> (usize, usize) {
         let of = |module: &Module| !core || module.is_core();
         let all =
             modules.iter().filter(|module| of(module)).map(|module| module.arguments.len()).sum();
-        (untried.iter().filter(|(module, _)| of(module)).map(|(_, names)| names.len()).sum(), all)
+        (untested.iter().filter(|(module, _)| of(module)).map(|(_, names)| names.len()).sum(), all)
     };
     let ((core, of_core), (all, of_all)) = (count(true), count(false));
     println!(
-        "{core} of {of_core} arguments of ansible-core's modules are not tried; of all modules {all} of {of_all}"
+        "{core} of {of_core} arguments of ansible-core's modules are not tested; of all modules {all} of {of_all}"
     );
     Ok(core == 0)
 }
@@ -88,7 +92,7 @@ impl Module {
     }
 }
 
-fn texts(value: &Value) -> Vec<String> {
+fn strings(value: &Value) -> Vec<String> {
     value.as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect()
 }
 
@@ -98,14 +102,14 @@ fn modules() -> Result<Vec<Module>, Failure> {
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let argument = |value: &Value| Argument {
         name: text(&value["name"]),
-        aliases: texts(&value["aliases"]),
+        aliases: strings(&value["aliases"]),
         kind: text(&value["type"]),
         text: text(&value["description"]),
     };
     let module = |value: &Value| Module {
         name: text(&value["name"]),
         collection: text(&value["collection"]),
-        aliases: texts(&value["aliases"]),
+        aliases: strings(&value["aliases"]),
         arguments: value["arguments"]
             .as_array()
             .into_iter()
@@ -124,11 +128,11 @@ fn modules() -> Result<Vec<Module>, Failure> {
 }
 
 /// The arguments that tests pass to each module, by module name.
-type Given = BTreeMap<String, BTreeSet<String>>;
+type TestedArguments = BTreeMap<String, BTreeSet<String>>;
 
-fn tried(modules: &[Module]) -> Result<(Given, Ways), Failure> {
-    let mut ways = Ways::new();
-    let mut given: Given =
+fn scan_tests(modules: &[Module]) -> Result<(TestedArguments, Scenarios), Failure> {
+    let mut ways = Scenarios::new();
+    let mut given: TestedArguments =
         modules.iter().map(|module| (module.name.clone(), module.examples.clone())).collect();
     let root = repository();
     for folder in ["engine/tests", "tests", "playbooks"] {
@@ -137,7 +141,7 @@ fn tried(modules: &[Module]) -> Result<(Given, Ways), Failure> {
             let name = file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
             match file.parent().is_some_and(|parent| parent.ends_with("differential/modules")) {
                 true => {
-                    in_table(&name, &text, &mut ways)?;
+                    scan_table(&name, &text, &mut ways)?;
                     record_arguments(
                         &mut given,
                         modules,
@@ -146,7 +150,7 @@ fn tried(modules: &[Module]) -> Result<(Given, Ways), Failure> {
                     );
                 }
                 // Playbooks embedded in Rust strings have escaped newlines.
-                false => in_tasks(&text.replace("\\n", "\n"), |module, names| {
+                false => scan_tasks(&text.replace("\\n", "\n"), |module, names| {
                     record_arguments(&mut given, modules, module, names)
                 }),
             }
@@ -178,7 +182,7 @@ fn tried(modules: &[Module]) -> Result<(Given, Ways), Failure> {
             declared.captures_iter(&code).map(|module| module[1].to_owned()).collect();
         // A file's tests are attributed to the module that the file declares.
         if let [module] = if own.is_empty() { &declared[..] } else { &own[..] }
-            && in_unit_test(test)
+            && unit_test_uses_symlink(test)
         {
             ways.insert((module.clone(), ways::LINK));
         }
@@ -189,7 +193,12 @@ fn tried(modules: &[Module]) -> Result<(Given, Ways), Failure> {
     Ok((given, ways))
 }
 
-fn record_arguments(given: &mut Given, modules: &[Module], name: &str, names: BTreeSet<String>) {
+fn record_arguments(
+    given: &mut TestedArguments,
+    modules: &[Module],
+    name: &str,
+    names: BTreeSet<String>,
+) {
     for module in modules
         .iter()
         .filter(|module| module.name == name || module.aliases.iter().any(|alias| alias == name))
@@ -201,15 +210,15 @@ fn record_arguments(given: &mut Given, modules: &[Module], name: &str, names: BT
 /// Returns the names that `text` assigns, as `name: x` or `name=x`.
 fn names(text: &str) -> BTreeSet<String> {
     static NAME: std::sync::LazyLock<Regex> =
-        std::sync::LazyLock::new(|| Regex::new(r#"([A-Za-z_]\w*)"?[:=]"#).expect("it parses"));
+        std::sync::LazyLock::new(|| Regex::new(r#"([A-Za-z_]\w*)"?[:=]"#).expect("a valid regex"));
     NAME.captures_iter(text).map(|found| found[1].to_owned()).collect()
 }
 
 /// Calls `report` for each `word:` in `text`, with the names assigned on its line and on the more
 /// deeply indented lines below it.
-fn in_tasks(text: &str, mut report: impl FnMut(&str, BTreeSet<String>)) {
+fn scan_tasks(text: &str, mut report: impl FnMut(&str, BTreeSet<String>)) {
     static WORD: std::sync::LazyLock<Regex> = std::sync::LazyLock::new(|| {
-        Regex::new(r#"(?:^|[\s{"'])(?:\w+\.\w+\.)?(\w+)"?:(?:\s|$)"#).expect("it parses")
+        Regex::new(r#"(?:^|[\s{"'])(?:\w+\.\w+\.)?(\w+)"?:(?:\s|$)"#).expect("a valid regex")
     });
     let lines: Vec<&str> = text.lines().collect();
     for (number, line) in lines.iter().enumerate() {
@@ -225,15 +234,15 @@ fn in_tasks(text: &str, mut report: impl FnMut(&str, BTreeSet<String>)) {
 }
 
 /// Recursively lists the files in `folder` that have one of these extensions.
-fn files(folder: &Path, endings: &[&str]) -> Result<Vec<PathBuf>, Failure> {
+fn files(folder: &Path, extensions: &[&str]) -> Result<Vec<PathBuf>, Failure> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(folder)? {
         let path = entry?.path();
         if path.is_dir() {
-            found.extend(files(&path, endings)?);
+            found.extend(files(&path, extensions)?);
         } else if path
             .extension()
-            .is_some_and(|ending| endings.iter().any(|wanted| ending == *wanted))
+            .is_some_and(|ending| extensions.iter().any(|wanted| ending == *wanted))
         {
             found.push(path);
         }
@@ -243,7 +252,10 @@ fn files(folder: &Path, endings: &[&str]) -> Result<Vec<PathBuf>, Failure> {
 
 /// Returns each module's untested arguments. A shared argument counts as tested if any module tests
 /// it.
-fn untried<'a>(modules: &'a [Module], given: &Given) -> BTreeMap<&'a Module, BTreeSet<&'a str>> {
+fn untested<'a>(
+    modules: &'a [Module],
+    given: &TestedArguments,
+) -> BTreeMap<&'a Module, BTreeSet<&'a str>> {
     let is_given = |module: &Module, argument: &Argument| {
         let names = &given[&module.name];
         names.contains(&argument.name) || argument.aliases.iter().any(|alias| names.contains(alias))
@@ -257,26 +269,28 @@ fn untried<'a>(modules: &'a [Module], given: &Given) -> BTreeMap<&'a Module, BTr
         .filter(|(module, argument)| is_given(module, argument))
         .map(|(_, argument)| (&*argument.name, &*argument.text))
         .collect();
-    let mut untried: BTreeMap<&Module, BTreeSet<&str>> = BTreeMap::new();
+    let mut untested: BTreeMap<&Module, BTreeSet<&str>> = BTreeMap::new();
     for (module, argument) in
         each().filter(|(_, argument)| !shared.contains(&(&*argument.name, &*argument.text)))
     {
-        untried.entry(module).or_default().insert(&argument.name);
+        untested.entry(module).or_default().insert(&argument.name);
     }
-    untried
+    untested
 }
 
 /// Returns the modules that should be tested in this way but are not.
-fn missing<'a>(modules: &'a [Module], ways: &Ways, way: &'static str) -> Vec<&'a Module> {
-    let is_tried = |module: &Module| {
+fn missing<'a>(modules: &'a [Module], ways: &Scenarios, scenario: &'static str) -> Vec<&'a Module> {
+    let is_tested = |module: &Module| {
         [&module.name]
             .into_iter()
             .chain(&module.aliases)
-            .any(|name| ways.contains(&(name.clone(), way)))
+            .any(|name| ways.contains(&(name.clone(), scenario)))
     };
     modules
         .iter()
-        .filter(|module| ways::wanted(module).any(|wanted| wanted == way) && !is_tried(module))
+        .filter(|module| {
+            ways::wanted(module).any(|wanted| wanted == scenario) && !is_tested(module)
+        })
         .collect()
 }
 
@@ -289,22 +303,24 @@ mod tests {
         let reasons = std::fs::read_to_string(repository().join("tests/untried.yaml")).unwrap();
         let reasons: BTreeMap<String, String> = serde_yaml::from_str(&reasons).unwrap();
         let modules = modules().unwrap();
-        let (given, ways) = tried(&modules).unwrap();
-        let untried = untried(&modules, &given);
-        let mut found: BTreeSet<String> = untried
+        let (given, ways) = scan_tests(&modules).unwrap();
+        let untested = untested(&modules, &given);
+        let mut found: BTreeSet<String> = untested
             .iter()
             .flat_map(|(module, names)| names.iter().map(|name| format!("{} {name}", module.name)))
             .collect();
-        for way in [ways::USER, ways::LINK] {
+        for scenario in [ways::USER, ways::LINK] {
             found.extend(
-                missing(&modules, &ways, way).iter().map(|module| format!("{} {way}", module.name)),
+                missing(&modules, &ways, scenario)
+                    .iter()
+                    .map(|module| format!("{} {scenario}", module.name)),
             );
         }
         // `package *` exempts all of one module's arguments, and `k8s* *` those of several modules.
         let is_like = |pattern: &str, word: &str| {
             pattern.strip_suffix('*').map_or(pattern == word, |start| word.starts_with(start))
         };
-        let excuses = |line: &str, name: &str| {
+        let exempts = |line: &str, name: &str| {
             let (module, argument) = (
                 line.split_once(' ').unwrap_or((line, "")),
                 name.split_once(' ').unwrap_or((name, "")),
@@ -312,18 +328,18 @@ mod tests {
             is_like(module.0, argument.0) && is_like(module.1, argument.1)
         };
         let fresh: Vec<&String> =
-            found.iter().filter(|name| !reasons.keys().any(|line| excuses(line, name))).collect();
-        assert_eq!(fresh, Vec::<&String>::new(), "no test gives these to their modules");
+            found.iter().filter(|name| !reasons.keys().any(|line| exempts(line, name))).collect();
+        assert_eq!(fresh, Vec::<&String>::new(), "no test uses these arguments");
         let stale: Vec<&String> =
-            reasons.keys().filter(|line| !found.iter().any(|name| excuses(line, name))).collect();
-        assert_eq!(stale, Vec::<&String>::new(), "tried by now: take them out of untried.yaml");
+            reasons.keys().filter(|line| !found.iter().any(|name| exempts(line, name))).collect();
+        assert_eq!(stale, Vec::<&String>::new(), "now tested: remove them from untried.yaml");
     }
 
     #[test]
     fn task_arguments() {
         let text = "- name: x\n  copy:\n    dest: /a\n\n    mode: 1\n  when: y\n- ansible.builtin.file: {path: /a}\n- command: ls chdir=/\n";
         let mut found = BTreeMap::new();
-        in_tasks(text, |module, names| {
+        scan_tasks(text, |module, names| {
             found.insert(module.to_owned(), names.into_iter().collect::<Vec<_>>().join(" "));
         });
         assert_eq!(

@@ -1,7 +1,7 @@
 //! Finds the modules that the tables in `tests/differential/modules` test as a non-root user or
 //! through a symlink.
 
-use crate::{Module, texts};
+use crate::{Module, strings};
 use ::tests::Failure;
 use regex::Regex;
 use serde_json::Value;
@@ -27,7 +27,7 @@ const UNMANAGED_PATH_ARGUMENTS: [&str; 8] = [
 ];
 
 /// Pairs of a module and a way in which it is tested.
-pub(crate) type Ways = BTreeSet<(String, &'static str)>;
+pub(crate) type Scenarios = BTreeSet<(String, &'static str)>;
 
 /// Returns the ways in which a module should be tested.
 pub(crate) fn wanted(module: &Module) -> impl Iterator<Item = &'static str> {
@@ -38,7 +38,7 @@ pub(crate) fn wanted(module: &Module) -> impl Iterator<Item = &'static str> {
 }
 
 /// Records the ways in which a table tests modules. `name` is the default module for its cases.
-pub(crate) fn in_table(name: &str, text: &str, ways: &mut Ways) -> Result<(), Failure> {
+pub(crate) fn scan_table(name: &str, text: &str, ways: &mut Scenarios) -> Result<(), Failure> {
     let table: Value = serde_yaml::from_str(text)?;
     let word = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let shared = links(&format!("{}\n{}", word(&table["once"]), word(&table["before"])));
@@ -61,7 +61,7 @@ pub(crate) fn in_table(name: &str, text: &str, ways: &mut Ways) -> Result<(), Fa
         let reported =
             case.as_object().into_iter().flatten().filter(|(name, _)| !name.starts_with('_'));
         if reported
-            .flat_map(|(_, value)| texts(value).into_iter().chain([word(value)]))
+            .flat_map(|(_, value)| strings(value).into_iter().chain([word(value)]))
             .any(|text| is_linked(&text))
         {
             ways.insert((module, LINK));
@@ -73,19 +73,21 @@ pub(crate) fn in_table(name: &str, text: &str, ways: &mut Ways) -> Result<(), Fa
 /// Returns the symlinks that these shell commands create. Relative paths are resolved against
 /// `/srv/m`.
 fn links(lines: &str) -> BTreeSet<String> {
-    static MADE: LazyLock<Regex> = LazyLock::new(|| {
-        Regex::new(r#"\bln -\w*s\w* [^\s;&|]+ ([^\s;&|"']+)"#).expect("it parses")
+    static SYMLINK: LazyLock<Regex> = LazyLock::new(|| {
+        Regex::new(r#"\bln -\w*s\w* [^\s;&|]+ ([^\s;&|"']+)"#).expect("a valid regex")
     });
-    MADE.captures_iter(lines)
+    SYMLINK
+        .captures_iter(lines)
         .map(|made| Path::new("/srv/m").join(&made[1]).display().to_string())
         .collect()
 }
 
 /// Whether a module's unit tests pass it a path that is, or goes through, a symlink.
-pub(crate) fn in_unit_test(text: &str) -> bool {
-    static MADE: LazyLock<Regex> =
-        LazyLock::new(|| Regex::new(r#"symlink\([^;]*\.path\("([^"]+)"\)\)"#).expect("it parses"));
-    MADE.captures_iter(text).any(|made| {
+pub(crate) fn unit_test_uses_symlink(text: &str) -> bool {
+    static SYMLINK: LazyLock<Regex> = LazyLock::new(|| {
+        Regex::new(r#"symlink\([^;]*\.path\("([^"]+)"\)\)"#).expect("a valid regex")
+    });
+    SYMLINK.captures_iter(text).any(|made| {
         ['"', '/'].iter().any(|end| text.contains(&format!("/scratch/{}{end}", &made[1])))
     })
 }
@@ -98,10 +100,10 @@ mod tests {
     fn how_tests_exercise_modules() {
         let text = "before: ln -s f l; ln -sfn d /ld\ncases:\n- {path: /srv/m/l}\n- {_module: a.b.copy, dest: /ld/x}\n- {_module: file, path: /srv/m/f}\n\
                     - {_module: find, paths: [/srv/m/own], _before: ln -s /ld own, _task: {become_user: carol}}\n- {_module: stat, _task: {become_user: root}}\n";
-        let mut ways = Ways::new();
-        in_table("x.replace", text, &mut ways).unwrap();
+        let mut ways = Scenarios::new();
+        scan_table("x.replace", text, &mut ways).unwrap();
         let reported: Vec<String> =
-            ways.iter().map(|(module, way)| format!("{module} {way}")).collect();
+            ways.iter().map(|(module, scenario)| format!("{module} {scenario}")).collect();
         assert_eq!(
             reported,
             ["copy over a link", "find as another user", "find over a link", "replace over a link"]
@@ -111,7 +113,7 @@ mod tests {
     #[test]
     fn links_in_unit_tests() {
         let made = r#"std::os::unix::fs::symlink("f", bench.path("l")).unwrap();"#;
-        assert!(in_unit_test(&format!("{made} law({{\"path\": \"/scratch/l\"}})")));
-        assert!(!in_unit_test(&format!("{made} law({{\"path\": \"/scratch/lib\"}})")));
+        assert!(unit_test_uses_symlink(&format!("{made} law({{\"path\": \"/scratch/l\"}})")));
+        assert!(!unit_test_uses_symlink(&format!("{made} law({{\"path\": \"/scratch/lib\"}})")));
     }
 }

@@ -28,7 +28,7 @@ impl ControlPlane {
     ///
     /// # Panics
     /// If Kubernetes cannot be installed or does not start.
-    pub fn for_case() -> Option<ControlPlane> {
+    pub fn for_test() -> Option<ControlPlane> {
         if std::env::var_os("ENGINE_TESTS").is_some_and(|value| value == "local") {
             eprintln!("no real Kubernetes API server is started, because ENGINE_TESTS=local");
             return None;

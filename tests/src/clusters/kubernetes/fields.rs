@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 /// A field's path in `managedFields` notation: `f:NAME`, or `k:{…}` for a list item identified by
 /// its keys.
-type Place = Vec<String>;
+type FieldPath = Vec<String>;
 
 /// Returns the keys that identify the items of a list. A list without keys is a single field.
 fn keys(list: &str, item: &Value) -> &'static [&'static str] {
@@ -19,16 +19,17 @@ fn keys(list: &str, item: &Value) -> &'static [&'static str] {
 }
 
 /// Collects every leaf field under `value`, with its content.
-fn leaves(value: &Value, place: &mut Place, out: &mut Vec<(Place, Value)>) {
-    let below = |step: String, part: &Value, place: &mut Place, out: &mut Vec<(Place, Value)>| {
-        place.push(step);
-        leaves(part, place, out);
-        place.pop();
-    };
-    let list = place.last().and_then(|step| step.strip_prefix("f:")).unwrap_or_default().to_owned();
+fn leaves(value: &Value, path: &mut FieldPath, out: &mut Vec<(FieldPath, Value)>) {
+    let below =
+        |step: String, part: &Value, path: &mut FieldPath, out: &mut Vec<(FieldPath, Value)>| {
+            path.push(step);
+            leaves(part, path, out);
+            path.pop();
+        };
+    let list = path.last().and_then(|step| step.strip_prefix("f:")).unwrap_or_default().to_owned();
     match value {
         Value::Object(parts) if !parts.is_empty() => {
-            parts.iter().for_each(|(name, part)| below(format!("f:{name}"), part, place, out))
+            parts.iter().for_each(|(name, part)| below(format!("f:{name}"), part, path, out))
         }
         Value::Array(items) if items.first().is_some_and(|item| !keys(&list, item).is_empty()) => {
             for item in items {
@@ -36,28 +37,26 @@ fn leaves(value: &Value, place: &mut Place, out: &mut Vec<(Place, Value)>) {
                     .iter()
                     .map(|key| ((*key).to_owned(), item[key].clone()))
                     .collect();
-                below(format!("k:{}", Value::from(known)), item, place, out);
+                below(format!("k:{}", Value::from(known)), item, path, out);
             }
         }
-        _ => out.push((place.clone(), value.clone())),
+        _ => out.push((path.clone(), value.clone())),
     }
 }
 
 /// Returns the declared fields: all except those that identify the object.
-fn declared(object: &Value) -> Vec<(Place, Value)> {
+fn declared(object: &Value) -> Vec<(FieldPath, Value)> {
     let mut object = object.clone();
     for name in ["apiVersion", "kind", "status"] {
         object.as_object_mut().and_then(|object| object.remove(name));
     }
-    let reported =
+    let metadata =
         ["labels", "annotations"].map(|name| (name.to_owned(), object["metadata"][name].clone()));
     object["metadata"] =
-        reported.into_iter().filter(|(_, part)| !part.is_null()).collect::<Map<_, _>>().into();
+        metadata.into_iter().filter(|(_, part)| !part.is_null()).collect::<Map<_, _>>().into();
     let mut out = Vec::new();
-    leaves(&object, &mut Place::new(), &mut out);
-    out.retain(|(place, _)| {
-        place.len() > 1 || place.first().is_some_and(|step| step != "f:metadata")
-    });
+    leaves(&object, &mut FieldPath::new(), &mut out);
+    out.retain(|(path, _)| path.len() > 1 || path.first().is_some_and(|step| step != "f:metadata"));
     out
 }
 
@@ -67,15 +66,15 @@ fn is_item(item: &Value, step: &str) -> bool {
     known.as_object().is_some_and(|known| known.iter().all(|(key, value)| item[key] == *value))
 }
 
-fn at<'a>(value: &'a Value, place: &[String]) -> Option<&'a Value> {
-    place.iter().try_fold(value, |value, step| match step.strip_prefix("f:") {
+fn at<'a>(value: &'a Value, path: &[String]) -> Option<&'a Value> {
+    path.iter().try_fold(value, |value, step| match step.strip_prefix("f:") {
         Some(name) => value.get(name),
         None => value.as_array()?.iter().find(|item| is_item(item, step)),
     })
 }
 
-fn put(value: &mut Value, place: &[String], content: Value) {
-    let Some((step, rest)) = place.split_first() else {
+fn put(value: &mut Value, path: &[String], content: Value) {
+    let Some((step, rest)) = path.split_first() else {
         *value = content;
         return;
     };
@@ -93,8 +92,8 @@ fn put(value: &mut Value, place: &[String], content: Value) {
     put(&mut items[index], rest, content);
 }
 
-fn remove(value: &mut Value, place: &[String]) {
-    let Some((step, rest)) = place.split_first() else { return };
+fn remove(value: &mut Value, path: &[String]) {
+    let Some((step, rest)) = path.split_first() else { return };
     match (step.strip_prefix("f:"), value) {
         (Some(name), Value::Object(parts)) if rest.is_empty() => drop(parts.remove(name)),
         (Some(name), Value::Object(parts)) => {
@@ -109,17 +108,17 @@ fn remove(value: &mut Value, place: &[String]) {
     }
 }
 
-/// Whether the object has this content at `place`. An empty map matches any map.
-fn has(object: &Value, place: &[String], content: &Value) -> bool {
-    at(object, place)
-        .is_some_and(|there| there == content || *content == json!({}) && there.is_object())
+/// Whether the object has this content at `path`. An empty map matches any map.
+fn has(object: &Value, path: &[String], content: &Value) -> bool {
+    at(object, path)
+        .is_some_and(|actual| actual == content || *content == json!({}) && actual.is_object())
 }
 
 /// A field manager.
 struct Owner {
     manager: String,
     operation: String,
-    places: BTreeSet<Place>,
+    paths: BTreeSet<FieldPath>,
 }
 
 fn owners(object: &Value) -> Vec<Owner> {
@@ -127,24 +126,24 @@ fn owners(object: &Value) -> Vec<Owner> {
     let entries = object["metadata"]["managedFields"].as_array().into_iter().flatten();
     let read = |entry: &Value| {
         let mut found = Vec::new();
-        tree(&entry["fieldsV1"], &mut Place::new(), &mut found);
+        collect_paths(&entry["fieldsV1"], &mut FieldPath::new(), &mut found);
         Owner {
             manager: text(entry, "manager"),
             operation: text(entry, "operation"),
-            places: found.into_iter().collect(),
+            paths: found.into_iter().collect(),
         }
     };
     entries.map(read).collect()
 }
 
-fn tree(fields: &Value, place: &mut Place, out: &mut Vec<Place>) {
+fn collect_paths(fields: &Value, path: &mut FieldPath, out: &mut Vec<FieldPath>) {
     match fields.as_object().filter(|parts| !parts.is_empty()) {
-        None => out.push(place.clone()),
+        None => out.push(path.clone()),
         Some(parts) => {
             for (step, part) in parts {
-                place.push(step.clone());
-                tree(part, place, out);
-                place.pop();
+                path.push(step.clone());
+                collect_paths(part, path, out);
+                path.pop();
             }
         }
     }
@@ -153,8 +152,8 @@ fn tree(fields: &Value, place: &mut Place, out: &mut Vec<Place>) {
 fn write_owners(object: &mut Value, owners: &[Owner]) {
     let entry = |owner: &Owner| {
         let mut fields = json!({});
-        for place in &owner.places {
-            place.iter().fold(&mut fields, |fields, step| {
+        for path in &owner.paths {
+            path.iter().fold(&mut fields, |fields, step| {
                 if fields[step.as_str()].is_null() {
                     fields[step.as_str()] = json!({});
                 }
@@ -164,24 +163,20 @@ fn write_owners(object: &mut Value, owners: &[Owner]) {
         json!({"manager": owner.manager, "operation": owner.operation, "fieldsType": "FieldsV1", "fieldsV1": fields})
     };
     object["metadata"]["managedFields"] =
-        owners.iter().filter(|owner| !owner.places.is_empty()).map(entry).collect();
+        owners.iter().filter(|owner| !owner.paths.is_empty()).map(entry).collect();
 }
 
 /// Assigns the fields changed by an update, as opposed to an apply, to the manager that changed
 /// them.
 pub(super) fn take_over(before: &Value, after: &mut Value, manager: &str) {
-    let changed: BTreeSet<Place> = declared(after)
+    let changed: BTreeSet<FieldPath> = declared(after)
         .into_iter()
-        .filter(|(place, value)| !has(before, place, value))
-        .map(|(place, _)| place)
+        .filter(|(path, value)| !has(before, path, value))
+        .map(|(path, _)| path)
         .collect();
     let mut all = owners(before);
-    all.iter_mut().for_each(|owner| owner.places.retain(|place| !changed.contains(place)));
-    all.push(Owner {
-        manager: manager.to_owned(),
-        operation: "Update".to_owned(),
-        places: changed,
-    });
+    all.iter_mut().for_each(|owner| owner.paths.retain(|path| !changed.contains(path)));
+    all.push(Owner { manager: manager.to_owned(), operation: "Update".to_owned(), paths: changed });
     write_owners(after, &all);
 }
 
@@ -191,35 +186,35 @@ pub(super) fn apply(object: &mut Value, body: &Value, manager: &str, force: bool
     let mut all = owners(object);
     let is_own = |owner: &Owner| owner.manager == manager && owner.operation == "Apply";
     let mut conflicts = Vec::new();
-    for (place, _) in wanted.iter().filter(|(place, value)| !has(object, place, value)) {
-        for owner in all.iter_mut().filter(|owner| !is_own(owner) && owner.places.contains(place)) {
+    for (path, _) in wanted.iter().filter(|(path, value)| !has(object, path, value)) {
+        for owner in all.iter_mut().filter(|owner| !is_own(owner) && owner.paths.contains(path)) {
             conflicts.push(format!(
                 "conflict with {:?}: .{}",
                 owner.manager,
-                place.join(".").replace("f:", "")
+                path.join(".").replace("f:", "")
             ));
-            owner.places.remove(place);
+            owner.paths.remove(path);
         }
     }
     if !force && !conflicts.is_empty() {
         return conflicts;
     }
-    let places: BTreeSet<Place> = wanted.iter().map(|(place, _)| place.clone()).collect();
-    let old = all.iter().position(is_own).map(|index| all.remove(index).places).unwrap_or_default();
-    all.push(Owner { manager: manager.to_owned(), operation: "Apply".to_owned(), places });
+    let paths: BTreeSet<FieldPath> = wanted.iter().map(|(path, _)| path.clone()).collect();
+    let old = all.iter().position(is_own).map(|index| all.remove(index).paths).unwrap_or_default();
+    all.push(Owner { manager: manager.to_owned(), operation: "Apply".to_owned(), paths });
     let owned = |start: &[String]| {
-        all.iter().any(|owner| owner.places.iter().any(|place| place.starts_with(start)))
+        all.iter().any(|owner| owner.paths.iter().any(|path| path.starts_with(start)))
     };
-    for place in old.iter().filter(|place| !owned(place)) {
+    for path in old.iter().filter(|path| !owned(path)) {
         // Remove the outermost part that no manager declares any more, so that a list item is
         // removed as a whole.
-        let items = (1..place.len()).filter(|length| place[length - 1].starts_with("k:"));
-        let length = items.filter(|length| !owned(&place[..*length])).min().unwrap_or(place.len());
-        remove(object, &place[..length]);
+        let items = (1..path.len()).filter(|length| path[length - 1].starts_with("k:"));
+        let length = items.filter(|length| !owned(&path[..*length])).min().unwrap_or(path.len());
+        remove(object, &path[..length]);
     }
-    for (place, value) in wanted {
-        if !has(object, &place, &value) {
-            put(object, &place, value);
+    for (path, value) in wanted {
+        if !has(object, &path, &value) {
+            put(object, &path, value);
         }
     }
     write_owners(object, &all);

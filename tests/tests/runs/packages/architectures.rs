@@ -26,8 +26,8 @@ createrepo_c -q /srv/rpms
 printf '[own]\nname=own\nbaseurl=file:///srv/rpms\ngpgcheck=0\n' >/etc/yum.repos.d/own.repo; dnf -q makecache"#;
 
 fn with_debs() -> Option<Site> {
-    let hosts = Hosts::for_case(1, &[])?;
-    hosts.forget_debian(0);
+    let hosts = Hosts::for_test(1, &[])?;
+    hosts.remove_debian_sources(0);
     hosts.sh(0, DEBS);
     Some(Site::on(hosts, "apt-get"))
 }
@@ -124,7 +124,7 @@ fn ledger_without_architectures_keeps_existing_packages() {
 
 #[test]
 fn dnf_distinguishes_architectures() {
-    let Some(hosts) = Hosts::for_case(1, &RPM).filter(|_| cfg!(target_arch = "x86_64")) else {
+    let Some(hosts) = Hosts::for_test(1, &RPM).filter(|_| cfg!(target_arch = "x86_64")) else {
         return;
     };
     hosts.sh(0, RPMS);

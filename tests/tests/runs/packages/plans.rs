@@ -34,8 +34,8 @@ pub(super) struct Site {
 impl Site {
     /// Boots a host with the repository [`MAIL`].
     fn new() -> Option<Site> {
-        let hosts = Hosts::for_case(1, &[])?;
-        hosts.forget_debian(0);
+        let hosts = Hosts::for_test(1, &[])?;
+        hosts.remove_debian_sources(0);
         hosts.sh(0, MAIL);
         Some(Site::on(hosts, "apt-get"))
     }
@@ -188,7 +188,7 @@ fn plan_queries_apt_once_for_all_plays() {
 
 #[test]
 fn plan_queries_dnf_once_for_all_tasks() {
-    let Some(hosts) = Hosts::for_case(1, &RPM) else { return };
+    let Some(hosts) = Hosts::for_test(1, &RPM) else { return };
     hosts.sh(0, &format!("{RPMS}{MORE_RPMS}"));
     let site = Site::on(hosts, "dnf");
     let install = |name: &str| json!({"dnf": {"name": name}});
@@ -232,7 +232,7 @@ fn packages_of_tasks_that_never_run_change_nothing_in_a_plan() {
     assert_eq!(
         site.plan(&json!([play(&without_pipelining(&tasks.concat()))])).0[1..],
         expected,
-        "with some that do not go together"
+        "with conflicting packages"
     );
     site.engine(&["apply", "plan.json"]);
 }

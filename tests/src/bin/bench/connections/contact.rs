@@ -1,9 +1,9 @@
 //! The first connection to a host over a slow link: the bytes transferred and the time taken to run
 //! one task.
 
-use super::link::delayed;
+use super::link::delayed_inventory;
 use crate::Failure;
-use crate::report::{Goal, Row, median, note};
+use crate::report::{Goal, Row, log_duration, median};
 use std::time::{Duration, Instant};
 use tests::{Hosts, Program};
 
@@ -20,7 +20,8 @@ const TASKS: [(&str, &str, Option<Goal>); 2] = [
 pub(crate) fn measure(rounds: usize) -> Result<Vec<Row>, Failure> {
     let hosts = Hosts::start(1)?;
     let home = hosts.folder().join("home");
-    let inventory = delayed(&hosts, DELAY, Some(BITS_PER_SECOND), &home)?.display().to_string();
+    let inventory =
+        delayed_inventory(&hosts, DELAY, Some(BITS_PER_SECOND), &home)?.display().to_string();
     let received =
         || hosts.sh(0, "cat /sys/class/net/host0/statistics/rx_bytes").trim().parse::<f64>();
     let mut rows = Vec::new();
@@ -37,12 +38,12 @@ pub(crate) fn measure(rounds: usize) -> Result<Vec<Row>, Failure> {
             if run.code != 0 {
                 return Err(format!("{what} failed:\n{}", run.err).into());
             }
-            note("first contact", what, seconds);
+            log_duration("first contact", what, seconds);
             times.push(seconds);
             sizes.push((received()? - before) / f64::from(1 << 20));
         }
-        rows.push(Row::new(what).figure("arrives", median(sizes), "MiB", goal).figure(
-            "takes",
+        rows.push(Row::new(what).metric("transferred", median(sizes), "MiB", goal).metric(
+            "time",
             median(times),
             "s",
             None,

@@ -2,7 +2,7 @@
 
 use crate::Failure;
 use crate::peers::mitogen;
-use crate::report::{Goal, Row, median, note};
+use crate::report::{Goal, Row, log_duration, median};
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};
@@ -23,11 +23,11 @@ use tests::program::{built, repository};
 /// of the run on all hosts.
 const RUNS: [(&str, Option<f64>); 4] = [
     ("first apply", Some(26.0)),
-    ("again, connecting", Some(15.0)),
+    ("rerun, reconnecting", Some(15.0)),
     (CONNECTED, Some(10.0)),
-    ("again, by mitogen", None),
+    ("rerun, mitogen", None),
 ];
-const CONNECTED: &str = "again, connected";
+const CONNECTED: &str = "rerun, connected";
 
 /// The goal for Mitogen's round trips, relative to engine's with open connections.
 const MITOGEN_ROUND_TRIP_RATIO: Goal = Goal::AtLeast(3.0);
@@ -46,18 +46,18 @@ pub(crate) fn measure(
         for (delay, times) in [Duration::ZERO, delay].into_iter().zip(&mut times) {
             hosts.reset()?;
             let home = hosts.folder().join(format!("home-{}", delay.as_millis()));
-            let inventory = delayed(&hosts, delay, None, &home)?;
-            for (number, ((name, most), times)) in RUNS.iter().zip(times).enumerate() {
+            let inventory = delayed_inventory(&hosts, delay, None, &home)?;
+            for (number, ((name, max_round_trips), times)) in RUNS.iter().zip(times).enumerate() {
                 if number == 1 {
                     // Remove the control sockets to force new connections.
                     let _ = std::fs::remove_dir_all(home.join(".cache/engine/ssh"));
                 }
-                let mut command = Command::new(if most.is_some() {
+                let mut command = Command::new(if max_round_trips.is_some() {
                     built("engine")
                 } else {
                     programs.join("ansible-playbook")
                 });
-                match most {
+                match max_round_trips {
                     Some(_) => _ = command.args(["apply", "--yes"]),
                     None => {
                         _ = command
@@ -79,7 +79,7 @@ pub(crate) fn measure(
                         + &String::from_utf8_lossy(&output.stderr);
                     return Err(format!("{name} failed:\n{printed}").into());
                 }
-                note(&format!("{} ms", delay.as_millis()), name, seconds);
+                log_duration(&format!("{} ms", delay.as_millis()), name, seconds);
                 times.push(seconds);
             }
         }
@@ -87,14 +87,14 @@ pub(crate) fn measure(
     let [near, far] = times.map(|runs| runs.map(median));
     let trips = |run: usize| (far[run] - near[run]) / delay.as_secs_f64();
     let connected = RUNS.iter().position(|(name, _)| *name == CONNECTED).map_or(f64::NAN, trips);
-    let row = |(run, (name, most)): (usize, &(&str, Option<f64>))| {
-        let row = Row::new(*name).figure("no delay", near[run], "s", None);
-        let row = row.figure(format!("{} ms", delay.as_millis()), far[run], "s", None);
-        let row = row.figure("round trips", trips(run), "", most.map(Goal::AtMost));
-        if most.is_some() {
+    let row = |(run, (name, max_round_trips)): (usize, &(&str, Option<f64>))| {
+        let row = Row::new(*name).metric("no delay", near[run], "s", None);
+        let row = row.metric(format!("{} ms", delay.as_millis()), far[run], "s", None);
+        let row = row.metric("round trips", trips(run), "", max_round_trips.map(Goal::AtMost));
+        if max_round_trips.is_some() {
             row
         } else {
-            row.figure("of engine's", trips(run) / connected, "x", Some(MITOGEN_ROUND_TRIP_RATIO))
+            row.metric("vs engine", trips(run) / connected, "x", Some(MITOGEN_ROUND_TRIP_RATIO))
         }
     };
     Ok(RUNS.iter().enumerate().map(row).collect())
@@ -102,7 +102,7 @@ pub(crate) fn measure(
 
 /// Creates `home` and writes an inventory there that reaches the hosts over a link with this delay
 /// and `rate` in bits per second.
-pub(super) fn delayed(
+pub(super) fn delayed_inventory(
     hosts: &Hosts,
     delay: Duration,
     rate: Option<f64>,

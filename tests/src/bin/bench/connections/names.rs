@@ -60,21 +60,21 @@ pub(crate) fn measure(count: usize, names: usize, rounds: usize) -> Result<Vec<R
             .find_map(|line| line.strip_suffix(" KiB at most"))
             .and_then(|kib| kib.trim().parse::<f64>().ok());
         own.push(seconds);
-        memory.push(used.ok_or("`time` tells no memory")? / 1024.0);
+        memory.push(used.ok_or("`time` did not report memory usage")? / 1024.0);
     }
     let [ssh, own, memory] = [ssh, own, memory].map(median);
-    let (alone, helped) = work(&hosts, &home, &inventory, &playbook)?;
+    let (over_ssh, with_worker) = controller_cpu_seconds(&hosts, &home, &inventory, &playbook)?;
     let each = |seconds: f64| seconds * 1000.0 / names as f64;
     Ok(vec![
-        Row::new(format!("work of the controller for each of {names} names"))
-            .figure("by ssh", each(alone), "ms", None)
-            .figure("with a worker", each(helped), "ms", None)
-            .figure("of it", helped / alone, "x", Some(MAX_CONTROLLER_SHARE)),
-        Row::new(format!("{names} times `ssh host true`")).figure("time", ssh, "s", None),
-        Row::new(format!("plan for {names} names"))
-            .figure("time", own, "s", None)
-            .figure("of ssh", own / ssh, "x", Some(MAX_TIME_RATIO))
-            .figure(
+        Row::new(format!("controller CPU per alias, {names} aliases"))
+            .metric("over ssh", each(over_ssh), "ms", None)
+            .metric("with a worker", each(with_worker), "ms", None)
+            .metric("worker / ssh", with_worker / over_ssh, "x", Some(MAX_CONTROLLER_SHARE)),
+        Row::new(format!("{names} times `ssh host true`")).metric("time", ssh, "s", None),
+        Row::new(format!("plan for {names} aliases"))
+            .metric("time", own, "s", None)
+            .metric("vs ssh", own / ssh, "x", Some(MAX_TIME_RATIO))
+            .metric(
                 "memory",
                 memory,
                 "MiB",
@@ -85,32 +85,33 @@ pub(crate) fn measure(count: usize, names: usize, rounds: usize) -> Result<Vec<R
 
 /// Returns the controller's CPU seconds for a plan over ssh, and for a plan through a worker on a
 /// bus.
-fn work(
+fn controller_cpu_seconds(
     hosts: &Hosts,
     home: &Path,
     inventory: &Path,
     playbook: &Path,
 ) -> Result<(f64, f64), Failure> {
     let bus = Bus::at("127.0.0.1", 1).ok_or("there is no NATS server")?;
-    bus.introduce(&["desk"], &["worker"]);
+    bus.exchange_keys(&["desk"], &["worker"]);
     let _worker = bus.work("worker", &["worker"]);
     let url = bus.url();
-    let mut taken = Vec::new();
-    for (home, way) in [(home.to_owned(), &[][..]), (bus.path("desk"), &["--bus", &url])] {
+    let mut samples = Vec::new();
+    for (home, transport_args) in [(home.to_owned(), &[][..]), (bus.path("desk"), &["--bus", &url])]
+    {
         let _ = std::fs::remove_dir_all(home.join(".cache/engine/ssh"));
-        let before = hosts.worked_outside();
-        let mut plan = hosts.counted(&built("engine").display().to_string());
+        let before = hosts.controller_cpu_time();
+        let mut plan = hosts.metered_command(&built("engine").display().to_string());
         run(
             plan.args(["plan", "--forks", &FORKS.to_string()])
-                .args(way)
+                .args(transport_args)
                 .arg("-i")
                 .arg(inventory)
                 .arg(playbook),
             &home,
         )?;
-        taken.push((hosts.worked_outside() - before).as_secs_f64());
+        samples.push((hosts.controller_cpu_time() - before).as_secs_f64());
     }
-    Ok((taken[0], taken[1]))
+    Ok((samples[0], samples[1]))
 }
 
 /// Builds an inventory of `names` aliases, assigned to the hosts round-robin.

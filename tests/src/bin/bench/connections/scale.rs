@@ -46,11 +46,11 @@ pub(crate) fn measure(hosts: usize) -> Result<Vec<Row>, Failure> {
         let wanted = |goal| (count == hosts).then_some(goal);
         rows.push(
             Row::new(format!("{count} hosts"))
-                .figure("time", seconds, "s", None)
-                .figure("a host", each, "ms", wanted(PER_HOST_GOALS[0]))
-                .figure("of the first", growth, "x", wanted(GROWTH))
-                .figure("memory", memory / 1024.0, "MiB", None)
-                .figure("for a host", memory / count as f64, "KiB", wanted(PER_HOST_GOALS[1])),
+                .metric("time", seconds, "s", None)
+                .metric("time per host", each, "ms", wanted(PER_HOST_GOALS[0]))
+                .metric("vs smallest", growth, "x", wanted(GROWTH))
+                .metric("memory", memory / 1024.0, "MiB", None)
+                .metric("memory per host", memory / count as f64, "KiB", wanted(PER_HOST_GOALS[1])),
         );
     }
     Ok(rows)

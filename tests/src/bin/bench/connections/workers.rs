@@ -2,7 +2,7 @@
 //! very large fleet.
 
 use crate::fleet::logins;
-use crate::report::{Goal, Row, median, note};
+use crate::report::{Goal, Row, log_duration, median};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Instant;
@@ -30,8 +30,8 @@ const TASKS: &str = "\
 /// Applies the standard tasks to four hosts over ssh and over the bus, then plans a few tasks for
 /// up to `hosts` simulated hosts.
 pub(crate) fn measure(hosts: usize, workers: usize, rounds: usize) -> Result<Vec<Row>, Failure> {
-    let mut rows = vec![applies(rounds)?];
-    rows.extend(fleets(hosts, workers)?);
+    let mut rows = vec![measure_applies(rounds)?];
+    rows.extend(measure_fleets(hosts, workers)?);
     Ok(rows)
 }
 
@@ -47,9 +47,9 @@ impl SimulatedHosts {
             .arg(&socket)
             .stdin(Stdio::null())
             .spawn();
-        let answering = SimulatedHosts(line?);
-        soon(|| socket.exists().then_some(())).ok_or("hosts that only answer do not begin to")?;
-        Ok(answering)
+        let simulated = SimulatedHosts(line?);
+        soon(|| socket.exists().then_some(())).ok_or("the simulated hosts did not start")?;
+        Ok(simulated)
     }
 }
 
@@ -67,103 +67,106 @@ fn name(worker: usize) -> String {
 fn start(bus: &Bus, workers: usize) -> Vec<Running> {
     let names: Vec<String> = (0..workers).map(name).collect();
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
-    bus.introduce(&["desk"], &names);
+    bus.exchange_keys(&["desk"], &names);
     names.iter().map(|name| bus.work(name, &["worker"])).collect()
 }
 
 /// Applies the standard tasks alternately over ssh and over the bus, with a different port each
 /// time. All connections stay open.
-fn applies(rounds: usize) -> Result<Row, Failure> {
+fn measure_applies(rounds: usize) -> Result<Row, Failure> {
     let hosts = Hosts::start(4)?;
     let bus = Bus::at("127.0.0.1", 1).ok_or("there is no NATS server")?;
     let _worker = start(&bus, 1);
     let (inventory, url) = (hosts.folder().join("inventory.yaml"), bus.url());
-    let mut taken = [const { Vec::new() }; 2];
+    let mut samples = [const { Vec::new() }; 2];
     // The first round opens the connections.
     for round in 0..=rounds {
-        for (way, (name, args)) in
+        for (transport, (name, args)) in
             [("ssh", &[][..]), ("the bus", &["--bus", &url])].into_iter().enumerate()
         {
-            let port = format!("port={}", 8000 + 2 * round + way);
+            let port = format!("port={}", 8000 + 2 * round + transport);
             let mut line = Command::new(built("engine"));
             line.args(["apply", "--yes", "-i"])
                 .arg(&inventory)
                 .args(["site.yaml", "-e", &port])
                 .args(args);
-            let begun = Instant::now();
+            let started = Instant::now();
             run(line.current_dir(repository().join("tests/benchmark")), &bus)?;
             if round > 0 {
-                taken[way].push(begun.elapsed().as_secs_f64());
-                note("an apply on four hosts", name, begun.elapsed().as_secs_f64());
+                samples[transport].push(started.elapsed().as_secs_f64());
+                log_duration("an apply on four hosts", name, started.elapsed().as_secs_f64());
             }
         }
     }
-    let [ssh, over] = taken.map(median);
-    let row = Row::new("twenty tasks on four hosts").figure("by ssh", ssh, "s", None).figure(
+    let [ssh, over] = samples.map(median);
+    let row = Row::new("twenty tasks on four hosts").metric("over ssh", ssh, "s", None).metric(
         "over the bus",
         over,
         "s",
         None,
     );
-    Ok(row.figure("of ssh", over / ssh, "x", Some(MAX_RATIO_TO_SSH)))
+    Ok(row.metric("vs ssh", over / ssh, "x", Some(MAX_RATIO_TO_SSH)))
 }
 
 /// Plans for simulated fleets, each ten times as large as the previous one.
-fn fleets(hosts: usize, workers: usize) -> Result<Vec<Row>, Failure> {
+fn measure_fleets(hosts: usize, workers: usize) -> Result<Vec<Row>, Failure> {
     let bus = Bus::at("127.0.0.1", 1).ok_or("there is no NATS server")?;
     let ssh = logins::program(&bus.path(""))?;
     drop(start(&bus, workers));
-    let _answering = (0..workers)
+    let _simulated = (0..workers)
         .map(|number| SimulatedHosts::new(&bus.path(&name(number))))
         .collect::<Result<Vec<_>, _>>()?;
-    let desk = bus.path("desk");
+    let controller_home = bus.path("desk");
     let (mut rows, mut first) = (Vec::new(), None);
     // A one-host run gives the fixed cost, which is subtracted from the others.
-    let mut least = 0.0;
+    let mut fixed_cost = 0.0;
     for count in [1, (hosts / 100).max(10), (hosts / 10).max(10), hosts] {
         // Start new workers, so that no connections are open.
         let _workers = start(&bus, workers);
-        inventories::write(&desk, count)?;
-        std::fs::write(desk.join("site.yaml"), TASKS)?;
-        let begun = Instant::now();
-        let (worked, memory) = plan(&desk, &ssh, &bus)?;
+        inventories::write(&controller_home, count)?;
+        std::fs::write(controller_home.join("site.yaml"), TASKS)?;
+        let started = Instant::now();
+        let (cpu_seconds, memory) = plan(&controller_home, &ssh, &bus)?;
         if count == 1 {
-            least = worked;
+            fixed_cost = cpu_seconds;
             continue;
         }
         let (seconds, each) =
-            (begun.elapsed().as_secs_f64(), (worked - least) * 1000.0 / count as f64);
-        note(&format!("a plan for {count} hosts"), "engine", seconds);
+            (started.elapsed().as_secs_f64(), (cpu_seconds - fixed_cost) * 1000.0 / count as f64);
+        log_duration(&format!("a plan for {count} hosts"), "engine", seconds);
         let growth = each / *first.get_or_insert(each);
         rows.push(
             Row::new(format!("{count} hosts behind {workers} workers"))
-                .figure("time", seconds, "s", None)
-                .figure("work for a host", each, "ms", None)
-                .figure("of the first", growth, "x", (count == hosts).then_some(GROWTH))
-                .figure("memory", memory / 1024.0, "MiB", None),
+                .metric("time", seconds, "s", None)
+                .metric("CPU per host", each, "ms", None)
+                .metric("vs smallest", growth, "x", (count == hosts).then_some(GROWTH))
+                .metric("memory", memory / 1024.0, "MiB", None),
         );
     }
     Ok(rows)
 }
 
 /// Runs a plan and returns the controller's CPU seconds and its peak memory in KiB.
-fn plan(desk: &Path, ssh: &Path, bus: &Bus) -> Result<(f64, f64), Failure> {
-    let output = desk.join("time");
+fn plan(controller_home: &Path, ssh: &Path, bus: &Bus) -> Result<(f64, f64), Failure> {
+    let output = controller_home.join("time");
     let mut line = Command::new("/usr/bin/time");
     line.args(["-f", "%U %S %M", "-o"]).arg(&output).arg(built("engine"));
     line.args(["plan", "--bus", &bus.url(), "-i", "hosts.yaml", "site.yaml", "-e"]);
-    run(line.arg(format!("ansible_ssh_executable={}", ssh.display())).current_dir(desk), bus)?;
+    run(
+        line.arg(format!("ansible_ssh_executable={}", ssh.display())).current_dir(controller_home),
+        bus,
+    )?;
     let output = std::fs::read_to_string(output)?;
-    let figures: Vec<f64> = output
+    let numbers: Vec<f64> = output
         .lines()
         .last()
         .unwrap_or_default()
         .split(' ')
         .filter_map(|word| word.parse().ok())
         .collect();
-    match figures[..] {
+    match numbers[..] {
         [user, system, memory] => Ok((user + system, memory)),
-        _ => Err(format!("`time` says {output}").into()),
+        _ => Err(format!("unexpected output from `time`: {output}").into()),
     }
 }
 

@@ -75,7 +75,7 @@ async fn master(mut client: UnixStream) -> io::Result<()> {
                 let _ = host(input, output).await;
                 return send_packet(&mut client, &[EXIT_MESSAGE, 0, 0]).await;
             }
-            other => return Err(io::Error::other(format!("nobody here understands {other:#x}"))),
+            other => return Err(io::Error::other(format!("unknown mux message type {other:#x}"))),
         }
     }
 }
@@ -97,7 +97,7 @@ async fn receive_fd(client: &UnixStream) -> io::Result<OwnedFd> {
             RecvAncillaryMessage::ScmRights(files) => Some(files),
             _ => None,
         });
-        files.flatten().next().ok_or_else(|| io::Error::other("no open file came"))
+        files.flatten().next().ok_or_else(|| io::Error::other("no file descriptor was received"))
     };
     client.async_io(Interest::READABLE, receive).await
 }
