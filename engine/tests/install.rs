@@ -40,7 +40,7 @@ impl Project {
         std::fs::read_to_string(self.at(name)).unwrap_or_default()
     }
 
-    fn called(&self, program: &str, words: &str) -> CommandOutput {
+    fn run_as(&self, program: &str, words: &str) -> CommandOutput {
         let name = self.at(program);
         let mut command = launcher::engine_as(&name);
         command
@@ -63,19 +63,19 @@ impl Project {
 
     /// Runs `engine install` with these options and asserts that it succeeds.
     fn install(&self, words: &str) -> String {
-        let output = self.called("engine", &format!("install {words}"));
+        let output = self.run_as("engine", &format!("install {words}"));
         assert_eq!(output.code, 0, "{}{}", output.out, output.err);
         output.out
     }
 
     /// Runs `engine install` with these options and asserts that it fails.
-    fn refused(&self, words: &str) -> String {
-        let output = self.called("engine", &format!("install {words}"));
+    fn install_fails(&self, words: &str) -> String {
+        let output = self.run_as("engine", &format!("install {words}"));
         assert_eq!(output.code, 1, "{}{}", output.out, output.err);
         output.err
     }
 
-    fn forget_installed(&self) {
+    fn remove_installed(&self) {
         if self.at("home/.ansible").exists() {
             std::fs::remove_dir_all(self.at("home/.ansible")).unwrap();
         }
@@ -126,7 +126,7 @@ fn installs_the_newest_with_dependencies_and_locks_them() {
     // Installed content is not requested again, and the cache can restore everything without the
     // server.
     assert_eq!(project.install(""), "0 installed, 4 unchanged\n");
-    project.forget_installed();
+    project.remove_installed();
     assert!(project.install("--locked").contains("4 installed"));
     assert_eq!((server.requests(), project.read("requirements.lock")), (Vec::new(), lock));
     assert!(project.at(&format!("{ROLES}/acme.web/tasks/main.yml")).exists());
@@ -162,7 +162,7 @@ fn lock_pins_versions_until_upgraded() {
     // without changing the other pins.
     std::fs::write(project.at("requirements.yml"), "collections: [acme.tools, acme.base]\n")
         .unwrap();
-    assert!(project.refused("--locked").contains("does not list the collection `acme.base`"));
+    assert!(project.install_fails("--locked").contains("does not list the collection `acme.base`"));
     let out = project.install("");
     assert!(out.contains("+ collection acme.base 2.0.0\n") && !out.contains("acme.tools"), "{out}");
 }
@@ -180,7 +180,7 @@ fn ignored_failure_keeps_its_pin() {
             "roles: [acme.web]\ncollections: [{name: acme.tools, version: '>9'}]\n",
         )],
     );
-    let output = project.called("ansible-galaxy", "install -r requirements.yml --ignore-errors");
+    let output = project.run_as("ansible-galaxy", "install -r requirements.yml --ignore-errors");
     assert!(output.code == 0 && output.err.contains("acme.tools"), "{}", output.err);
     assert_eq!(project.read("requirements.lock"), lock);
 }
@@ -192,7 +192,7 @@ fn contradictions_are_explained() {
         &server,
         "collections:\n  - name: acme.tools\n    version: '>=1.2'\n  - name: acme.old\n  - name: acme.base\n    version: '>=1.5'\n",
     );
-    let err = project.refused("");
+    let err = project.install_fails("");
     for part in [
         "no version of the collection `acme.base` satisfies all requirements",
         "requirements.yml:5 requires >=1.5",
@@ -212,10 +212,10 @@ fn contradictions_are_explained() {
         ("colections: []\n", "did you mean `collections`?"),
     ] {
         std::fs::write(project.at("requirements.yml"), requirements).unwrap();
-        let err = project.refused("");
+        let err = project.install_fails("");
         assert!(err.contains(output), "{output}: {err}");
     }
-    assert!(!project.at("home/.ansible").exists(), "nothing is installed in part");
+    assert!(!project.at("home/.ansible").exists(), "nothing is partially installed");
     // An older version may satisfy the constraints when the newest does not.
     std::fs::write(
         project.at("requirements.yml"),
@@ -249,7 +249,7 @@ fn tokens_stay_with_their_server() {
     (private.token, private.downloads_at) = (Some("secret".into()), Some(archives.url.clone()));
     let private = private.start();
     let project = Project::new(&private, "collections: [acme.base]\n");
-    let err = project.refused("");
+    let err = project.install_fails("");
     assert!(
         err.contains("401") && err.contains("Invalid token.") && err.contains("`token`"),
         "{err}"
@@ -261,7 +261,7 @@ fn tokens_stay_with_their_server() {
     assert_eq!(
         archives.requests(),
         ["/download/acme-base-2.0.0.tar.gz"],
-        "a redirection elsewhere says nothing of who asks"
+        "a redirect to another server carries no credentials"
     );
     assert!(!project.read("requirements.lock").contains("secret"));
 }
@@ -272,16 +272,16 @@ fn mismatched_artifact_is_not_installed() {
     liar.wrong_digest = true;
     let liar = liar.start();
     let project = Project::new(&liar, "collections: [acme.base]\n");
-    assert!(project.refused("").contains("does not match the checksum from the server"));
+    assert!(project.install_fails("").contains("does not match the checksum from the server"));
     assert!(!project.at("home/.ansible/collections").exists());
     // Neither a server nor an archive can make the installer read local files.
     let mut curious = site().role("acme.odd", "1", &["file:///etc/x.tar.gz,1,x"]);
     curious.archive_url = Some("file:///etc/x.tar.gz".into());
     let curious = curious.start();
     let project = Project::new(&curious, "collections: [acme.base]\n");
-    assert!(project.refused("").contains("returned an unexpected response"));
+    assert!(project.install_fails("").contains("returned an unexpected response"));
     std::fs::write(project.at("requirements.yml"), "roles: [acme.odd]\n").unwrap();
-    assert!(project.refused("").contains("the role `acme.odd` depends on a local file"));
+    assert!(project.install_fails("").contains("the role `acme.odd` depends on a local file"));
     // A release that was modified after it was locked.
     let honest = site().start();
     let project = Project::new(&honest, "roles: [acme.common]\n");
@@ -294,7 +294,7 @@ fn mismatched_artifact_is_not_installed() {
         project.read("requirements.lock").replace(&honest.url, &changed.url),
     )
     .unwrap();
-    assert!(other.refused("--locked").contains("is not what was locked"));
+    assert!(other.install_fails("--locked").contains("is not what was locked"));
 }
 
 /// Creates a Git repository with a role and two collections at two tags, and returns its URL.
@@ -392,7 +392,7 @@ fn repositories_archives_and_folders_are_sources_too() {
         .status()
         .unwrap();
     let lock = project.read("requirements.lock");
-    project.forget_installed();
+    project.remove_installed();
     std::fs::remove_dir_all(project.at("home/.cache")).unwrap();
     project.install("--locked");
     assert_eq!(
@@ -405,7 +405,7 @@ fn repositories_archives_and_folders_are_sources_too() {
         "- {src: 'git+file:///x', version: --output=x, name: x}\n",
     ] {
         std::fs::write(project.at("requirements.yml"), requirements).unwrap();
-        assert!(project.refused("").contains("begins with a dash"));
+        assert!(project.install_fails("").contains("begins with a dash"));
     }
 }
 
@@ -429,7 +429,7 @@ fn dependencies_may_be_in_repositories() {
     };
     project.install("");
     assert_installed();
-    project.forget_installed();
+    project.remove_installed();
     project.install("--locked");
     assert_installed();
 }
@@ -449,7 +449,7 @@ fn service_accounts_log_in_with_their_secret() {
         std::fs::write(project.at("ansible.cfg"), config).unwrap();
     };
     configure("wrong");
-    let error = project.refused("");
+    let error = project.install_fails("");
     assert!(error.contains("invalid_client") && error.contains("`client_secret`"), "{error}");
     configure("right");
     project.install("");
@@ -463,7 +463,7 @@ fn local_edits_are_preserved() {
     let server = site().start();
     let project = Project::new(&server, "roles: [acme.common]\n");
     write(&project.at(ROLES), &[("acme.common/tasks/main.yml", "# mine\n")]);
-    assert!(project.refused("").contains("has no installation record"));
+    assert!(project.install_fails("").contains("has no installation record"));
     assert_eq!(project.read(&format!("{ROLES}/acme.common/tasks/main.yml")), "# mine\n");
     project.install("--force");
     std::fs::write(project.at(&format!("{ROLES}/acme.common/tasks/main.yml")), "# edited\n")
@@ -473,7 +473,7 @@ fn local_edits_are_preserved() {
         "roles: [{src: acme.web, version: 1.9.0, name: acme.common}]\n",
     )
     .unwrap();
-    assert!(project.refused("").contains("was edited since it was installed"));
+    assert!(project.install_fails("").contains("was edited since it was installed"));
     assert!(project.install("--force").contains("~ role acme.common v2 -> 1.9.0"));
 }
 
@@ -482,7 +482,7 @@ fn called_as_ansible_galaxy() {
     let server = site().start();
     let project = Project::new(&server, ROLE_AND_COLLECTION);
     let run = |words: &str| {
-        let output = project.called("ansible-galaxy", words);
+        let output = project.run_as("ansible-galaxy", words);
         assert_eq!(output.code, 0, "{words}: {}{}", output.out, output.err);
         output.out
     };
@@ -536,7 +536,7 @@ fn called_as_ansible_galaxy() {
         ("acme.tools", "modified content in the following files:\n    README.md\n"),
         ("acme.tools --offline", "`README.md` does not match its checksum"),
     ] {
-        let verified = project.called("ansible-galaxy", &format!("collection verify {words}"));
+        let verified = project.run_as("ansible-galaxy", &format!("collection verify {words}"));
         assert!(verified.code == 1 && (verified.out + &verified.err).contains(output), "{output}");
     }
     run("collection download acme.tools -p away");
@@ -549,8 +549,8 @@ fn called_as_ansible_galaxy() {
     run("init web");
     let roles = project.at("web/tasks/main.yml");
     assert!(roles.exists());
-    assert_eq!(project.called("ansible-galaxy", "collection install acme.none").code, 1);
-    assert_eq!(project.called("ansible-galaxy", "collection install --no-such-option").code, 2);
+    assert_eq!(project.run_as("ansible-galaxy", "collection install acme.none").code, 1);
+    assert_eq!(project.run_as("ansible-galaxy", "collection install --no-such-option").code, 2);
 }
 
 #[test]
@@ -558,7 +558,7 @@ fn servers_receive_builds_and_role_deletions() {
     let server = site().start();
     let project = Project::new(&server, ROLE_AND_COLLECTION);
     let run = |words: &str| {
-        let output = project.called("ansible-galaxy", words);
+        let output = project.run_as("ansible-galaxy", words);
         assert_eq!(output.code, 0, "{words}: {}{}", output.out, output.err);
         output.out
     };
@@ -579,10 +579,10 @@ fn role_imports_are_followed_by_their_exact_id() {
     site.has_uuid_imports = true;
     let server = site.start();
     let project = Project::new(&server, "");
-    let output = project.called("ansible-galaxy", "role import me web");
+    let output = project.run_as("ansible-galaxy", "role import me web");
     let expected = format!("Successfully submitted import request {IMPORT_ID}\nread\n");
     assert_eq!((output.code, output.out), (0, expected), "{}", output.err);
-    let output = project.called("ansible-galaxy", "role import --status me web");
+    let output = project.run_as("ansible-galaxy", "role import --status me web");
     assert_eq!((output.code, output.out.as_str()), (0, "read\n"), "{}", output.err);
     let asked = server.requests();
     assert!(asked.iter().any(|request| request.ends_with("&order_by=-created")), "{asked:?}");
@@ -601,7 +601,7 @@ fn incompatible_collections_are_skipped() {
         "collections: [{name: acme.tools, version: 1.2.0}]\n",
     )
     .unwrap();
-    let refused = project.refused("--upgrade");
+    let refused = project.install_fails("--upgrade");
     assert!(refused.contains("it requires ansible-core >=2.99"), "{refused}");
     std::fs::write(
         project.at("ansible.cfg"),
@@ -623,7 +623,7 @@ fn new_roles_and_collections_are_copies_of_skeletons() {
         ("sk/empty/.git_keep", ""),
     ];
     write(project.0.path(), &skeleton);
-    let run = |words: &str| assert_eq!(project.called("ansible-galaxy", words).code, 0, "{words}");
+    let run = |words: &str| assert_eq!(project.run_as("ansible-galaxy", words).code, 0, "{words}");
     run("role init --role-skeleton sk web -e author=me");
     assert_eq!(
         (project.read("web/README.md"), project.read("web/templates/a.j2")),
@@ -632,7 +632,7 @@ fn new_roles_and_collections_are_copies_of_skeletons() {
     assert!(project.at("web/empty").is_dir() && !project.at("web/empty/.git_keep").exists());
     run("collection init --collection-skeleton sk acme.new -e author=me");
     assert_eq!(project.read("acme/new/README.md"), "new by me\n");
-    assert_eq!(project.called("ansible-galaxy", "init --role-skeleton none other").code, 1);
+    assert_eq!(project.run_as("ansible-galaxy", "init --role-skeleton none other").code, 1);
 }
 
 #[test]
@@ -652,7 +652,7 @@ fn plans_explain_how_to_install_missing_content() {
     ] {
         site(body);
         for command in ["plan", "apply --yes", "check"] {
-            let output = project.called("engine", &format!("{command} -i localhost, site.yaml"));
+            let output = project.run_as("engine", &format!("{command} -i localhost, site.yaml"));
             let hint = format!(
                 "hint: `engine install` installs it: `requirements.yml` lists the {what}\n"
             );
@@ -670,13 +670,13 @@ fn plans_explain_how_to_install_missing_content() {
     }
     project.install("");
     site("  roles: [acme.web]\n");
-    assert_eq!(project.called("engine", "check -i localhost, site.yaml").code, 0);
+    assert_eq!(project.run_as("engine", "check -i localhost, site.yaml").code, 0);
 }
 
 #[test]
 fn signatures_are_required_if_there_is_a_keyring() {
     if Command::new("gpg").arg("--version").output().is_err() {
-        return crate::support::left_out("there is no gpg");
+        return crate::support::skip_or_fail("there is no gpg");
     }
     let server = site().start();
     let project = Project::new(&server, "");
@@ -690,7 +690,7 @@ fn signatures_are_required_if_there_is_a_keyring() {
             .current_dir(project.0.path());
         assert!(command.status().unwrap().success(), "{words:?}");
     };
-    project.called("ansible-galaxy", "collection install acme.base");
+    project.run_as("ansible-galaxy", "collection install acme.base");
     std::fs::copy(project.at(&format!("{COLLECTION}/base/MANIFEST.json")), project.at("manifest"))
         .unwrap();
     for user in ["friend", "stranger"] {
@@ -700,15 +700,15 @@ fn signatures_are_required_if_there_is_a_keyring() {
     gpg(&["--output", "ring", "--export", "friend"]);
     let _ = Command::new("gpgconf").env("GNUPGHOME", keys.path()).args(["--kill", "all"]).status();
     for (signature, is_good) in [("friend", true), ("stranger", false), ("manifest", false)] {
-        project.forget_installed();
+        project.remove_installed();
         let words = format!("collection install acme.base --keyring ring --signature {signature}");
-        assert_eq!(project.called("ansible-galaxy", &words).code == 0, is_good, "{signature}");
+        assert_eq!(project.run_as("ansible-galaxy", &words).code == 0, is_good, "{signature}");
     }
     let unsigned = "collection install acme.tools --keyring ring --required-valid-signature-count";
     assert_eq!(
         [1, 0],
         [format!("{unsigned} +1"), format!("{unsigned} 1")]
-            .map(|words| project.called("ansible-galaxy", &words).code)
+            .map(|words| project.run_as("ansible-galaxy", &words).code)
     );
 }
 

@@ -1,7 +1,7 @@
 //! Checks that the manual shows the program's real output and refers only to things that exist.
 //!
 //! Each page gets its own temporary directory. A code block whose first line is `# NAME.EXT`
-//! becomes a file there. In `run_console_block` blocks, lines that start with `$ ` are run in
+//! becomes a file there. In `console` blocks, lines that start with `$ ` are run in
 //! order, and the lines below each command must match its output. `…` matches any text within a
 //! line or, on a line of its own, any number of lines. Timestamps and durations are ignored. Every
 //! host name refers to the local machine.
@@ -26,7 +26,7 @@ enum Part<'a> {
     Line(&'a str),
     /// A file to create in the page's directory.
     File(&'a str, Vec<&'a str>),
-    /// The lines of a `run_console_block` block.
+    /// The lines of a `console` block.
     Console(Vec<&'a str>),
 }
 
@@ -172,12 +172,12 @@ fn sorted(lines: &[&str]) -> Vec<String> {
 }
 
 /// Runs a block's commands. Returns the corrected block and a description of any mismatches.
-fn run_console_block(desk: &mut Sandbox, lines: &[&str]) -> (String, String) {
+fn run_console_block(sandbox: &mut Sandbox, lines: &[&str]) -> (String, String) {
     let (mut right, mut wrong, mut rest) = (String::new(), String::new(), lines);
     while let Some((first, mut after)) = rest.split_first() {
         let mut line = first
             .strip_prefix("$ ")
-            .unwrap_or_else(|| panic!("`{first}` is no command"))
+            .unwrap_or_else(|| panic!("`{first}` is not a command"))
             .to_owned();
         writeln!(right, "{first}").unwrap();
         while line.ends_with('\\') {
@@ -187,7 +187,7 @@ fn run_console_block(desk: &mut Sandbox, lines: &[&str]) -> (String, String) {
         }
         let end = after.iter().position(|line| line.starts_with("$ ")).unwrap_or(after.len());
         let (shown, next) = after.split_at(end);
-        let output = desk.run(&line);
+        let output = sandbox.run(&line);
         let reported: Vec<&str> = output.trim_end().lines().collect();
         if output_matches(&reported, shown) || sorted(&reported) == sorted(shown) {
             shown.iter().for_each(|line| writeln!(right, "{line}").unwrap());
@@ -203,16 +203,16 @@ fn run_console_block(desk: &mut Sandbox, lines: &[&str]) -> (String, String) {
 /// Runs a page from top to bottom and returns its mismatches.
 fn check_page(path: &Path) -> String {
     let text = std::fs::read_to_string(path).unwrap();
-    let (mut desk, mut page, mut wrong) = (Sandbox::new(), String::new(), String::new());
+    let (mut sandbox, mut page, mut wrong) = (Sandbox::new(), String::new(), String::new());
     for part in parts(&text) {
         match part {
             Part::Line(line) => writeln!(page, "{line}").unwrap(),
             Part::File(name, lines) => {
-                desk.write(name, &lines);
+                sandbox.write(name, &lines);
                 writeln!(page, "{}", lines.join("\n")).unwrap();
             }
             Part::Console(lines) => {
-                let (right, found) = run_console_block(&mut desk, &lines);
+                let (right, found) = run_console_block(&mut sandbox, &lines);
                 page += &right;
                 wrong += &found;
             }
@@ -241,12 +241,12 @@ fn every_page_shows_what_the_program_prints() {
     });
     assert!(
         wrong.is_empty(),
-        "`ENGINE_MANUAL=write` puts what is printed into the pages\n\n{wrong}"
+        "set `ENGINE_MANUAL=write` to update the pages with the actual output\n\n{wrong}"
     );
 }
 
 /// Returns the commands that a page mentions without running them: in inline code or in blocks
-/// other than `run_console_block`.
+/// other than `console`.
 fn mentioned_commands(text: &str) -> Vec<String> {
     let lines = parts(text)
         .into_iter()
@@ -264,14 +264,14 @@ fn mentioned_commands(text: &str) -> Vec<String> {
 
 #[test]
 fn every_command_has_the_options_that_pages_name() {
-    let (mut desk, mut count, mut wrong) = (Sandbox::new(), 0, String::new());
+    let (mut sandbox, mut count, mut wrong) = (Sandbox::new(), 0, String::new());
     for page in pages() {
         for command in mentioned_commands(&std::fs::read_to_string(&page).unwrap()) {
             // The arguments after the hosts of `run` belong to another program.
             let command = if command.starts_with("run ") { "run".to_owned() } else { command };
-            let output = desk.run(&format!("engine {command} --help"));
+            let output = sandbox.run(&format!("engine {command} --help"));
             count += 1;
-            if desk.code != 0 {
+            if sandbox.code != 0 {
                 writeln!(wrong, "{}: engine {command}\n{output}", page.display()).unwrap();
             }
         }

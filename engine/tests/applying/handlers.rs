@@ -67,14 +67,14 @@ fn a_handler_survives_a_failing_task() {
         .output()
         .unwrap();
     let other = String::from_utf8_lossy(&other.stdout).into_owned();
-    assert!(!other.contains("echo reloaded"), "another host owes nothing:\n{other}");
+    assert!(!other.contains("echo reloaded"), "another host has no pending handlers:\n{other}");
     run(folder, &["apply", "-e", "words=one", "-e", "then=true"]);
     assert_eq!(log(folder), "reloaded\n");
     run(folder, &["apply", "-e", "words=one", "-e", "then=true"]);
-    assert_eq!(log(folder), "reloaded\n", "once is enough");
+    assert_eq!(log(folder), "reloaded\n", "the handler runs only once");
     run(folder, &["apply", "-e", "words=two", "-e", "then=true"]);
     assert_eq!(log(folder), "reloaded\nreloaded\n");
-    assert!(!folder.join("state/engine/handlers.json").exists(), "nothing is owed any more");
+    assert!(!folder.join("state/engine/handlers.json").exists(), "no handler is pending");
 }
 
 #[test]

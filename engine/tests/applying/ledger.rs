@@ -79,10 +79,10 @@ fn drift_is_reported() {
         "{output}"
     );
     site.engine(2, &["plan", "--detailed-exitcode", "-e", "words=x", "-e", "password=c4nary-4711"]);
-    assert_eq!(site.ledger(), "", "a plan writes nothing down");
+    assert_eq!(site.ledger(), "", "a plan records nothing");
     site.apply("one");
     assert!(!site.ledger().contains("c4nary"), "{}", site.ledger());
-    assert!(site.engine(0, &["drift"]).contains("Drift: none"), "as applied");
+    assert!(site.engine(0, &["drift"]).contains("Drift: none"), "no drift after an apply");
     let before = site.ledger();
 
     std::fs::remove_file(site.path("root/conf/a")).unwrap();
@@ -105,7 +105,7 @@ fn drift_is_reported() {
     ] {
         assert!(output.contains(part), "no {part} in {output}");
     }
-    assert_eq!(before, site.ledger(), "looking changes nothing");
+    assert_eq!(before, site.ledger(), "a drift check changes nothing");
     assert!(!site.path("root/conf/a").exists());
 
     let rules = ["drift", "--ignore", "directory *", "--ignore", "file */conf/main"];
@@ -126,7 +126,7 @@ fn drift_is_reported() {
     assert_eq!(changes, 4, "{json}");
 
     site.apply("one");
-    assert!(site.engine(0, &["drift"]).contains("Drift: none"), "mended");
+    assert!(site.engine(0, &["drift"]).contains("Drift: none"), "the drift is repaired");
 
     let archive = site.path("a.tar");
     assert!(
@@ -191,7 +191,7 @@ fn a_file_that_holds_a_secret_is_never_shown() {
     let plan = site.engine(0, &[&["plan"], &args[..]].concat());
     assert!(
         plan.contains("root/conf") && plan.contains("(sensitive)") && !plan.contains("c4nary"),
-        "the old one is secret too: {plan}"
+        "the old value is secret too: {plan}"
     );
     site.engine(0, &[&["apply", "--yes"], &args[..]].concat());
     site.write(
@@ -201,6 +201,6 @@ fn a_file_that_holds_a_secret_is_never_shown() {
     let plan = site.engine(0, &["plan", "other.yaml"]);
     assert!(
         plan.contains("root/conf") && !plan.contains("c4nary"),
-        "lines around a change are part of it: {plan}"
+        "the diff includes context lines: {plan}"
     );
 }

@@ -48,5 +48,5 @@ fn timings_are_reported_as_text_and_as_a_trace() {
             .all(|name| names.contains(name)),
         "{names:?}"
     );
-    assert!(!engine(folder, &["plan"]).contains("profile"), "nobody asked");
+    assert!(!engine(folder, &["plan"]).contains("profile"), "no profile without --profile");
 }

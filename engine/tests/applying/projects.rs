@@ -57,7 +57,7 @@ impl Site {
         launcher::run(&mut command, code)
     }
 
-    fn made(&self) -> Vec<String> {
+    fn created_files(&self) -> Vec<String> {
         let entries = std::fs::read_dir(self.path("made"))
             .unwrap()
             .map(|entry| entry.unwrap().file_name().into_string().unwrap());
@@ -107,7 +107,7 @@ fn released_ledgers_are_migrated() {
     let output = site.engine(0, &["plan", "--prune", "job-7/site.yaml"]);
     assert!(output.contains("/made/rights") && output.contains("1 to remove."), "{output}");
     site.engine(0, &["apply", "--yes", "--prune", "job-7/site.yaml"]);
-    assert_eq!(site.made(), ["page", "settings"]);
+    assert_eq!(site.created_files(), ["page", "settings"]);
     let ledger = std::fs::read_to_string(site.path("state/engine/ledger.json")).unwrap();
     let ledger: serde_json::Value = serde_json::from_str(&ledger).unwrap();
     let projects: Vec<&str> = ledger["deployments"]
@@ -130,7 +130,11 @@ fn repositories_with_the_same_directory_name_are_separate() {
         for clone in ["shop/src/site.yaml", "mail/src/site.yaml", "shop/src/site.yaml"] {
             site.engine(0, &["apply", "--yes", "--prune", "--prune-max", "9", clone]);
         }
-        assert_eq!(site.made(), ["mail", "more-mail", "page", "settings"], "{addresses:?}");
+        assert_eq!(
+            site.created_files(),
+            ["mail", "more-mail", "page", "settings"],
+            "{addresses:?}"
+        );
     }
 }
 
@@ -154,7 +158,7 @@ fn hosts_record_project_renames() {
     assert!(site.engine(0, &["project", "forget", "job-2/site.yaml"]).contains("forgotten"));
     let output = site.engine(1, &["project", "forget", "job-2/site.yaml"]);
     assert!(output.contains("no host has a record of the project job-2/site.yaml"), "{output}");
-    assert_eq!(site.made(), ["page", "settings"]);
+    assert_eq!(site.created_files(), ["page", "settings"]);
 }
 
 #[test]

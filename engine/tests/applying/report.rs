@@ -47,12 +47,12 @@ fn a_page_is_read_filtered_and_clicked() {
         browser.run(&format!("return [...document.querySelectorAll({of:?})].filter((e) => e.checkVisibility()).length"))
     };
     assert_eq!(text("#summary"), "Plan: 30 hosts, 30 to create, 30 to change, 30 to run.");
-    assert_eq!(text(".group h2"), "web[01:30]", "equal hosts stand together");
+    assert_eq!(text(".group h2"), "web[01:30]", "identical hosts are grouped");
     assert_eq!(count(".row"), 3);
     assert_eq!(
         browser.run("return document.title"),
         text("#summary"),
-        "what a file holds does not run"
+        "file content is not executed"
     );
     assert_eq!(count("img"), 0);
     assert_eq!(

@@ -42,7 +42,7 @@ impl Site {
     }
 
     /// Starts an apply and waits until it has created `file`.
-    fn begin(&self, file: &str) -> Child {
+    fn start_apply_until(&self, file: &str) -> Child {
         let mut run = self
             .command(&["apply", "--yes"])
             .stderr(Stdio::piped())
@@ -55,13 +55,13 @@ impl Site {
         });
         if !comes {
             let _ = run.kill();
-            panic!("the run does not come to {file}: {:?}", run.wait());
+            panic!("the run did not create {file}: {:?}", run.wait());
         }
         run
     }
 
     /// Lists the run state files stored on the hosts.
-    fn kept(&self) -> Vec<PathBuf> {
+    fn state_files(&self) -> Vec<PathBuf> {
         let all = std::fs::read_dir(self.path("state/engine/runs"))
             .into_iter()
             .flatten()
@@ -137,11 +137,11 @@ fn resume_after_a_failure_repeats_nothing() {
     assert_eq!(
         site.read("out/b.log"),
         "once\nmade\nxbroken\nmended\ntried\nbuilt\nreloaded\n",
-        "this one had not failed"
+        "this host had not failed"
     );
-    assert_eq!(site.read("out/a.conf"), settings, "what a command said is remembered");
+    assert_eq!(site.read("out/a.conf"), settings, "a command's output is restored");
     assert!(!site.path("out/a.scratch").exists());
-    assert_eq!(site.kept(), Vec::<PathBuf>::new(), "nothing is left to resume");
+    assert_eq!(site.state_files(), Vec::<PathBuf>::new(), "nothing is left to resume");
     let output = site.engine(1, &["apply", "--yes", "--resume"]);
     assert!(output.contains("was interrupted on these hosts"), "{output}");
 }
@@ -165,7 +165,7 @@ fn resume_redoes_changed_resources_and_honours_playbook_edits() {
     assert_eq!(
         site.read("out/a.log"),
         "once\nxbroken\nmended\ntried\nybroken\ntried\nbuilt\nreloaded\n",
-        "all after what is new"
+        "every task after the new one runs"
     );
 }
 
@@ -191,17 +191,18 @@ const SLOW: &str = r#"
 fn interrupted_run_stops_its_programs_and_resumes() {
     let site = Site::new(SLOW);
     site.write("hosts", "a ansible_connection=local pin=c4nary\n");
-    let run = site.begin("out/waits");
+    let run = site.start_apply_until("out/waits");
     Command::new("kill").args(["-INT", &run.id().to_string()]).status().unwrap();
     let output = run.wait_with_output().unwrap();
     let printed = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_eq!(output.status.code(), Some(130), "{printed}");
     assert!(printed.contains("Not done:\n  a  `Last`\n"), "{printed}");
     assert_eq!(site.read("out/log"), "first\nwaited\n");
-    let kept: Vec<u8> = site.kept().iter().flat_map(|file| std::fs::read(file).unwrap()).collect();
+    let kept: Vec<u8> =
+        site.state_files().iter().flat_map(|file| std::fs::read(file).unwrap()).collect();
     assert!(
         !kept.is_empty() && !String::from_utf8_lossy(&kept).contains("c4nary"),
-        "secrets are sealed"
+        "secrets are encrypted"
     );
     site.engine(0, &["apply", "--yes", "--resume"]);
     assert_eq!(site.read("out/log"), "first\nwaited\n");
@@ -222,7 +223,7 @@ fn reads_ahead_of_an_interrupted_task_are_repeated() {
     - copy: {dest: "out/{{ inventory_hostname }}", content: "exists: {{ shared.stat.exists }}"}
 "#,
     );
-    let mut run = site.begin("out/waits");
+    let mut run = site.start_apply_until("out/waits");
     run.kill().unwrap();
     run.wait().unwrap();
     site.write("open", "");
@@ -234,7 +235,7 @@ fn reads_ahead_of_an_interrupted_task_are_repeated() {
 fn second_interrupt_exits_immediately_and_killed_run_resumes() {
     let site = Site::new(&SLOW.replace("sleep 2", "sleep 60"));
     site.write("hosts", "a ansible_connection=local pin=1\n");
-    let run = site.begin("out/waits");
+    let run = site.start_apply_until("out/waits");
     let interrupt = || Command::new("kill").args(["-INT", &run.id().to_string()]).status().unwrap();
     interrupt();
     std::thread::sleep(Duration::from_millis(300));
@@ -254,7 +255,7 @@ fn second_interrupt_exits_immediately_and_killed_run_resumes() {
     site.engine(0, &["apply", "--yes", "--resume"]);
     assert_eq!(site.read("out/log"), "first\nwaited\n");
     let history = site.engine(0, &["history"]);
-    assert!(history.contains("in part"), "runs that were killed are told of too: {history}");
+    assert!(history.contains("in part"), "killed runs are listed too: {history}");
 }
 
 #[test]
@@ -278,11 +279,11 @@ fn async_jobs_and_retries_are_resumed() {
     - copy: {dest: "{{ out }}tries", content: "{{ tries.rc }}"}
 "#,
     );
-    let mut run = site.begin("out/log");
+    let mut run = site.start_apply_until("out/log");
     run.kill().unwrap();
     run.wait().unwrap();
     site.engine(3, &["apply", "--yes", "--resume"]);
-    assert_eq!(site.read("out/log"), "began\nended\ntry\ntry\n", "the job went on by itself");
+    assert_eq!(site.read("out/log"), "began\nended\ntry\ntry\n", "the job kept running");
     site.engine(0, &["apply", "--yes", "--resume"]);
     assert_eq!(site.read("out/log"), "began\nended\ntry\ntry\ntry\n");
     assert_eq!(site.read("out/tries"), "0");
@@ -298,7 +299,11 @@ fn handlers_survive_repeated_steps() {
     site.engine(0, &["apply", "--yes", "--resume", "-l", "a"]);
     assert_eq!(site.read("out/a.log").matches("reloaded").count(), 1, "{}", site.read("out/a.log"));
     site.engine(0, &["apply", "--yes", "-l", "a"]);
-    assert_eq!(site.read("out/a.log").matches("reloaded").count(), 1, "it is owed no longer");
+    assert_eq!(
+        site.read("out/a.log").matches("reloaded").count(),
+        1,
+        "the handler is no longer pending"
+    );
 }
 
 const HANDLERS: &str = r#"
@@ -330,7 +335,7 @@ fn handlers_that_were_flushed_before_the_run_was_killed_do_not_run_again() {
     let site = Site::new(
         &HANDLERS.replace("  handlers:", after).replace("test -e {{ playbook_dir }}/open && ", ""),
     );
-    let mut run = site.begin("out/a.begun");
+    let mut run = site.start_apply_until("out/a.begun");
     run.kill().unwrap();
     run.wait().unwrap();
     site.write("open", "");

@@ -25,7 +25,7 @@ fn runs_commands_and_modules_immediately() {
     let output = run(0, &["all", "echo $((6 * 7)) | cat"]);
     assert!(
         output.contains("a | CHANGED | rc=0 >>\n42\n") && output.contains("b | CHANGED"),
-        "a line for the shell: {output}"
+        "a shell command line: {output}"
     );
     assert!(
         run(0, &["a", "printf", "%s", "-n $HOME"]).contains(">>\n-n $HOME"),
@@ -33,7 +33,7 @@ fn runs_commands_and_modules_immediately() {
     );
     assert!(
         run(0, &["-a", "echo one text", "a"]).contains(">>\none text\n"),
-        "as `ansible` takes it"
+        "the syntax of `ansible` is accepted"
     );
     assert!(
         run(0, &["a", "-m", "file", "-a", "path=folder state=directory", "-C"])
@@ -52,7 +52,7 @@ fn runs_commands_and_modules_immediately() {
     assert_eq!(std::fs::read_to_string(&file).unwrap(), "two words");
     assert!(
         !dir.path().join("state/engine/ledger.json").exists(),
-        "what is done once is not declared"
+        "an ad hoc task declares no state"
     );
     assert!(
         run(0, &["--check", "a", "touch", "no"]).contains("a | would run")
@@ -60,5 +60,5 @@ fn runs_commands_and_modules_immediately() {
     );
     assert!(run(3, &["b", "false"]).contains("b | FAILED | rc=1"));
     assert!(run(1, &["all"]).contains("nothing to run"));
-    assert!(run(1, &["all", "-m", "copyy", "x=1"]).contains("copy"), "a module that nobody knows");
+    assert!(run(1, &["all", "-m", "copyy", "x=1"]).contains("copy"), "an unknown module");
 }

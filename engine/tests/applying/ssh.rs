@@ -1,6 +1,6 @@
 //! SSH connections to a private sshd on loopback, with the real binary as the agent.
 
-use crate::support::{Server, launcher, left_out};
+use crate::support::{Server, launcher, skip_or_fail};
 use engine::remote::{Contents, Remotes};
 use engine::transport::{Become, Connection, ConnectionKind, Ssh};
 use language::diagnostic::Kind;
@@ -16,7 +16,7 @@ use std::time::Duration;
 trait Connects {
     fn ssh(&self, key: &str, known: &str) -> Ssh;
     fn connection(&self, ssh: Ssh) -> Connection;
-    fn good(&self) -> Connection;
+    fn valid_connection(&self) -> Connection;
 }
 
 impl Connects for Server {
@@ -41,7 +41,7 @@ impl Connects for Server {
         Connection { host: format!("web{}", self.port), kind: ConnectionKind::Ssh(ssh) }
     }
 
-    fn good(&self) -> Connection {
+    fn valid_connection(&self) -> Connection {
         self.connection(self.ssh("user", "known"))
     }
 }
@@ -68,7 +68,7 @@ fn can_sudo_to_nobody() -> bool {
 #[tokio::test(flavor = "multi_thread")]
 async fn raw_commands_run_and_the_master_is_reused() {
     let Some(server) = Server::start() else { return };
-    let connection = server.good();
+    let connection = server.valid_connection();
     let remotes_one = remotes();
     let line = "echo \"it's $((20 + 1))\"; echo odd >&2; exit 3";
     let out = remotes_one.raw(&connection, None, line).await.unwrap();
@@ -82,7 +82,7 @@ async fn raw_commands_run_and_the_master_is_reused() {
     assert_eq!(first, second, "the same session process of sshd serves both runs");
     remotes_two.reset(&connection).await;
     let third = remotes_two.raw(&connection, None, parent).await.unwrap().text();
-    assert_ne!(second, third, "a reset connects anew");
+    assert_ne!(second, third, "a reset reconnects");
     if can_sudo_to_nobody() {
         let out = remotes_two.raw(&connection, Some(&user("nobody")), "id -un").await.unwrap();
         assert_eq!(out.text(), "nobody\n", "{}", out.errors());
@@ -185,7 +185,7 @@ async fn hosts_share_the_connection_to_their_jump_host() {
 #[tokio::test(flavor = "multi_thread")]
 async fn agents_are_sent_once_and_respond() {
     let Some(server) = Server::start() else { return };
-    let (connection, remotes) = (server.good(), remotes());
+    let (connection, remotes) = (server.valid_connection(), remotes());
     let asked = (0..20).map(|_| remotes.run(&connection, None, ping(true)));
     for response in futures::future::join_all(asked).await {
         let response = response.unwrap();
@@ -212,9 +212,9 @@ async fn agents_are_sent_once_and_respond() {
 async fn users_have_agents_of_their_own_and_share_the_plan() {
     let Some(server) = Server::start() else { return };
     if !can_sudo_to_nobody() {
-        return left_out("this user may not become `nobody` by sudo");
+        return skip_or_fail("this user may not become `nobody` by sudo");
     }
-    let (connection, remotes) = (server.good(), remotes());
+    let (connection, remotes) = (server.valid_connection(), remotes());
     let group = || Request {
         module: "group".into(),
         args: [(Value::str("name"), Value::str("enginetest"))].into_iter().collect(),
@@ -223,11 +223,11 @@ async fn users_have_agents_of_their_own_and_share_the_plan() {
     let planned = |response: protocol::messages::Response| response.changes.len();
     assert_eq!(planned(remotes.run(&connection, None, group()).await.unwrap()), 1);
     let seen = remotes.run(&connection, Some(&user("nobody")), group()).await.unwrap();
-    assert_eq!(planned(seen), 0, "what root's plan makes is there in nobody's");
+    assert_eq!(planned(seen), 0, "root's planned changes are visible in nobody's plan");
     assert_eq!(
         planned(remotes.run(&connection, None, group()).await.unwrap()),
         0,
-        "and it comes back"
+        "the host is reachable again"
     );
     let error =
         remotes.run(&connection, Some(&user("no-such-user")), ping(true)).await.unwrap_err();
@@ -238,7 +238,7 @@ async fn users_have_agents_of_their_own_and_share_the_plan() {
 #[tokio::test(flavor = "multi_thread")]
 async fn killed_connection_is_reported_and_reopened() {
     let Some(server) = Server::start() else { return };
-    let (connection, remotes) = (server.good(), remotes());
+    let (connection, remotes) = (server.valid_connection(), remotes());
     remotes.run(&connection, None, ping(true)).await.unwrap();
     let sleep = Request {
         module: "command".into(),

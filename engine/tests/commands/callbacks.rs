@@ -1,6 +1,6 @@
 //! Custom callback plugins, built-in callbacks and notifications.
 
-use super::called::Place;
+use super::called::Workspace;
 use serde_json::{Value as Json, json};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpListener;
@@ -64,21 +64,22 @@ class CallbackModule(Default):
         print('nothing for', result._host)
 ";
 
-fn play(place: &Place, settings: &[(&str, &str)]) -> (String, String, i32) {
-    place.run("ansible-playbook", &["-i", "a,b", "-c", "local", "site.yml"], settings, "")
+fn play(workspace: &Workspace, settings: &[(&str, &str)]) -> (String, String, i32) {
+    workspace.run("ansible-playbook", &["-i", "a,b", "-c", "local", "site.yml"], settings, "")
 }
 
 #[test]
 fn playbook_adjacent_plugins_receive_events() {
-    let place = Place::new(&[("site.yml", SITE), ("callback_plugins/notes.py", NOTES_PLUGIN)]);
-    let (output, errors, code) = play(&place, &[("NOTES_FILE", "written")]);
+    let workspace =
+        Workspace::new(&[("site.yml", SITE), ("callback_plugins/notes.py", NOTES_PLUGIN)]);
+    let (output, errors, code) = play(&workspace, &[("NOTES_FILE", "written")]);
     assert!(
         code == 2
             && output.ends_with("noted\n")
             && errors.contains("in callback plugin (notes): broken"),
         "{output}{errors}"
     );
-    let notes = std::fs::read_to_string(place.path().join("written")).unwrap();
+    let notes = std::fs::read_to_string(workspace.path().join("written")).unwrap();
     let has = |line: &str| notes.lines().any(|other| other == line);
     for line in [
         "play First",
@@ -91,21 +92,22 @@ fn playbook_adjacent_plugins_receive_events() {
     ] {
         assert!(has(line), "{line}: {notes}");
     }
-    std::fs::remove_file(place.path().join("written")).unwrap();
+    std::fs::remove_file(workspace.path().join("written")).unwrap();
     let apply = ["apply", "--yes", "-i", "a,b", "-c", "local", "site.yml"];
-    place.run("engine", &apply, &[("NOTES_FILE", "written")], "");
+    workspace.run("engine", &apply, &[("NOTES_FILE", "written")], "");
     assert!(
-        std::fs::read_to_string(place.path().join("written"))
+        std::fs::read_to_string(workspace.path().join("written"))
             .unwrap()
             .contains("\nok a After False\n"),
-        "also of an apply"
+        "the same holds for an apply"
     );
 }
 
 #[test]
 fn a_plugin_may_change_a_part_of_the_output() {
-    let place = Place::new(&[("site.yml", SITE), ("callback_plugins/short.py", STDOUT_PLUGIN)]);
-    let (output, errors, _) = play(&place, &[("ANSIBLE_STDOUT_CALLBACK", "short")]);
+    let workspace =
+        Workspace::new(&[("site.yml", SITE), ("callback_plugins/short.py", STDOUT_PLUGIN)]);
+    let (output, errors, _) = play(&workspace, &[("ANSIBLE_STDOUT_CALLBACK", "short")]);
     assert!(
         output.contains("\n~ Say\nok: [a] => {\n    \"msg\": \"hi\"\n}\n")
             && output.contains("\nnothing for a\n"),
@@ -117,14 +119,15 @@ fn a_plugin_may_change_a_part_of_the_output() {
             && !output.contains("TASK [Say]"),
         "{output}"
     );
-    let (output, _, _) = play(&place, &[]);
-    assert!(output.contains("TASK [Say]"), "nobody asked for it: {output}");
+    let (output, _, _) = play(&workspace, &[]);
+    assert!(output.contains("TASK [Say]"), "it was not requested: {output}");
 }
 
 #[test]
 fn programs_read_a_whole_run() {
-    let place = Place::new(&[("site.yml", SITE)]);
-    let (output, errors, code) = play(&place, &[("ANSIBLE_STDOUT_CALLBACK", "ansible.posix.json")]);
+    let workspace = Workspace::new(&[("site.yml", SITE)]);
+    let (output, errors, code) =
+        play(&workspace, &[("ANSIBLE_STDOUT_CALLBACK", "ansible.posix.json")]);
     let run: Json =
         serde_json::from_str(&output).unwrap_or_else(|error| panic!("{error}: {output}{errors}"));
     let task = |at: usize| &run["plays"][0]["tasks"][at];
@@ -141,14 +144,14 @@ fn programs_read_a_whole_run() {
 
 #[test]
 fn common_callbacks_need_no_collection() {
-    let place = Place::new(&[
+    let workspace = Workspace::new(&[
         ("site.yml", SITE),
         (
             "ansible.cfg",
             "[defaults]\ncallbacks_enabled = timer, ansible.posix.profile_tasks, log_plays, missing\n",
         ),
     ]);
-    let (output, errors, _) = play(&place, &[("ANSIBLE_LOG_FOLDER", "logs")]);
+    let (output, errors, _) = play(&workspace, &[("ANSIBLE_LOG_FOLDER", "logs")]);
     assert!(
         output.contains("Playbook run took 0 days, 0 hours, ")
             && output.contains("TASKS RECAP ***")
@@ -156,7 +159,7 @@ fn common_callbacks_need_no_collection() {
         "{output}"
     );
     assert!(errors.contains("Skipping callback plugin 'missing', unable to load"), "{errors}");
-    let log = std::fs::read_to_string(place.path().join("logs/b")).unwrap();
+    let log = std::fs::read_to_string(workspace.path().join("logs/b")).unwrap();
     assert!(log.contains(" - site.yml - Break - command - FAILED - {"), "{log}");
 }
 
@@ -183,13 +186,13 @@ fn end_of_a_run_is_notified() {
         stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n").unwrap();
         serde_json::from_slice::<Json>(&body).unwrap()
     });
-    let place = Place::new(&[
+    let workspace = Workspace::new(&[
         ("site.yml", SITE),
         ("ansible.cfg", &format!("[notify]\nwebhook = {url}\non = failure\n")),
     ]);
-    let calm = place.run("ansible-playbook", &["-i", "a,", "-c", "local", "site.yml"], &[], "");
-    assert_eq!((calm.1.as_str(), calm.2), ("", 0), "nobody is told of it");
-    let (_, errors, _) = play(&place, &[]);
+    let calm = workspace.run("ansible-playbook", &["-i", "a,", "-c", "local", "site.yml"], &[], "");
+    assert_eq!((calm.1.as_str(), calm.2), ("", 0), "no notification is sent");
+    let (_, errors, _) = play(&workspace, &[]);
     assert_eq!(errors, "");
     let reported = server.join().unwrap();
     assert_eq!(
@@ -197,7 +200,8 @@ fn end_of_a_run_is_notified() {
         (&json!("failed"), &json!("site.yml"), &json!(1))
     );
     assert_eq!(reported["failures"].as_array().unwrap().len(), 1);
-    let (_, errors, code) = play(&place, &[("ENGINE_NOTIFY_WEBHOOK", "http://127.0.0.1:1/secret")]);
+    let (_, errors, code) =
+        play(&workspace, &[("ENGINE_NOTIFY_WEBHOOK", "http://127.0.0.1:1/secret")]);
     assert!(
         code == 2
             && errors.contains("the webhook notification could not be sent")
@@ -208,8 +212,8 @@ fn end_of_a_run_is_notified() {
 
 #[test]
 fn minimal_output_shows_only_results() {
-    let place = Place::new(&[("site.yml", SITE)]);
-    let (output, _, code) = play(&place, &[("ANSIBLE_STDOUT_CALLBACK", "minimal")]);
+    let workspace = Workspace::new(&[("site.yml", SITE)]);
+    let (output, _, code) = play(&workspace, &[("ANSIBLE_STDOUT_CALLBACK", "minimal")]);
     assert!(
         code == 2
             && output.starts_with("a | SUCCESS => {\n    \"msg\": \"hi\"\n}\n")
@@ -220,20 +224,20 @@ fn minimal_output_shows_only_results() {
         output.contains("\nb | FAILED | rc=1 >>\n") && output.contains("\na | SKIPPED\n"),
         "{output}"
     );
-    let (output, _, _) = play(&place, &[("ANSIBLE_STDOUT_CALLBACK", "oneline")]);
+    let (output, _, _) = play(&workspace, &[("ANSIBLE_STDOUT_CALLBACK", "oneline")]);
     assert!(output.starts_with("a | SUCCESS => {    \"msg\": \"hi\"}\n"), "{output}");
 }
 
 #[test]
 fn results_go_into_files() {
-    let place = Place::new(&[("site.yml", SITE)]);
+    let workspace = Workspace::new(&[("site.yml", SITE)]);
     let settings = [
         ("ANSIBLE_CALLBACKS_ENABLED", "junit,tree"),
         ("JUNIT_OUTPUT_DIR", "out"),
         ("ANSIBLE_CALLBACK_TREE_DIR", "tree"),
     ];
-    play(&place, &settings);
-    let report = std::fs::read_dir(place.path().join("out")).unwrap().next().unwrap().unwrap();
+    play(&workspace, &settings);
+    let report = std::fs::read_dir(workspace.path().join("out")).unwrap().next().unwrap().unwrap();
     let text = std::fs::read_to_string(report.path()).unwrap();
     assert!(
         text.contains("name=\"[b] First: Break _raw_params=false\"")
@@ -241,16 +245,16 @@ fn results_go_into_files() {
         "{text}"
     );
     let last: Json =
-        serde_json::from_str(&std::fs::read_to_string(place.path().join("tree/a")).unwrap())
+        serde_json::from_str(&std::fs::read_to_string(workspace.path().join("tree/a")).unwrap())
             .unwrap();
     assert_eq!(last["msg"], json!("still"));
 }
 
 #[test]
 fn step_mode_prompts_for_each_task() {
-    let place = Place::new(&[("site.yml", SITE)]);
+    let workspace = Workspace::new(&[("site.yml", SITE)]);
     let step = |answers: &str| {
-        place
+        workspace
             .run(
                 "ansible-playbook",
                 &["-i", "a,", "-c", "local", "site.yml", "--step"],
@@ -294,7 +298,7 @@ fn plugins_receive_all_ansible_events() {
     let site = "- hosts: all\n  gather_facts: false\n  vars_prompt: {name: colour, default: green}\n  handlers:\n    - {name: told, debug: {msg: now}}\n  tasks:\n\
         \x20   - {command: 'true', notify: told}\n    - include_tasks: more.yml\n    - {command: 'true', async: 5, poll: 1}\n\
         - hosts: nobody\n- hosts: all\n  gather_facts: false\n  max_fail_percentage: 0\n  tasks:\n    - include_role: {name: missing}\n";
-    let place = Place::new(&[
+    let workspace = Workspace::new(&[
         ("site.yml", site),
         ("more.yml", "- debug: msg=more\n"),
         ("callback_plugins/all.py", ALL_EVENTS_PLUGIN),
@@ -302,7 +306,7 @@ fn plugins_receive_all_ansible_events() {
     let settings =
         [("ANSIBLE_STDOUT_CALLBACK", "all"), ("ANSIBLE_HOST_PATTERN_MISMATCH", "ignore")];
     let (output, errors, _) =
-        place.run("ansible-playbook", &["-i", "a,", "-c", "local", "site.yml"], &settings, "");
+        workspace.run("ansible-playbook", &["-i", "a,", "-c", "local", "site.yml"], &settings, "");
     let count = |name: &str| output.lines().filter(|line| *line == name).count();
     for (name, times) in [
         ("playbook_on_vars_prompt", 1),

@@ -8,13 +8,13 @@ use std::path::Path;
 use std::process::Stdio;
 
 /// A temporary directory that is both the working directory and the home directory.
-pub(crate) struct Place(pub(crate) tempfile::TempDir);
+pub(crate) struct Workspace(pub(crate) tempfile::TempDir);
 
-impl Place {
-    pub(crate) fn new(files: &[(&str, &str)]) -> Place {
-        let place = Place(tempfile::tempdir().unwrap());
-        files.iter().for_each(|(path, text)| place.write(path, text));
-        place
+impl Workspace {
+    pub(crate) fn new(files: &[(&str, &str)]) -> Workspace {
+        let workspace = Workspace(tempfile::tempdir().unwrap());
+        files.iter().for_each(|(path, text)| workspace.write(path, text));
+        workspace
     }
 
     pub(crate) fn path(&self) -> &Path {

@@ -2,7 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use super::called::Place;
+use super::called::Workspace;
 use serde_json::{Value as Json, json};
 
 const MODULE: &str = "#!/usr/bin/python\nDOCUMENTATION = r'''\nmodule: gate\nshort_description: Opens C(it)\ndescription: [Opens or closes.]\n\
@@ -10,9 +10,9 @@ options:\n  state: {choices: [open, closed], default: open, description: Which.}
 const FRAGMENT: &str = "class ModuleDocFragment:\n    DOCUMENTATION = '''\noptions:\n  user: {required: true, type: str, description: Who.}\n'''\n";
 const SPECS: &str = "argument_specs:\n  main:\n    short_description: A web server\n    options:\n      port: {type: int, default: 80, description: Where.}\n";
 
-fn place() -> Place {
+fn workspace() -> Workspace {
     let collection = "collections/ansible_collections/my/own";
-    Place::new(&[
+    Workspace::new(&[
         (&format!("{collection}/plugins/modules/gate.py"), MODULE),
         (&format!("{collection}/plugins/doc_fragments/login.py"), FRAGMENT),
         (
@@ -25,20 +25,20 @@ fn place() -> Place {
     ])
 }
 
-fn json(place: &Place, args: &[&str]) -> Json {
-    let (output, errors, code) = place.run("ansible-doc", args, &[], "");
+fn json(workspace: &Workspace, args: &[&str]) -> Json {
+    let (output, errors, code) = workspace.run("ansible-doc", args, &[], "");
     assert_eq!((errors.as_str(), code), ("", 0), "{args:?}");
     serde_json::from_str(&output).unwrap()
 }
 
 #[test]
 fn module_arguments_are_machine_readable() {
-    let place = place();
-    let gate = &json(&place, &["-j", "my.own.gate"])["my.own.gate"];
+    let workspace = workspace();
+    let gate = &json(&workspace, &["-j", "my.own.gate"])["my.own.gate"];
     assert_eq!(
         gate["doc"]["options"]["user"],
         json!({"required": true, "type": "str", "description": "Who."}),
-        "a fragment's"
+        "from a documentation fragment"
     );
     assert_eq!(gate["doc"]["options"]["state"]["default"], json!("open"));
     assert_eq!(
@@ -46,15 +46,15 @@ fn module_arguments_are_machine_readable() {
         (&json!("my.own"), &json!("gate"))
     );
     assert_eq!(gate["examples"], json!("\n- my.own.gate:\n"));
-    let copy = &json(&place, &["--json", "copy", "ansible.builtin.debug"]);
+    let copy = &json(&workspace, &["--json", "copy", "ansible.builtin.debug"]);
     assert_eq!(copy["copy"]["doc"]["options"]["dest"]["required"], json!(true));
     assert_eq!(copy["ansible.builtin.debug"]["doc"]["plugin_name"], json!("ansible.builtin.debug"));
 }
 
 #[test]
 fn lists_and_searches() {
-    let place = place();
-    let all = json(&place, &["-l", "-j"]);
+    let workspace = workspace();
+    let all = json(&workspace, &["-l", "-j"]);
     assert_eq!(
         (&all["my.own.gate"], &all["ansible.legacy.own"]),
         (&json!("Opens C(it)"), &json!("Mine"))
@@ -62,52 +62,52 @@ fn lists_and_searches() {
     assert!(
         all["ansible.builtin.copy"].is_string() && all["community.general.ini_file"].is_string()
     );
-    assert_eq!(json(&place, &["-l", "-j", "my.own"]), json!({"my.own.gate": "Opens C(it)"}));
+    assert_eq!(json(&workspace, &["-l", "-j", "my.own"]), json!({"my.own.gate": "Opens C(it)"}));
     assert_eq!(
-        json(&place, &["-l", "-j", "opens", "gate"]),
+        json(&workspace, &["-l", "-j", "opens", "gate"]),
         json!({"my.own.gate": "Opens C(it)"}),
         "words are looked for"
     );
     assert_eq!(
-        json(&place, &["-t", "filter", "-l", "-j", "my"]),
+        json(&workspace, &["-t", "filter", "-l", "-j", "my"]),
         json!({"my.own.twice": "Doubles"}),
         "a file of several names none"
     );
-    let files = json(&place, &["-F", "-j", "my"]);
+    let files = json(&workspace, &["-F", "-j", "my"]);
     assert!(files["my.own.gate"].as_str().unwrap().ends_with("/plugins/modules/gate.py"));
 }
 
 #[test]
 fn prints_pages_and_snippets() {
-    let place = place();
-    let (page, _, _) = place.run("ansible-doc", &["my.own.gate"], &[], "");
+    let workspace = workspace();
+    let (page, _, _) = workspace.run("ansible-doc", &["my.own.gate"], &[], "");
     assert!(
         page.starts_with("> MODULE my.own.gate (")
             && page.contains("\n= user\n      Who.\n")
             && page.contains("choices: [open, closed]"),
         "{page}"
     );
-    let (snippet, _, _) = place.run("ansible-doc", &["-s", "my.own.gate"], &[], "");
+    let (snippet, _, _) = workspace.run("ansible-doc", &["-s", "my.own.gate"], &[], "");
     assert_eq!(
         snippet,
         "- name: Opens `it'\n  my.own.gate:\n      state:                   # Which.\n      user:                    # (required) Who.\n"
     );
-    let (output, errors, code) = place.run("ansible-doc", &["nothing.like.this"], &[], "");
+    let (output, errors, code) = workspace.run("ansible-doc", &["nothing.like.this"], &[], "");
     assert_eq!(
         (output.as_str(), errors.as_str(), code),
         ("", "[WARNING]: nothing.like.this was not found\n", 0)
     );
-    assert_eq!(place.run("ansible-doc", &[], &[], "").2, 5);
+    assert_eq!(workspace.run("ansible-doc", &[], &[], "").2, 5);
 }
 
 #[test]
 fn roles_document_their_arguments() {
-    let place = place();
-    let web = &json(&place, &["-t", "role", "-j", "web"])["web"];
+    let workspace = workspace();
+    let web = &json(&workspace, &["-t", "role", "-j", "web"])["web"];
     assert_eq!(
         web["entry_points"]["main"]["options"]["port"],
         json!({"type": "int", "default": 80, "description": "Where."})
     );
-    let (list, _, _) = place.run("ansible-doc", &["-t", "role", "-l", "web"], &[], "");
+    let (list, _, _) = workspace.run("ansible-doc", &["-t", "role", "-l", "web"], &[], "");
     assert_eq!(list, "web:\n  specs:\n    main                : A web server\n");
 }

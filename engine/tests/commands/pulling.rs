@@ -2,49 +2,49 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use super::called::Place;
+use super::called::Workspace;
 use crate::support::galaxy::Site;
 use std::process::Command;
 
 const SITE: &str = "- hosts: localhost\n  gather_facts: false\n  tasks:\n    - debug: {msg: \"{{ greeting }} from {{ playbook_dir | basename }}\"}\n";
 
 /// Creates a directory with a Git repository of playbooks, on which the `git` helper operates.
-fn repository() -> Place {
-    let place = Place::new(&[
+fn repository() -> Workspace {
+    let workspace = Workspace::new(&[
         ("playbooks/local.yml", SITE),
         ("playbooks/ansible.cfg", "[defaults]\nstdout_callback = yaml\n"),
     ]);
-    git(&place, &["init", "-q", "-b", "main", "."]);
-    commit(&place);
-    place
+    git(&workspace, &["init", "-q", "-b", "main", "."]);
+    commit(&workspace);
+    workspace
 }
 
-fn git(place: &Place, args: &[&str]) {
+fn git(workspace: &Workspace, args: &[&str]) {
     let mut command = Command::new("git");
     command
         .args(["-c", "user.name=n", "-c", "user.email=e@x", "-c", "commit.gpgsign=false"])
         .args(args);
     assert!(
         command
-            .current_dir(place.path().join("playbooks"))
-            .env("HOME", place.path())
+            .current_dir(workspace.path().join("playbooks"))
+            .env("HOME", workspace.path())
             .status()
             .unwrap()
             .success()
     );
 }
 
-fn commit(place: &Place) {
-    git(place, &["add", "-A"]);
-    git(place, &["commit", "-q", "-m", "x"]);
+fn commit(workspace: &Workspace) {
+    git(workspace, &["add", "-A"]);
+    git(workspace, &["commit", "-q", "-m", "x"]);
 }
 
 #[test]
 fn playbooks_are_fetched_and_applied_locally() {
-    let place = repository();
-    let url = format!("file://{}", place.path().join("playbooks").display());
+    let workspace = repository();
+    let url = format!("file://{}", workspace.path().join("playbooks").display());
     let pull = |more: &[&str]| {
-        place.run(
+        workspace.run(
             "ansible-pull",
             &[&["-U", &url, "-d", "got", "-e", "greeting=hi"], more].concat(),
             &[],
@@ -63,24 +63,24 @@ fn playbooks_are_fetched_and_applied_locally() {
             && !output.contains("PLAY"),
         "{output}"
     );
-    place.write("playbooks/other.yml", &SITE.replace("localhost", "all"));
-    commit(&place);
+    workspace.write("playbooks/other.yml", &SITE.replace("localhost", "all"));
+    commit(&workspace);
     let (output, errors, code) = pull(&["-o", "--purge", "-i", "localhost,elsewhere", "other.yml"]);
     assert!(
         code == 0 && output.contains("ok: [localhost]") && !output.contains("[elsewhere]"),
         "{output}{errors}"
     );
-    assert!(!place.path().join("got").exists(), "it is removed");
+    assert!(!workspace.path().join("got").exists(), "it is removed");
     let (_, errors, code) = pull(&["missing.yml"]);
     assert!(code == 5 && errors.contains("Could not find a playbook to run."), "{errors}");
 }
 
 #[test]
 fn unsigned_or_missing_playbooks_are_not_applied() {
-    let place = repository();
-    let url = format!("file://{}", place.path().join("playbooks").display());
+    let workspace = repository();
+    let url = format!("file://{}", workspace.path().join("playbooks").display());
     let pull = |args: &[&str]| {
-        place.run("ansible-pull", &[args, &["-e", "greeting=hi"]].concat(), &[], "")
+        workspace.run("ansible-pull", &[args, &["-e", "greeting=hi"]].concat(), &[], "")
     };
     let (output, _, code) = pull(&["-U", &url, "--verify-commit"]);
     assert!(
@@ -92,17 +92,20 @@ fn unsigned_or_missing_playbooks_are_not_applied() {
     assert_eq!(pull(&["-U", "file:///nothing/here"]).2, 2);
     assert_eq!(pull(&[]).2, 5);
     pull(&["-U", &url, "-d", "got"]);
-    std::fs::remove_dir_all(place.path().join("playbooks/.git")).unwrap();
+    std::fs::remove_dir_all(workspace.path().join("playbooks/.git")).unwrap();
     let (output, _, code) = pull(&["-U", &url, "-d", "got", "--force"]);
-    assert!(code == 0 && output.contains("hi from got"), "what was there is applied: {output}");
+    assert!(
+        code == 0 && output.contains("hi from got"),
+        "the existing checkout is applied: {output}"
+    );
 }
 
 #[test]
 fn a_console_keeps_hosts_and_settings_between_lines() {
-    let place = Place::new(&[("hosts", "[web]\na\nb\n[db]\nc\n")]);
+    let workspace = Workspace::new(&[("hosts", "[web]\na\nb\n[db]\nc\n")]);
     let lines = "list\ncd web\nlist\n!echo $((6*7))\ncheck yes\ncopy dest=made content=x\ncheck no\nfrobnicate\ncd a\ndebug msg=one\nexit\nlist\n";
     let (output, errors, code) =
-        place.run("ansible-console", &["-i", "hosts", "-c", "local"], &[], lines);
+        workspace.run("ansible-console", &["-i", "hosts", "-c", "local"], &[], lines);
     let expected = "a\nb\nc\na\nb\n";
     assert!(code == 0 && output.starts_with(expected), "{output}{errors}");
     for part in [
@@ -112,7 +115,7 @@ fn a_console_keeps_hosts_and_settings_between_lines() {
     ] {
         assert!(output.contains(part), "{part}: {output}");
     }
-    assert!(!output.contains("c | ") && !place.path().join("made").exists());
+    assert!(!output.contains("c | ") && !workspace.path().join("made").exists());
     assert!(errors.contains("there is no command or module `frobnicate`"), "{errors}");
 }
 
@@ -121,9 +124,9 @@ fn roles_are_fetched_from_galaxy() {
     let mut site = Site::default();
     site.token = Some("secret".into());
     let galaxy = site.role("me.web", "1.0", &[]).role("me.db", "2.0", &[]).start();
-    let place = Place::new(&[]);
+    let workspace = Workspace::new(&[]);
     let ask = |words: &[&str]| {
-        place.run(
+        workspace.run(
             "ansible-galaxy",
             &[&["role"], words, &["-s", &galaxy.url, "--token", "secret"]].concat(),
             &[],

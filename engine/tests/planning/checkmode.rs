@@ -73,7 +73,7 @@ fn plans_predict_what_check_mode_cannot() {
         let found = plan(situation);
         assert!(
             found.starts_with("exit 0\n"),
-            "a plan never fails for what it cannot know: {}\n{found}",
+            "a plan never fails because of unknown values: {}\n{found}",
             situation.display()
         );
         if record {
@@ -92,6 +92,6 @@ fn plans_predict_what_check_mode_cannot() {
     assert_eq!(
         std::fs::read_to_string(&path).unwrap(),
         format!("{head}{table}"),
-        "the table is made with ENGINE_RECORD=1"
+        "set ENGINE_RECORD=1 to regenerate the table"
     );
 }

@@ -61,7 +61,7 @@ fn only_secrets_are_redacted() {
     assert_eq!(
         new.matches("colour = green").count(),
         2,
-        "where a secret decides, and with `no_log`, nothing is shown: {new}"
+        "content is hidden if a secret controls it or `no_log` is set: {new}"
     );
     engine(
         folder.path(),

@@ -83,10 +83,10 @@ const HIDDEN: [char; 12] = [
     '\u{3164}',
 ];
 
-struct Dice(u64);
+struct Rng(u64);
 
-impl Dice {
-    fn roll(&mut self, sides: usize) -> usize {
+impl Rng {
+    fn below(&mut self, sides: usize) -> usize {
         // Knuth's MMIX generator; its upper bits are the most random.
         self.0 =
             self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
@@ -95,11 +95,11 @@ impl Dice {
 
     fn text(&mut self, parts: usize) -> String {
         let mut text = String::new();
-        for _ in 0..=self.roll(parts) {
-            match self.roll(4) {
-                0 => text.push(HIDDEN[self.roll(HIDDEN.len())]),
-                1 => text.extend(char::from_u32([0, 0x7f][self.roll(2)] + self.roll(32) as u32)),
-                _ => text.push_str(PARTS[self.roll(PARTS.len())]),
+        for _ in 0..=self.below(parts) {
+            match self.below(4) {
+                0 => text.push(HIDDEN[self.below(HIDDEN.len())]),
+                1 => text.extend(char::from_u32([0, 0x7f][self.below(2)] + self.below(32) as u32)),
+                _ => text.push_str(PARTS[self.below(PARTS.len())]),
             }
         }
         text
@@ -193,7 +193,7 @@ fn visible_text(text: &str) -> String {
                 | Tag::Table(_)
                 | Tag::FootnoteDefinition(_),
             ) => {
-                panic!("it acts: {event:?} in\n{text}")
+                panic!("active markup: {event:?} in\n{text}")
             }
             Event::Html(html) | Event::InlineHtml(html) => {
                 assert!(
@@ -215,11 +215,11 @@ fn visible_text(text: &str) -> String {
 #[test]
 fn plans_escape_control_characters() {
     for seed in seeds(500) {
-        let mut dice = Dice(seed);
+        let mut rng = Rng(seed);
         // Short enough not to be truncated.
-        let name: String = dice.text(8).chars().take(50).collect();
+        let name: String = rng.text(8).chars().take(50).collect();
         let (name, content) =
-            (if name.trim().is_empty() { "x".into() } else { name }, dice.text(40));
+            (if name.trim().is_empty() { "x".into() } else { name }, rng.text(40));
         let plan = plan(&name, &content);
         let style = text::Style { paint: Paint { colour: false }, width: usize::MAX, all: false };
         let text = text::styled(&plan, style);
@@ -305,7 +305,7 @@ fn plans_escape_control_characters() {
 }
 
 /// Runs a program and returns its stdout followed by its stderr.
-fn said(folder: &Path, program: &Path, args: &[&str]) -> String {
+fn run_program(folder: &Path, program: &Path, args: &[&str]) -> String {
     let mut command =
         launcher::isolate(Command::new(program), folder, folder, folder.join(".state"));
     let output = command.args(args).stdin(Stdio::null()).output().unwrap();
@@ -316,11 +316,11 @@ fn said(folder: &Path, program: &Path, args: &[&str]) -> String {
 fn no_command_prints_control_characters() {
     let engine = Path::new(launcher::ENGINE);
     for seed in seeds(3) {
-        let mut dice = Dice(seed);
+        let mut rng = Rng(seed);
         let folder = tempfile::tempdir().unwrap();
         let at = |name: &str| folder.path().join(name);
         let (name, content) =
-            (dice.text(8).replace('\0', ""), dice.text(60) + "\u{1b}[8m\u{9b}1A\rend\n");
+            (rng.text(8).replace('\0', ""), rng.text(60) + "\u{1b}[8m\u{9b}1A\rend\n");
         let site = serde_json::json!([{"name": name, "hosts": "all", "gather_facts": false, "tasks": [
             {"name": name, "copy": {"src": "said", "dest": "{{ playbook_dir }}/out"}},
             {"name": name, "command": "cat said", "args": {"chdir": "{{ playbook_dir }}"}, "register": "r"},
@@ -342,7 +342,7 @@ fn no_command_prints_control_characters() {
             std::os::unix::fs::symlink(engine, at(name)).unwrap();
         }
         let shown = |program: &Path, args: &[&str]| {
-            let output = said(folder.path(), program, args);
+            let output = run_program(folder.path(), program, args);
             if std::env::var_os("ENGINE_SEED").is_some() {
                 println!("{args:?}\n{output}");
             }

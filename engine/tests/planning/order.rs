@@ -67,7 +67,7 @@ impl Site {
     }
 
     /// Counts the files created for `host`.
-    fn made(&self, host: &str) -> usize {
+    fn count_created(&self, host: &str) -> usize {
         let names = std::fs::read_dir(self.0.path())
             .unwrap()
             .map(|entry| entry.unwrap().file_name().into_string().unwrap());
@@ -108,7 +108,7 @@ fn missing_host_does_not_block_reviewed_changes_on_others() {
         }
         let (ended, output) = site.engine(applied, &["apply", "--yes", "plan.json"]);
         assert_eq!(
-            (ended, all.map(|host| site.made(host))),
+            (ended, all.map(|host| site.count_created(host))),
             (code, made),
             "{planned:?} {applied:?}: {output}"
         );

@@ -390,7 +390,7 @@ fn failed_task_counts_only_for_its_changes() {
     let (_, output) = site.shell("engine apply --yes -i hosts");
     assert!(
         output.contains("(1 changed), 1 ignored") && output.contains("+ directory"),
-        "the folder to mount on stays: {output}"
+        "the mount point is kept: {output}"
     );
     let (_, output) = site.shell("engine apply --yes -i hosts");
     assert!(output.contains("no changes") && site.read("fstab") == "# none\n", "{output}");

@@ -96,7 +96,7 @@ fn reviewed_plan_is_applied_once() {
     assert_eq!(
         site.engine(&["show", "plan.json"]),
         planned,
-        "what is shown later is what was shown then"
+        "a saved plan is shown as it was first printed"
     );
     assert_eq!(site.read("out/a/settings"), "No such file or directory (os error 2)");
     let applied = site.engine(&["apply", "plan.json"]);
@@ -191,7 +191,7 @@ fn host_that_differs_from_the_plan_is_left_unchanged() {
     site.write("out/a/settings", "somebody's\n");
     let output = site.engine(&["apply", "plan.json"]);
     assert_eq!(site.read("out/a/settings"), "somebody's\n");
-    assert_eq!(site.read("out/b/settings"), "one \n", "the other host is as it was");
+    assert_eq!(site.read("out/b/settings"), "one \n", "the other host is unchanged");
     assert_snapshot!(output.split("all on").next().unwrap(), @r"
     exit 5
     error: a no longer matches the plan; nothing is changed there
@@ -352,7 +352,7 @@ fn variables_that_are_named_secret_are_shown_nowhere() {
     );
     let hidden = |what: &str, output: &str| {
         assert!(output.starts_with("exit 0") || what == "file", "{what}: {output}");
-        assert!(!output.to_lowercase().contains("canary"), "{what} shows it:\n{output}");
+        assert!(!output.to_lowercase().contains("canary"), "{what} shows the secret:\n{output}");
         assert!(output.contains("(sensitive)"), "{what}:\n{output}");
     };
     hidden(

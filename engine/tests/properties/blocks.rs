@@ -1,7 +1,7 @@
 //! Randomly nested blocks with every kind of failure run exactly the tasks that Ansible's block
 //! semantics select.
 
-use super::playbook::Dice;
+use super::playbook::Rng;
 use crate::support::project::Project;
 use serde_json::{Value, json};
 
@@ -18,12 +18,12 @@ enum Item {
     Block([Vec<Item>; 3]),
 }
 
-fn items(dice: &mut Dice, marks: &mut usize, depth: usize) -> Vec<Item> {
-    let item = |_| match dice.below(if depth < 3 { 5 } else { 3 }) {
-        0 => Item::Failure { host: HOSTS[dice.below(2)], kind: dice.below(6) },
+fn items(rng: &mut Rng, marks: &mut usize, depth: usize) -> Vec<Item> {
+    let item = |_| match rng.below(if depth < 3 { 5 } else { 3 }) {
+        0 => Item::Failure { host: HOSTS[rng.below(2)], kind: rng.below(6) },
         1 | 2 => mark(marks),
         _ => Item::Block([4, 1, 3].map(|in_four| {
-            if dice.below(4) < in_four { items(dice, marks, depth + 1) } else { Vec::new() }
+            if rng.below(4) < in_four { items(rng, marks, depth + 1) } else { Vec::new() }
         })),
     };
     let mut found: Vec<Item> = (0..2).map(item).collect();
@@ -79,10 +79,10 @@ fn interpret(items: &[Item], host: &str, log: &mut Vec<String>) -> bool {
 #[test]
 fn no_task_runs_after_a_failure_that_was_not_rescued() {
     for seed in 0..PLAYBOOKS {
-        let (mut dice, mut marks) = (Dice(seed), 0);
+        let (mut rng, mut marks) = (Rng(seed), 0);
         // Every outer block but the last is rescued, so that each host reaches all of them.
         let mut outer = |is_rescued: bool| {
-            let body = items(&mut dice, &mut marks, 1);
+            let body = items(&mut rng, &mut marks, 1);
             Item::Block([
                 body,
                 if is_rescued { vec![mark(&mut marks)] } else { Vec::new() },

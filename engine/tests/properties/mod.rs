@@ -14,7 +14,7 @@ mod tampering;
 mod undoing;
 
 use crate::support::launcher;
-use playbook::{Dice, make};
+use playbook::{Rng, generate};
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
@@ -71,7 +71,7 @@ fn tree(folder: &Path, times: bool) -> BTreeMap<PathBuf, String> {
 
 impl Site {
     fn new(seed: u64) -> Site {
-        let made = make(seed, 12);
+        let made = generate(seed, 12);
         let site = Site(tempfile::tempdir().unwrap());
         let write = |name: &str, text: &str| {
             let path = site.0.path().join(name);
@@ -83,7 +83,7 @@ impl Site {
             "hosts",
             "[all:vars]\nansible_connection=local\nroot={{ playbook_dir }}/out/{{ inventory_hostname }}\n[all]\na\nb\n",
         );
-        made.beside.iter().for_each(|(name, text)| write(name, text));
+        made.support_files.iter().for_each(|(name, text)| write(name, text));
         for host in HOSTS {
             made.before.iter().for_each(|(name, text)| write(&format!("out/{host}/{name}"), text));
             std::fs::create_dir(site.0.path().join(format!("out/{host}.log"))).unwrap();
@@ -203,17 +203,17 @@ fn check_seed(seed: u64) {
     let reviewed = Site::new(seed);
     reviewed.engine(0, &["plan", "--out", "plan.json"]);
     reviewed.engine(0, &["apply", "plan.json"]);
-    assert_eq!(reviewed.out(false), end, "a saved plan came to something else");
+    assert_eq!(reviewed.out(false), end, "a saved plan gave a different result");
 
     let killed = Site::new(seed);
-    let mut dice = Dice(seed ^ 0xdead);
+    let mut rng = Rng(seed ^ 0xdead);
     let mut run = killed
         .command(&["apply", "--yes"])
         .stderr(Stdio::null())
         .stdout(Stdio::null())
         .spawn()
         .unwrap();
-    std::thread::sleep(took.mul_f64(dice.below(1000) as f64 / 1000.0));
+    std::thread::sleep(took.mul_f64(rng.below(1000) as f64 / 1000.0));
     run.kill().unwrap();
     let whole = run.wait().unwrap().success();
     if !whole {
@@ -249,7 +249,7 @@ fn assert_same_after_resume(
             .map(|(path, text)| (path.clone(), text.clone()))
             .collect()
     };
-    assert_eq!(part(found, false), part(expected, false), "a resumed run came to something else");
+    assert_eq!(part(found, false), part(expected, false), "a resumed run gave a different result");
     for host in HOSTS {
         let own = |all: &BTreeMap<PathBuf, String>| -> BTreeMap<PathBuf, String> {
             part(all, true)
@@ -265,7 +265,7 @@ fn assert_same_after_resume(
         );
         let differ: Vec<_> =
             found.iter().filter(|(path, text)| expected[*path] != **text).collect();
-        assert!(differ.len() <= 1, "{host} did these again: {differ:#?}");
+        assert!(differ.len() <= 1, "{host} repeated these commands: {differ:#?}");
     }
 }
 

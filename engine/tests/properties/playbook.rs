@@ -4,9 +4,9 @@
 use serde_json::{Value, json};
 
 /// A seeded random number generator (splitmix64).
-pub(crate) struct Dice(pub(crate) u64);
+pub(crate) struct Rng(pub(crate) u64);
 
-impl Dice {
+impl Rng {
     pub(crate) fn below(&mut self, most: usize) -> usize {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.0;
@@ -15,7 +15,7 @@ impl Dice {
         ((z ^ (z >> 31)) % most.max(1) as u64) as usize
     }
 
-    fn one<T: Clone>(&mut self, of: &[T]) -> T {
+    fn choose<T: Clone>(&mut self, of: &[T]) -> T {
         of[self.below(of.len())].clone()
     }
 
@@ -28,14 +28,14 @@ const WORDS: [&str; 8] = ["alpha", "beta", "gamma", "delta", "one", "two", "Grü
 
 /// A generated playbook, its supporting files and the hosts' initial files. Files are pairs of name
 /// and content.
-pub(crate) struct Made {
+pub(crate) struct Generated {
     pub(crate) site: Value,
-    pub(crate) beside: Vec<(String, String)>,
+    pub(crate) support_files: Vec<(String, String)>,
     pub(crate) before: Vec<(String, String)>,
 }
 
 struct Generator {
-    dice: Dice,
+    rng: Rng,
     number: usize,
     folders: Vec<String>,
     /// Files that no task modifies after they are created.
@@ -46,22 +46,22 @@ struct Generator {
     texts: Vec<String>,
     /// Conditions that may be true or false.
     conditions: Vec<String>,
-    beside: Vec<(String, String)>,
+    support_files: Vec<(String, String)>,
     handlers: Vec<Value>,
 }
 
 /// Generates a playbook with about `tasks` tasks.
-pub(crate) fn make(seed: u64, tasks: usize) -> Made {
+pub(crate) fn generate(seed: u64, tasks: usize) -> Generated {
     let texts = ["'plain'", "inventory_hostname", "greeting"].map(str::to_owned).to_vec();
     let mut maker = Generator {
-        dice: Dice(seed),
+        rng: Rng(seed),
         number: 0,
         folders: vec!["{{ root }}".into()],
         whole: vec!["{{ root }}/fixed".into()],
         edited: vec!["{{ root }}/found".into()],
         texts,
         conditions: vec!["greeting is defined".into(), "inventory_hostname == 'a'".into()],
-        beside: Vec::new(),
+        support_files: Vec::new(),
         handlers: Vec::new(),
     };
     let mut all = Vec::new();
@@ -80,7 +80,7 @@ pub(crate) fn make(seed: u64, tasks: usize) -> Made {
         ("full/deep", "x\n"),
     ];
     let before = before.map(|(name, text)| (name.to_owned(), text.to_owned())).to_vec();
-    Made { site: json!([play]), beside: maker.beside, before }
+    Generated { site: json!([play]), support_files: maker.support_files, before }
 }
 
 impl Generator {
@@ -90,16 +90,16 @@ impl Generator {
     }
 
     fn path(&mut self, stem: &str) -> String {
-        let folder = self.dice.one(&self.folders);
+        let folder = self.rng.choose(&self.folders);
         format!("{folder}/{}", self.name(stem))
     }
 
     fn text(&mut self) -> String {
         let mut text = String::new();
-        for _ in 0..self.dice.below(4) {
-            let word = self.dice.one(&WORDS);
-            let more = if self.dice.chance(30) {
-                format!(" {{{{ {} }}}}", self.dice.one(&self.texts))
+        for _ in 0..self.rng.below(4) {
+            let word = self.rng.choose(&WORDS);
+            let more = if self.rng.chance(30) {
+                format!(" {{{{ {} }}}}", self.rng.choose(&self.texts))
             } else {
                 String::new()
             };
@@ -111,11 +111,11 @@ impl Generator {
     /// Generates a task or block, with random keywords such as `loop`, `when` and `notify`.
     fn any(&mut self, depth: usize) -> Value {
         let kinds = if depth < 2 { 25 } else { 22 };
-        let kind = self.dice.below(kinds);
+        let kind = self.rng.below(kinds);
         if kind >= 22 {
             return self.block_or_include(kind, depth);
         }
-        let (held, looped) = (self.dice.chance(20), kind < 2 && self.dice.chance(25));
+        let (held, looped) = (self.rng.chance(20), kind < 2 && self.rng.chance(25));
         let registers = self.texts.len();
         let mut task = self.module_task(kind);
         let name = self.name("Task ");
@@ -129,16 +129,16 @@ impl Generator {
         }
         // Do not make a task conditional if later tasks depend on it.
         if held && self.texts.len() == registers && kind < 12 && kind != 2 {
-            task["when"] = self.dice.one(&self.conditions).into();
+            task["when"] = self.rng.choose(&self.conditions).into();
         }
-        if self.dice.chance(25) && !looped {
+        if self.rng.chance(25) && !looped {
             let result = self.name("result");
             if task.get("register").is_none() {
                 task["register"] = result.as_str().into();
                 self.conditions.push(format!("{result} is changed"));
             }
         }
-        if self.dice.chance(15) {
+        if self.rng.chance(15) {
             let handler = self.name("Handler ");
             let log = self.name("h");
             self.handlers.push(json!({"name": handler, "shell": format!("echo {log} >> {{{{ root }}}}.log/{log}")}));
@@ -148,7 +148,7 @@ impl Generator {
     }
 
     fn module_task(&mut self, kind: usize) -> Value {
-        let mode = self.dice.one(&["0644", "0600", "0755", "u=rw,go=r"]);
+        let mode = self.rng.choose(&["0644", "0600", "0755", "u=rw,go=r"]);
         match kind {
             0 => {
                 let (path, content) = (self.path("copy"), self.text());
@@ -166,30 +166,30 @@ impl Generator {
             3 => {
                 let (path, source, text) =
                     (self.path("template"), self.name("source"), self.text());
-                self.beside.push((format!("{source}.j2"), text));
+                self.support_files.push((format!("{source}.j2"), text));
                 json!({"template": {"src": format!("{source}.j2"), "dest": path, "mode": mode}})
             }
             4 => {
-                let (path, word) = (self.dice.one(&self.edited), self.name("line"));
-                json!({"lineinfile": {"path": path, "line": word, "insertafter": self.dice.one(&["EOF", "^first"])}})
+                let (path, word) = (self.rng.choose(&self.edited), self.name("line"));
+                json!({"lineinfile": {"path": path, "line": word, "insertafter": self.rng.choose(&["EOF", "^first"])}})
             }
             5 => {
                 let (path, name, text) =
-                    (self.dice.one(&self.edited), self.name("mark"), self.text());
+                    (self.rng.choose(&self.edited), self.name("mark"), self.text());
                 json!({"blockinfile": {"path": path, "marker": format!("# {{mark}} {name}"), "block": text}})
             }
             6 => {
                 let path = self.path("ini");
                 let (section, value) =
-                    (self.dice.one(&["main", "other"]), self.dice.below(100).to_string());
+                    (self.rng.choose(&["main", "other"]), self.rng.below(100).to_string());
                 json!({"ini_file": {"path": path, "section": section, "option": "port", "value": value, "mode": "0644"}})
             }
             7 => {
-                let (path, target) = (self.path("link"), self.dice.one(&self.folders));
+                let (path, target) = (self.path("link"), self.rng.choose(&self.folders));
                 json!({"file": {"src": target, "path": path, "state": "link"}})
             }
             8 => {
-                json!({"file": {"path": self.dice.one(&["{{ root }}/old", "{{ root }}/full", "{{ root }}/none"]), "state": "absent"}})
+                json!({"file": {"path": self.rng.choose(&["{{ root }}/old", "{{ root }}/full", "{{ root }}/none"]), "state": "absent"}})
             }
             9 => {
                 json!({"replace": {"path": "{{ root }}/found", "regexp": "^sigma$", "replace": "omega"}})
@@ -198,7 +198,7 @@ impl Generator {
                 let path = self.path("touched");
                 json!({"file": {"path": path, "state": "touch", "modification_time": "preserve", "access_time": "preserve"}})
             }
-            11 => json!({"file": {"path": self.dice.one(&self.edited), "mode": "0640"}}),
+            11 => json!({"file": {"path": self.rng.choose(&self.edited), "mode": "0640"}}),
             12 => {
                 let (path, text) = (self.path("whole"), self.text());
                 self.whole.push(path.clone());
@@ -221,27 +221,27 @@ impl Generator {
                 json!({"shell": format!("echo {log} >> {{{{ root }}}}.log/{log}; echo {log} said"), "register": result})
             }
             16 => {
-                let (path, result) = (self.dice.one(&self.whole), self.name("read"));
+                let (path, result) = (self.rng.choose(&self.whole), self.name("read"));
                 self.conditions.push(format!("'alpha' in {result}.stdout"));
                 json!({"command": format!("cat {path}"), "register": result, "changed_when": false})
             }
             17 => {
-                let (path, result) = (self.dice.one(&self.folders), self.name("stat"));
+                let (path, result) = (self.rng.choose(&self.folders), self.name("stat"));
                 self.conditions.push(format!("{result}.stat.exists and {result}.stat.isdir"));
                 json!({"stat": {"path": path}, "register": result})
             }
             18 => {
-                let (name, text) = (self.name("fact"), self.dice.one(&self.texts));
+                let (name, text) = (self.name("fact"), self.rng.choose(&self.texts));
                 self.texts.push(name.clone());
                 json!({"set_fact": {name: format!("{{{{ {text} | upper }}}}")}})
             }
             19 => {
-                let (path, result) = (self.dice.one(&self.whole), self.name("slurp"));
+                let (path, result) = (self.rng.choose(&self.whole), self.name("slurp"));
                 self.texts.push(format!("({result}.content | b64decode | length)"));
                 json!({"slurp": {"src": path}, "register": result})
             }
-            20 if self.dice.chance(70) => {
-                let (path, from) = (self.path("again"), self.dice.one(&self.whole));
+            20 if self.rng.chance(70) => {
+                let (path, from) = (self.path("again"), self.rng.choose(&self.whole));
                 json!({"copy": {"src": from, "remote_src": true, "dest": path, "mode": "0644"}})
             }
             20 => json!({"meta": "flush_handlers"}),
@@ -257,10 +257,10 @@ impl Generator {
 
     /// Generates a block or an include.
     fn block_or_include(&mut self, kind: usize, depth: usize) -> Value {
-        let inner: Vec<Value> = (0..=self.dice.below(3)).map(|_| self.any(depth + 1)).collect();
+        let inner: Vec<Value> = (0..=self.rng.below(3)).map(|_| self.any(depth + 1)).collect();
         match kind {
             22 => {
-                let (log, kind) = (self.name("f"), self.dice.one(&[0, 15, 18]));
+                let (log, kind) = (self.name("f"), self.rng.choose(&[0, 15, 18]));
                 // Tasks that run only after a failure are not planned, so they must not touch other
                 // tasks' files.
                 let rest = self.module_task(kind).to_string().replace("{{ each }}", "");
@@ -272,7 +272,7 @@ impl Generator {
             }
             23 => {
                 let file = self.name("tasks");
-                self.beside
+                self.support_files
                     .push((format!("{file}.yaml"), serde_json::to_string_pretty(&inner).unwrap()));
                 json!({"include_tasks": format!("{file}.yaml")})
             }

@@ -5,7 +5,7 @@
 //! the same, and everything that existed before must still exist. `drift` must be silent after
 //! every successful apply.
 
-use super::playbook::Dice;
+use super::playbook::Rng;
 use super::tree;
 use crate::support::project::Project;
 use serde_json::{Value, json};
@@ -38,13 +38,13 @@ struct Task {
 }
 
 impl Task {
-    fn new(dice: &mut Dice) -> Task {
+    fn new(rng: &mut Rng) -> Task {
         Task {
-            name: dice.below(1000),
-            kind: dice.below(11),
-            resource: dice.below(3),
-            location: dice.below(4),
-            content: dice.below(3),
+            name: rng.below(1000),
+            kind: rng.below(11),
+            resource: rng.below(3),
+            location: rng.below(4),
+            content: rng.below(3),
         }
     }
 
@@ -105,16 +105,16 @@ impl Task {
 }
 
 /// Adds, removes, moves, renames, reorders or edits a task.
-fn mutate(tasks: &mut Vec<Task>, dice: &mut Dice) {
-    let (at, other) = (dice.below(tasks.len()), dice.below(tasks.len()));
-    match dice.below(7) {
-        _ if tasks.len() < 2 => tasks.push(Task::new(dice)),
-        0 => tasks.insert(at, Task::new(dice)),
+fn mutate(tasks: &mut Vec<Task>, rng: &mut Rng) {
+    let (at, other) = (rng.below(tasks.len()), rng.below(tasks.len()));
+    match rng.below(7) {
+        _ if tasks.len() < 2 => tasks.push(Task::new(rng)),
+        0 => tasks.insert(at, Task::new(rng)),
         1 | 2 => drop(tasks.remove(at)),
-        3 => tasks[at].location = dice.below(4),
-        4 => tasks[at].name = dice.below(1000),
+        3 => tasks[at].location = rng.below(4),
+        4 => tasks[at].name = rng.below(1000),
         5 => tasks.swap(at, other),
-        _ => tasks[at].content = dice.below(3),
+        _ => tasks[at].content = rng.below(3),
     }
 }
 
@@ -164,15 +164,15 @@ fn state(project: &Project) -> BTreeMap<PathBuf, Vec<String>> {
 }
 
 fn check(seed: u64) {
-    let mut dice = Dice(seed);
-    let mut tasks: Vec<Task> = (0..8).map(|_| Task::new(&mut dice)).collect();
+    let mut rng = Rng(seed);
+    let mut tasks: Vec<Task> = (0..8).map(|_| Task::new(&mut rng)).collect();
     let (host, mut log) = (new_host(), format!("ENGINE_SEED={seed}\n"));
     for version in 1..=VERSIONS {
-        (0..=dice.below(4)).for_each(|_| mutate(&mut tasks, &mut dice));
+        (0..=rng.below(4)).for_each(|_| mutate(&mut tasks, &mut rng));
         let is_last = version == VERSIONS;
-        let fails_at = (!is_last && dice.below(4) == 0).then(|| dice.below(100));
+        let fails_at = (!is_last && rng.below(4) == 0).then(|| rng.below(100));
         write_playbook(&host, &tasks, fails_at);
-        let command = if is_last || dice.below(2) == 0 { PRUNE } else { "apply --yes site.yaml" };
+        let command = if is_last || rng.below(2) == 0 { PRUNE } else { "apply --yes site.yaml" };
         let (code, output) = host.try_run(command, &[]);
         log += &format!("== {command}\n{output}");
         assert_eq!(code, Some(if fails_at.is_some() { 3 } else { 0 }), "{log}");

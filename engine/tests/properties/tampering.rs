@@ -6,7 +6,7 @@
 //! copies shows what each task did, and each transition of a file's type, mode or content must also
 //! occur in the same task of the undisturbed run.
 
-use super::playbook::Dice;
+use super::playbook::Rng;
 use crate::support::project::Project;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -26,10 +26,10 @@ const MARK: &str = r#"echo ran > "host/ran-$1""#;
 /// The task, the file, the attribute, and its values before and after.
 type Transition = (usize, String, &'static str, String, String);
 
-fn task(dice: &mut Dice, number: usize) -> Value {
-    let mut file = || format!("{{{{ playbook_dir }}}}/host/f{}", dice.below(FILES));
+fn task(rng: &mut Rng, number: usize) -> Value {
+    let mut file = || format!("{{{{ playbook_dir }}}}/host/f{}", rng.below(FILES));
     let (path, other) = (file(), file());
-    match dice.below(7) {
+    match rng.below(7) {
         0 => json!({"copy": {"dest": path, "content": format!("task {number}\n")}}),
         1 => json!({"file": {"path": path, "state": "absent"}}),
         2 => {
@@ -47,9 +47,9 @@ fn task(dice: &mut Dice, number: usize) -> Value {
     }
 }
 
-fn tampering(dice: &mut Dice) -> String {
-    let file = format!("f{}", dice.below(FILES));
-    match dice.below(5) {
+fn tampering(rng: &mut Rng) -> String {
+    let file = format!("f{}", rng.below(FILES));
+    match rng.below(5) {
         0 => format!("rm -f {file}"),
         1 => format!("echo theirs >> {file}"),
         2 => format!("echo theirs > {file}"),
@@ -59,11 +59,11 @@ fn tampering(dice: &mut Dice) -> String {
 }
 
 fn planned_project(seed: u64) -> Project {
-    let mut dice = Dice(seed);
+    let mut rng = Rng(seed);
     let hook =
         |number: usize| json!({"command": format!("sh hook {number}"), "changed_when": false});
     let tasks: Vec<Value> =
-        (0..TASKS).flat_map(|number| [hook(number), task(&mut dice, number)]).collect();
+        (0..TASKS).flat_map(|number| [hook(number), task(&mut rng, number)]).collect();
     let site = json!([{"hosts": "localhost", "gather_facts": false, "tasks": tasks}]).to_string();
     let project = Project::new(&[
         ("site.yaml", &site),
@@ -115,16 +115,16 @@ fn no_unreviewed_change_is_made_whenever_the_host_is_altered() {
         undisturbed.run(0, "apply --yes plan.json");
         let reviewed = transitions(&undisturbed);
 
-        let (project, mut dice) = (planned_project(seed), Dice(!seed));
+        let (project, mut rng) = (planned_project(seed), Rng(!seed));
         if seed % 4 == 0 {
             let altered = std::process::Command::new("sh")
-                .args(["-c", &tampering(&mut dice)])
+                .args(["-c", &tampering(&mut rng)])
                 .current_dir(project.path("host"))
                 .status();
             assert!(altered.unwrap().success());
         }
         for _ in 0..2 {
-            project.write(&format!("tamper-{}", dice.below(TASKS)), tampering(&mut dice));
+            project.write(&format!("tamper-{}", rng.below(TASKS)), tampering(&mut rng));
         }
         let (code, output) = project.try_run("apply --yes plan.json", &[]);
         let unreviewed: Vec<Transition> =

@@ -1,7 +1,7 @@
 //! Undoes random playbooks, also with an undo that is killed at a random moment, and then undoes the
 //! undo. Whatever differs from the expected state must be something that the undo has listed.
 
-use super::playbook::Dice;
+use super::playbook::Rng;
 use super::{Site, TIME_BUDGET};
 use crate::support::launcher::output_text;
 use std::collections::{BTreeMap, BTreeSet};
@@ -63,7 +63,7 @@ fn check_seed(seed: u64) {
     assert_eq!(site.out(false), applied, "undoing the undo did not restore the apply");
 
     // The changes are made in the second half, after the plan.
-    let moment = took.mul_f64(0.4 + Dice(seed ^ 0xdead).below(600) as f64 / 1000.0);
+    let moment = took.mul_f64(0.4 + Rng(seed ^ 0xdead).below(600) as f64 / 1000.0);
     let mut command = site.command(&["undo", "--yes"]);
     let mut killed = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
     std::thread::sleep(moment);

@@ -2,7 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use crate::support::{Server, launcher, left_out};
+use crate::support::{Server, launcher, skip_or_fail};
 use insta::assert_snapshot;
 use std::fmt::Write;
 use std::net::TcpListener;
@@ -557,7 +557,7 @@ fn disk_full() {
         .output()
         .is_ok_and(|out| out.status.success())
     {
-        return left_out("`unshare --user --mount` is not allowed");
+        return skip_or_fail("`unshare --user --mount` is not allowed");
     }
     let folder = Folder::with(
         "site.yaml",

@@ -283,7 +283,7 @@ fn proxmox_guests() {
     assert_eq!(known["proxmox_scsi0"], json!({"disk_image": "local:disk", "size": "8G"}));
     assert_eq!(host(&found, "n1")["ansible_host"], "10.1.0.1");
     let agent = asked.lock().unwrap().iter().filter(|asked| asked.contains("/agent/")).count();
-    assert_eq!(agent, 1, "it is not asked again");
+    assert_eq!(agent, 1, "the request is not retried");
     let (_, words) = inventory("a.proxmox.yml", &text.replace("p&w", "x"), &[]);
     assert!(words.contains("Proxmox rejected the login of `me@pve`"), "{words}");
 }

@@ -174,7 +174,7 @@ fn check_case(name: &str, files: &BTreeMap<String, String>, far: bool) -> Option
     let tail: Vec<&str> = output.lines().filter(|l| !l.is_empty()).collect();
     let tail = tail[tail.len().saturating_sub(40)..].join("\n");
     let name = if far { format!("{name}, far away") } else { name.to_owned() };
-    Some(format!("== {name}\n{}\n-- said\n{tail}\n", diff.unified_diff().context_radius(2)))
+    Some(format!("== {name}\n{}\n-- stderr\n{tail}\n", diff.unified_diff().context_radius(2)))
 }
 
 /// Lists the files in `tests/reading/language` with this extension.
@@ -306,7 +306,7 @@ fn secrets_are_shown_nowhere() {
     for args in [&["plan", "-vv"][..], &["apply", "-y", "-vvv", "--diff"]] {
         let (output, code) = run(dir.path(), args, false);
         let shown = format!("{output}{}", read_stdout(dir.path()));
-        assert!(!shown.to_lowercase().contains("hush-hush"), "{args:?} shows it:\n{shown}");
+        assert!(!shown.to_lowercase().contains("hush-hush"), "{args:?} shows the secret:\n{shown}");
         assert_eq!(code, Some(3), "{shown}");
     }
     assert!(std::fs::read_to_string(dir.path().join("f")).unwrap().contains("b hush-hush"));

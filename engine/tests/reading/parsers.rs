@@ -15,9 +15,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// A seeded random number generator (splitmix64).
-struct Dice(u64);
+struct Rng(u64);
 
-impl Dice {
+impl Rng {
     fn below(&mut self, most: usize) -> usize {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.0;
@@ -104,15 +104,15 @@ const PIECES: [&str; 72] = [
 ];
 
 /// Randomly inserts, deletes and duplicates parts of `text`.
-fn mutate(dice: &mut Dice, text: &str) -> String {
+fn mutate(rng: &mut Rng, text: &str) -> String {
     let mut chars: Vec<char> = text.chars().collect();
-    for _ in 0..=dice.below(6) {
-        let (at, other) = (dice.below(chars.len() + 1), dice.below(chars.len() + 1));
+    for _ in 0..=rng.below(6) {
+        let (at, other) = (rng.below(chars.len() + 1), rng.below(chars.len() + 1));
         let (from, to) = (at.min(other), at.max(other).min(at.min(other) + 40));
-        match dice.below(4) {
+        match rng.below(4) {
             0 => drop(chars.drain(from..to)),
             1 => drop(chars.splice(at..at, chars[from..to].to_vec())),
-            _ => drop(chars.splice(at..at, PIECES[dice.below(PIECES.len())].chars())),
+            _ => drop(chars.splice(at..at, PIECES[rng.below(PIECES.len())].chars())),
         }
     }
     chars.into_iter().collect()
@@ -236,9 +236,9 @@ fn thread_cpu_time() -> Duration {
 /// Tests one input, and fails if the parser panics or uses more than twenty seconds.
 fn fuzz_once(target: &Target, seed: u64, folder: &Path) {
     let (name, parse, texts) = target;
-    let mut dice = Dice(seed);
-    let text = texts[dice.below(texts.len())];
-    let text = mutate(&mut dice, text);
+    let mut rng = Rng(seed);
+    let text = texts[rng.below(texts.len())];
+    let text = mutate(&mut rng, text);
     let began = thread_cpu_time();
     let result = catch_unwind(AssertUnwindSafe(|| parse(&text, folder)));
     assert!(result.is_ok(), "{name}, seed {seed}: panicked at {text:?}");

@@ -160,7 +160,7 @@ fn openstack_servers() {
     assert_eq!(
         found["dev_r_z"]["hosts"],
         json!(["a", "2", "3"]),
-        "two of one name are called by their numbers: {words}"
+        "hosts with the same name are identified by number: {words}"
     );
     let known = host(&found, "a");
     assert_eq!(

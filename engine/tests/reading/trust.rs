@@ -240,10 +240,10 @@ fn hidden_loop_item_is_never_shown() {
         ),
     ];
     for (what, RunOutput(output, code)) in runs {
-        assert!(!output.contains("hush-4711"), "{what} shows it:\n{output}");
+        assert!(!output.contains("hush-4711"), "{what} shows the secret:\n{output}");
         assert!(
             what == "a saved plan" || output.contains("open-4711"),
-            "{what} hides all:\n{output}"
+            "{what} hides everything:\n{output}"
         );
         assert!(matches!(code, Some(0)), "{what}: {code:?}\n{output}");
     }
@@ -256,7 +256,7 @@ fn hidden_loop_item_is_never_shown() {
         .current_dir(project.0.path())
         .output()
         .unwrap();
-    assert_eq!(String::from_utf8_lossy(&found.stdout), "", "the hosts' records hold it");
+    assert_eq!(String::from_utf8_lossy(&found.stdout), "", "the hosts' records contain the secret");
 }
 
 /// A `no_log` condition that cannot be evaluated hides the result and prints a warning.

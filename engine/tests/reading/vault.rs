@@ -52,20 +52,20 @@ impl Folder {
         self.command(args).output().unwrap()
     }
     /// Asserts that the command succeeds and returns its stdout.
-    fn done(&self, args: &[&str]) -> String {
+    fn succeeds(&self, args: &[&str]) -> String {
         let output = self.run(args);
-        assert!(output.status.success(), "{args:?}: {}", said(&output));
+        assert!(output.status.success(), "{args:?}: {}", combined_output(&output));
         String::from_utf8(output.stdout).unwrap()
     }
     /// Asserts that the command fails and returns its output.
-    fn refused(&self, args: &[&str]) -> String {
+    fn fails(&self, args: &[&str]) -> String {
         let output = self.run(args);
-        assert_eq!(output.status.code(), Some(1), "{args:?}: {}", said(&output));
-        said(&output)
+        assert_eq!(output.status.code(), Some(1), "{args:?}: {}", combined_output(&output));
+        combined_output(&output)
     }
 }
 
-fn said(output: &Output) -> String {
+fn combined_output(output: &Output) -> String {
     format!(
         "{}{}",
         String::from_utf8_lossy(&output.stdout),
@@ -84,26 +84,26 @@ fn files_round_trip() {
     folder.put("a.yml", "a: 1\n");
     folder.put("b.yml", "b: 2\n");
     let mode_before = mode(&folder.path("a.yml"));
-    folder.done(&["vault", "encrypt", "--vault-password-file", "pass", "a.yml", "b.yml"]);
+    folder.succeeds(&["vault", "encrypt", "--vault-password-file", "pass", "a.yml", "b.yml"]);
     assert!(folder.text("a.yml").starts_with("$ANSIBLE_VAULT;1.1;AES256\n"));
     assert_eq!(mode(&folder.path("a.yml")), mode_before);
     assert_eq!(
-        folder.done(&["vault", "view", "--vault-password-file", "pass", "a.yml", "b.yml"]),
+        folder.succeeds(&["vault", "view", "--vault-password-file", "pass", "a.yml", "b.yml"]),
         "a: 1\nb: 2\n"
     );
     assert!(
         folder
-            .refused(&["vault", "encrypt", "--vault-password-file", "pass", "a.yml"])
+            .fails(&["vault", "encrypt", "--vault-password-file", "pass", "a.yml"])
             .contains("already encrypted")
     );
     assert!(
         folder
-            .refused(&["vault", "view", "--vault-password-file", "prod", "a.yml"])
+            .fails(&["vault", "view", "--vault-password-file", "prod", "a.yml"])
             .contains("none of the vault passwords can decrypt this")
     );
     // If one file cannot be decrypted, no file is changed.
     let before = folder.text("a.yml");
-    folder.refused(&[
+    folder.fails(&[
         "vault",
         "rekey",
         "--vault-password-file",
@@ -114,7 +114,7 @@ fn files_round_trip() {
         "pass",
     ]);
     assert_eq!(folder.text("a.yml"), before);
-    folder.done(&[
+    folder.succeeds(&[
         "vault",
         "rekey",
         "--vault-password-file",
@@ -124,22 +124,24 @@ fn files_round_trip() {
         "a.yml",
     ]);
     assert!(folder.text("a.yml").starts_with("$ANSIBLE_VAULT;1.2;AES256;prod\n"));
-    folder.done(&["vault", "decrypt", "--vault-id", "prod@prod", "--output", "plain", "a.yml"]);
+    folder.succeeds(&["vault", "decrypt", "--vault-id", "prod@prod", "--output", "plain", "a.yml"]);
     assert_eq!((folder.text("plain").as_str(), mode(&folder.path("plain"))), ("a: 1\n", 0o600));
-    folder.done(&["vault", "decrypt", "--vault-id", "prod@prod", "a.yml"]);
+    folder.succeeds(&["vault", "decrypt", "--vault-id", "prod@prod", "a.yml"]);
     assert_eq!(folder.text("a.yml"), "a: 1\n");
     assert!(
         folder
-            .refused(&["vault", "decrypt", "--vault-id", "prod@prod", "a.yml"])
+            .fails(&["vault", "decrypt", "--vault-id", "prod@prod", "a.yml"])
             .contains("is not encrypted")
     );
     let ids = ["--vault-id", "dev@pass", "--vault-id", "prod@prod"];
     assert!(
         folder
-            .refused(&[&["vault", "encrypt", "a.yml"], &ids[..]].concat())
+            .fails(&[&["vault", "encrypt", "a.yml"], &ids[..]].concat())
             .contains("several passwords")
     );
-    folder.done(&[&["vault", "encrypt", "a.yml", "--encrypt-vault-id", "prod"], &ids[..]].concat());
+    folder.succeeds(
+        &[&["vault", "encrypt", "a.yml", "--encrypt-vault-id", "prod"], &ids[..]].concat(),
+    );
     assert!(folder.text("a.yml").contains(";prod\n"));
 }
 
@@ -159,16 +161,17 @@ fn passwords_are_prompted_and_configured() {
         child.wait_with_output().unwrap()
     };
     assert!(
-        said(&ask(&["vault", "encrypt", "a"], "one\ntwo\n")).contains("the two passwords differ")
+        combined_output(&ask(&["vault", "encrypt", "a"], "one\ntwo\n"))
+            .contains("the two passwords differ")
     );
     assert!(ask(&["vault", "encrypt", "a"], "geheim\ngeheim\n").status.success());
     assert_eq!(ask(&["vault", "view", "a"], "geheim\n").stdout, b"secret\n");
     folder.put("ansible.cfg", "[defaults]\nvault_password_file = pass\n");
-    assert_eq!(folder.done(&["vault", "view", "a"]), "secret\n");
+    assert_eq!(folder.succeeds(&["vault", "view", "a"]), "secret\n");
     folder.put("ansible.cfg", "[defaults]\nvault_identity_list = dev@missing, prod@pass\n");
     let output = folder.run(&["vault", "view", "a"]);
     assert_eq!(output.stdout, b"secret\n");
-    assert!(said(&output).contains("missing"), "{}", said(&output));
+    assert!(combined_output(&output).contains("missing"), "{}", combined_output(&output));
 }
 
 #[test]
@@ -176,7 +179,7 @@ fn an_editor_sees_the_text_in_memory_only() {
     use std::os::unix::fs::PermissionsExt;
     let folder = Folder::new();
     folder.put("a.yml", "a: 1\n");
-    folder.done(&["vault", "encrypt", "--vault-id", "prod@prod", "a.yml"]);
+    folder.succeeds(&["vault", "encrypt", "--vault-id", "prod@prod", "a.yml"]);
     folder.put(
         "editor",
         "#!/bin/sh\nstat -c '%a %n' \"$1\" > seen\ncat \"$1\" >> seen\necho 'b: 2' >> \"$1\"\n",
@@ -192,7 +195,7 @@ fn an_editor_sees_the_text_in_memory_only() {
             .unwrap()
     };
     let output = edit(&["vault", "edit", "--vault-id", "prod@prod", "a.yml"]);
-    assert!(output.status.success(), "{}", said(&output));
+    assert!(output.status.success(), "{}", combined_output(&output));
     let seen = folder.text("seen");
     let (line, text) = seen.split_once('\n').unwrap();
     let shown = line.strip_prefix("600 ").unwrap();
@@ -200,7 +203,10 @@ fn an_editor_sees_the_text_in_memory_only() {
     assert!(!Path::new(shown).parent().unwrap().exists(), "the text is gone");
     assert_eq!(text, "a: 1\n");
     assert!(folder.text("a.yml").starts_with("$ANSIBLE_VAULT;1.2;AES256;prod\n"));
-    assert_eq!(folder.done(&["vault", "view", "--vault-id", "prod@prod", "a.yml"]), "a: 1\nb: 2\n");
+    assert_eq!(
+        folder.succeeds(&["vault", "view", "--vault-id", "prod@prod", "a.yml"]),
+        "a: 1\nb: 2\n"
+    );
     // An unchanged file is not rewritten.
     let before = folder.text("a.yml");
     let output = folder
@@ -208,10 +214,13 @@ fn an_editor_sees_the_text_in_memory_only() {
         .env("EDITOR", "true")
         .output()
         .unwrap();
-    assert!(output.status.success(), "{}", said(&output));
+    assert!(output.status.success(), "{}", combined_output(&output));
     assert_eq!(folder.text("a.yml"), before);
     assert!(edit(&["vault", "create", "--vault-password-file", "pass", "new"]).status.success());
-    assert_eq!(folder.done(&["vault", "view", "--vault-password-file", "pass", "new"]), "b: 2\n");
+    assert_eq!(
+        folder.succeeds(&["vault", "view", "--vault-password-file", "pass", "new"]),
+        "b: 2\n"
+    );
     assert_eq!(mode(&folder.path("new")), 0o600);
 }
 
@@ -220,7 +229,7 @@ fn a_run_uses_secrets_and_shows_none() {
     let folder = Folder::new();
     let out = folder.path("out").display().to_string();
     std::fs::create_dir(&out).unwrap();
-    let value = folder.done(&[
+    let value = folder.succeeds(&[
         "vault",
         "encrypt-string",
         "--vault-id",
@@ -275,13 +284,13 @@ fn a_run_uses_secrets_and_shows_none() {
 ",
     );
     for file in ["group_vars/all/vault.yml", "vars.yml", "key.pem", "t.j2", "more.yml"] {
-        folder.done(&["vault", "encrypt", "--vault-password-file", "pass", file]);
+        folder.succeeds(&["vault", "encrypt", "--vault-password-file", "pass", file]);
     }
     let passwords = ["--vault-password-file", "pass", "--vault-id", "prod@prod"];
     let extra = format!("out={out}");
     let common = ["-i", "hosts", "site.yml", "-e", &extra, "-vv"];
     let check = |output: &Output, what: &str| {
-        let printed = said(output);
+        let printed = combined_output(output);
         assert!(output.status.success(), "{what}: {printed}");
         assert!(!printed.to_lowercase().contains("s3cret"), "{what} shows a secret:\n{printed}");
         assert!(printed.contains("(sensitive)"), "{what}: {printed}");
@@ -297,13 +306,13 @@ fn a_run_uses_secrets_and_shows_none() {
     assert_eq!(folder.text("out/line"), "pw=f1led-s3cret\n");
     assert_eq!(folder.text("out/echoed"), "inl1ne-s3cret x-f1led-s3cret");
     assert_eq!(folder.text("out/more"), "m0re-s3cret");
-    let refused = folder.refused(&[&["plan"], &common[..]].concat());
+    let refused = folder.fails(&[&["plan"], &common[..]].concat());
     assert!(
         refused.contains("this is encrypted, and no vault password was given")
             && refused.contains("vault.yml"),
         "{refused}"
     );
-    let shown = folder.done(&[
+    let shown = folder.succeeds(&[
         "inventory",
         "-i",
         "hosts",
@@ -320,12 +329,18 @@ fn messages_do_not_quote_encrypted_files() {
     let folder = Folder::new();
     folder.put("hosts", "localhost ansible_connection=local\n");
     folder.put("host_vars/localhost.yml", "a: s3cret: s3cret\n");
-    folder.done(&["vault", "encrypt", "--vault-password-file", "pass", "host_vars/localhost.yml"]);
-    let refused = folder.refused(&["inventory", "-i", "hosts", "--vault-password-file", "pass"]);
+    folder.succeeds(&[
+        "vault",
+        "encrypt",
+        "--vault-password-file",
+        "pass",
+        "host_vars/localhost.yml",
+    ]);
+    let refused = folder.fails(&["inventory", "-i", "hosts", "--vault-password-file", "pass"]);
     assert!(refused.contains("localhost.yml:1:") && !refused.contains("s3cret"), "{refused}");
     folder.put("wrong.yml", "only-s3cret\n");
     folder.put("site.yml", "- hosts: all\n  gather_facts: false\n  tasks: [ping:]\n");
-    folder.done(&["vault", "encrypt", "--vault-password-file", "pass", "wrong.yml"]);
+    folder.succeeds(&["vault", "encrypt", "--vault-password-file", "pass", "wrong.yml"]);
     let mut familiar = folder.command(&[
         "-i",
         "localhost,",
@@ -336,7 +351,7 @@ fn messages_do_not_quote_encrypted_files() {
         "pass",
     ]);
     let output = familiar.arg0("ansible-playbook").output().unwrap();
-    let refused = said(&output);
+    let refused = combined_output(&output);
     assert!(
         !output.status.success() && refused.contains("wrong.yml:1:") && !refused.contains("s3cret"),
         "{refused}"

@@ -1,6 +1,6 @@
 //! Pipelining requests to hosts changes neither which tasks run nor their order.
 
-use super::local::{Folder, ended};
+use super::local::{Folder, wait_for_exit};
 
 /// Each `never` task follows a failure that occurs only after later requests have been sent.
 const SITE: &str = r#"
@@ -44,7 +44,7 @@ fn nothing_runs_after_a_failure() {
         "[nodes]\nweb",
         &[("site.yaml", SITE), ("more.yaml", "- shell: echo never >> log\n")],
     );
-    let (code, output) = ended(folder.start(&["apply", "--yes"]));
+    let (code, output) = wait_for_exit(folder.start(&["apply", "--yes"]));
     assert_eq!(code, Some(3), "{output}");
     let expected =
         ["first", "second", "rescued", "always", "a", "b", "c", "made", "made", "known", "copied"];

@@ -1,6 +1,6 @@
 //! Interrupted runs: what they print, what keeps running, and the state that the next run finds.
 
-use super::local::{Folder, children_of, ended, send};
+use super::local::{Folder, children_of, send, wait_for_exit};
 use crate::support::launcher;
 use std::time::Duration;
 
@@ -46,7 +46,7 @@ fn package_manager_finishes_however_the_run_ends() {
         } else {
             send(signal, run.id());
         }
-        let (code, output) = ended(run);
+        let (code, output) = wait_for_exit(run);
         if signal == "-TERM" {
             assert_eq!(code, Some(130), "{output}");
             let wanted = [
@@ -57,7 +57,7 @@ fn package_manager_finishes_however_the_run_ends() {
             ];
             assert!(wanted.iter().all(|part| output.contains(part)), "{output}");
         }
-        assert_eq!(folder.read("log"), "", "it is at work");
+        assert_eq!(folder.read("log"), "", "the task is still running");
         let output = folder.engine(0, &["apply", "--yes", "--resume"]);
         assert!(
             output.contains("waiting for web")
@@ -90,7 +90,7 @@ fn detached_run_outlives_its_terminal() {
         .unwrap();
     folder.wait_for("begun");
     send("-HUP", run.id());
-    let (code, output) = ended(run);
+    let (code, output) = wait_for_exit(run);
     assert_eq!(
         (code, folder.read("log").as_str()),
         (Some(0), "done\nafter\nreloaded\n"),
@@ -110,7 +110,7 @@ fn handlers_of_a_live_run_are_not_taken_over() {
     folder.wait_for("conf");
     let others = [folder.start(&["apply", "--yes"]), folder.start(&["apply", "--yes"])];
     for run in others.into_iter().chain([first]) {
-        let (code, output) = ended(run);
+        let (code, output) = wait_for_exit(run);
         assert_eq!(code, Some(0), "{output}");
     }
     assert_eq!(folder.read("log"), "reloaded\n");
@@ -135,14 +135,14 @@ fn temporary_files_of_a_killed_run_are_removed() {
     };
     let mut run = folder.start(&["apply", "--yes"]);
     while names().len() < 2 {
-        assert!(run.try_wait().unwrap().is_none(), "it is too quick");
+        assert!(run.try_wait().unwrap().is_none(), "the task finished too soon");
         std::thread::sleep(Duration::from_millis(2));
     }
     send("-STOP", run.id());
     children_of(run.id()).into_iter().for_each(|agent| send("-KILL", agent));
     send("-KILL", run.id());
-    ended(run);
-    assert_eq!(names().len(), 2, "it could not tidy up");
+    wait_for_exit(run);
+    assert_eq!(names().len(), 2, "the killed process could not clean up");
     // Leftovers are removed even if the file is already correct.
     std::fs::write(folder.path("conf.d/long"), text + "last\n").unwrap();
     folder.engine(0, &["apply", "--yes"]);
@@ -170,7 +170,7 @@ fn unreachable_host_is_not_assumed_complete() {
     folder.write("open", "");
     folder.write("hosts", &hosts.replace("web\n", &format!("web\n{down}")));
     folder.engine(4, &["apply", "--yes", "--resume"]);
-    assert_eq!(folder.read("log"), "once\n", "who is up goes on");
+    assert_eq!(folder.read("log"), "once\n", "reachable hosts continue");
     std::thread::sleep(Duration::from_millis(10));
     folder.write("hosts", &hosts);
     folder.engine(0, &["apply", "--yes", "--resume"]);

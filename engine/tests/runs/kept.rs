@@ -115,7 +115,7 @@ fn pending_handlers_and_progress_are_not_lost_silently() {
         );
         assert!(
             folder.read("state/engine/handlers.json").contains("Reload"),
-            "its handler is still to come"
+            "its handler is still pending"
         );
     }
     assert_eq!(folder.read("log"), "once\n", "nothing is done twice");

@@ -55,14 +55,14 @@ impl Folder {
 
     /// Runs `engine`, asserts its exit code and returns its output.
     pub(crate) fn engine(&self, code: i32, args: &[&str]) -> String {
-        let (ended, output) = ended(self.start(args));
-        assert_eq!(ended, Some(code), "{args:?}: {output}");
+        let (wait_for_exit, output) = wait_for_exit(self.start(args));
+        assert_eq!(wait_for_exit, Some(code), "{args:?}: {output}");
         output
     }
 }
 
 /// Waits for a process and returns its exit code and output.
-pub(crate) fn ended(child: Child) -> (Option<i32>, String) {
+pub(crate) fn wait_for_exit(child: Child) -> (Option<i32>, String) {
     let Output { status, stdout, stderr } = child.wait_with_output().unwrap();
     (
         status.code(),
@@ -134,7 +134,7 @@ fn large_files_are_fetched_in_pieces() {
     run(&["apply", "--yes"]);
     assert!(std::fs::read(at("got/much")).unwrap() == much);
     let mode = std::os::unix::fs::MetadataExt::mode(&std::fs::metadata(at("got/much")).unwrap());
-    assert_eq!(mode & 0o777, 0o600, "who may read it stays as it was");
+    assert_eq!(mode & 0o777, 0o600, "the permissions are unchanged");
     assert_eq!(std::fs::read_dir(at("got")).unwrap().count(), 2, "nothing else is left there");
 }
 
@@ -162,6 +162,6 @@ fn plan_waits_briefly_if_an_apply_would_wait() {
     let plan = folder.start(&["plan", "site.yaml"]);
     std::thread::sleep(Duration::from_secs(2));
     folder.write("there", "");
-    let (code, output) = ended(plan);
+    let (code, output) = wait_for_exit(plan);
     assert_eq!(code, Some(0), "{output}");
 }

@@ -1,6 +1,6 @@
 //! Only one run at a time changes a host. Other runs wait and report who holds the lock.
 
-use super::local::{Folder, children_of, ended, send};
+use super::local::{Folder, children_of, send, wait_for_exit};
 use std::process::Child;
 use std::time::Duration;
 
@@ -33,24 +33,25 @@ fn a_second_run_waits_for_the_first() {
     let folder = &site();
     let first = start_blocked_run(folder);
     let second = ["-e", "who=second gate=."];
-    let (code, output) =
-        ended(folder.start(&[&["apply", "--yes", "--lock-timeout", "0"], &second[..]].concat()));
+    let (code, output) = wait_for_exit(
+        folder.start(&[&["apply", "--yes", "--lock-timeout", "0"], &second[..]].concat()),
+    );
     assert_eq!(code, Some(4), "{output}");
     assert!(
         output.contains("still being changed by me@") && output.contains("project shop"),
         "{output}"
     );
     assert_ne!(folder.read("db"), "second");
-    let (code, output) = ended(folder.start(&[&["plan"], &second[..]].concat()));
-    assert_eq!(code, Some(0), "who only looks waits for nobody:\n{output}");
+    let (code, output) = wait_for_exit(folder.start(&[&["plan"], &second[..]].concat()));
+    assert_eq!(code, Some(0), "read-only commands do not wait for the lock:\n{output}");
 
     let waiting = folder.start(&[&["apply", "--yes"], &second[..]].concat());
     std::thread::sleep(Duration::from_millis(800));
     folder.write("open", "");
-    let (code, output) = ended(waiting);
+    let (code, output) = wait_for_exit(waiting);
     assert_eq!(code, Some(0), "{output}");
     assert!(output.contains("waiting for web: me@"), "{output}");
-    assert_eq!(ended(first).0, Some(0));
+    assert_eq!(wait_for_exit(first).0, Some(0));
     assert_eq!(folder.read("log"), "first begins\nfirst ends\nsecond begins\nsecond ends\n");
     assert!(!folder.path("state/engine/lock.json").exists(), "nothing is left behind");
 }
@@ -66,8 +67,17 @@ fn lock_of_a_killed_run_is_released() {
     agents.into_iter().for_each(|agent| send("-KILL", agent));
     first.kill().unwrap();
     first.wait().unwrap();
-    assert!(folder.read("state/engine/lock.json").contains("shop"), "it could not tidy up");
-    let (code, output) =
-        ended(folder.start(&["apply", "--yes", "--lock-timeout", "0", "-e", "who=second gate=."]));
+    assert!(
+        folder.read("state/engine/lock.json").contains("shop"),
+        "the killed process could not clean up"
+    );
+    let (code, output) = wait_for_exit(folder.start(&[
+        "apply",
+        "--yes",
+        "--lock-timeout",
+        "0",
+        "-e",
+        "who=second gate=.",
+    ]));
     assert_eq!(code, Some(0), "{output}");
 }

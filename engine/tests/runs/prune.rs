@@ -108,9 +108,12 @@ fn undeclared_resources_are_removed_and_modified_ones_kept() {
         .engine(0, &args(&[&["plan", "--detailed-exitcode"], &PRUNE[..]].concat(), "less.yaml"));
     assert!(
         plan.contains("no changes") && plan.contains("conf/touched"),
-        "what may still go is named again:\n{plan}"
+        "resources that can still be pruned are listed again:\n{plan}"
     );
-    assert!(!plan.contains("there before"), "what never will is not:\n{plan}");
+    assert!(
+        !plan.contains("there before"),
+        "resources that can never be pruned are not listed again:\n{plan}"
+    );
     std::fs::remove_file(site.path("root/conf/touched")).unwrap();
     site.engine(0, &args(&[&["apply", "--yes"], &PRUNE[..]].concat(), "less.yaml"));
     assert!(!there("conf"));
@@ -244,7 +247,7 @@ fn connection_reset_does_not_change_declarations() {
     site.engine(3, &args(&["apply", "--yes"], "site.yaml"));
     site.write("root/there", "");
     site.engine(0, &args(&["apply", "--yes", "--resume"], "site.yaml"));
-    assert_eq!(site.read("root/log"), "once\n", "what was done before is not done again");
+    assert_eq!(site.read("root/log"), "once\n", "completed steps are not repeated");
     let ledger: serde_json::Value =
         serde_json::from_str(&site.read("state/engine/ledger.json")).unwrap();
     let tasks = ledger["deployments"][0]["tasks"].as_array().unwrap();

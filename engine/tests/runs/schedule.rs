@@ -1,6 +1,6 @@
 //! `engine serve`: recurring jobs.
 
-use super::local::{Folder, ended};
+use super::local::{Folder, wait_for_exit};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::time::Duration;
 
@@ -35,7 +35,7 @@ fn approved_plans_are_applied_once_and_drift_is_reported() {
     );
     assert!(
         output.contains("approved: ") && folder.path("approved/stale/a.json").exists(),
-        "the host is not as it was: {output}"
+        "the host has changed: {output}"
     );
     assert!(folder.path("approved/applied/b.json").exists(), "{output}");
     assert_eq!(folder.read("out"), "two\n");
@@ -59,7 +59,7 @@ fn a_plan_that_arrives_during_an_apply_is_kept() {
         folder.wait_for("began");
         std::fs::rename(folder.path("next.json"), folder.path("approved/plan.json")).unwrap();
         folder.write("go", "");
-        assert_eq!(ended(first).0, Some(0));
+        assert_eq!(wait_for_exit(first).0, Some(0));
         folder.engine(0, &["serve", "--once"]);
         assert_eq!(folder.read("out"), "two\n", "{command:?}");
         if command[0] == "serve" {
@@ -158,7 +158,7 @@ fn running_jobs_finish_before_shutdown() {
     folder.write("wanted", "two");
     let mut server = folder.start(&["serve", "--listen", "off"]);
     let mut output = BufReader::new(server.stderr.take().unwrap()).lines();
-    assert!(output.by_ref().any(|line| line.unwrap().starts_with("slow: ")), "the job has begun");
+    assert!(output.by_ref().any(|line| line.unwrap().starts_with("slow: ")), "the job has started");
     rustix::process::kill_process(
         rustix::process::Pid::from_child(&server),
         rustix::process::Signal::TERM,

@@ -36,7 +36,7 @@ impl Browser {
             let local = std::env::var_os("ENGINE_TESTS").is_some_and(|v| v == "local");
             assert!(
                 local,
-                "there is no chromedriver: install chromium-driver, or set ENGINE_TESTS=local to leave such cases out"
+                "chromedriver not found: install chromium-driver, or set ENGINE_TESTS=local to skip this test"
             );
             eprintln!("not run: there is no chromedriver");
             return None;
@@ -81,7 +81,7 @@ impl Browser {
     pub(crate) fn until(&self, script: &str) {
         let start = Instant::now();
         while self.run(script) != true {
-            assert!(start.elapsed() < Duration::from_secs(20), "never: {script}");
+            assert!(start.elapsed() < Duration::from_secs(20), "timed out waiting for: {script}");
             std::thread::sleep(Duration::from_millis(40));
         }
     }

@@ -48,9 +48,9 @@ pub(crate) fn owned_by(owner: &str, output: &str) -> String {
 }
 
 /// Reports that a test cannot run here. Panics unless `ENGINE_TESTS=local` allows skipping it.
-pub(crate) fn left_out(why: &str) {
+pub(crate) fn skip_or_fail(why: &str) {
     let local = std::env::var_os("ENGINE_TESTS").is_some_and(|v| v == "local");
-    assert!(local, "{why}: install it, or set ENGINE_TESTS=local to leave such cases out");
+    assert!(local, "{why}: install it, or set ENGINE_TESTS=local to skip this test");
     eprintln!("not run: {why}");
 }
 
@@ -61,7 +61,7 @@ impl Server {
             .into_iter()
             .find(|path| Path::new(path).exists());
         let Some(sshd) = sshd else {
-            left_out("there is no sshd");
+            skip_or_fail("there is no sshd");
             return None;
         };
         let dir = tempfile::tempdir().unwrap();
@@ -100,7 +100,7 @@ impl Server {
             }
             std::thread::sleep(Duration::from_millis(50));
         }
-        panic!("sshd does not answer");
+        panic!("sshd does not respond");
     }
 
     /// Returns the path of a server file. `user` and `stranger` are private keys, of which only
