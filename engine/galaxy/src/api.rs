@@ -354,7 +354,7 @@ impl Api {
                 Some("completed") => return Ok(()),
                 Some("failed" | "canceled") => {
                     let error =
-                        Diagnostic::input(format!("{} refuses the collection", self.server.name));
+                        Diagnostic::input(format!("{} rejected the collection", self.server.name));
                     let messages = json["messages"]
                         .as_array()
                         .into_iter()

@@ -276,7 +276,7 @@ fn walk(bytes: &[u8], visit: &mut dyn FnMut(&str, Member<'_>) -> io::Result<()>)
             _ => error,
         })?;
         if number >= MAX_MEMBERS {
-            return Err(io::Error::other(format!("it holds more than {MAX_MEMBERS} files")));
+            return Err(io::Error::other(format!("it contains more than {MAX_MEMBERS} files")));
         }
         let kind = member.header().entry_type();
         if kind.is_pax_global_extensions() || kind.is_pax_local_extensions() {

@@ -43,7 +43,7 @@ pub struct Collection {
     #[serde(default)]
     pub license_file: Option<String>,
     /// The collections that it depends on, with their version ranges.
-    #[serde(default, deserialize_with = "nothing_or_map")]
+    #[serde(default, deserialize_with = "deserialize_nullable_map")]
     pub dependencies: BTreeMap<String, String>,
     /// The URL of the source repository.
     #[serde(default)]
@@ -84,7 +84,7 @@ fn one_or_many<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Vec<
     })
 }
 
-fn nothing_or_map<'de, D: serde::Deserializer<'de>>(
+fn deserialize_nullable_map<'de, D: serde::Deserializer<'de>>(
     deserializer: D,
 ) -> Result<BTreeMap<String, String>, D::Error> {
     Ok(Option::deserialize(deserializer)?.unwrap_or_default())
@@ -354,7 +354,7 @@ impl SignaturePolicy {
             return Ok(());
         }
         let error = Diagnostic::input(format!(
-            "the collection `{name}` is not signed as it must be: {valid_count} of its {} signatures are good",
+            "the collection `{name}` failed signature verification: {valid_count} of its {} signatures are valid",
             signatures.len()
         ));
         let error = failures.into_iter().fold(error, Diagnostic::note);

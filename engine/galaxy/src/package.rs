@@ -131,7 +131,7 @@ impl Package {
             || (locked.how == "galaxy"
                 && differs(locked.version.as_deref().unwrap_or_default(), &version))
         {
-            return Err(install_error(format!("the archive holds {name} {version}")));
+            return Err(install_error(format!("the archive contains {name} {version}")));
         }
         let content = (!matches!(locked.how.as_str(), "dir" | "subdirs")).then(|| tree.digest());
         let locked = Locked {

@@ -424,7 +424,7 @@ impl Server {
         };
         match (response.status, &self.login) {
             (Some(401 | 403), Login::None) => {
-                error.hint(format!("give it a `token` below `[galaxy_server.…]` in `ansible.cfg`, or `--token`: {}", self.name))
+                error.hint(format!("set `token` under `[galaxy_server.…]` in `ansible.cfg`, or `--token`: {}", self.name))
             }
             (Some(401 | 403), _) => error.hint("its `token` in `ansible.cfg` is not accepted: it may have expired or belong to another server"),
             _ => error,

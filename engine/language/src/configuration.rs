@@ -53,7 +53,11 @@ impl Origin<'_> {
             }
             Origin::IniPath(section, key) => {
                 let text = Origin::Ini(section, key).configured()?;
-                Some(if text.is_empty() { text } else { beside_file(&text).display().to_string() })
+                Some(if text.is_empty() {
+                    text
+                } else {
+                    resolve_config_path(&text).display().to_string()
+                })
             }
         }
     }
@@ -71,7 +75,7 @@ pub(crate) fn expand_path(text: &str) -> PathBuf {
 }
 
 /// Expands a path, and resolves it against the directory of the configuration file.
-pub(crate) fn beside_file(text: &str) -> PathBuf {
+pub(crate) fn resolve_config_path(text: &str) -> PathBuf {
     let file = file_path();
     file.as_deref().and_then(Path::parent).unwrap_or(Path::new("")).join(expand_path(text))
 }

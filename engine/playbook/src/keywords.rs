@@ -287,7 +287,7 @@ impl Reader<'_> {
         for (key, value) in map.as_map().unwrap_or_default() {
             match key.as_str() {
                 None => self.error(
-                    Diagnostic::input(format!("a key of {} must be text", owner.noun()))
+                    Diagnostic::input(format!("a key of {} must be a string", owner.noun()))
                         .at(key.place()),
                 ),
                 Some(name) if find(name, owner).is_some() => {

@@ -261,7 +261,7 @@ impl Agent {
                     format!("the arguments of `{module}` cannot be sent"),
                 )
                 .note(e.to_string());
-                return Err(Box::new(error.hint("give large content as a file, with `src`")));
+                return Err(Box::new(error.hint("pass large content as a file, with `src`")));
             }
         }
         Ok(receiver)

@@ -375,10 +375,10 @@ impl Host {
     }
 
     /// Closes the connection.
-    pub(crate) async fn shut(&self) {
+    pub(crate) async fn disconnect(&self) {
         if let Some(transport) = self.transport.get() {
             self.transport.clear();
-            transport.shut().await;
+            transport.disconnect().await;
         }
     }
 
@@ -503,7 +503,7 @@ impl Host {
                 self.start_via(&transport, shared, user).await?
             }
             Err(_) if self.has_no_agents() && !transport.alive().await => {
-                self.shut().await;
+                self.disconnect().await;
                 let transport = self.transport(shared).await?;
                 self.start_via(&transport, shared, user).await?
             }

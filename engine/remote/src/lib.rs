@@ -247,7 +247,7 @@ impl Remotes {
         let host = self.hosts().remove(connection);
         if let Some(host) = host {
             host.stop().await;
-            host.shut().await;
+            host.disconnect().await;
         }
     }
     /// Returns the connection timings recorded so far.

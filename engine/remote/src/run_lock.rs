@@ -17,9 +17,9 @@ const LEFTOVER_PROCESS_TIMEOUT: Duration = Duration::from_secs(600);
 pub struct LockingRun {
     /// Identifies this run to other runs.
     pub claim: RunIdentity,
-    /// How long to wait for a host that another run has locked.
+    /// The lock timeout: how long to wait for a host that another run has locked.
     pub patience: Duration,
-    /// Receives warnings, such as that the run is waiting for a lock.
+    /// The warning callback. It is called, for example, when the run has to wait for a lock.
     pub tell: Arc<dyn Fn(Diagnostic) + Send + Sync>,
 }
 

@@ -234,7 +234,7 @@ impl Profile {
     /// Renders the profile as text: times by host and task, the critical path, and advice.
     pub fn text(&self, paint: Paint) -> String {
         let mut out = format!(
-            "\n{} {} in all, {} until the first play\n",
+            "\n{} {} in total, {} before the first play\n",
             paint.bold("profile:"),
             format_seconds(self.total),
             format_seconds(self.load_time)
@@ -380,7 +380,7 @@ mod tests {
     fn time_is_reported_by_host_and_task() {
         insta::assert_snapshot!(two_hosts().text(Paint { colour: false }), @r"
 
-        profile: 1.00s in all, 0.050s until the first play
+        profile: 1.00s in total, 0.050s before the first play
           hosts             connecting  executing  waiting
           a                     0.087s     0.448s   0.304s
           b                     0.300s     0.118s   0.003s

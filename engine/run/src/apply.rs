@@ -36,7 +36,9 @@ pub use run::destroy::Destroy;
 pub use run::progress::{HostExit, Progress};
 pub use run::records::undo::{Undo, UndoTarget};
 pub use run::selection::TargetFilter;
-pub use run::settings::{CommandLine, MoreSettings, Prune, ReviewedPlan, Settings};
+pub use run::settings::{
+    CommandLine, MoreSettings, OfflineSettings, Prune, ReviewedPlan, Settings, UndoSettings,
+};
 pub use run::{Listing, PlayUse, Run, Setup};
 
 #[doc(hidden)]
@@ -98,7 +100,7 @@ impl Run {
                 }
                 play::run(self, &play_use, &dir).await?;
                 self.report_file_warnings();
-                let errors = std::mem::take(&mut *language::locks::lock(&self.errors));
+                let errors = std::mem::take(&mut *language::locks::lock(&self.termination.errors));
                 if !errors.is_empty() {
                     return Err(errors);
                 }

@@ -24,7 +24,7 @@ use std::sync::Arc;
 
 /// How a declaration relates to others for the same resource.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Nature {
+pub(crate) enum Category {
     /// Attributes of a resource. It makes no difference how they are divided among tasks.
     State,
     /// One of possibly several edits or rules, such as a line in a file.
@@ -42,7 +42,7 @@ pub(crate) enum Nature {
 /// What one task, or one item of its loop, declares for one resource.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Declaration {
-    pub(crate) nature: Nature,
+    pub(crate) category: Category,
     /// Identifies the resource in both revisions. Unlike `name`, it is never shown.
     pub(crate) key: String,
     pub(crate) kind: String,
@@ -58,7 +58,7 @@ pub(crate) struct Declaration {
     /// The descriptions of all unknown inputs, by digest.
     pub(crate) causes: BTreeMap<String, String>,
     /// Why the effect of any change to the declaration is unknown.
-    pub(crate) doubt: Option<String>,
+    pub(crate) unknown_reason: Option<String>,
     /// Why the task cannot be evaluated in full.
     pub(crate) error: Option<String>,
     pub(crate) delegate: Option<String>,
@@ -110,18 +110,18 @@ pub(crate) struct Origin {
 
 impl Declaration {
     /// Creates a declaration without attributes, whose kind is also its key.
-    pub(crate) fn new(nature: Nature, kind: &str, name: String) -> Declaration {
+    pub(crate) fn new(category: Category, kind: &str, name: String) -> Declaration {
         Declaration {
-            nature,
+            category,
             key: kind.to_owned(),
             kind: kind.to_owned(),
             name,
             real_name: None,
-            action: if nature == Nature::Command { Action::Run } else { Action::Update },
+            action: if category == Category::Command { Action::Run } else { Action::Update },
             attributes: Vec::new(),
             conditions: Vec::new(),
             causes: BTreeMap::new(),
-            doubt: None,
+            unknown_reason: None,
             error: None,
             delegate: None,
             is_recurring: false,
@@ -139,8 +139,8 @@ impl Declaration {
     ) -> Declaration {
         Declaration {
             conditions: vec![identity.digest().to_owned()],
-            doubt: Some(reason.to_owned()),
-            ..Declaration::new(Nature::Opaque, kind, name)
+            unknown_reason: Some(reason.to_owned()),
+            ..Declaration::new(Category::Opaque, kind, name)
         }
     }
 
@@ -148,7 +148,7 @@ impl Declaration {
     pub(crate) fn identity(&self) -> Identity {
         let mut builder = IdentityBuilder::default();
         builder.text(&self.key);
-        builder.bytes(&[self.nature as u8, self.action as u8, u8::from(self.error.is_some())]);
+        builder.bytes(&[self.category as u8, self.action as u8, u8::from(self.error.is_some())]);
         builder.text(&self.conditions.concat());
         for Attribute { name, shown, digest, .. } in &self.attributes {
             builder.text(name);

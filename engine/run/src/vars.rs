@@ -518,7 +518,7 @@ pub fn extra_vars(option: &str, vault: &Vault) -> Result<IndexMap<String, Bindin
         };
         for (key, value) in pairs {
             let name = key.as_str().ok_or_else(|| {
-                Diagnostic::input("a variable's name must be text").at(key.place())
+                Diagnostic::input("a variable name must be a string").at(key.place())
             })?;
             vars.insert(name.to_string(), Binding::Source(value.clone()));
         }

@@ -494,7 +494,7 @@ impl Apply {
             guard.watch(&run);
             run.forbid(&fail_on);
             if consent == Consent::Unconfirmed {
-                run.hold_to_unreviewed(guard.clone());
+                run.restrict_to_unreviewed_plan(guard.clone());
             } else {
                 run.restrict_to_plan(guard.clone());
             }

@@ -19,7 +19,7 @@ static ORIGINAL_FILE_LIMIT: OnceLock<Rlimit> = OnceLock::new();
 
 /// Raises this process's limit of open files to what connections to `hosts` hosts need, as far as
 /// the hard limit allows.
-pub fn make_room(hosts: usize) {
+pub fn raise_open_file_limit(hosts: usize) {
     let (original_limit, needed) =
         (getrlimit(Resource::Nofile), hosts as u64 * OPEN_FILE_BUDGET.0 + OPEN_FILE_BUDGET.1);
     if original_limit.current.is_some_and(|current| current < needed) {

@@ -194,7 +194,7 @@ impl ContainerConnection {
             _ if name.starts_with('/') => words.push(name.into()),
             _ => {
                 let error = Diagnostic::input(format!(
-                    "the connection `{kind}` needs the full path of a folder, not `{name}`"
+                    "the connection `{kind}` needs the absolute path of a directory, not `{name}`"
                 ));
                 return Err(Box::new(error.hint("set `ansible_host` to it")));
             }

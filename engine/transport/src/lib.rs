@@ -26,7 +26,7 @@ pub use channel::Ending;
 pub use channel::TAIL;
 pub use channel::Tail;
 pub use channel::last_lines;
-pub use channel::make_room;
+pub use channel::raise_open_file_limit;
 pub use container::ContainerConnection;
 pub use shell_words::{quote, split_args};
 use ssh::Master;
@@ -326,10 +326,10 @@ impl Transport {
     }
 
     /// Closes the underlying connection.
-    pub async fn shut(&self) {
+    pub async fn disconnect(&self) {
         match self {
-            Transport::Ssh(master) => master.shut().await,
-            Transport::Bus(route) => route.shut().await,
+            Transport::Ssh(master) => master.disconnect().await,
+            Transport::Bus(route) => route.disconnect().await,
             Transport::Local | Transport::Inside(_) | Transport::Socket(_) => {}
         }
     }

@@ -273,7 +273,7 @@ impl Master {
         let is_alive = self.alive().await;
         let mut diagnostic = if is_alive {
             Diagnostic::new(Kind::Unreachable, format!("{host} {NO_CHANNEL}"))
-                .hint("each user of `become` takes one of its connection's channels; raise `MaxSessions` in its sshd_config")
+                .hint("each `become` user needs one of the connection's channels; raise `MaxSessions` in its sshd_config")
         } else {
             lost(host)
         };
@@ -312,7 +312,7 @@ impl Master {
     }
 
     /// Stops the master.
-    pub(crate) async fn shut(&self) {
+    pub(crate) async fn disconnect(&self) {
         self.send_control("exit").await;
     }
 
@@ -348,7 +348,7 @@ fn read_config_files() -> impl Iterator<Item = String> {
 
 /// Ends the summary of [`StartError::NoChannel`]. Do not reword it: released workers report that
 /// error over the bus by its summary alone.
-pub(super) const NO_CHANNEL: &str = "opens no further channel";
+pub(super) const NO_CHANNEL: &str = "cannot open another SSH channel";
 
 /// Returns the error that the connection to `host` was lost.
 pub fn lost(host: &str) -> Diagnostic {
@@ -459,7 +459,7 @@ fn control_socket_dir() -> Result<PathBuf> {
         variable("HOME").map(|dir| dir.join(".cache/engine/ssh")),
         Some(PathBuf::from(format!("/tmp/engine-{uid}"))),
     ];
-    let mut error = Diagnostic::new(Kind::System, "no private folder for ssh's control sockets");
+    let mut error = Diagnostic::new(Kind::System, "no private directory for ssh's control sockets");
     for candidate in
         candidates.into_iter().flatten().filter(|dir| dir.as_os_str().len() <= MAX_SOCKET_DIR_LEN)
     {

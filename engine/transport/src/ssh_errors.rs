@@ -72,7 +72,7 @@ const KNOWN_ERRORS: &[(&str, &str, &[&str])] = &[
     ),
     (
         "Bad owner or permissions",
-        "ssh refuses its own configuration",
+        "ssh rejects its configuration file",
         &["`chmod 600 ~/.ssh/config`"],
     ),
     (

@@ -71,7 +71,7 @@ pub fn unreadable(path: &Path, error: &io::Error) -> Box<Diagnostic> {
     let diagnostic = match error.kind() {
         io::ErrorKind::NotFound => not_found_error(path),
         io::ErrorKind::IsADirectory => {
-            Diagnostic::input(format!("`{display_path}` is a folder, not a file"))
+            Diagnostic::input(format!("`{display_path}` is a directory, not a file"))
         }
         io::ErrorKind::PermissionDenied => {
             Diagnostic::input(format!("no permission to read `{display_path}`"))
@@ -150,7 +150,10 @@ mod tests {
         assert_eq!(error.hints, ["did you mean `site.yaml`?"]);
         assert!(Source::read(at("no/site.yml")).unwrap_err().notes[0].contains("its folder"));
         assert!(
-            Source::read(folder.path()).unwrap_err().summary.ends_with("is a folder, not a file")
+            Source::read(folder.path())
+                .unwrap_err()
+                .summary
+                .ends_with("is a directory, not a file")
         );
         assert_eq!(
             Source::read(at("latin")).unwrap_err().place.map(|p| (p.line, p.column)),

@@ -13,7 +13,7 @@ struct Registry {
     /// Playbook and role directories, in load order.
     bases: Vec<PathBuf>,
     /// Directories from the configuration.
-    also: Vec<(Kind, PathBuf)>,
+    configured_dirs: Vec<(Kind, PathBuf)>,
     /// Incremented whenever plugin directories are added.
     generation: usize,
     /// The cached file list for each plugin type, with the generation that it is valid for.
@@ -24,7 +24,7 @@ struct Registry {
 
 static REGISTRY: Mutex<Registry> = Mutex::new(Registry {
     bases: Vec::new(),
-    also: Vec::new(),
+    configured_dirs: Vec::new(),
     generation: 0,
     file_lists: BTreeMap::new(),
     file_contents: BTreeMap::new(),
@@ -56,7 +56,7 @@ pub fn bases() -> Vec<PathBuf> {
 /// Adds configured directories to the search path for this plugin type.
 pub fn also(kind: Kind, folders: impl IntoIterator<Item = PathBuf>) {
     with_registry(|registry| {
-        registry.also.extend(folders.into_iter().map(|folder| (kind, folder)));
+        registry.configured_dirs.extend(folders.into_iter().map(|folder| (kind, folder)));
         registry.generation += 1;
     });
 }
@@ -118,7 +118,7 @@ fn files_on_search_path(kind: Kind) -> Arc<Vec<PathBuf>> {
             home.into_iter().chain([Path::new("/usr/share/ansible/plugins").join(kind.word())]);
         let project_dirs = registry.bases.iter().map(|base| base.join(folder(kind)));
         let configured_dirs = registry
-            .also
+            .configured_dirs
             .iter()
             .filter(|(plugin_kind, _)| *plugin_kind == kind)
             .map(|(_, folder)| folder.clone());

@@ -232,7 +232,7 @@ impl Reader<'_> {
                 }
                 None => self.error(
                     Diagnostic::input(format!(
-                        "the name of an argument of `{}` must be text",
+                        "the name of an argument of `{}` must be a string",
                         action.module
                     ))
                     .at(key.place()),

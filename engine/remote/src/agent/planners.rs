@@ -30,7 +30,7 @@ impl Planners {
                     agent
                         .send(&ToAgent::LeaveOpen {
                             path: None,
-                            why: "what came before an error of the agent".into(),
+                            why: "the agent's log before the error".into(),
                         })
                         .await?
                 }

@@ -436,8 +436,8 @@ async fn read_marked_line(
 /// Converts the script's failure message to an error.
 fn script_error(host: &str, answer: &str, stderr_tail: &Tail) -> Diagnostic {
     let error = match answer {
-        "nowhere" => Diagnostic::new(Kind::Unreachable, format!("{host} has no folder for the agent"))
-            .note("tried the user's cache folder, `ansible_remote_tmp`, /var/tmp, /tmp and /dev/shm: each is missing, full, mounted `noexec` or owned by another user")
+        "nowhere" => Diagnostic::new(Kind::Unreachable, format!("{host} has no usable directory for the agent"))
+            .note("tried the user's cache directory, `ansible_remote_tmp`, /var/tmp, /tmp and /dev/shm: each is missing, full, mounted `noexec` or owned by another user")
             .hint("make ~/.cache/engine a directory owned by the user, on a file system without `noexec`"),
         _ => Diagnostic::new(Kind::Unreachable, format!("the agent upload was incomplete on {host}"))
             .hint("is the disk full? check `df -h ~/.cache /var/tmp` on the host"),

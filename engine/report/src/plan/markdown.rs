@@ -106,7 +106,7 @@ fn render_unchanged(hosts: &[&str], max_bytes: usize) -> String {
 fn render_group(at: usize, group: Group<'_>, summaries: &[&TaskSummary<'_>]) -> String {
     let mut heading = match group {
         Group::Play if at == 0 => String::new(),
-        Group::Play => "**of no role**".to_owned(),
+        Group::Play => "**outside roles**".to_owned(),
         Group::Role(role) => format!("**role {}**", words(role)),
         Group::Undeclared => "**No longer declared:**".to_owned(),
         Group::KnownAfterApply("", _) => "**Known after apply:**".to_owned(),

@@ -37,7 +37,7 @@ pub fn summary_line(planned: &Plan, applied: &Plan) -> Option<String> {
         if omitted_count > 0 { format!(" and {omitted_count} more") } else { String::new() };
     let named: Vec<&str> = names.iter().take(MAX_LISTED_TASKS).map(String::as_str).collect();
     (!named.is_empty())
-        .then(|| format!("Already as declared when their turn came: {}{suffix}", named.join(", ")))
+        .then(|| format!("Already up to date when applied: {}{suffix}", named.join(", ")))
 }
 
 #[cfg(test)]
@@ -71,7 +71,7 @@ mod tests {
         let done = plan(&[("1", false), ("2", true), ("3", false)]);
         assert_eq!(
             summary_line(&planned, &done).unwrap(),
-            "Already as declared when their turn came: task 1"
+            "Already up to date when applied: task 1"
         );
         assert_eq!(summary_line(&planned, &planned), None);
     }

@@ -415,7 +415,8 @@ impl Writer<'_> {
         self.end_line(line);
     }
 
-    /// Returns the remarks that follow a change's name: `(will run)`, a doubt, and a footnote mark.
+    /// Returns the remarks that follow a change's name: `(will run)`, an uncertainty note, and a
+    /// footnote mark.
     fn notes(&self, change: &PlannedChange) -> Vec<String> {
         let will_run = change.action == Action::Run
             && matches!(change.kind.as_str(), "command" | "module")

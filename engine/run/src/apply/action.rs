@@ -67,7 +67,7 @@ pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
         .as_ref()
         .and_then(|_| recording::snapshot_query(ctx, scope, name, &args));
     let asks_for_version = query.is_some() && crate::declarations::asks_for_version(&args);
-    let mut result = if ctx.run.reviewed_plan.get().is_some() {
+    let mut result = if ctx.run.rules.reviewed_plan.get().is_some() {
         let subject = subject::of(ctx, scope, &args);
         Box::pin(ctx.run_reviewed(
             scope,

@@ -193,7 +193,7 @@ pub(crate) async fn run(
         });
         let (failed_count, has_play_ended) = walk_batch(run, batch.clone(), steps.clone()).await;
         offline::inspect::end_batch(run, &batch, &steps).await;
-        if failed_count == size || run.exceeded_max_failures.load(Ordering::Relaxed) {
+        if failed_count == size || run.has_exceeded_max_failures() {
             // As in Ansible, the run ends when all hosts of a batch have failed in it.
             run.stop();
         }

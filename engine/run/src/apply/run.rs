@@ -47,7 +47,7 @@ use rules::RunRules;
 use selection::MatchedTargets;
 use settings::{MoreSettings, Settings};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, Weak};
+use std::sync::{Arc, Mutex, Weak};
 
 /// A run of one or more playbooks.
 pub struct Run {
@@ -78,12 +78,9 @@ pub struct Run {
     pub(crate) records: RunRecords,
     /// The git commit of the playbooks.
     pub commit: CommitProbe,
-    /// True once more hosts in a batch have failed than `max_fail_percentage` allows.
-    pub exceeded_max_failures: AtomicBool,
     /// With `--prune`, the batches that have run, each with the step that flushes its handlers.
     pub(crate) finished_batches: Mutex<Vec<(Arc<Batch>, Arc<Step>)>>,
-    /// The saved plan being applied. Only its changes are allowed.
-    pub(crate) reviewed_plan: OnceLock<Arc<Guard>>,
+    /// The reviewed plan and the rules that restrict what the run may change.
     pub(crate) rules: RunRules,
     /// Connections over which the run has changed login access.
     pub(crate) access_changes: AccessChanges,
@@ -96,10 +93,21 @@ pub struct Run {
     next_request_id: AtomicU64,
     /// The `set_stats` statistics, per host or for the whole run.
     pub stats: Mutex<indexmap::IndexMap<Option<String>, protocol::value::Map>>,
-    pub(crate) stopped: AtomicBool,
+    /// Whether the run is ending early, and why.
+    pub(crate) termination: Termination,
     pub(crate) has_used_become: AtomicBool,
     /// The task to start at. Cleared once it is found.
     pub(crate) start_at: Mutex<Option<String>>,
+}
+
+/// The state that ends a run early.
+#[derive(Default)]
+pub(crate) struct Termination {
+    /// True once the run must not start new work.
+    stopped: AtomicBool,
+    /// True once more hosts in a batch have failed than `max_fail_percentage` allows.
+    exceeded_max_failures: AtomicBool,
+    /// The input errors that stopped the run.
     pub(crate) errors: Mutex<Vec<Diagnostic>>,
 }
 
@@ -154,7 +162,7 @@ impl Run {
     /// Like `new`, with additional options.
     pub fn with(setup: Setup, more_settings: MoreSettings) -> Arc<Run> {
         language::files::planned::forget();
-        transport::make_room(language::locks::read(&setup.fleet.inventory).hosts.len());
+        transport::raise_open_file_limit(language::locks::read(&setup.fleet.inventory).hosts.len());
         let observer = setup.observer.clone();
         setup.remotes.on_warning(move |warning| emit_warning(&*observer, warning));
         let playbook =
@@ -163,7 +171,6 @@ impl Run {
         Arc::new_cyclic(|this| Run {
             this: this.clone(),
             commit,
-            exceeded_max_failures: AtomicBool::new(false),
             finished_batches: Mutex::default(),
             templates: setup.compiler.templates.clone(),
             limits: ConcurrencyLimits::new(setup.settings.forks),
@@ -179,7 +186,6 @@ impl Run {
             queues: HostQueues::default(),
             package_tasks: PackageTasks::default(),
             records: RunRecords::start(),
-            reviewed_plan: OnceLock::new(),
             rules: RunRules::default(),
             access_changes: AccessChanges::default(),
             matched_targets: MatchedTargets::default(),
@@ -188,9 +194,8 @@ impl Run {
             python_libraries: PythonLibraries::default(),
             next_request_id: AtomicU64::new(1),
             stats: Mutex::default(),
-            stopped: AtomicBool::new(false),
+            termination: Termination::default(),
             has_used_become: AtomicBool::new(false),
-            errors: Mutex::default(),
         })
     }
 
@@ -217,17 +222,22 @@ impl Run {
     /// Restricts the run to the changes in a saved plan.
     pub fn restrict_to_plan(&self, plan: Arc<Guard>) {
         // A run applies one plan, so this is set once.
-        let _ = self.reviewed_plan.set(plan);
+        let _ = self.rules.reviewed_plan.set(plan);
     }
 
     /// Returns true if the run has been stopped and must not start new work.
     pub fn stopped(&self) -> bool {
-        self.stopped.load(Ordering::Relaxed)
+        self.termination.stopped.load(Ordering::Relaxed)
+    }
+
+    /// Returns true if more hosts in a batch have failed than `max_fail_percentage` allows.
+    pub fn has_exceeded_max_failures(&self) -> bool {
+        self.termination.exceeded_max_failures.load(Ordering::Relaxed)
     }
 
     /// Stops the run from starting new work. Work in progress is allowed to finish.
     pub fn stop(&self) {
-        if !self.stopped.swap(true, Ordering::Relaxed) {
+        if !self.termination.stopped.swap(true, Ordering::Relaxed) {
             let remotes = self.remotes.clone();
             tokio::spawn(async move { remotes.hold().await });
         }
@@ -265,7 +275,7 @@ impl Run {
 
     /// Stops the run because of an input error that was found at runtime.
     pub(crate) fn reject(&self, error: Diagnostic) {
-        language::locks::lock(&self.errors).push(error);
+        language::locks::lock(&self.termination.errors).push(error);
         self.stop();
     }
 }

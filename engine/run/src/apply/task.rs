@@ -272,7 +272,7 @@ fn apply_outcome(
     }
     let mut result = outcome.report(elapsed, None);
     // The plan guard has already checked the changes.
-    let sealer = run.settings.sealer.as_ref().filter(|_| run.reviewed_plan.get().is_none());
+    let sealer = run.settings.sealer.as_ref().filter(|_| run.rules.reviewed_plan.get().is_none());
     result.seals =
         sealer.map(|sealer| sealer.seals(&outcome.changes, outcome.hidden)).unwrap_or_default();
     ctx.report_unreported(&outcome);

@@ -4,7 +4,7 @@ mod host;
 mod resource;
 
 use super::spool::Reader;
-use super::{Declaration, Nature};
+use super::{Category, Declaration};
 use indexmap::{IndexMap, IndexSet};
 use plan::event::{Changed, Status};
 use plan::{Plan, PlannedChange, PlannedPlay, PlannedTask, Row, UndeclaredResources};
@@ -69,7 +69,7 @@ pub fn compare(base: File, head: File, directories: (&str, &str)) -> io::Result<
             comparison.idle_handlers.push((host.clone(), handler.declaration.origin.place.clone()));
         }
         for difference in differences {
-            if difference.declaration.nature == Nature::Opaque {
+            if difference.declaration.category == Category::Opaque {
                 comparison.uncertain_hosts.insert(host.clone());
             }
             add_difference(&mut tasks, host, difference);
@@ -106,7 +106,7 @@ fn add_difference(
         (position, PlannedTask { handler: origin.handler.is_some(), ..task })
     });
     let row = task.hosts.entry(host.to_owned()).or_insert(row);
-    if !row.failed && declaration.nature != Nature::Failure {
+    if !row.failed && declaration.category != Category::Failure {
         row.changes.push(change);
     }
 }
@@ -149,9 +149,9 @@ fn describe_removed(old: &Declaration) -> String {
     let module = playbook::short_name(&old.origin.module);
     let resource = format!("{} {}", old.kind, old.name.lines().next().unwrap_or_default());
     let resource = resource.trim_end();
-    match old.nature {
+    match old.category {
         _ if old.action == Action::Delete => format!("removal of {resource}"),
-        Nature::Rule if old.kind != module => format!("{module} in {resource}"),
+        Category::Rule if old.kind != module => format!("{module} in {resource}"),
         _ => resource.to_owned(),
     }
 }

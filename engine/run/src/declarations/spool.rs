@@ -3,7 +3,7 @@
 //! Each distinct declaration is one line, so that only those which differ have to be loaded. The last
 //! line is the [`Index`].
 
-use super::{Declaration, Nature};
+use super::{Category, Declaration};
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
@@ -30,7 +30,7 @@ pub(super) struct Header {
     /// A hash of the declaration's key.
     pub(super) key: u64,
     pub(super) digest: u128,
-    pub(super) nature: Nature,
+    pub(super) category: Category,
     pub(super) is_handler: bool,
     offset: u64,
 }
@@ -47,7 +47,8 @@ pub(super) fn write_declaration(
     digest: u128,
 ) -> io::Result<()> {
     let is_handler = declaration.origin.handler.is_some();
-    let header = (hash_of((&declaration.key, is_handler)), digest, declaration.nature, is_handler);
+    let header =
+        (hash_of((&declaration.key, is_handler)), digest, declaration.category, is_handler);
     serde_json::to_writer(&mut *out, &header)?;
     out.write_all(b"\t")?;
     serde_json::to_writer(&mut *out, declaration)?;
@@ -77,8 +78,8 @@ impl Reader {
         let (mut headers, mut index, mut line) = (Vec::new(), Index::default(), String::new());
         while file.read_line(&mut line)? > 0 {
             if let Some((header, _)) = line.split_once('\t') {
-                let (key, digest, nature, is_handler) = serde_json::from_str(header)?;
-                headers.push(Header { key, digest, nature, is_handler, offset });
+                let (key, digest, category, is_handler) = serde_json::from_str(header)?;
+                headers.push(Header { key, digest, category, is_handler, offset });
             } else {
                 index = serde_json::from_str(&line)?;
             }

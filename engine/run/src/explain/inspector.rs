@@ -253,7 +253,7 @@ impl Inspector {
     fn request_facts(&self, scope: &HostScope, other_hosts: &IndexSet<String>) {
         let hosts = scope.host_name().into_iter().chain(other_hosts.iter().map(String::as_str));
         let hosts_lacking_facts =
-            hosts.filter(|host| read(&scope.fleet.memory(host).open).lacked_a_fact());
+            hosts.filter(|host| read(&scope.fleet.memory(host).open).has_read_missing_fact());
         lock(&self.hosts_without_facts).extend(hosts_lacking_facts.map(str::to_owned));
     }
 
@@ -309,7 +309,7 @@ impl Inspector {
             matches!(observation.result.evaluation, Evaluation::Unknown { .. })
         };
         if (has_unknown_definitions || record.task_values.iter().any(is_unknown))
-            && scope.host.as_ref().is_some_and(|host| read(&host.open).lacked_a_fact())
+            && scope.host.as_ref().is_some_and(|host| read(&host.open).has_read_missing_fact())
         {
             self.notes
                 .add("what tasks see may depend on facts, which `--facts always` gathers".into());

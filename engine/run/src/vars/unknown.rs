@@ -29,7 +29,7 @@ pub struct UncertainVariables {
     facts: Option<String>,
     any: Option<String>,
     /// True once a template has read a fact that the host may have but has not reported.
-    lacked_a_fact: AtomicBool,
+    has_read_missing_fact: AtomicBool,
 }
 
 impl UncertainVariables {
@@ -80,12 +80,12 @@ impl UncertainVariables {
 
     /// Returns the clause that describes what may have reported additional facts, if anything.
     pub(super) fn facts(&self) -> Option<&String> {
-        self.facts.as_ref().inspect(|_| self.lacked_a_fact.store(true, Ordering::Relaxed))
+        self.facts.as_ref().inspect(|_| self.has_read_missing_fact.store(true, Ordering::Relaxed))
     }
 
     /// Returns true if a template has needed facts that the host has not reported.
-    pub(crate) fn lacked_a_fact(&self) -> bool {
-        self.lacked_a_fact.load(Ordering::Relaxed)
+    pub(crate) fn has_read_missing_fact(&self) -> bool {
+        self.has_read_missing_fact.load(Ordering::Relaxed)
     }
 
     /// Returns the clause that describes what may have set variables of any name, if anything.

@@ -370,9 +370,7 @@ pub(crate) fn ansible_exit_code(run: &Run) -> u8 {
         counts.iter().any(|(_, _, host_exit)| *host_exit == Some(HostExit::Unreachable));
     match (failed, unreachable) {
         _ if run.is_rejected() => crate::cli::rules::EXIT_REJECTED,
-        _ if run.exceeded_max_failures.load(std::sync::atomic::Ordering::Relaxed) => {
-            EXIT_HOST_FAILED
-        }
+        _ if run.has_exceeded_max_failures() => EXIT_HOST_FAILED,
         (_, true) => EXIT_HOST_UNREACHABLE,
         (true, false) => EXIT_HOST_FAILED,
         _ => 0,

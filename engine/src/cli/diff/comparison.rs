@@ -84,7 +84,7 @@ impl Revisions {
     /// Fails outside a git repository, or if it does not have the revision.
     pub(in crate::cli) fn find(revision: &str) -> Result<Revisions, Vec<Diagnostic>> {
         let current = std::env::current_dir().map_err(system_error)?;
-        let repository = Repository::around(&current).ok_or_else(|| {
+        let repository = Repository::discover(&current).ok_or_else(|| {
             vec![Diagnostic::input(
                 "`--base` needs a git repository, and this directory is not in one",
             )]

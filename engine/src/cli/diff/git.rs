@@ -30,7 +30,7 @@ struct Entry {
 
 impl Repository {
     /// Returns the repository that contains a directory.
-    pub(super) fn around(directory: &Path) -> Option<Repository> {
+    pub(super) fn discover(directory: &Path) -> Option<Repository> {
         let root = directory.ancestors().find(|ancestor| ancestor.join(".git").exists())?;
         Some(Repository { root: root.to_owned() })
     }

@@ -324,7 +324,7 @@ impl Session {
 
     /// Makes plans offline: they contact no host, and pass what tasks declare to `collector`.
     pub(crate) fn set_offline(&mut self, collector: Arc<Collector>) {
-        self.more_settings.offline = Some(collector);
+        self.more_settings.offline.collector = Some(collector);
         self.options.cache = None;
         // Every task may notify its handlers here, although an apply fails only after a change.
         self.settings.error_on_missing_handler = false;
@@ -370,7 +370,7 @@ impl Session {
     /// Makes runs revert earlier runs instead of running tasks. The options of an apply that has used
     /// this session no longer apply.
     pub(crate) fn set_undo(&mut self, undo: Arc<Undo>) {
-        self.more_settings.undo = Some(undo);
+        self.more_settings.undo.scope = Some(undo);
         // An undo declares nothing, so the ledger must not conclude that all tasks are gone.
         self.settings.whole = false;
         (self.settings.prune, self.settings.start_at) = (None, None);
@@ -531,9 +531,9 @@ impl Session {
         if limit.is_some() {
             self.settings.limit = limit;
         }
-        self.more_settings.offline =
+        self.more_settings.offline.collector =
             Some(Arc::new(run::declarations::Collector::new(Box::new(std::io::sink()), None)));
-        self.more_settings.inspector = Some(inspector);
+        self.more_settings.offline.inspector = Some(inspector);
         let no_observers = Arc::new(plan::event::Observers(Vec::new()));
         let run = self.create_run(false, Some(Prediction::without_execution()), no_observers);
         (self.settings, self.more_settings) = original_settings;

@@ -54,7 +54,7 @@ pub(super) fn resolve_settings(
         .map(std::time::Duration::from_secs);
     more_settings.lockstep =
         c.lockstep || config.flag("ENGINE_LOCKSTEP", "engine", "lockstep") == Some(true);
-    more_settings.undo_limits = undo_limits(config)?;
+    more_settings.undo.limits = undo_limits(config)?;
     let settings = Settings {
         connection: c.connection.clone().or_else(|| {
             config.text("ANSIBLE_TRANSPORT", "defaults", "transport").filter(|kind| kind != "smart")

@@ -60,7 +60,7 @@ impl BusAddress {
                     "check `ca.pem`, `client.pem` and `client-key.pem` in {}",
                     self.folder.path().display()
                 )),
-                _ => error.hint("is a NATS server there?"),
+                _ => error.hint("check that a NATS server is listening at that address"),
             })
         })?;
         let unusable_error =

@@ -434,7 +434,7 @@ impl Route {
     }
 
     /// Closes the connection to the host.
-    pub(crate) async fn shut(&self) {
+    pub(crate) async fn disconnect(&self) {
         self.link.send_to_worker(&ToWorker::Shut { route: self.number }).await;
     }
 }

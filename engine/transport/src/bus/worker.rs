@@ -10,7 +10,7 @@ use super::messages::{
 };
 use super::streams::STREAM_WINDOW_BYTES;
 use super::tunnel::{MAX_CHUNK_BYTES, Tunnel};
-use crate::{Channel, Connection, ConnectionKind, Transport, make_room};
+use crate::{Channel, Connection, ConnectionKind, Transport, raise_open_file_limit};
 use async_nats::{Client, Message};
 use data_encoding::BASE64;
 use futures::StreamExt;
@@ -68,13 +68,13 @@ struct Worker {
 /// There is no key, no controller is trusted, or the bus rejects this machine.
 pub async fn serve(options: WorkerOptions, ready: impl FnOnce()) -> Result<()> {
     checked_name(&options.name)?;
-    make_room(MAX_HOSTS);
+    raise_open_file_limit(MAX_HOSTS);
     let folder = options.address.folder.clone();
     let key = folder.key()?;
     folder.controllers()?;
     let client = options.address.connect(&options.name).await?;
     let subscribe_error = |e: async_nats::SubscribeError| {
-        Box::new(Diagnostic::new(Kind::System, "the bus refuses this worker").note(e.to_string()))
+        Box::new(Diagnostic::new(Kind::System, "the bus rejected this worker").note(e.to_string()))
     };
     let mut asked = client.subscribe(WORKERS).await.map_err(subscribe_error)?;
     let mut greeted = client
@@ -155,7 +155,7 @@ impl Worker {
     /// Returns the tunnel's ID, the handshake reply and the handshake state, or the reason for
     /// rejection.
     fn accept(&self, payload: &[u8]) -> Result<(String, Vec<u8>, HandshakeState), String> {
-        let hello: Hello = decode(payload).ok_or("it does not understand this controller")?;
+        let hello: Hello = decode(payload).ok_or("it cannot parse this controller's handshake")?;
         if hello.protocol != PROTOCOL {
             return Err(format!(
                 "it uses protocol version {PROTOCOL}, but this controller uses version {}: use the same `engine`",
@@ -163,7 +163,7 @@ impl Worker {
             ));
         }
         if hello.id.len() != 32 || !hello.id.bytes().all(|b| b.is_ascii_hexdigit()) {
-            return Err("it does not understand this controller".into());
+            return Err("it cannot parse this controller's handshake".into());
         }
         let handshake_error = |e: snow::Error| {
             format!(
@@ -303,8 +303,9 @@ impl ControllerSession {
                 Some(ToWorker::Shut { route }) => {
                     if let Some(host_connection) = lock(&self.routes).remove(&route) {
                         let connection = host_connection.connection.clone();
-                        let shutdown =
-                            async move { host_connection.transport.lock().await.shut().await };
+                        let shutdown = async move {
+                            host_connection.transport.lock().await.disconnect().await
+                        };
                         closing.insert(connection, tokio::spawn(shutdown));
                     }
                 }

@@ -119,7 +119,7 @@ fn value_and_origin(name: &str) -> Option<(Value, String)> {
     }
     Some(match Origin::Ini(section, &key).configured().zip(configuration::file_path()) {
         Some((text, file)) => (
-            parse_setting(name, &default, text, configuration::beside_file),
+            parse_setting(name, &default, text, configuration::resolve_config_path),
             file.display().to_string(),
         ),
         None => (default, "default".to_owned()),
@@ -142,7 +142,7 @@ fn config(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     }
     if request.text("plugin_type")?.is_some() {
         return Err(template_error(
-            "the options `plugin_type` and `plugin_name` are not supported: the lookup has no settings of plugins",
+            "the options `plugin_type` and `plugin_name` are not supported: the lookup cannot read plugin settings",
         ));
     }
     if let Some(term) = request.terms.iter().find(|term| term.as_str().is_none()) {

@@ -22,7 +22,9 @@ const BLOCKING_KEYWORDS: [&str; 5] =
 /// step must have no side effects before its request reaches the host, so that it can be prepared
 /// again.
 pub(crate) fn may_speculate(run: &Run, step: &Step) -> bool {
-    run.more_settings.offline.is_none() && !has_observing_guard(run) && allows_pipelining(run, step)
+    run.more_settings.offline.collector.is_none()
+        && !has_observing_guard(run)
+        && allows_pipelining(run, step)
 }
 
 /// Returns true if the agent's response lists everything that the step changes, and the agent can
@@ -73,7 +75,7 @@ fn is_independent_in_plan(task: &Task) -> bool {
 /// Returns true if a library user may compare each task's result with a saved plan before the next
 /// task begins.
 fn has_observing_guard(run: &Run) -> bool {
-    run.live && run.settings.sealer.is_some() && run.reviewed_plan.get().is_none()
+    run.live && run.settings.sealer.is_some() && run.rules.reviewed_plan.get().is_none()
 }
 
 /// Returns true if neither the step nor the run's options require each step to finish before the

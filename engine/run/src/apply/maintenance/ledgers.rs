@@ -83,7 +83,7 @@ impl Run {
                 "root's ledger could not be read on {}",
                 hosts_without_root.join(", ")
             ));
-            self.warn(warning.hint("add `-K` if becoming root takes a password"));
+            self.warn(warning.hint("add `-K` if becoming root requires a password"));
         }
         host_ledgers
     }

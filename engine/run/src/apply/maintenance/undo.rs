@@ -65,7 +65,7 @@ impl Run {
     }
 
     async fn run_undo(&self, playbooks: &[PathBuf]) -> Result<(), Vec<Diagnostic>> {
-        let Some(undo) = self.more_settings.undo.as_deref() else { return Ok(()) };
+        let Some(undo) = self.more_settings.undo.scope.as_deref() else { return Ok(()) };
         for playbook in playbooks {
             let directory = playbook.parent().unwrap_or(Path::new(""));
             self.fleet.enter_playbook_dir(directory, self.templates.vault())?;

@@ -40,7 +40,7 @@ pub(crate) fn rollback_timer(
     };
     if let Some(background) = &ctx.task.background {
         return Err(Box::new(
-            Diagnostic::input("`revert_after` cannot guard a task in the background")
+            Diagnostic::input("`revert_after` cannot be used with an async task")
                 .at(background.place()),
         ));
     }

@@ -120,7 +120,7 @@ impl Batch {
             .count();
         let percentage = failed as f64 * 100.0 / self.size().max(1) as f64;
         if self.max_fail_percentage.is_some_and(|max| percentage > max) {
-            if !run.exceeded_max_failures.swap(true, Ordering::Relaxed) {
+            if !run.termination.exceeded_max_failures.swap(true, Ordering::Relaxed) {
                 run.observer.notice(&Notice::TooManyFailed);
             }
             self.end_all(run);

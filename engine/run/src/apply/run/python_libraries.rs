@@ -124,12 +124,12 @@ fn core_files(module: &PythonModule<'_>) -> io::Result<Files> {
     let packages: &[&str] = match module.core {
         Core::Installed(_) => &["ansible"],
         Core::Fetched(_) => {
-            add_stand_ins("ansible/_stand_ins", &mut files);
+            add_ansible_shims("ansible/_stand_ins", &mut files);
             files.insert("ansible/__init__.py".into(), VERSION_SWITCH.into());
             &["ansible", "ansible/_stand_ins"]
         }
         Core::StandIns => {
-            add_stand_ins("ansible", &mut files);
+            add_ansible_shims("ansible", &mut files);
             &["ansible"]
         }
     };
@@ -152,7 +152,7 @@ fn core_files(module: &PythonModule<'_>) -> io::Result<Files> {
 }
 
 /// Adds the built-in replacements for the `ansible` package, under the archive path `package`.
-fn add_stand_ins(package: &str, files: &mut Files) {
+fn add_ansible_shims(package: &str, files: &mut Files) {
     for (name, text) in stand_ins::all() {
         let Some(submodule) = name.strip_prefix("ansible") else { continue };
         let suffix = if stand_ins::is_package(name) { "/__init__.py" } else { ".py" };

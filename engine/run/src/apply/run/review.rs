@@ -38,7 +38,7 @@ impl Run {
         task: &'a TaskName,
         host: &'a str,
     ) -> Option<Reviewer<'a>> {
-        let guard = self.reviewed_plan.get()?;
+        let guard = self.rules.reviewed_plan.get()?;
         Some(Reviewer {
             run: self,
             guard,
@@ -53,7 +53,7 @@ impl Run {
     /// Returns true if the host was stopped because it deviated from the reviewed plan or broke a
     /// rule.
     pub(crate) fn has_deviated(&self, host: &str) -> bool {
-        self.reviewed_plan.get().is_some_and(|guard| guard.has_stopped(host))
+        self.rules.reviewed_plan.get().is_some_and(|guard| guard.has_stopped(host))
             || self.rules.has_refused(host)
     }
 }

@@ -21,6 +21,8 @@ pub(crate) struct RunRules {
     cache: Mutex<HashMap<String, (u64, Arc<HostRules>)>>,
     /// `--fail-on`.
     forbidden: OnceLock<Vec<ChangeClass>>,
+    /// The plan being applied. Only its changes are allowed.
+    pub(crate) reviewed_plan: OnceLock<Arc<Guard>>,
     /// True if the run is held to a plan that was neither saved nor confirmed.
     is_plan_unreviewed: AtomicBool,
     /// The hosts on which a rule has refused something.
@@ -43,7 +45,7 @@ impl RunRules {
 impl Run {
     /// Like [`Run::restrict_to_plan`], for a plan that was neither saved nor confirmed. Hosts with
     /// `engine_require_plan` do not accept it.
-    pub fn hold_to_unreviewed(&self, plan: Arc<Guard>) {
+    pub fn restrict_to_unreviewed_plan(&self, plan: Arc<Guard>) {
         self.rules.is_plan_unreviewed.store(true, Ordering::Relaxed);
         self.restrict_to_plan(plan);
     }
@@ -99,7 +101,7 @@ impl Run {
     /// Returns true if this run must not change the host, because the host requires a plan and the
     /// run applies no saved or confirmed one.
     pub(crate) fn lacks_plan_for(&self, host: &str) -> Result<bool> {
-        let is_reviewed = self.reviewed_plan.get().is_some()
+        let is_reviewed = self.rules.reviewed_plan.get().is_some()
             && !self.rules.is_plan_unreviewed.load(Ordering::Relaxed);
         Ok(self.host_rules(host)?.requires_plan && self.live && !is_reviewed)
     }

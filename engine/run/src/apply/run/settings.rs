@@ -123,17 +123,33 @@ pub struct MoreSettings {
     pub takes_over: Option<String>,
     /// The scope of `engine destroy`. [`Settings::prune`] must also be set.
     pub destroy: Option<Arc<Destroy>>,
-    /// The scope of `engine undo`.
-    pub undo: Option<Arc<Undo>>,
-    /// How much undo data hosts keep.
-    pub undo_limits: UndoLimits,
-    /// Makes a plan offline: it contacts no host, and passes what tasks declare to this collector.
-    /// For an untrusted project, the process must be confined (see `language::confinement`).
-    pub offline: Option<Arc<Collector>>,
-    /// `engine explain`: inspects the variables and tasks of an offline run.
-    pub inspector: Option<Arc<Inspector>>,
+    /// What to undo, and how much undo data to keep.
+    pub undo: UndoSettings,
+    /// Evaluation without contacting hosts.
+    pub offline: OfflineSettings,
     /// `--record`: receives the facts and the results of read-only tasks.
     pub recorder: Option<Arc<SnapshotRecorder>>,
+}
+
+/// Options for undoing runs.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct UndoSettings {
+    /// The scope of `engine undo`, or `None` if this run is not an undo.
+    pub scope: Option<Arc<Undo>>,
+    /// How much undo data hosts keep.
+    pub limits: UndoLimits,
+}
+
+/// Options for offline evaluation, which `engine diff` and `engine explain` use.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct OfflineSettings {
+    /// Makes a plan offline: it contacts no host, and passes what tasks declare to this collector.
+    /// For an untrusted project, the process must be confined (see `language::confinement`).
+    pub collector: Option<Arc<Collector>>,
+    /// `engine explain`: inspects the variables and tasks of an offline run.
+    pub inspector: Option<Arc<Inspector>>,
 }
 
 /// An `engine` command line and its working directory.

@@ -20,7 +20,7 @@ use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::{ActionResult, FactOwner};
 use crate::apply::run::Run;
 use crate::apply::run::redaction::with_secrets_marked;
-use crate::declarations::{Collector, Declaration, Nature, Observation, Origin};
+use crate::declarations::{Category, Collector, Declaration, Observation, Origin};
 use crate::vars::HostScope;
 use conditions::Conditions;
 pub(super) use conditions::possible_include_conditions;
@@ -49,7 +49,7 @@ pub(super) fn evaluate(
     scope: &HostScope,
     is_reached: bool,
 ) -> Option<TaskOutcome> {
-    let collector = ctx.run.more_settings.offline.as_deref()?;
+    let collector = ctx.run.more_settings.offline.collector.as_deref()?;
     let module = short_name(&ctx.task.action.module);
     let condition_result =
         ctx.evaluate_conditions(&ctx.inherited.when, &ctx.scope_with_earlier_items(scope));
@@ -126,7 +126,7 @@ fn add(
 ) {
     conditions.apply_to(&mut declaration);
     if declaration.error.is_some() && tolerates_failure(ctx, scope) {
-        declaration.doubt.get_or_insert_with(|| "may fail".into());
+        declaration.unknown_reason.get_or_insert_with(|| "may fail".into());
     }
     declaration.origin = Origin { notifies: handlers::notified(ctx, scope), ..origin(ctx) };
     lock(&ctx.declarations).push(declaration);
@@ -189,7 +189,7 @@ fn recorded_outcome(
 
 /// In an offline run, commits a task that has run, and returns its outcome without any failure.
 pub(super) fn finish_task(ctx: &TaskContext<'_>, mut outcome: TaskOutcome) -> TaskOutcome {
-    if ctx.run.more_settings.offline.is_none() {
+    if ctx.run.more_settings.offline.collector.is_none() {
         return outcome;
     }
     if outcome.status == Status::Failed {
@@ -198,7 +198,7 @@ pub(super) fn finish_task(ctx: &TaskContext<'_>, mut outcome: TaskOutcome) -> Ta
             let message = summary.or(outcome.message.as_deref()).unwrap_or("the task fails");
             let message = public_message(ctx, &ctx.scope.with_no_log(outcome.hidden), message);
             inspect::note_failure(ctx, &message);
-            let mut failure = Declaration::new(Nature::Failure, &message, String::new());
+            let mut failure = Declaration::new(Category::Failure, &message, String::new());
             (failure.error, failure.origin) = (Some(message), origin(ctx));
             lock(&ctx.declarations).push(failure);
         }
@@ -212,7 +212,7 @@ pub(super) fn finish_task(ctx: &TaskContext<'_>, mut outcome: TaskOutcome) -> Ta
 
 /// In an offline run, passes the task's declarations to the collector.
 pub(super) fn commit(ctx: &TaskContext<'_>) {
-    let Some(collector) = ctx.run.more_settings.offline.as_deref() else { return };
+    let Some(collector) = ctx.run.more_settings.offline.collector.as_deref() else { return };
     declare_unreadable_sources(ctx, collector);
     let handler = handlers::running(ctx, collector);
     let is_recurring =
@@ -241,9 +241,9 @@ fn declare_unreadable_sources(ctx: &TaskContext<'_>, collector: &Collector) {
 /// In an offline run, starts a play. If it has no hosts although a task may have added some, any
 /// change in its directory may affect them.
 pub(crate) fn begin_play(run: &Run, name: &str, hosts: &[String], directory: &Path, place: &Place) {
-    let Some(collector) = run.more_settings.offline.as_deref() else { return };
+    let Some(collector) = run.more_settings.offline.collector.as_deref() else { return };
     collector.begin_play(name, hosts);
-    if let Some(inspector) = &run.more_settings.inspector {
+    if let Some(inspector) = &run.more_settings.offline.inspector {
         inspector.enter_playbook_dir(directory);
     }
     let candidates = collector.inventory_changers();

@@ -311,7 +311,9 @@ impl TaskContext<'_> {
     /// The origin of the variables that the task may set, as a clause for messages.
     fn variable_origin(&self) -> String {
         match &self.uncertain_include {
-            _ if self.run.more_settings.offline.is_some() => offline::result_label(self, 0),
+            _ if self.run.more_settings.offline.collector.is_some() => {
+                offline::result_label(self, 0)
+            }
             Some(uncertain_include) => format!("which {} may set", uncertain_include.name),
             None => format!("which the task `{}` may set", self.name.name),
         }

@@ -2,7 +2,7 @@
 
 use super::resource::{self, Difference, Positioned, Verdict};
 use crate::declarations::spool::{Header, Reader};
-use crate::declarations::{Declaration, Nature};
+use crate::declarations::{Category, Declaration};
 use indexmap::IndexMap;
 use protocol::change::Action;
 use protocol::value::Value;
@@ -40,7 +40,7 @@ pub(super) fn compare(
     let mut resources: IndexMap<u64, [Lines; 2]> = IndexMap::new();
     for (side, lines) in [&old, &new].into_iter().enumerate() {
         for (position, (number, header)) in lines.iter().enumerate() {
-            if header.nature != Nature::Probe {
+            if header.category != Category::Probe {
                 let lines = &mut resources.entry(header.key).or_default()[side];
                 lines.push((position, *number, header.digest));
             }
@@ -53,8 +53,8 @@ pub(super) fn compare(
             removed.extend(unmatched);
         }
     }
-    removed.retain(|old| old.origin.handler.is_none() && old.nature != Nature::Failure);
-    for old in removed.extract_if(.., |old| old.nature == Nature::Opaque) {
+    removed.retain(|old| old.origin.handler.is_none() && old.category != Category::Failure);
+    for old in removed.extract_if(.., |old| old.category == Category::Opaque) {
         differences.push(Difference::unknown(&(0, old), "it is no longer used"));
     }
     pair_commands(&mut differences, &mut removed);
@@ -82,7 +82,7 @@ fn pair_commands(differences: &mut [Difference], removed: &mut Vec<Rc<Declaratio
     for difference in differences.iter_mut().filter(|new| new.change.action == Action::Run) {
         let new = &difference.declaration;
         let is_predecessor = |old: &Rc<Declaration>| {
-            old.nature == Nature::Command && old.origin.task == new.origin.task
+            old.category == Category::Command && old.origin.task == new.origin.task
         };
         let Some(old) = removed.iter().position(is_predecessor).map(|index| removed.remove(index))
         else {
@@ -111,7 +111,7 @@ fn add_outdated_probes(
     if differences.is_empty() {
         return Ok(());
     }
-    for probe in load_matching(head, lines, |header| header.nature == Nature::Probe)? {
+    for probe in load_matching(head, lines, |header| header.category == Category::Probe)? {
         let is_cause =
             |earlier: &&Difference| earlier.position < probe.0 && inspects(&probe.1, earlier);
         if let Some(Difference { change, .. }) = differences.iter().find(is_cause) {
@@ -129,7 +129,9 @@ fn add_outdated_probes(
 fn inspects(probe: &Declaration, difference: &Difference) -> bool {
     let (kind, name) = (difference.change.kind.as_str(), difference.change.name.as_str());
     let names = [name, difference.declaration.name.as_str()];
-    if !matches!(difference.declaration.nature, Nature::State | Nature::Rule) || name.is_empty() {
+    if !matches!(difference.declaration.category, Category::State | Category::Rule)
+        || name.is_empty()
+    {
         return false;
     }
     let is_mentioned = |text: &str| {
@@ -162,7 +164,7 @@ fn add_handlers(
     // Certain notifications are at the end, and so are handled first.
     let mut pending: Vec<(bool, (usize, usize))> =
         differences.iter().flat_map(notifications).collect();
-    let is_wanted = |header: &Header| header.is_handler && header.nature != Nature::Probe;
+    let is_wanted = |header: &Header| header.is_handler && header.category != Category::Probe;
     let mut handlers =
         if pending.is_empty() { Vec::new() } else { load_matching(head, lines, is_wanted)? };
     pending.sort_unstable();
@@ -189,9 +191,9 @@ fn add_handlers(
         pending.sort_unstable();
     }
     // These may affect any task, and so may trigger any handler.
-    let has_unknown_effects = differences
-        .iter()
-        .any(|candidate| matches!(candidate.declaration.nature, Nature::Opaque | Nature::Probe));
+    let has_unknown_effects = differences.iter().any(|candidate| {
+        matches!(candidate.declaration.category, Category::Opaque | Category::Probe)
+    });
     let is_idle = |handler: &mut Difference| {
         handler.verdict == Verdict::Known && !handler.is_recurring && !has_unknown_effects
     };

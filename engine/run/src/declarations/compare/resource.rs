@@ -1,6 +1,6 @@
 //! Compares the declarations of one resource in two revisions.
 
-use crate::declarations::{Attribute, Declaration, Nature, Origin};
+use crate::declarations::{Attribute, Category, Declaration, Origin};
 use plan::{PlannedChange, PlannedField};
 use protocol::change::{Action, Field};
 use protocol::value::{GAP, Value};
@@ -74,7 +74,7 @@ pub(super) fn compare(
             continue;
         };
         old[index] = None;
-        if index < last_match && matches!(new.first().nature, Nature::State | Nature::Rule) {
+        if index < last_match && matches!(new.first().category, Category::State | Category::Rule) {
             let reason = "the order of the tasks for this resource has changed";
             differences.push(Difference::unknown(&new.0[0], reason));
         }
@@ -126,8 +126,8 @@ impl Combined {
     /// effect.
     fn applies_like(&self, other: &Declaration) -> bool {
         let first = self.first();
-        (first.nature, &first.key, &first.conditions)
-            == (other.nature, &other.key, &other.conditions)
+        (first.category, &first.key, &first.conditions)
+            == (other.category, &other.key, &other.conditions)
             && (first.action == Action::Delete) == (other.action == Action::Delete)
             && first.error.is_some() == other.error.is_some()
     }
@@ -138,7 +138,7 @@ impl Combined {
         let is_repeated_handler =
             || next.origin.handler.is_some() && self.first().identity() == next.identity();
         self.applies_like(next)
-            && (next.nature == Nature::State && next.attributes.iter().all(agrees)
+            && (next.category == Category::State && next.attributes.iter().all(agrees)
                 || is_repeated_handler())
     }
 
@@ -163,9 +163,9 @@ impl Combined {
             playbook::short_name(&old_first.origin.module)
                 == playbook::short_name(&new_first.origin.module)
         };
-        let is_successor = old_first.nature == new_first.nature
+        let is_successor = old_first.category == new_first.category
             && old_first.key == new_first.key
-            && (old_first.nature != Nature::Rule || is_same_module() && score > 0);
+            && (old_first.category != Category::Rule || is_same_module() && score > 0);
         is_successor.then_some(score)
     }
 
@@ -238,7 +238,8 @@ impl Combined {
     fn verdict(&self, old: Option<&Combined>) -> Verdict {
         let (new, before) = (self.first(), old.map(Combined::first));
         if let Some(error) = &new.error {
-            let is_certain = new.doubt.is_none() && before.is_none_or(|old| old.error.is_none());
+            let is_certain =
+                new.unknown_reason.is_none() && before.is_none_or(|old| old.error.is_none());
             return if is_certain {
                 Verdict::Failed(error.clone())
             } else {
@@ -254,8 +255,8 @@ impl Combined {
         if !changed.is_empty() {
             return Verdict::Unknown(format!("depends on {changed}, which has changed"));
         }
-        if let Some(doubt) = &new.doubt {
-            return Verdict::Unknown(doubt.clone());
+        if let Some(unknown_reason) = &new.unknown_reason {
+            return Verdict::Unknown(unknown_reason.clone());
         }
         let Some(old) = old else { return Verdict::Known };
         let is_hidden = |new: &Attribute, old: &Attribute| {
@@ -272,8 +273,10 @@ impl Combined {
                 join_causes(self.causes().chain(old.causes()))
             ));
         }
-        match &old.first().doubt {
-            Some(doubt) => Verdict::Unknown(format!("in the base revision, the task {doubt}")),
+        match &old.first().unknown_reason {
+            Some(unknown_reason) => {
+                Verdict::Unknown(format!("in the base revision, the task {unknown_reason}"))
+            }
             None => Verdict::Known,
         }
     }

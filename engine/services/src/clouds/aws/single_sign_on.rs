@@ -102,7 +102,7 @@ pub(super) fn credentials(
         credentials_from_json(
             it,
             ["accessKeyId", "secretAccessKey", "sessionToken"],
-            &format!("the single sign-on of the profile `{profile}`"),
+            &format!("single sign-on for the profile `{profile}`"),
         )
     });
     found.ok_or_else(|| {

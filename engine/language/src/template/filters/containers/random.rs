@@ -127,10 +127,10 @@ impl PythonRandom {
 
     /// Returns a random number less than `bound`, which must be positive.
     pub(crate) fn below(&mut self, bound: u64) -> u64 {
-        self.below_big(&bound.max(1).into()).iter_u64_digits().next().unwrap_or(0)
+        self.big_integer_below(&bound.max(1).into()).iter_u64_digits().next().unwrap_or(0)
     }
 
-    fn below_big(&mut self, bound: &BigUint) -> BigUint {
+    fn big_integer_below(&mut self, bound: &BigUint) -> BigUint {
         let bits = bound.bits();
         loop {
             // The least significant word is drawn first. Only the high bits of the last word are
@@ -170,7 +170,7 @@ fn random(call: &Call) -> Result<JinjaValue, Error> {
         let count =
             Integer::div_ceil(&(end - &start), &step).to_biguint().filter(|count| !count.is_zero());
         let count = count.ok_or_else(|| template_error("the range to choose from is empty"))?;
-        return integers::to_jinja(start + step * BigInt::from(rng.below_big(&count)));
+        return integers::to_jinja(start + step * BigInt::from(rng.big_integer_below(&count)));
     }
     if call.data(0, "start")?.is_some_and(|v| v.truthy())
         || call.data(1, "step")?.is_some_and(|v| v.truthy())

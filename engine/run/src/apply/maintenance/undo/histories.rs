@@ -48,7 +48,7 @@ impl Run {
                 Err(_) if is_needed => history.unread_users.push(user.clone()),
                 Err(_) => self.warn(
                     Diagnostic::input(format!("root's undo data could not be read on {host}"))
-                        .hint("add `-K` if becoming root takes a password"),
+                        .hint("add `-K` if becoming root requires a password"),
                 ),
             }
             tried_users.insert(user);

@@ -68,8 +68,10 @@ pub(super) fn select(
         let mut errors: Vec<Diagnostic> =
             unread_hosts.iter().map(|(_, error)| error.clone()).collect();
         if let Some(last) = errors.last_mut() {
-            last.notes
-                .push("nothing was changed: each host may know runs that the others do not".into());
+            last.notes.push(
+                "nothing was changed: each host may have recorded runs that the others have not"
+                    .into(),
+            );
             last.hints.push("to undo the other hosts, select them with `--limit`".into());
         }
         errors
@@ -97,7 +99,7 @@ pub(super) fn select(
             [] if !unread_hosts.is_empty() => Err(unread_errors()),
             [] => {
                 let error = Diagnostic::input(format!(
-                    "these hosts know no run `{name}` of the project `{project}`"
+                    "these hosts have no record of the run `{name}` of the project `{project}`"
                 ));
                 Err(vec![error.hint("pass a time that `engine history` shows")])
             }

@@ -32,7 +32,7 @@ pub(super) fn convert_arguments(
             Some(value)
                 if matches!(value.reveal(), Value::Null)
                     && needs_string(module, name, args)
-                    && comes_from_composed(node, scope) =>
+                    && resolves_to_composed_template(node, scope) =>
             {
                 let warning = Diagnostic::input(format!(
                     "`{name}` is treated as an empty string: {EMPTY_IS_NULL}"
@@ -44,7 +44,7 @@ pub(super) fn convert_arguments(
             Some(value)
                 if value.as_str().is_some_and(is_quoted_list)
                     && takes_list(module, name)
-                    && comes_from_composed(node, scope) =>
+                    && resolves_to_composed_template(node, scope) =>
             {
                 convert_string(ctx, name, value, node.place())
             }
@@ -88,7 +88,7 @@ pub(crate) fn add_migration_hints(
         names.read.into_iter().map(|(name, ..)| name).collect::<std::collections::BTreeSet<_>>()
     {
         let value = match scope.lookup(&name) {
-            Some(Binding::Source(source)) if comes_from_composed(&source, scope) => {
+            Some(Binding::Source(source)) if resolves_to_composed_template(&source, scope) => {
                 ctx.run.templates.value(&source, &scope.shared())
             }
             // `set_fact` has rendered it already.
@@ -144,7 +144,7 @@ fn is_quoted_list(text: &str) -> bool {
 
 /// Returns true if the node is a composed template, or names a variable that is one. A variable
 /// that is simply null must not empty a file.
-fn comes_from_composed(node: &Node, scope: &HostScope) -> bool {
+fn resolves_to_composed_template(node: &Node, scope: &HostScope) -> bool {
     let definition = |node: &Node| match scope.lookup(lone_variable(node.as_str()?)?)? {
         Binding::Source(node) => Some(node),
         _ => None,

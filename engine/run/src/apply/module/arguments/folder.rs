@@ -91,7 +91,7 @@ impl Walk<'_, '_> {
             let metadata = std::fs::metadata(&path).map_err(|e| unreadable(&path, &e))?;
             if !metadata.is_file() {
                 let error = Diagnostic::input(format!(
-                    "cannot copy `{}`: it is neither a file nor a folder",
+                    "cannot copy `{}`: it is neither a file nor a directory",
                     path.display()
                 ));
                 return Err(Box::new(error));

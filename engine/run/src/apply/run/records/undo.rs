@@ -63,7 +63,7 @@ impl Undo {
 impl Run {
     /// Returns true if this run is for [`Run::undo`].
     pub fn is_undo(&self) -> bool {
-        self.more_settings.undo.is_some()
+        self.more_settings.undo.scope.is_some()
     }
 
     /// Returns the ID under which hosts keep this run's undo data. A resumed run adds to the data of
@@ -82,7 +82,7 @@ impl Run {
             self.undo_id().to_owned(),
             self.records.started.microseconds(),
             self.is_undo(),
-            self.more_settings.undo_limits,
+            self.more_settings.undo.limits,
         ))
     }
 

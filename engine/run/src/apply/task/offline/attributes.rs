@@ -100,7 +100,7 @@ pub(super) fn normalize(
         let mut setting =
             Setting::new(argument.map_or(raw_name, |candidate| candidate.name), value);
         if setting.value.first_unknown().is_some() || setting.value.has_secret() {
-            setting.shown = sketch(ctx, scope, raw_name, &setting.value);
+            setting.shown = render_partially(ctx, scope, raw_name, &setting.value);
         } else {
             setting.value = canonical_value(argument, setting.value);
             if argument.is_some_and(|argument| is_default(argument, &setting.value)) {
@@ -113,7 +113,12 @@ pub(super) fn normalize(
 }
 
 /// Renders an argument with placeholders for its unknown and secret parts.
-fn sketch(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, value: &Value) -> Option<Arc<str>> {
+fn render_partially(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    name: &str,
+    value: &Value,
+) -> Option<Arc<str>> {
     let action = &ctx.task.action;
     let named_node = action.args.iter().find(|(key, _)| key == name).map(|(_, node)| node);
     let node = action.free_form.as_ref().filter(|_| name == "_raw_params").or(named_node)?;

@@ -62,7 +62,7 @@ impl Conditions {
         declaration.conditions.extend(self.0.iter().map(|condition| condition.digest().to_owned()));
         declaration.causes.extend(causes().map(|(digest, text)| (digest.clone(), text.clone())));
         declaration
-            .doubt
+            .unknown_reason
             .get_or_insert_with(|| format!("may run, depending on {}", join_causes(causes())));
     }
 }
@@ -84,7 +84,7 @@ pub(crate) fn possible_include_conditions(
     ctx: &TaskContext<'_>,
     request: &IncludeRequest,
 ) -> Vec<Identity> {
-    if ctx.run.more_settings.offline.is_none() {
+    if ctx.run.more_settings.offline.collector.is_none() {
         return Vec::new();
     }
     let scope = ctx.scope.with_locals(request.context.locals.clone());

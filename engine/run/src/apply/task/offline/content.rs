@@ -60,7 +60,7 @@ fn unknown_from_files(
 
 /// Returns the content of a file that is copied as it is.
 pub(super) fn file_content(ctx: &TaskContext<'_>, path: &Path) -> Setting {
-    let cache = ctx.run.more_settings.offline.as_ref().map(|collector| &collector.files);
+    let cache = ctx.run.more_settings.offline.collector.as_ref().map(|collector| &collector.files);
     let cached = cache.and_then(|cache| lock(cache).get(path).cloned());
     let (value, shown) = cached.unwrap_or_else(|| {
         let content =

@@ -4,7 +4,7 @@
 //! *recurring* if a task notifies it that may report a change in every apply, such as a command.
 
 use crate::apply::context::TaskContext;
-use crate::declarations::{Attribute, Collector, Declaration, Nature};
+use crate::declarations::{Attribute, Category, Collector, Declaration};
 use crate::vars::HostScope;
 use protocol::change::Action;
 
@@ -60,7 +60,7 @@ fn converges(declaration: &Declaration) -> bool {
         attribute.is_unknown
             || attribute.name == "state" && RECURRING_STATES.contains(&&*attribute.shown)
     };
-    matches!(declaration.nature, Nature::State | Nature::Rule)
+    matches!(declaration.category, Category::State | Category::Rule)
         && declaration.action != Action::Run
         && !declaration.attributes.iter().any(may_recur)
 }

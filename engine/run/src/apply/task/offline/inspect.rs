@@ -10,7 +10,7 @@ use crate::apply::outcome::TaskOutcome;
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
 use crate::apply::run::redaction::{PASSWORDS, with_secrets_marked};
-use crate::declarations::{Declaration, Nature};
+use crate::declarations::{Category, Declaration};
 use crate::explain::history::{Assignment, AssignmentKind};
 use crate::explain::{Input, Inspector, RenderedTask, Runs, Subject, TaskVisit};
 use crate::graph::{Step, StepKind};
@@ -32,7 +32,7 @@ pub(crate) enum Reach<'a> {
 
 /// Shows a task to the inspector before it is evaluated.
 pub(crate) fn begin_task(ctx: &TaskContext<'_>, step: &Step, reach: Reach<'_>) {
-    let Some(inspector) = ctx.run.more_settings.inspector.as_deref() else { return };
+    let Some(inspector) = ctx.run.more_settings.offline.inspector.as_deref() else { return };
     note_secret_arguments(inspector, step);
     if !inspector.covers(ctx.host) {
         return;
@@ -133,7 +133,8 @@ fn render(
     };
     if let Subject::Resource(resource) = subject {
         declarations.retain(|candidate| {
-            candidate.nature != Nature::Probe && resource.covers(&candidate.kind, &candidate.name)
+            candidate.category != Category::Probe
+                && resource.covers(&candidate.kind, &candidate.name)
         });
         if declarations.is_empty() {
             return None;
@@ -272,7 +273,7 @@ pub(crate) fn end_play(run: &Run, inspector: &Inspector, play: &Arc<PlayInstance
 
 /// Shows the tasks and handlers that the hosts of a batch have not reached, and completes the play.
 pub(crate) async fn end_batch(run: &Arc<Run>, batch: &Arc<Batch>, steps: &[Arc<Step>]) {
-    let Some(inspector) = run.more_settings.inspector.as_deref() else { return };
+    let Some(inspector) = run.more_settings.offline.inspector.as_deref() else { return };
     let handlers: Vec<Arc<Step>> = lock(&batch.handlers).steps().cloned().collect();
     for host in &batch.instance.batch {
         inspector.add_secret_names(read(&run.fleet.memory(host).no_log_variables).clone());
@@ -309,7 +310,7 @@ pub(crate) fn record_assignments(
     (host, registered): (&str, &[(String, Value)]),
     (owner, outcome): (&str, &TaskOutcome),
 ) {
-    let Some(inspector) = ctx.run.more_settings.inspector.as_deref() else { return };
+    let Some(inspector) = ctx.run.more_settings.offline.inspector.as_deref() else { return };
     let record = |host: &str, name: &str, kind: AssignmentKind, value: Value| {
         let (place, binding) = (ctx.task.place.clone(), Binding::Value(value));
         inspector.history.record(host, name, Assignment { kind, place, binding });
@@ -333,7 +334,7 @@ pub(crate) fn record_assignments(
 /// Notes a failure that would stop the host in an apply. `message` holds no secret.
 pub(super) fn note_failure(ctx: &TaskContext<'_>, message: &str) {
     if let Some(inspector) =
-        ctx.run.more_settings.inspector.as_deref().filter(|one| one.covers(ctx.host))
+        ctx.run.more_settings.offline.inspector.as_deref().filter(|one| one.covers(ctx.host))
     {
         let (name, place) = (&ctx.name.name, &ctx.name.place);
         inspector.notes.add(format!("an apply would stop at `{name}` ({place}): {message}"));

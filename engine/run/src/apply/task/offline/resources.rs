@@ -6,7 +6,7 @@ use super::{content, public_message};
 use crate::apply::action::recording::reports_facts;
 use crate::apply::context::TaskContext;
 use crate::apply::module::target::delegate;
-use crate::declarations::{BECOME_USER, Declaration, Nature, join_causes};
+use crate::declarations::{BECOME_USER, Category, Declaration, join_causes};
 use crate::vars::HostScope;
 use contract::module::Foresight;
 use language::diagnostic::Diagnostic;
@@ -163,17 +163,18 @@ impl Declarer<'_> {
     /// Declarations with the same `family` and name concern the same resource.
     fn push(
         &mut self,
-        (nature, action): (Nature, Action),
+        (category, action): (Category, Action),
         (family, kind): (&str, &str),
         name: &Setting,
         extra_settings: &[Setting],
     ) {
-        let mut declaration = Declaration::new(nature, kind, name.text().to_string());
+        let mut declaration = Declaration::new(category, kind, name.text().to_string());
         declaration.action = action;
         let identity = name.digest(&mut declaration);
         if name.value.first_unknown().is_some() {
             let causes = join_causes(declaration.causes.iter());
-            declaration.doubt = Some(format!("acts on something that depends on {causes}"));
+            declaration.unknown_reason =
+                Some(format!("acts on something that depends on {causes}"));
         }
         let target = delegate(self.ctx, self.scope).unwrap_or_else(|error| Some(error.summary));
         let target = target.filter(|target| target != self.ctx.host);
@@ -182,7 +183,7 @@ impl Declarer<'_> {
         declaration.delegate =
             target.map(|target| public_message(self.ctx, &self.scope.with_no_log(false), &target));
         if kind == "unit" && declaration.delegate.is_none() {
-            let collector = self.ctx.run.more_settings.offline.as_deref();
+            let collector = self.ctx.run.more_settings.offline.collector.as_deref();
             declaration.real_name = collector
                 .and_then(|collector| collector.aliased_unit(self.ctx.host, &declaration.name));
         }
@@ -213,15 +214,15 @@ impl Declarer<'_> {
 
     fn declare_probe(&mut self) {
         // An error in the arguments fails the host, even if the task only reads.
-        let nature = if self.error.is_some() { Nature::Failure } else { Nature::Probe };
+        let category = if self.error.is_some() { Category::Failure } else { Category::Probe };
         let is_used = self.ctx.task.register.is_some() || reports_facts(self.module);
-        if is_used || nature == Nature::Failure {
+        if is_used || category == Category::Failure {
             let mut name = self.take_name(&NAME_ARGUMENTS);
             if let Some(items) = name.value.redacted().as_list() {
                 let items: Vec<String> = items.iter().map(Value::to_string).collect();
                 name.shown = Some(items.join(", ").into());
             }
-            self.push((nature, Action::Update), (self.module, self.module), &name, &[]);
+            self.push((category, Action::Update), (self.module, self.module), &name, &[]);
         }
     }
 
@@ -237,9 +238,9 @@ impl Declarer<'_> {
             line.hide();
         }
         if is_recorded {
-            self.push((Nature::Probe, Action::Run), ("result", "result of"), &line, &[]);
+            self.push((Category::Probe, Action::Run), ("result", "result of"), &line, &[]);
         }
-        self.push((Nature::Command, Action::Run), (self.module, "command"), &line, &[]);
+        self.push((Category::Command, Action::Run), (self.module, "command"), &line, &[]);
     }
 
     /// Adds the content of the script that a command line starts with, and removes its directory.
@@ -271,7 +272,12 @@ impl Declarer<'_> {
             // How often the lists are updated is not a property of any package.
             let arguments = std::mem::take(&mut self.settings);
             let name = Setting::new("name", "".into());
-            self.push((Nature::State, Action::Update), (PACKAGE_LISTS, PACKAGE_LISTS), &name, &[]);
+            self.push(
+                (Category::State, Action::Update),
+                (PACKAGE_LISTS, PACKAGE_LISTS),
+                &name,
+                &[],
+            );
             self.settings = arguments;
         }
         let Some(names) = self.take(&["name"]) else {
@@ -294,7 +300,7 @@ impl Declarer<'_> {
                 ),
                 None => (name.clone(), None),
             };
-            self.push((Nature::State, action), ("package", "package"), &name, version.as_slice());
+            self.push((Category::State, action), ("package", "package"), &name, version.as_slice());
         }
     }
 
@@ -310,8 +316,8 @@ impl Declarer<'_> {
         }
         // Two restarts are not the same as one.
         let is_event = matches!(self.text("state"), Some("restarted" | "reloaded"));
-        let nature = if is_event { Nature::Rule } else { Nature::State };
-        self.push((nature, Action::Update), ("unit", "unit"), &name, &[]);
+        let category = if is_event { Category::Rule } else { Category::State };
+        self.push((category, Action::Update), ("unit", "unit"), &name, &[]);
     }
 
     fn declare_path(&mut self) {
@@ -327,13 +333,13 @@ impl Declarer<'_> {
         if self.module != "file" {
             self.attach_project_files();
         }
-        self.push((Nature::State, action), (PATH_FAMILY, kind), &path, &[]);
+        self.push((Category::State, action), (PATH_FAMILY, kind), &path, &[]);
     }
 
     fn declare_edit(&mut self) {
         match self.take(&PATH_ARGUMENTS) {
             Some(path) => {
-                self.push((Nature::Rule, Action::Update), (PATH_FAMILY, "file"), &path, &[])
+                self.push((Category::Rule, Action::Update), (PATH_FAMILY, "file"), &path, &[])
             }
             None => self.declare_by_name(),
         }
@@ -343,14 +349,14 @@ impl Declarer<'_> {
     fn declare_by_name(&mut self) {
         self.attach_project_files();
         let names = self.take_name(&NAME_ARGUMENTS);
-        let nature =
-            if matches!(self.module, "user" | "group") { Nature::State } else { Nature::Rule };
+        let category =
+            if matches!(self.module, "user" | "group") { Category::State } else { Category::Rule };
         let is_event = traits(self.module).only_runs || self.module == "reboot";
         let action = if is_event { Action::Run } else { self.creation_or_removal() };
         let definition = modules::registry::find(self.module);
         let kind = definition.map_or(self.module, |definition| definition.name);
         for name in split_names(names) {
-            self.push((nature, action), (kind, kind), &name, &[]);
+            self.push((category, action), (kind, kind), &name, &[]);
         }
     }
 
@@ -367,7 +373,7 @@ impl Declarer<'_> {
 
     /// Declares the files of `copy`, or with its rendered content that of `template`.
     fn declare_copy(&mut self, template: Option<Setting>) {
-        const FILE: (Nature, Action) = (Nature::State, Action::Create);
+        const FILE: (Category, Action) = (Category::State, Action::Create);
         let destination = self.take_name(&PATH_ARGUMENTS);
         let is_remote = self.text("remote_src") == Some("true");
         let Some(source) = (if is_remote { None } else { self.take(&["src"]) }) else {
