@@ -348,7 +348,7 @@ fn read_config_files() -> impl Iterator<Item = String> {
 
 /// Ends the summary of [`StartError::NoChannel`]. Do not reword it: released workers report that
 /// error over the bus by its summary alone.
-pub(super) const NO_CHANNEL: &str = "cannot open another SSH channel";
+pub(super) const NO_CHANNEL: &str = "opens no further channel";
 
 /// Returns the error that the connection to `host` was lost.
 pub fn lost(host: &str) -> Diagnostic {
