@@ -103,6 +103,12 @@ pub(crate) struct Rules {
     pub(crate) data_hides_variables: bool,
     /// Hosts to which only `compose` applies.
     pub(crate) compose_only: HashSet<String>,
+    /// If true, `compose` is not applied.
+    pub(crate) skip_compose: bool,
+    /// The name of another option that works like `groups`.
+    pub(crate) extra_groups_option: Option<&'static str>,
+    /// If true, a failing condition in `extra_groups_option` is an error.
+    pub(crate) strict_extra_groups: bool,
 }
 
 /// Applies `compose`, `groups` and `keyed_groups` to these hosts only, such as those that another
@@ -216,6 +222,9 @@ impl Constructor<'_> {
         builder: &InventoryBuilder,
     ) -> Result<Vec<(String, String, Value)>> {
         let mut out = Vec::new();
+        if self.rules.skip_compose {
+            return Ok(out);
+        }
         let expressions = self.options.entries("compose")?;
         for (host, scope) in self.scopes(hosts, builder) {
             for (name, expression) in expressions {
@@ -236,18 +245,26 @@ impl Constructor<'_> {
         builder: &InventoryBuilder,
     ) -> Result<Vec<GroupAssignment>> {
         let mut out = Vec::new();
-        let conditions = self.options.entries("groups")?;
+        let mut conditions = Vec::new();
+        if let Some(option) = self.rules.extra_groups_option {
+            for (name, condition) in self.options.entries(option)? {
+                conditions.push((name, condition, self.rules.strict_extra_groups));
+            }
+        }
+        for (name, condition) in self.options.entries("groups")? {
+            conditions.push((name, condition, self.strict));
+        }
         let keyed = self.options.items("keyed_groups")?;
         for (host, scope) in self.scopes(hosts, builder) {
             if self.rules.compose_only.contains(&host) {
                 continue;
             }
-            for (name, condition) in conditions {
+            for &(name, condition, strict) in &conditions {
                 match self.options.templates.condition(condition, &scope) {
                     Ok(Condition::True) => {
                         out.push((host.clone(), self.group_name(&name.raw().to_string()), None))
                     }
-                    Err(error) if self.strict => return Err(error),
+                    Err(error) if strict => return Err(error),
                     _ => {}
                 }
             }

@@ -5,7 +5,7 @@
 //! for the options, <https://learn.microsoft.com/en-us/rest/api/compute/virtual-machines/list-all>
 //! and related pages for the API.
 
-use crate::formats::constructed::sanitize_group_name;
+use crate::formats::constructed::Rules;
 use crate::options::{FixedScope, Options};
 use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, Selectors, Unsupported, at};
 use language::diagnostic::Result;
@@ -373,7 +373,10 @@ fn variables(machine: &Value, name: &str) -> Map {
                 ("sku", "sku"),
                 ("version", "version"),
             ],
-            None => &[("id", "id")],
+            None if text("properties.storageProfile.imageReference.id").is_some() => {
+                &[("id", "id")]
+            }
+            None => &[],
         };
     let empty = || Value::from(Map::default());
     let mut vars: Map = [
@@ -505,9 +508,8 @@ impl Expressions<'_> {
 }
 
 /// Turns the fetched machines that pass the host filters into inventory hosts, with
-/// `hostvar_expressions` and `conditional_groups` applied.
+/// `hostvar_expressions` applied.
 fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
-    let allow_dashes = options.flag("use_contrib_script_compatible_sanitization", false)?;
     let plain = options.flag("plain_host_names", false)?;
     let expressions =
         Expressions { options, strict: options.flag("fail_on_template_errors", true)? };
@@ -532,13 +534,16 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
             let value = expressions.value(expression, &vars)?;
             vars.extend(value.map(|value| (variable.raw(), value)));
         }
-        let mut groups = Vec::new();
-        for (group, condition) in options.entries("conditional_groups")? {
-            if expressions.default_on_template_error(options.condition_holds(condition, &vars))? {
-                groups.push(sanitize_group_name(&group.raw().to_string(), allow_dashes));
-            }
-        }
-        found.push(FoundHost { names: vec![name], vars, groups, ..FoundHost::default() });
+        found.push(FoundHost { names: vec![name], vars, ..FoundHost::default() });
     }
-    Ok(DiscoveredInventory { hosts: found, ..DiscoveredInventory::default() })
+    let rules = Rules {
+        skip_compose: options.node("hostvar_expressions").is_some(),
+        extra_groups_option: Some("conditional_groups"),
+        strict_extra_groups: expressions.strict,
+        ..Rules::default()
+    };
+    if rules.skip_compose && !options.entries("compose")?.is_empty() {
+        options.warn("`compose` is ignored because `hostvar_expressions` is set".to_owned());
+    }
+    Ok(DiscoveredInventory { hosts: found, rules, ..DiscoveredInventory::default() })
 }

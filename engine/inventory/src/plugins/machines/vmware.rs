@@ -145,6 +145,9 @@ impl PluginProfile {
         if paths.iter().any(|path| path == "all") {
             return Ok(Vec::new());
         }
+        if paths.is_empty() {
+            paths.push("name".to_owned());
+        }
         for path in self.required_properties {
             paths.push((*path).to_owned());
         }
@@ -219,7 +222,7 @@ fn flatten_into(source: &Map, prefix: &str, separator: &str, output: &mut Map) {
     for (name, value) in source {
         let name = format!("{prefix}{name}");
         match value {
-            Value::Map(inner) => {
+            Value::Map(inner) if !inner.is_empty() => {
                 flatten_into(inner, &format!("{name}{separator}"), separator, output)
             }
             value => drop(output.insert(Value::from(name), value.clone())),
@@ -265,17 +268,19 @@ fn facts(object: &Value, profile: &PluginProfile) -> Map {
     facts
 }
 
-/// Returns the address of the selected management interface.
+/// Returns the address of the last interface that is enabled for management.
 fn management_address(interfaces: &Value) -> Value {
     let interfaces = interfaces.as_list().unwrap_or_default();
     let management = interfaces
         .iter()
         .find(|entry| entry.get("nicType").and_then(Value::as_str) == Some("management"));
-    let selected_vnic =
-        management.and_then(|entry| entry.get("selectedVnic")?.as_list()?.first().cloned());
+    let selected_keys =
+        management.and_then(|entry| entry.get("selectedVnic")?.as_list()).unwrap_or_default();
     let candidates =
         management.and_then(|entry| entry.get("candidateVnic")?.as_list()).unwrap_or_default();
-    let interface = candidates.iter().find(|entry| entry.get("key").cloned() == selected_vnic);
+    let interface = candidates
+        .iter()
+        .rfind(|entry| entry.get("key").is_some_and(|key| selected_keys.contains(key)));
     interface
         .and_then(|interface| at(interface, "spec.ip.ipAddress"))
         .unwrap_or_else(|| Value::str(""))
@@ -346,6 +351,14 @@ fn variables(facts: &Map, options: &Options<'_>, profile: &PluginProfile) -> Res
             if profile.is_legacy && sanitized { "_" } else { "." },
             &mut variables,
         );
+    }
+    if profile.is_legacy && sanitized {
+        variables = variables
+            .into_iter()
+            .map(|(name, value)| {
+                (Value::from(sanitize_group_name(&name.to_string(), false)), value)
+            })
+            .collect();
     }
     if !profile.is_legacy && options.flag("rename_reserved_variables", false)? {
         for name in ["name", "tags"] {
@@ -422,7 +435,11 @@ fn hosts(
         if is_disconnected(&facts, profile) || is_excluded(&facts, options, profile)? {
             continue;
         }
-        let Some(name) = host_name(&facts, options, profile)? else { continue };
+        let Some(name) = host_name(&facts, options, profile)? else {
+            let id = object.get("moid").map(ToString::to_string).unwrap_or_default();
+            options.warn(format!("`{id}` is skipped: every entry in `hostnames` is empty for it"));
+            continue;
+        };
         if !names.insert(name.clone()) {
             let error = Diagnostic::input(format!(
                 "several vSphere objects are called `{name}`: only the first one is a host"

@@ -10,6 +10,19 @@ use std::collections::{HashMap, HashSet};
 
 /// The property for an object's container.
 const PARENT: &str = "parent";
+/// The property that a virtual machine in a vApp has instead of `parent`.
+const PARENT_VAPP: &str = "parentVApp";
+/// The property for a vApp's folder. A vApp's `parent` is its resource pool.
+const PARENT_FOLDER: &str = "parentFolder";
+
+/// Returns the ID of the object that precedes this one in its inventory path.
+fn container_id(object: &vsphere::Found) -> &str {
+    [PARENT_FOLDER, PARENT, PARENT_VAPP]
+        .into_iter()
+        .map(|path| identifier(object, path))
+        .find(|id| !id.is_empty())
+        .unwrap_or_default()
+}
 
 /// Returns the ID of the object that a property refers to. The property may be nested in one that
 /// was fetched as a whole.
@@ -107,8 +120,13 @@ fn fetch_objects(
         containers.push(session.root()?);
     }
     let mut requested_properties = paths.to_vec();
-    let shows_parent = paths.is_empty() || paths.iter().any(|path| path == PARENT);
-    requested_properties.extend((extras.paths && !shows_parent).then(|| PARENT.to_owned()));
+    // These are fetched only to compute the inventory path, and do not become variables.
+    let mut hidden_properties =
+        if profile.is_host() { vec![PARENT] } else { vec![PARENT, PARENT_VAPP] };
+    hidden_properties.retain(|name| !paths.is_empty() && !paths.iter().any(|path| path == name));
+    if extras.paths {
+        requested_properties.extend(hidden_properties.iter().copied().map(str::to_owned));
+    }
     let (mut found, mut seen) = (Vec::new(), HashSet::new());
     for container in &containers {
         found.extend(
@@ -145,8 +163,10 @@ fn fetch_objects(
     let mut records: Vec<Map> = found
         .iter()
         .map(|entry| {
-            let properties =
-                entry.properties.iter().filter(|(path, _)| shows_parent || *path != PARENT);
+            let properties = entry
+                .properties
+                .iter()
+                .filter(|(path, _)| !hidden_properties.contains(&path.as_str()));
             let properties = properties.map(|(path, value)| (path.clone(), value.clone()));
             Map::from_iter([
                 (Value::str("moid"), Value::str(&entry.object.id)),
@@ -155,11 +175,13 @@ fn fetch_objects(
         })
         .collect();
     if extras.paths || extras.compute {
-        let tree = Tree::of(&session, extras, profile)?;
+        let mut tree = Tree::of(&session, extras, profile)?;
+        if found.iter().any(|entry| !identifier(entry, PARENT_VAPP).is_empty()) {
+            tree.fetch(&session, "VirtualApp", &["name", PARENT, PARENT_FOLDER])?;
+        }
         for (record, entry) in records.iter_mut().zip(&found) {
             if extras.paths {
-                record
-                    .insert(Value::str("path"), Value::from(tree.path(identifier(entry, PARENT))));
+                record.insert(Value::str("path"), Value::from(tree.path(container_id(entry))));
             }
             if extras.compute {
                 let host = identifier(entry, RUNTIME_HOST_PROPERTY);
@@ -197,24 +219,34 @@ impl Tree {
         extras: &Extras,
         profile: &PluginProfile,
     ) -> services::Result<Tree> {
-        let root = session.root()?;
         let kinds: &[&str] = match (extras.compute, profile.is_host()) {
             (true, _) => &["Folder", "Datacenter", "ComputeResource", "HostSystem"],
             (_, true) => &["Folder", "Datacenter", "ComputeResource"],
             _ => &["Folder", "Datacenter"],
         };
-        let paths = ["name".to_owned(), "parent".to_owned()];
         let mut tree = Tree { nodes: HashMap::new() };
         for kind in kinds {
-            for entry in session.below(&root, kind, &paths)? {
-                let name = entry.properties.get("name").and_then(Value::as_str).unwrap_or_default();
-                tree.nodes.insert(
-                    entry.object.id.clone(),
-                    (name.to_owned(), identifier(&entry, PARENT).to_owned()),
-                );
-            }
+            tree.fetch(session, kind, &["name", PARENT])?;
         }
         Ok(tree)
+    }
+
+    /// Adds all objects of one type.
+    fn fetch(
+        &mut self,
+        session: &Session<'_>,
+        kind: &str,
+        properties: &[&str],
+    ) -> services::Result<()> {
+        let paths: Vec<String> = properties.iter().copied().map(str::to_owned).collect();
+        for entry in session.below(&session.root()?, kind, &paths)? {
+            let name = entry.properties.get("name").and_then(Value::as_str).unwrap_or_default();
+            self.nodes.insert(
+                entry.object.id.clone(),
+                (name.to_owned(), container_id(&entry).to_owned()),
+            );
+        }
+        Ok(())
     }
 
     fn parent(&self, id: &str) -> Option<&str> {
