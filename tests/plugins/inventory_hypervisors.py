@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 from common import SHARED_OPTIONS, cached, constructed
-from spec import OTHER_URL, UNTRUSTED_URL, URL, Plugin, Request, Response, Sample
+from spec import HOME, OTHER_URL, UNTRUSTED_URL, URL, Plugin, Request, Response, Sample
 
 PROXMOX_DATA: dict[str, Any] = {
     "/nodes": [{"node": "pve", "type": "node", "status": "online"}],
@@ -92,6 +93,54 @@ LIBVIRT = Plugin(
         "uri": Sample("test:///other", shows=['"ansible_libvirt_uri": "test:///other"']),
     },
     scenarios={"guests are reached over SSH": Sample(shows=['"addr": "192.0.2.1"'], hides=["ansible_connection"])},
+)
+
+#: The test driver reports the clock as CPU time, which would make all runs differ.
+REAL_VIRSH = """#!/bin/bash
+set -o pipefail
+/usr/bin/virsh "$@" | sed '/^CPU time:/d'
+"""
+UUIDS = {name: f"abcdef00-0000-4000-8000-00000000000{index}" for index, name in enumerate(["web", "db", "paused"])}
+
+
+def driver_state(**states: int) -> str:
+    """Returns a file for libvirt's test driver, with domains in these `virDomainState` states."""
+    domains = [
+        f"""<domain type="test" xmlns:test="http://libvirt.org/schemas/domain/test/1.0">
+          <name>{name}</name><uuid>{UUIDS[name]}</uuid><memory>8192</memory><vcpu>2</vcpu><os><type>hvm</type></os>
+          <devices><interface type="ethernet"><mac address="52:54:00:00:00:0{state}"/></interface></devices>
+          <test:runstate>{state}</test:runstate>
+        </domain>"""
+        for name, state in states.items()
+    ]
+    return f"<node>{''.join(domains)}</node>"
+
+
+def comparable_domains(inventory: Any) -> Any:
+    for variables in inventory["_meta"]["hostvars"].values():
+        # The original sets the URI only for QEMU and LXC.
+        variables.pop("ansible_libvirt_uri", None)
+        del variables["info"]["cpuTime_ns"]
+        for name in ("guest_info", "interface_addresses"):
+            variables[name].pop("error", None)
+    return inventory
+
+
+LIBVIRT.for_comparison = replace(
+    LIBVIRT,
+    options={"uri": f"test://{HOME}/node.xml"},
+    files={"node.xml": driver_state(web=1, db=5, paused=3), "bin/virsh": REAL_VIRSH},
+    libraries=["libvirt-python"],
+    debian_packages=["gcc", "libvirt-clients", "libvirt-dev", "pkg-config"],
+    comparable=comparable_domains,
+    samples={
+        **LIBVIRT.samples,
+        "alternate_id_groups": Sample(False, hides=[f'"{UUIDS["web"]}"']),
+        "filter": (Sample("^w", hosts=["web"]), Sample("1$", options={"inventory_hostname": "uuid"}, hosts=[UUIDS["db"]])),
+        "inventory_hostname": Sample("uuid", hosts=list(UUIDS.values())),
+        "uri": Sample("test:///default", hosts=["test"]),
+    },
+    scenarios={},
 )
 
 PLUGINS = [PROXMOX, LIBVIRT]

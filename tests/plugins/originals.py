@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import hashlib
 import json
 import os
 import subprocess
 import tempfile
 import zipfile
 from pathlib import Path
-from typing import Any
+from typing import Any, Sequence
 
 from spec import Plugin
 
@@ -31,6 +32,26 @@ def collections(ansible: Path, cache: Path, plugins: list[Plugin]) -> Path:
             (directory / prefix).parent.mkdir(parents=True, exist_ok=True)
             Path(unpacked, prefix).rename(directory / prefix)
     return directory
+
+
+def install_debian_packages(names: Sequence[str]) -> None:
+    if names and subprocess.run(["dpkg", "--status", *names], capture_output=True, check=False).returncode != 0:
+        subprocess.run(["apt-get", "install", "-qy", "--no-install-recommends", *names], check=True)
+
+
+def libraries(ansible: Path, directory: Path, plugin: Plugin) -> Path:
+    """Installs the original's libraries once, at the versions that its collection requires. Returns a directory for `PYTHONPATH`."""
+    install_debian_packages(plugin.debian_packages)
+    key = " ".join([str((ansible / "python").resolve()), *plugin.libraries])
+    target = directory / f"libraries-{hashlib.sha256(key.encode()).hexdigest()[:8]}"
+    if plugin.libraries and not target.exists():
+        requirements = directory.joinpath("ansible_collections", *plugin.name.split(".")[:2], "requirements.txt")
+        constraints = ["--constraint", str(requirements)] if requirements.exists() else []
+        with tempfile.TemporaryDirectory(dir=directory) as temporary:
+            staged = Path(temporary, "libraries")
+            subprocess.run([ansible / "pip", "install", "-q", "--no-compile", "--target", staged, *constraints, *plugin.libraries], check=True)
+            staged.rename(target)
+    return target
 
 
 def option_lists(ansible: Path, directory: Path, plugins: list[Plugin]) -> dict[str, Any]:

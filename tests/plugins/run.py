@@ -175,15 +175,22 @@ def main() -> int:
         parser.error("no plugin matches" if arguments.engine else "`engine` is not on PATH")
     cache = Path(os.environ.get("ENGINE_TEST_CACHE", "/var/cache/engine-tests"))
     collections = originals.collections(arguments.ansible, cache, plugins)
+    libraries: dict[str, Path] = {}
+    if arguments.compare:
+        plugins = [plugin.for_comparison or plugin for plugin in plugins]
+        libraries = {plugin.name: originals.libraries(arguments.ansible, collections, plugin) for plugin in plugins}
     if not arguments.isolated:
         os.execvp("unshare", ["unshare", "--map-root-user", "--net", "--mount", sys.executable, "-B", *sys.argv, "--isolated"])
     mock = isolate(plugins, arguments.engine.resolve())
     documented = originals.option_lists(arguments.ansible, collections, plugins)
     engine = Runner(Path("/run/engine"), mock, {})
     original_env = {"ANSIBLE_COLLECTIONS_PATH": str(collections), "REQUESTS_CA_BUNDLE": str(CERTIFICATES / "trusted-ca.pem")}
-    original = Runner(arguments.ansible.absolute(), mock, original_env) if arguments.compare else None
+    original_env["ANSIBLE_DEPRECATION_WARNINGS"] = "false"
     failures = 0
     for plugin in plugins:
+        original = None
+        if arguments.compare:
+            original = Runner(arguments.ansible.absolute(), mock, {**original_env, "PYTHONPATH": str(libraries[plugin.name])})
         options = documented[f"{plugin.kind} {plugin.name}"]
         problems = list(Checker(plugin, engine, original, arguments.verbose).problems(options, arguments.only))
         print(f"{plugin.kind} {plugin.name}: {len(options)} options, {len(problems)} problems", flush=True)

@@ -105,5 +105,10 @@ class Plugin:
     documented: dict[str, Any] | None = None
     #: Regular expressions for text that varies between identical runs, such as signatures.
     volatile: Sequence[str] = ()
+    #: The PyPI and Debian packages that `--compare` installs for the original.
+    libraries: Sequence[str] = ()
+    debian_packages: Sequence[str] = ()
+    #: The description that `--compare` uses instead, if the original cannot use this one's stand-in programs.
+    for_comparison: Plugin | None = None
     #: Removes documented differences from a result before `--compare` compares it.
     comparable: Callable[[Any], Any] = lambda result: result
