@@ -40,3 +40,18 @@ fn missing_files_and_settings_outside_a_section_are_reported() {
         assert!(output.contains(warning), "{output}");
     }
 }
+
+#[test]
+fn paths_in_the_environment_are_relative_to_the_current_directory() {
+    let project = Project::new(&[
+        ("shared/ansible.cfg", "[defaults]\ninventory = hosts\n"),
+        ("shared/hosts", "production-1\n"),
+        ("hosts", "staging-1\n"),
+    ]);
+    for (inventory, host) in [("", "production-1"), ("hosts", "staging-1")] {
+        let variables =
+            [("ANSIBLE_CONFIG", "shared/ansible.cfg"), ("ANSIBLE_INVENTORY", inventory)];
+        let output = project.run_with(0, "inventory --graph", &variables);
+        assert!(output.contains(host), "{output}");
+    }
+}

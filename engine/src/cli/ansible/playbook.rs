@@ -346,8 +346,7 @@ fn open_console(config: &Config) -> Console {
     let Some(path) = config.text("ANSIBLE_LOG_PATH", "defaults", "log_path") else {
         return Console::default();
     };
-    let path =
-        if std::env::var("ANSIBLE_LOG_PATH").is_ok() { path.into() } else { config.path(&path) };
+    let path = config.setting_path("ANSIBLE_LOG_PATH", &path);
     Console::logging(&path).unwrap_or_else(|error| {
         eprint(&format!("[WARNING]: log file at '{}' is not writeable and we cannot create it, aborting: {error}\n", path.display()));
         Console::default()

@@ -270,6 +270,13 @@ impl Config {
         texts.chain(use_extra_vars.map(|flag| ("use_extra_vars".to_owned(), flag.into()))).collect()
     }
 
+    /// Resolves a path in a setting. If the setting comes from the environment variable `variable`,
+    /// a relative path stays relative to the current directory.
+    pub(crate) fn setting_path(&self, variable: &str, text: &str) -> PathBuf {
+        let is_from_environment = std::env::var(variable).is_ok_and(|value| !value.is_empty());
+        if is_from_environment && !text.starts_with("~/") { text.into() } else { self.path(text) }
+    }
+
     /// Resolves a path from the configuration: `~/` is expanded, and a relative path is resolved
     /// against the configuration file's directory.
     pub(crate) fn path(&self, text: &str) -> PathBuf {

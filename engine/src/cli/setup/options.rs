@@ -58,13 +58,11 @@ impl VaultOptions {
             list.split(',').map(str::trim).filter(|w| !w.is_empty()).map(Wanted::parse).collect();
         sources.extend(self.ids.iter().map(|w| Wanted::parse(w)));
         sources.extend(self.password_files.iter().map(Wanted::unnamed));
-        let from_environment =
-            std::env::var("ANSIBLE_VAULT_PASSWORD_FILE").is_ok_and(|v| !v.is_empty());
         if let Some(file) =
             config.text("ANSIBLE_VAULT_PASSWORD_FILE", "defaults", "vault_password_file")
         {
             let file =
-                if from_environment { file } else { config.path(&file).display().to_string() };
+                config.setting_path("ANSIBLE_VAULT_PASSWORD_FILE", &file).display().to_string();
             sources.push(Wanted::unnamed(file));
         }
         if self.ask

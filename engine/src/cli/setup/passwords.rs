@@ -75,9 +75,11 @@ impl Passwords {
             has_flag || config.flag(variable, section, key) == Some(true)
         };
         let file = |cli_path: &Option<PathBuf>, variable: &str, key: &str| {
-            cli_path
-                .clone()
-                .or_else(|| config.text(variable, "defaults", key).map(|path| config.path(&path)))
+            cli_path.clone().or_else(|| {
+                config
+                    .text(variable, "defaults", key)
+                    .map(|path| config.setting_path(variable, &path))
+            })
         };
         let login = match file(
             &options.connection_password_file,

@@ -649,7 +649,7 @@ pub(crate) fn inventory_sources(options: &InventoryOptions, config: &Config) -> 
     text.split(',')
         .map(str::trim)
         .filter(|p| !p.is_empty())
-        .map(|p| config.path(p).display().to_string())
+        .map(|p| config.setting_path("ANSIBLE_INVENTORY", p).display().to_string())
         .collect()
 }
 
