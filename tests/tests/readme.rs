@@ -71,7 +71,7 @@ fn first_plan_matches_two_real_hosts() {
     let lasting = |line: &str| line.split(" nginx 1.").next().map(str::to_owned);
     assert_eq!(
         run.out.lines().map(lasting).collect::<Vec<_>>(),
-        shown.iter().map(|line| without_timestamps(line)).collect::<Vec<_>>(),
+        shown.iter().map(|line| lasting(line)).collect::<Vec<_>>(),
         "{}",
         run.out
     );

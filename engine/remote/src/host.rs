@@ -275,8 +275,8 @@ impl Host {
         self.agent(shared, self.become_user(user)).await?.roll_back_access(run).await
     }
 
-    /// Marks a failed step's result as final on the user's agent, if it is running, so that a
-    /// resumed run does not repeat the step.
+    /// Marks the failure of a step (one module call) as final on the user's agent, if it is
+    /// running, so that a resumed run does not repeat the call.
     pub(crate) async fn mark_failure_final(
         &self,
         user: Option<&Become>,

@@ -112,7 +112,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(outcome);
     }
     let qualified_name = format!("{}.{}", args.database, args.name);
-    let existing = match host.remembered(KIND, &qualified_name) {
+    let existing = match host.planned_state(KIND, &qualified_name) {
         Some(Value::Null) => None,
         Some(planned) => Some(User {
             roles: planned.as_list().unwrap_or_default().iter().map(ToString::to_string).collect(),

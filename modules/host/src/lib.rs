@@ -281,12 +281,12 @@ impl Host {
 
     /// Marks the current module run as a drift check replayed from the ledger, in which content
     /// named by hash is not available.
-    pub fn remember(&mut self) {
+    pub fn mark_as_drift_check(&mut self) {
         self.task.is_replayed = true;
     }
 
     /// Returns true if the current module run is a drift check replayed from the ledger.
-    pub fn is_remembering(&self) -> bool {
+    pub fn is_drift_check(&self) -> bool {
         self.task.is_replayed
     }
 

@@ -333,7 +333,7 @@ fn execute_request(
         host.is_uncounted = true;
     }
     if remembered {
-        host.remember();
+        host.mark_as_drift_check();
     }
     if fresh {
         host.enter_check_mode();

@@ -167,7 +167,7 @@ fn plan(args: &Args, mut project: Project, host: &mut Host) -> Result<Outcome, M
     let model = project.resolve(args, host)?;
     let name = model["name"].as_str().unwrap_or_default();
     // The dry run sees the containers as they are now.
-    if host.remembered(PROJECT_KIND, name).is_some() {
+    if host.planned_state(PROJECT_KIND, name).is_some() {
         return Err(unknown(name, "an earlier task changes this Compose project", host));
     }
     let compose = Compose::new(args, &project);
@@ -237,7 +237,7 @@ fn may_get_new_images(args: &Args, model: &Json, host: &mut Host) -> bool {
     let may_recreate =
         matches!(args.state, State::Present | State::Stopped) && args.recreate != Recreate::Never;
     // A newer image in the registry is not drift.
-    if !may_recreate || host.is_remembering() {
+    if !may_recreate || host.is_drift_check() {
         return false;
     }
     let mut services = model["services"].as_object().into_iter().flat_map(|all| all.values());

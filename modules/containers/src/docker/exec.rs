@@ -80,7 +80,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .map(|word| host::processes::command::quoted(word))
         .collect::<Vec<_>>()
         .join(" ");
-    host.unpredicted(Change::new(
+    host.record_unpredictable(Change::new(
         Action::Run,
         "command",
         format!("{line} in the container {}", args.container),

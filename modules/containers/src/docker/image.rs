@@ -183,7 +183,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     // Inspect the image again: it may be new, or have gained a tag or digest.
     if (image.is_none() || args.repository.is_some() || args.push)
-        && host.is_settled("image", &name)
+        && host.is_unchanged_by_plan("image", &name)
     {
         image = find(&name, &engine, host)?;
     }
@@ -234,7 +234,7 @@ fn build_or_load(
         return Ok(Some(image.clone()).filter(|image| !image.is_null()));
     }
     let before = existing.map(|image| image["Id"].clone()).unwrap_or_default();
-    if !before.is_null() && host.is_settled("image", name) {
+    if !before.is_null() && host.is_unchanged_by_plan("image", name) {
         // A rebuild or reload may produce the same image.
         if host.attempt(work)? {
             let after = find(name, engine, host)?.unwrap_or_default();
@@ -247,7 +247,7 @@ fn build_or_load(
             }
             return Ok(Some(after));
         }
-        host.unpredicted(Change::new(
+        host.record_unpredictable(Change::new(
             Action::Run,
             "command",
             format!("make the image {name} again"),
@@ -258,7 +258,7 @@ fn build_or_load(
     let change =
         Change::new(Action::Create, "image", name).field("id", value(&before), unknown.clone());
     host.perform_change(change, unknown, work)?;
-    Ok(if host.is_settled("image", name) { find(name, engine, host)? } else { None })
+    Ok(if host.is_unchanged_by_plan("image", name) { find(name, engine, host)? } else { None })
 }
 
 /// Loads a tar archive on the host into Docker. Fails if the image `name` does not exist
@@ -527,13 +527,13 @@ fn push(name: &str, engine: &Engine, host: &mut Host) -> Result<(), ModuleError>
     };
     let change = Change::new(Action::Run, "command", format!("push the image {name}"));
     let Some(answer) = host.docker_modify(engine, &call)? else {
-        host.unpredicted(change);
+        host.record_unpredictable(change);
         return Ok(());
     };
     let error_context = format!("Error pushing image {name}");
     let lines = parse_progress_stream(&answer.require(&error_context)?.body, &error_context)?;
     if lines.iter().any(|line| line["status"] == "Pushed") {
-        host.unpredicted(change);
+        host.record_unpredictable(change);
     }
     Ok(())
 }

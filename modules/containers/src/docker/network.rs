@@ -91,7 +91,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let path = format!("/networks/{}", escaped(&args.name));
     host.declare("network", args.name.as_str(), args.state == State::Absent);
-    let existing = match host.remembered("network", &args.name) {
+    let existing = match host.planned_state("network", &args.name) {
         Some(known) => known.to_json(),
         None => host.docker_get(&engine, &path)?.unwrap_or_default(),
     };
@@ -234,7 +234,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             joining.iter().try_for_each(|name| connect(&args.name, name, &json!({}), &engine, host))
         })?;
     }
-    if host.remembered("network", &args.name).is_some() {
+    if host.planned_state("network", &args.name).is_some() {
         return Ok(Outcome::new().with_unknown("network"));
     }
     let network = host.docker_get(&engine, &path)?.unwrap_or_default();
@@ -249,7 +249,7 @@ fn running_containers(network: &Json) -> Vec<(String, String)> {
 
 /// Returns true if the container exists or the plan creates it.
 fn container_exists(name: &str, engine: &Engine, host: &mut Host) -> Result<bool, ModuleError> {
-    match host.remembered("container", name) {
+    match host.planned_state("container", name) {
         Some(known) => Ok(known != Value::Null),
         None => {
             Ok(host.docker_get(engine, &format!("/containers/{}/json", escaped(name)))?.is_some())

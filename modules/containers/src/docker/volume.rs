@@ -43,7 +43,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let name = args.volume_name.as_str();
     let path = format!("/volumes/{}", escaped(name));
-    let existing = match host.remembered("volume", name) {
+    let existing = match host.planned_state("volume", name) {
         Some(known) => known.to_json(),
         None => host.docker_get(&engine, &path)?.unwrap_or_default(),
     };
@@ -131,7 +131,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             },
         )?;
     }
-    if host.remembered("volume", name).is_some() {
+    if host.planned_state("volume", name).is_some() {
         return Ok(Outcome::new().with_unknown("volume"));
     }
     let volume = host.docker_get(&engine, &path)?.unwrap_or_default();

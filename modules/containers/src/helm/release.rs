@@ -144,7 +144,7 @@ fn converge_release(args: &Args, host: &mut Host, helm: &Helm) -> Result<Outcome
         host.run_unrecorded(&[helm.command(["repo", "update"])])?;
     }
     let name = format!("{}/{}", args.release_namespace, args.release_name);
-    let before = match host.remembered(KIND, &name) {
+    let before = match host.planned_state(KIND, &name) {
         Some(planned) => planned,
         None => installed_state(args, host, helm)?,
     };

@@ -63,7 +63,7 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let helm = Helm::new(host, args.binary_path.as_ref())?;
     let name = args.repo_name.as_str();
-    let before = match host.remembered(KIND, name) {
+    let before = match host.planned_state(KIND, name) {
         Some(planned) => planned,
         None => repository_url(host, &helm, name)?,
     };

@@ -320,7 +320,7 @@ fn create_with_generated_name(
     api: &mut Api,
     host: &mut Host,
 ) -> Result<Value, ModuleError> {
-    if host.is_remembering() {
+    if host.is_drift_check() {
         // Every apply creates a new object, so a missing one is not drift.
         return Ok(Value::map::<&str>([]));
     }

@@ -39,7 +39,7 @@ fn read(known: &Value) -> PlannedObject {
 /// Returns an object's live and planned state if earlier tasks of this plan change it, otherwise
 /// `None`.
 pub(super) fn lookup(object: &Object, api: &Api, host: &mut Host) -> Option<PlannedObject> {
-    host.remembered(&overlay_key(&object.kind, api), &object.title()).map(|known| read(&known))
+    host.planned_state(&overlay_key(&object.kind, api), &object.title()).map(|known| read(&known))
 }
 
 /// Stores an object's live and planned states for later tasks of the plan.
@@ -84,7 +84,7 @@ pub(super) fn changes_any(
     if !namespace.is_empty() && namespace_change(&object, api, host) != NamespaceChange::Unchanged {
         return true;
     }
-    if host.remembered(&overlay_key(kind, api), &object.title()).is_some() {
+    if host.planned_state(&overlay_key(kind, api), &object.title()).is_some() {
         return true;
     }
     // Without a namespace or a name, several planned objects may match.

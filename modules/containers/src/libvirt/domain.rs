@@ -121,11 +121,11 @@ fn child(tree: &Tree, id: Id, name: &str) -> Option<Id> {
 /// Returns the machine's current or planned state, such as `running`, `paused` or `shutdown`. Fails
 /// if it is not defined.
 fn state(object_kind: &ObjectKind<'_>, host: &mut Host, name: &str) -> Result<String, ModuleError> {
-    if let Some(planned) = host.remembered(KIND, &format!("{name} state")) {
+    if let Some(planned) = host.planned_state(KIND, &format!("{name} state")) {
         return Ok(planned.to_string());
     }
     object_kind.require(host, name)?;
-    if host.remembered(KIND, &format!("{name} definition")).is_some() {
+    if host.planned_state(KIND, &format!("{name} definition")).is_some() {
         return Ok("shutdown".into());
     }
     let text = object_kind
@@ -390,7 +390,7 @@ fn define(object_kind: &ObjectKind<'_>, host: &mut Host, args: &Args) -> Result<
         object_kind.define(host, &name, Some(xml))?;
         return Ok([(Value::str("created"), Value::from(name))].into_iter().collect());
     }
-    if host.remembered(KIND, &format!("{name} definition")).is_some() {
+    if host.planned_state(KIND, &format!("{name} definition")).is_some() {
         return Ok(Map::default());
     }
     let inactive = |host: &mut Host| {
@@ -422,7 +422,7 @@ fn define(object_kind: &ObjectKind<'_>, host: &mut Host, args: &Args) -> Result<
     ));
     host.set_planned_state(KIND, &format!("{name} definition"), Value::str("defined"));
     host.run_unrecorded(&[command(tree.write(false))])?;
-    if host.is_settled(KIND, &format!("{name} definition")) && inactive(host)? == before {
+    if host.is_unchanged_by_plan(KIND, &format!("{name} definition")) && inactive(host)? == before {
         host.discard_last_change();
         return Ok(Map::default());
     }

@@ -149,7 +149,8 @@ impl ObjectKind<'_> {
     /// this plan defines it.
     pub(crate) fn xml(&self, host: &mut Host, name: &str) -> Result<String, ModuleError> {
         let output = self.query_virsh(host, "dumpxml", &[name])?;
-        if !output.success() && host.remembered(self.kind, &format!("{name} definition")).is_some()
+        if !output.success()
+            && host.planned_state(self.kind, &format!("{name} definition")).is_some()
         {
             return Err(ModuleError::Unknown(format!(
                 "the {} {name}, to be defined first",

@@ -159,7 +159,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !own.executable.contains('/') && !host.has_program(&own.executable) {
         return Err(host.missing_program(&own.executable, "install the package `podman`"));
     }
-    let before = match host.remembered(KIND, &own.name) {
+    let before = match host.planned_state(KIND, &own.name) {
         Some(planned) => planned,
         None => observe(args, host)?,
     };
@@ -309,7 +309,7 @@ fn finish(args: &Args, host: &mut Host, actions: Vec<String>) -> Result<Outcome,
     let own = &args.own;
     let secret = Value::from(own.env.clone()).has_secret();
     let shown = |value: Value| if secret { value.into_secret() } else { value };
-    let (planned, is_changed) = (!host.is_settled(KIND, &own.name), !actions.is_empty());
+    let (planned, is_changed) = (!host.is_unchanged_by_plan(KIND, &own.name), !actions.is_empty());
     let mut outcome = Outcome::new().with("actions", Value::from(actions));
     if !own.generate_systemd.is_empty() {
         let source = unit::Source {
@@ -392,7 +392,7 @@ fn anonymous_volumes(
     current_name: &str,
     host: &mut Host,
 ) -> Result<Vec<String>, ModuleError> {
-    if args.own.delete_volumes || !host.is_settled(KIND, &args.own.name) {
+    if args.own.delete_volumes || !host.is_unchanged_by_plan(KIND, &args.own.name) {
         return Ok(Vec::new());
     }
     let container = inspect(args, current_name, host)?.unwrap_or_default();

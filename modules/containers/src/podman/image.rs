@@ -116,7 +116,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             output if output.code <= 1 => Ok(output.success()),
             output => output.require("Podman cannot check whether the image exists").map(|_| false),
         };
-    let is_present = match host.remembered(KIND, &name) {
+    let is_present = match host.planned_state(KIND, &name) {
         Some(planned) => planned != Value::Null,
         None => exists(&name, host)?,
     };
@@ -125,7 +125,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let known = if is_present {
             Some(name.clone())
         } else {
-            Some(args.name.clone()).filter(|_| host.is_settled(KIND, &name))
+            Some(args.name.clone()).filter(|_| host.is_unchanged_by_plan(KIND, &name))
         };
         let known = match known {
             Some(name) if is_present || exists(&name, host)? => name,
@@ -152,7 +152,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let builds = args.state == State::Build || args.path.is_some() || !args.build.is_empty();
     let containerfile_digest = if builds { containerfile_digest(args, host)? } else { None };
     let other = is_present
-        && host.is_settled(KIND, &name)
+        && host.is_unchanged_by_plan(KIND, &name)
         && containerfile_digest.is_some()
         && label(args, &name, host)?.is_some_and(|old| Some(old) != containerfile_digest);
     if !is_present || other || args.force {
@@ -206,7 +206,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         actions.push(Value::from(format!("Pushed image {name} to {target}")));
     }
     let outcome = Outcome::new().with("actions", Value::list(actions));
-    if !host.is_settled(KIND, &name) {
+    if !host.is_unchanged_by_plan(KIND, &name) {
         return Ok(outcome.with_unknown("image"));
     }
     let output = host

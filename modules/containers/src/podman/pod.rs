@@ -205,7 +205,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !own.executable.contains('/') && !host.has_program(&own.executable) {
         return Err(host.missing_program(&own.executable, "install the package `podman`"));
     }
-    let before = match host.remembered(KIND, name) {
+    let before = match host.planned_state(KIND, name) {
         Some(planned) => planned,
         None => observe(args, host)?,
     };
@@ -348,7 +348,7 @@ fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
 /// task changed the pod.
 fn finish(args: &Args, is_changed: bool, host: &mut Host) -> Result<Outcome, ModuleError> {
     let own = &args.own;
-    let (planned, mut outcome) = (!host.is_settled(KIND, &own.name), Outcome::new());
+    let (planned, mut outcome) = (!host.is_unchanged_by_plan(KIND, &own.name), Outcome::new());
     if !own.generate_systemd.is_empty() {
         let source = unit::Source {
             program: &own.executable,

@@ -69,7 +69,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             args.state.word()
         )));
     }
-    let existing = match host.remembered("consul key", &args.key) {
+    let existing = match host.planned_state("consul key", &args.key) {
         Some(Value::Null) => Vec::new(),
         Some(known) => vec![
             serde_json::json!({"Key": args.key, "Value": STANDARD.encode(byte_text::restored(&known.to_string()))}),
@@ -144,7 +144,7 @@ fn converge_key(
             write(args, "PUT", Some((wanted, flags.as_deref())), host)
         })?;
     }
-    if !args.retrieve || host.remembered("consul key", &args.key).is_some() {
+    if !args.retrieve || host.planned_state("consul key", &args.key).is_some() {
         return Ok(if args.retrieve { outcome.with_unknown("data") } else { outcome });
     }
     let data = read(args, host)?;

@@ -61,7 +61,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ));
     }
     let token = login(args, host)?;
-    let existing = match host.remembered("etcd key", &args.key) {
+    let existing = match host.planned_state("etcd key", &args.key) {
         Some(known) => known.as_str().map(str::to_string),
         None => read(args, token.as_deref(), host)?,
     };

@@ -77,7 +77,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         host.declare_nothing();
     }
     let outcome = Outcome::new().with("znode", path).with("name", path);
-    if let Some(known) = host.remembered("znode", path) {
+    if let Some(known) = host.planned_state("znode", path) {
         return converge_planned(args, path, &known, host, outcome);
     }
     let login = args.auth_credential.as_deref().map(|credential| ("digest", credential));

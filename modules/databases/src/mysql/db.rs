@@ -95,7 +95,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let login = args.login(session_setup, args.check_implicit_admin);
     let client = login.open(host)?;
-    let exists = |name: &str, host: &mut Host| match host.remembered("database", name) {
+    let exists = |name: &str, host: &mut Host| match host.planned_state("database", name) {
         Some(known) => Ok(!matches!(known, Value::Null)),
         None => {
             let sql = format!(
@@ -284,7 +284,7 @@ fn run_dump_or_import(
     executed: &mut Vec<String>,
 ) -> Result<(), ModuleError> {
     let description = format!("{operation} {} {}", args.name.join(" "), target.display());
-    host.unpredicted(Change::new(Action::Run, "command", description));
+    host.record_unpredictable(Change::new(Action::Run, "command", description));
     executed.push(program.join(" "));
     let dump_path = args.chdir.as_ref().map_or(target.to_path_buf(), |folder| folder.join(target));
     let dump_path = if host.is_live() { host.resolve(&dump_path)? } else { dump_path };

@@ -77,7 +77,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let outcome = Outcome::new().with("executed_queries", queries.clone());
     let Some(output) = output else {
-        host.unpredicted(change());
+        host.record_unpredictable(change());
         return Ok(outcome
             .with_unknown("query_result")
             .with_unknown("rowcount")
@@ -103,7 +103,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .zip(&query_results)
         .any(|(query, (_, rows))| !is_read_only(query) && (is_ddl(query) || *rows > 0));
     if changed {
-        host.unpredicted(change());
+        host.record_unpredictable(change());
     }
     let time = started.elapsed().as_secs_f64() * 1000.0 / query_results.len().max(1) as f64;
     let results =

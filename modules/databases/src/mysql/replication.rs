@@ -136,7 +136,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .unwrap_or_default();
     let name =
         args.connection_name.as_ref().or(args.channel.as_ref()).map_or("default", String::as_str);
-    let status = |host: &mut Host| match host.remembered(KIND, name) {
+    let status = |host: &mut Host| match host.planned_state(KIND, name) {
         Some(planned) => Ok(planned.as_map().cloned().unwrap_or_default()),
         // The server returns an error for a named connection or channel that does not exist yet.
         None => {

@@ -213,7 +213,7 @@ fn converge_account(
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     let name = format!("{}@{from}", args.name);
-    let existing = match host.remembered("database user", &name) {
+    let existing = match host.planned_state("database user", &name) {
         Some(known) => serde_json::from_value(known.to_json()).ok(),
         None => read_account(args, from, client, host)?,
     };

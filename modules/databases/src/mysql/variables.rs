@@ -42,7 +42,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let client = args.login(PLAIN_MODE.to_string(), false).open(host)?;
     let read = |kind: &str, host: &mut Host| {
-        if let Some(planned) = host.remembered(kind, name) {
+        if let Some(planned) = host.planned_state(kind, name) {
             return Ok(planned.as_str().map(str::to_owned));
         }
         let (sql, column) = match kind {

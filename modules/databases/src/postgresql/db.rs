@@ -116,7 +116,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     }
     let client = args.login().open(&args.maintenance_db, host)?;
-    let find = |name: &str, host: &mut Host| match host.remembered("database", name) {
+    let find = |name: &str, host: &mut Host| match host.planned_state("database", name) {
         Some(Value::Null) => Ok(None),
         Some(known) => Ok(Some(known.to_json())),
         None => read_database(name, &client, host),
@@ -415,7 +415,7 @@ fn dump_or_restore(
             .collect::<Vec<_>>()
     };
     sql.push(command_line_with(&atomic_options).join(" "));
-    host.unpredicted(Change::new(
+    host.record_unpredictable(Change::new(
         Action::Run,
         "command",
         format!("{} {} {target}", args.state.word(), args.name),

@@ -44,7 +44,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     args.refuse_suspicious(&[&args.name])?;
     let client = args.login().open(&args.login_db, host)?;
     let key = format!("{} {}", args.login_db, args.name);
-    let existing = match host.remembered("database extension", &key) {
+    let existing = match host.planned_state("database extension", &key) {
         Some(Value::Null) => None,
         Some(known) => Some(known.to_json()),
         None => {

@@ -52,7 +52,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let mut known = Vec::new();
         for name in names {
             let exists = host
-                .remembered("database role", name)
+                .planned_state("database role", name)
                 .map_or(existing_roles.contains(name), |role| !matches!(role, Value::Null));
             if exists {
                 known.push(name.clone());
@@ -80,7 +80,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .map(|row| (text(row, "group"), text(row, "member")))
         .collect();
     let is_member = |group: &str, member: &str, host: &mut Host| match host
-        .remembered("database membership", &name(group, member))
+        .planned_state("database membership", &name(group, member))
     {
         Some(known) => !matches!(known, Value::Null),
         None => memberships.iter().any(|(g, m)| g == group && m == member),

@@ -94,7 +94,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut missing = Vec::new();
     for name in &roles {
         let known = role(name) != identifier(name)
-            || host.remembered("database role", name).is_some_and(|v| !matches!(v, Value::Null));
+            || host.planned_state("database role", name).is_some_and(|v| !matches!(v, Value::Null));
         let query =
             format!("SELECT 1 AS n FROM pg_catalog.pg_roles WHERE rolname = {}", literal(name));
         if !known && client.row(&query, host)?.is_none() {
@@ -468,7 +468,7 @@ impl PrivilegeTask<'_> {
         left: impl FnOnce(&PrivilegeTask<'_>, &mut Host) -> Result<Vec<String>, ModuleError>,
     ) -> Result<(), ModuleError> {
         let name = format!("{} {}", self.args.login_db, statements.join("; "));
-        if host.remembered("database privileges", &name).is_some() {
+        if host.planned_state("database privileges", &name).is_some() {
             return Ok(());
         }
         let (before, after) = if self.args.state == State::Absent {

@@ -77,7 +77,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let outcome =
         Outcome::new().with("query", queries.last().cloned()).with("query_list", given.clone());
     let Some(output) = output else {
-        host.unpredicted(change());
+        host.record_unpredictable(change());
         let names =
             ["query_result", "query_all_results", "rowcount", "statusmessage", "execution_time_ms"];
         return Ok(names.into_iter().fold(outcome, |outcome, name| outcome.with_unknown(name)));
@@ -97,7 +97,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let query_results: Vec<StatementResult> = StatementResult::all(&output.text(), &queries);
     let count: i64 = query_results.iter().map(|a| a.count).sum();
     if query_results.iter().any(StatementResult::changes) {
-        host.unpredicted(change());
+        host.record_unpredictable(change());
     }
     let time = started.elapsed().as_secs_f64() * 1000.0 / query_results.len().max(1) as f64;
     let last = query_results.last();

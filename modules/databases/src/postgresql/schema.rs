@@ -45,7 +45,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let args = &Args { name: unquote_identifier(&args.name), ..args.clone() };
     let client = args.login().open(&args.login_db, host)?;
     let key = format!("{} {}", args.login_db, args.name);
-    let existing = match host.remembered("database schema", &key) {
+    let existing = match host.planned_state("database schema", &key) {
         Some(Value::Null) => None,
         Some(known) => Some(known.to_json()),
         None => {

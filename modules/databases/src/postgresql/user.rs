@@ -89,7 +89,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let client = args
         .login()
         .open(if args.login_db.is_empty() { "postgres" } else { &args.login_db }, host)?;
-    let existing = match host.remembered("database role", &args.name) {
+    let existing = match host.planned_state("database role", &args.name) {
         Some(Value::Null) => None,
         Some(known) => Some(known.to_json()),
         None => read_role(args, &client, host)?,

@@ -54,7 +54,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let (name, vhost) = (args.name.as_str(), args.vhost.as_str());
     let observe = |host: &mut Host| {
         if host
-            .remembered("rabbitmq vhost", &format!("{} state", broker.resource_name(vhost)))
+            .planned_state("rabbitmq vhost", &format!("{} state", broker.resource_name(vhost)))
             .is_some()
         {
             return Ok(Value::Null);

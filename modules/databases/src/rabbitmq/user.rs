@@ -95,7 +95,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let name = args.user.as_str();
     let shown_name = broker.resource_name(name);
     let outcome = Outcome::new().with("user", name).with("state", args.state.word());
-    let existing = match host.remembered(KIND, &shown_name) {
+    let existing = match host.planned_state(KIND, &shown_name) {
         Some(known) => serde_json::from_value(known.to_json()).ok(),
         None => read_account(broker, name, host)?,
     };

@@ -35,7 +35,7 @@ pub struct DesiredGroup {
 impl Accounts<'_> {
     /// Looks up a group by name, or by GID if `name` is numeric.
     pub fn group(&mut self, name: &str) -> Result<Option<Group>, ModuleError> {
-        if let Some(state) = self.host.remembered(GROUP, name) {
+        if let Some(state) = self.host.planned_state(GROUP, name) {
             let gid = state.get("gid").and_then(Value::as_int).map(|g| g as u32);
             return Ok(
                 (!matches!(state, Value::Null)).then(|| Group { name: name.to_string(), gid })

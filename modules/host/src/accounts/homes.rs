@@ -76,7 +76,7 @@ impl Accounts<'_> {
                     NodeKind::File(LargeContent::default())
                 }
                 FileKind::File => {
-                    NodeKind::File(self.host.files().bulk(&source)?.unwrap_or_default())
+                    NodeKind::File(self.host.files().read_large(&source)?.unwrap_or_default())
                 }
                 _ => continue,
             };

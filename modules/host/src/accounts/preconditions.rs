@@ -35,7 +35,7 @@ impl Accounts<'_> {
             "{} '{number}' already exists with {kind} '{other}'",
             field.to_uppercase()
         ));
-        Err(self.host.unless_prevented(failure.hint("`non_unique: true` allows duplicate IDs")))
+        Err(self.host.failure_or_unknown(failure.hint("`non_unique: true` allows duplicate IDs")))
     }
 
     /// Fails if the group is a user's primary group, which prevents its removal.
@@ -50,7 +50,7 @@ impl Accounts<'_> {
             "cannot remove the group {}: it is the primary group of {user}",
             group.name
         ));
-        Err(self.host.unless_prevented(failure.hint(
+        Err(self.host.failure_or_unknown(failure.hint(
             "give the user another group or remove it first; `force: true` leaves it without one",
         )))
     }

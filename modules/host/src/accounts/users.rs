@@ -95,7 +95,7 @@ pub struct Ageing {
 impl Accounts<'_> {
     /// Looks up a user by name.
     pub fn user(&mut self, name: &str) -> Result<Option<User>, ModuleError> {
-        if let Some(state) = self.host.remembered(USER, name) {
+        if let Some(state) = self.host.planned_state(USER, name) {
             return Ok(from_value(name, &state));
         }
         let mut users = parse_passwd(&self.read_text("/etc/passwd")?);
@@ -416,7 +416,8 @@ impl Accounts<'_> {
     /// Returns a user's primary group: its number, or its name if a plan leaves the number to the
     /// system.
     pub fn primary_group_of(&mut self, user: &User) -> String {
-        let planned = self.host.remembered(USER, &user.entry.name).filter(|_| user.planned_group);
+        let planned =
+            self.host.planned_state(USER, &user.entry.name).filter(|_| user.planned_group);
         planned
             .and_then(|state| state.get("group").map(Value::to_string))
             .unwrap_or_else(|| user.entry.gid.to_string())

@@ -183,7 +183,7 @@ impl Host {
             let path = PathBuf::from(percent_decode(path));
             let body = self
                 .files()
-                .bulk(&path)?
+                .read_large(&path)?
                 .ok_or_else(|| ModuleError::failed(format!("{} does not exist", path.display())))?;
             return Ok(Response { url: request.url.clone(), body, ..Response::default() });
         }

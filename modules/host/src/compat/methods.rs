@@ -26,6 +26,36 @@ use std::time::Duration;
 
 #[doc(hidden)]
 impl Host {
+    /// Alias for `is_unchanged_by_plan`.
+    pub fn is_settled(&mut self, kind: &str, name: &str) -> bool {
+        self.is_unchanged_by_plan(kind, name)
+    }
+
+    /// Alias for `record_unpredictable`.
+    pub fn unpredicted(&mut self, change: Change) {
+        self.record_unpredictable(change);
+    }
+
+    /// Alias for `is_drift_check`.
+    pub fn is_remembering(&self) -> bool {
+        self.is_drift_check()
+    }
+
+    /// Alias for `mark_as_drift_check`.
+    pub fn remember(&mut self) {
+        self.mark_as_drift_check();
+    }
+
+    /// Alias for `planned_state`.
+    pub fn remembered(&mut self, kind: &str, name: &str) -> Option<Value> {
+        self.planned_state(kind, name)
+    }
+
+    /// Alias for `failure_or_unknown`.
+    pub fn unless_prevented(&mut self, failure: Failure) -> ModuleError {
+        self.failure_or_unknown(failure)
+    }
+
     /// Alias for `docker_get`.
     pub fn ask_engine(&mut self, engine: &Engine, path: &str) -> Result<Option<Json>, ModuleError> {
         self.docker_get(engine, path)
@@ -282,6 +312,11 @@ impl Host {
 
 #[doc(hidden)]
 impl Files<'_> {
+    /// Alias for `read_large`.
+    pub fn bulk(&mut self, path: &Path) -> Result<Option<LargeContent>, ModuleError> {
+        self.read_large(path)
+    }
+
     /// Alias for `attribute_letters`.
     pub fn letters(&mut self, path: &Path, stat: &Stat) -> Option<String> {
         self.attribute_letters(path, stat)

@@ -54,7 +54,7 @@ impl Files<'_> {
         let mut name = at.file_name().unwrap_or_default().to_os_string();
         name.push(format!(".{}.{}~", std::process::id(), backup_timestamp(now)));
         let copy = at.with_file_name(name);
-        let content = self.bulk(&at)?.unwrap_or_default();
+        let content = self.read_large(&at)?.unwrap_or_default();
         let (uid, gid, mode) = (stat.uid, stat.gid, stat.mode);
         let mut attributes = Attributes {
             uid,

@@ -128,7 +128,9 @@ impl Files<'_> {
             }
             StepAction::MakeDirectory => NodeKind::Directory,
             StepAction::MakeLink(target) => NodeKind::Link(target.clone()),
-            StepAction::MakeHardLink(from) => NodeKind::File(self.bulk(from)?.unwrap_or_default()),
+            StepAction::MakeHardLink(from) => {
+                NodeKind::File(self.read_large(from)?.unwrap_or_default())
+            }
             StepAction::SetAttributes { .. } => existing_kind,
         };
         let now = SystemTime::now()

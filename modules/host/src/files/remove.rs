@@ -32,7 +32,7 @@ impl Files<'_> {
                 count - 1
             ),
         };
-        Err(self.host.unless_prevented(
+        Err(self.host.failure_or_unknown(
             Failure::new(message).hint("unmount it first, with `mount` and `state: unmounted`"),
         ))
     }

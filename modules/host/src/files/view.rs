@@ -49,11 +49,11 @@ impl Files<'_> {
 
     /// Reads a file, following symlinks. Returns `None` if it does not exist.
     pub fn read(&mut self, path: &Path) -> Result<Option<Vec<u8>>, ModuleError> {
-        Ok(self.bulk(path)?.map(LargeContent::into_vec))
+        Ok(self.read_large(path)?.map(LargeContent::into_vec))
     }
 
     /// Like `read`, but for a file that may be large.
-    pub fn bulk(&mut self, path: &Path) -> Result<Option<LargeContent>, ModuleError> {
+    pub fn read_large(&mut self, path: &Path) -> Result<Option<LargeContent>, ModuleError> {
         match self.stat_followed(path)? {
             Some(stat) => self.content_of(path, &stat).map(Some),
             // Report an untrusted symlink as an error instead of a missing file.
@@ -71,7 +71,7 @@ impl Files<'_> {
             );
         }
         if self.planned(&at).is_some_and(|kind| !matches!(kind, NodeKind::Kept)) {
-            let all = self.bulk(path)?.unwrap_or_default();
+            let all = self.read_large(path)?.unwrap_or_default();
             let start = all.len().min(from as usize);
             return Ok(all[start..all.len().min(start.saturating_add(max_bytes as usize))].to_vec());
         }

@@ -288,7 +288,7 @@ impl Firewall<'_> {
             Backend::Iptables => self.observe_iptables(openings)?,
         };
         let planned = |(opening, state): (&OpenPorts, State)| {
-            let Some(value) = self.host.remembered(KIND, &key(backend, opening, zone)) else {
+            let Some(value) = self.host.planned_state(KIND, &key(backend, opening, zone)) else {
                 return state;
             };
             let flag = |name: &str| value.get(name).and_then(Value::as_bool).unwrap_or_default();

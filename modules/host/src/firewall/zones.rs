@@ -19,7 +19,7 @@ impl Host {
     /// Fails if the zone does not exist and no earlier task in the plan creates it.
     pub fn activate_zone(&mut self, zone: &str) -> Result<(), ModuleError> {
         if self
-            .remembered("firewalld zone", &format!("{zone} state"))
+            .planned_state("firewalld zone", &format!("{zone} state"))
             .is_some_and(|state| state != Value::Null)
         {
             return Ok(());

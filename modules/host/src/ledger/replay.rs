@@ -34,7 +34,7 @@ pub(super) fn plan(
     args: &Map,
 ) -> Result<Vec<Change>, ModuleError> {
     host.begin(false, task.environment.clone());
-    host.remember();
+    host.mark_as_drift_check();
     host.limit(TIMEOUT);
     (host.task.is_check_only, host.is_uncounted, host.unseen) = (true, true, true);
     host.declarer.clone_from(&task.declarer);

@@ -40,7 +40,7 @@ impl Packages<'_> {
         fetch: impl FnOnce(&mut Host, &Path) -> Result<bool, ModuleError>,
     ) -> Result<Option<PathBuf>, ModuleError> {
         if self.host.is_live()
-            || self.host.is_remembering()
+            || self.host.is_drift_check()
             || self.host.overlay().state(PACKAGE_LISTS, "").is_none()
         {
             return Ok(None);

@@ -240,7 +240,7 @@ impl Packages<'_> {
             // An earlier task of the plan may have left the version unknown.
             let open_before = self
                 .host
-                .remembered(KIND, &step.name)
+                .planned_state(KIND, &step.name)
                 .filter(|state| matches!(state, Value::Unknown(_)));
             self.host.record(step.change(open_before));
             if !self.host.is_live() {
@@ -295,7 +295,7 @@ impl Packages<'_> {
     /// Returns true if an earlier task of this plan would leave a package at this version, or
     /// removed if `version` is `None`.
     fn is_planned(&mut self, name: &str, version: Option<&str>) -> bool {
-        match self.host.remembered(KIND, name) {
+        match self.host.planned_state(KIND, name) {
             Some(Value::Unknown(_)) => version.is_some(),
             Some(state) => state == version.map(str::to_owned).into(),
             None => false,
@@ -305,7 +305,7 @@ impl Packages<'_> {
     /// Returns the version that this plan would leave installed, empty if it is unknown.
     /// `Some(None)`: the plan removes the package; `None`: the plan has not touched it.
     fn planned(&mut self, name: &str) -> Option<Option<String>> {
-        match self.host.remembered(KIND, name)? {
+        match self.host.planned_state(KIND, name)? {
             Value::Null => Some(None),
             Value::Unknown(_) => Some(Some(String::new())),
             v => Some(Some(v.to_string())),

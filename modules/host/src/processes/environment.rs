@@ -50,7 +50,7 @@ impl Host {
 
     /// Returns the state that this plan's overlay predicts for a resource; `None` if it has none,
     /// or in an apply.
-    pub fn remembered(&mut self, kind: &str, name: &str) -> Option<protocol::value::Value> {
+    pub fn planned_state(&mut self, kind: &str, name: &str) -> Option<protocol::value::Value> {
         if self.is_live() { None } else { self.overlay().state(kind, name).cloned() }
     }
 

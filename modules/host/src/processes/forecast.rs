@@ -71,7 +71,7 @@ impl Host {
     /// # Errors
     /// The controller cannot send it. In a drift check, the result is unknown if there is no copy.
     pub fn module_source(&mut self, hash: &str) -> Result<Vec<u8>, ModuleError> {
-        if !self.is_remembering() {
+        if !self.is_drift_check() {
             return Ok(self.content(hash)?.into_vec());
         }
         let copy = self.python.libraries.find(hash).and_then(|path| std::fs::read(path).ok());

@@ -185,7 +185,7 @@ impl Host {
 
     fn service_state(&mut self, service: &Service) -> Result<State, ModuleError> {
         let Service { init, name, runlevels, .. } = service;
-        if let Some(state) = self.remembered(KIND, name) {
+        if let Some(state) = self.planned_state(KIND, name) {
             let flag = |key: &str| state.get(key).and_then(Value::as_bool).unwrap_or_default();
             return Ok(State { running: flag("running"), enabled: flag("enabled") });
         }

@@ -218,7 +218,7 @@ impl Host {
     /// The signatures cannot be read. The device must not be written to in that case.
     pub fn signatures(&mut self, device: &str) -> Result<Vec<String>, ModuleError> {
         let known = Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
-        if let Some(planned) = self.remembered(KIND, &known) {
+        if let Some(planned) = self.planned_state(KIND, &known) {
             return Ok(planned
                 .as_list()
                 .unwrap_or_default()
@@ -245,14 +245,14 @@ impl Host {
     /// system on it.
     pub(super) fn is_planned_empty(&mut self, device: &str) -> bool {
         let known = Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
-        self.remembered(KIND, &known).is_some()
+        self.planned_state(KIND, &known).is_some()
     }
 
     /// Returns true if this plan has made a device an LVM physical volume, so LVM does not list it
     /// yet.
     pub fn is_planned_physical(&mut self, device: &str) -> bool {
         let known = Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
-        self.remembered(KIND, &known)
+        self.planned_state(KIND, &known)
             .is_some_and(|planned| planned == Value::list([Value::str("LVM2_member")]))
     }
 
@@ -279,7 +279,7 @@ impl Host {
         }
         let failure =
             Failure::new(format!("{device} is not empty: it holds {}", described(&found)));
-        Err(self.unless_prevented(
+        Err(self.failure_or_unknown(
             failure.hint("is it the right device? `force: true` destroys its contents"),
         ))
     }
@@ -292,7 +292,7 @@ impl Host {
     pub fn require_unused(&mut self, device: &str) -> Result<(), ModuleError> {
         let Some(why) = self.describe_use(device) else { return Ok(()) };
         let failure = Failure::new(format!("{device} is in use: {why}"));
-        Err(self.unless_prevented(failure.hint("stop using it first, if it is the right device")))
+        Err(self.failure_or_unknown(failure.hint("stop using it first, if it is the right device")))
     }
 
     /// Describes how a device or image file is in use (mounted, swap, part of another device);
@@ -337,7 +337,7 @@ impl Host {
         while let Some(number) = pending.pop() {
             if let Some(usage) = self.direct_use(number, &mounts) {
                 let failure = Failure::new(format!("cannot remove {device}: it is {usage}"));
-                return Err(self.unless_prevented(
+                return Err(self.failure_or_unknown(
                     failure.hint("stop using it first, if it is the right one"),
                 ));
             }
@@ -353,7 +353,7 @@ impl Host {
     /// Describes where a block device itself is mounted, or that it is used as swap.
     fn direct_use(&mut self, number: u64, mounts: &[MountPoint]) -> Option<String> {
         for point in mounts.iter().filter(|point| is_from(point, number)) {
-            let planned = self.remembered("mount", &point.path.display().to_string());
+            let planned = self.planned_state("mount", &point.path.display().to_string());
             if planned.is_none_or(|state| !matches!(state, Value::Null)) {
                 return Some(format!("mounted at {}", point.path.display()));
             }
@@ -415,7 +415,7 @@ impl Host {
 
     /// Returns the failure as an error, or as unknown in a plan where an earlier action with
     /// unknown effects may prevent it.
-    pub fn unless_prevented(&mut self, failure: Failure) -> ModuleError {
+    pub fn failure_or_unknown(&mut self, failure: Failure) -> ModuleError {
         match self.pending_creator(HostObject::Other) {
             Some(why) => ModuleError::Unknown(format!("now: {} ({why})", failure.message)),
             None => failure.into(),

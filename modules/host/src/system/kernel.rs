@@ -16,7 +16,7 @@ impl Host {
         record: bool,
     ) -> Result<Option<Output>, ModuleError> {
         const KIND: &str = "parameter";
-        if self.remembered(KIND, name).is_some_and(|v| v == Value::str(value)) {
+        if self.planned_state(KIND, name).is_some_and(|v| v == Value::str(value)) {
             return Ok(None);
         }
         if record {
@@ -33,7 +33,7 @@ impl Host {
     pub fn converge_hostname(&mut self, name: &str) -> Result<(), ModuleError> {
         const KIND: &str = "hostname";
         let kernel = || rustix::system::uname().nodename().to_string_lossy().into_owned();
-        let now = self.remembered(KIND, "").map_or_else(kernel, |v| v.to_string());
+        let now = self.planned_state(KIND, "").map_or_else(kernel, |v| v.to_string());
         if now == name {
             return Ok(());
         }

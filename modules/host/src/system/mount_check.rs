@@ -22,7 +22,7 @@ impl Mounts<'_> {
         renamed: bool,
     ) -> bool {
         let path = Path::new(&line.path);
-        if self.host.remembered(KIND, &line.path).is_some() {
+        if self.host.planned_state(KIND, &line.path).is_some() {
             return now.source != line.source
                 && !self.host.is_same_device(&now.source, &line.source);
         }
@@ -79,7 +79,7 @@ impl Mounts<'_> {
             path.display(),
             submount.display()
         ));
-        Err(self.host.unless_prevented(failure.hint("unmount that first")))
+        Err(self.host.failure_or_unknown(failure.hint("unmount that first")))
     }
 
     /// Fails if the directory or device to mount does not exist.
@@ -94,7 +94,7 @@ impl Mounts<'_> {
         }
         let failure =
             Failure::new(format!("cannot mount {source} at {}: it does not exist", line.path));
-        Err(self.host.unless_prevented(
+        Err(self.host.failure_or_unknown(
             failure.hint("is the name correct, and is it created before this task?"),
         ))
     }

@@ -178,7 +178,7 @@ impl Mounts<'_> {
     /// Returns the current or planned mount at a path; the topmost one if there are several.
     pub fn mounted(&mut self, path: &Path) -> Result<Option<Mounted>, ModuleError> {
         let name = path.to_string_lossy().into_owned();
-        if let Some(state) = self.host.remembered(KIND, &name) {
+        if let Some(state) = self.host.planned_state(KIND, &name) {
             let text = |key: &str| state.get(key).map(Value::to_string).unwrap_or_default();
             let current = Mounted {
                 path: name,

@@ -40,7 +40,7 @@ impl Host {
         observe: impl FnOnce(&mut Host) -> Result<Value, ModuleError>,
     ) -> Result<Value, ModuleError> {
         if let Some(value) =
-            self.remembered(setting.kind, &format!("{} {}", setting.name, setting.field))
+            self.planned_state(setting.kind, &format!("{} {}", setting.name, setting.field))
         {
             return Ok(value);
         }

@@ -102,7 +102,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let predicted = dry_run(args, host, &program, &libraries);
     // A module may fail in check mode although nothing has drifted.
-    if host.is_remembering() && !matches!(predicted, Ok(Some(_))) {
+    if host.is_drift_check() && !matches!(predicted, Ok(Some(_))) {
         return Err(ModuleError::Unknown(CONTENT_NOT_RECORDED.into()));
     }
     Ok(predicted?.unwrap_or_else(|| {

@@ -411,7 +411,7 @@ fn copy_remote_src(args: &Args, host: &mut Host, src: &str) -> Result<Outcome, M
     }
     if stat.kind == FileKind::File {
         host.inherit_secrecy(&path);
-        let bytes = host.files().bulk(&path)?.unwrap_or_default();
+        let bytes = host.files().read_large(&path)?.unwrap_or_default();
         let mode = host.files().plain_mode(&path, &stat)?;
         return copy_one_file(
             args,

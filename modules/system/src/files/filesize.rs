@@ -75,7 +75,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let empty = existing.is_none().then(|| Entry::File(Content::of(Vec::new())));
     host.files().converge(&path, &Desired { entry: empty, ..args.desired() })?;
     // A plan tracks only the file's size, not its content.
-    let before = match host.remembered("sized file", &shown).and_then(|size| size.as_int()) {
+    let before = match host.planned_state("sized file", &shown).and_then(|size| size.as_int()) {
         Some(planned) => planned as u64,
         None => existing.as_ref().map_or(0, |stat| stat.size),
     };

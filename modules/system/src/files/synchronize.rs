@@ -200,7 +200,7 @@ fn require_no_mounts(args: &Args, lines: &[&str], host: &mut Host) -> Result<(),
                 deleted_path.display(),
                 mount.display()
             );
-            return Err(host.unless_prevented(
+            return Err(host.failure_or_unknown(
                 Failure::new(message)
                     .hint("unmount it first, or leave it out with `rsync_opts: [--exclude=…]`"),
             ));

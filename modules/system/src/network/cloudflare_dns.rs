@@ -196,7 +196,7 @@ fn converge_record(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, 
     };
     let remove = |record: &Json, host: &mut Host| {
         let title = title(record);
-        if host.remembered(KIND, &title) == Some(Value::Null) {
+        if host.planned_state(KIND, &title) == Some(Value::Null) {
             return Ok(());
         }
         let change = Change::new(Action::Delete, KIND, title).field(
@@ -248,7 +248,7 @@ fn converge_record(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, 
         .collect();
     let shown = format!("{} {name} {value}", kind.word());
     let mut record = existing.cloned().unwrap_or_default();
-    if host.remembered(KIND, &shown).is_none() && (existing.is_none() || !differing.is_empty()) {
+    if host.planned_state(KIND, &shown).is_none() && (existing.is_none() || !differing.is_empty()) {
         let mut change = Change::new(
             if existing.is_some() { Action::Update } else { Action::Create },
             KIND,

@@ -147,7 +147,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ));
     }
     let (general, name) = (&args.general, args.general.conn_name.as_str());
-    let existing = match host.remembered(KIND, name) {
+    let existing = match host.planned_state(KIND, name) {
         Some(planned) => planned.as_map().map(|map| {
             map.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect()
         }),

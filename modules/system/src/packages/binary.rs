@@ -209,7 +209,7 @@ fn read_source(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError
         }
         (None, None, Some(src)) if args.remote_src => {
             let missing = || ModuleError::failed(format!("{src} does not exist on the host"));
-            host.files().bulk(Path::new(src))?.ok_or_else(missing)
+            host.files().read_large(Path::new(src))?.ok_or_else(missing)
         }
         (None, None, Some(src)) => {
             Err(ModuleError::failed(format!("{src} was not sent to the host")))

@@ -53,7 +53,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let (mut installed, mut removed, mut options) = (Vec::new(), Vec::new(), Vec::new());
     for given in &args.name {
         let name = snap_name(given);
-        let before = match host.remembered(KIND, name) {
+        let before = match host.planned_state(KIND, name) {
             Some(planned) => planned,
             None => parse_snap_list(&listed, name),
         };
@@ -188,11 +188,11 @@ fn set_options(args: &Args, name: &str, host: &mut Host) -> Result<Vec<String>, 
     if wanted.is_empty() || args.state != State::Present {
         return Ok(Vec::new());
     }
-    let current_options = match host.remembered("snap settings", name) {
+    let current_options = match host.planned_state("snap settings", name) {
         Some(planned) => planned.to_json(),
         // A snap that this plan would install has no options yet, and `snap get` fails if there are
         // none.
-        None if !host.is_settled(KIND, name) => Json::Null,
+        None if !host.is_unchanged_by_plan(KIND, name) => Json::Null,
         None => {
             serde_json::from_slice(&host.query(&Command::new(["snap", "get", "-d", name]))?.stdout)
                 .unwrap_or_default()

@@ -92,7 +92,7 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
     if current != Value::Null && !args.force {
         let message =
             format!("'{}' is already used as {current}, use force=true to overwrite", args.dev);
-        return Err(host.unless_prevented(
+        return Err(host.failure_or_unknown(
             Failure::new(message).hint("its data would be lost; is it the right device?"),
         ));
     }

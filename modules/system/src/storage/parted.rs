@@ -279,7 +279,7 @@ fn check_table_replacement(args: &Args, host: &mut Host) -> Result<(), ModuleErr
         let failure = Failure::new(message).hint(
             "is it the right disk, and the right `label`? `force: true` discards its contents",
         );
-        return Err(host.unless_prevented(failure));
+        return Err(host.failure_or_unknown(failure));
     }
     for part in &disk.partitions {
         let name = format!("{} {}", args.device, part.number);

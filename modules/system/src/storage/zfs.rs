@@ -49,7 +49,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if name.starts_with('-') {
         return Err(ModuleError::failed(format!("`{name}` is not a valid ZFS name")));
     }
-    let existing = match host.remembered(KIND, name) {
+    let existing = match host.planned_state(KIND, name) {
         Some(planned) => planned.as_map().map(|map| {
             map.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect()
         }),
@@ -149,7 +149,7 @@ fn mount_point(
     let Some((parent, leaf_name)) = name.rsplit_once('/') else {
         return Ok(Some(format!("/{name}")));
     };
-    let existing = match host.remembered(KIND, parent) {
+    let existing = match host.planned_state(KIND, parent) {
         Some(_) => None,
         None => read_properties(parent, host)?,
     };

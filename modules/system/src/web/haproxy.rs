@@ -132,7 +132,7 @@ fn selected_servers(args: &Args, host: &mut Host) -> Result<Vec<Server>, ModuleE
         name == args.host && args.backend.as_ref().is_none_or(|wanted| wanted == backend)
     });
     for server in &mut servers {
-        if let Some(planned) = host.remembered(KIND, &server.name) {
+        if let Some(planned) = host.planned_state(KIND, &server.name) {
             let text = |key: &str| planned.get(key).map(ToString::to_string).unwrap_or_default();
             (server.status, server.weight) = (text("status"), text("weight"));
         }

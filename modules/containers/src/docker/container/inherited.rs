@@ -51,7 +51,7 @@ impl CarriedOver {
         );
         for network in carried_over.networks.split_off(wanted.len()) {
             let name = network.name.as_str();
-            let exists = match host.remembered("network", name) {
+            let exists = match host.planned_state("network", name) {
                 Some(known) => !matches!(known, Value::Null),
                 None => host.docker_get(engine, &format!("/networks/{}", escaped(name)))?.is_some(),
             };

@@ -216,7 +216,7 @@ pub(super) fn default_ip(
     let names = wanted.iter().map(|w| w.name.as_str()).chain(["bridge"]);
     for name in names {
         // A network that this plan creates cannot be queried for the option.
-        if host.remembered("network", name).is_some() {
+        if host.planned_state("network", name).is_some() {
             continue;
         }
         let network =

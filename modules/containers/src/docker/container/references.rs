@@ -26,7 +26,7 @@ pub(super) fn find(
     host: &mut Host,
 ) -> Result<ContainerLookup, ModuleError> {
     let find_planned = |host: &mut Host, name: &str| {
-        host.remembered("container", name).map(|known| match known {
+        host.planned_state("container", name).map(|known| match known {
             Value::Null => ContainerLookup::Missing,
             known if known.get("Id").is_some() => ContainerLookup::Exists(known.to_json()),
             known => ContainerLookup::Planned(known.to_json()),

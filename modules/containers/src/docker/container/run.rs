@@ -83,7 +83,7 @@ impl ContainerTask<'_> {
             ContainerLookup::Exists(existing) | ContainerLookup::Planned(existing) => existing,
             ContainerLookup::Missing => Json::Null,
         };
-        if host.remembered("container", name).is_none()
+        if host.planned_state("container", name).is_none()
             && matches!(Status::of(&existing), Status::Missing | Status::Created)
         {
             // An interrupted replacement leaves the old container under another name.
@@ -259,7 +259,7 @@ impl ContainerTask<'_> {
         if self.args.state == State::Healthy && host.is_live() {
             self.wait_until_healthy(host)?;
         }
-        if host.remembered("container", &self.args.name).is_some() {
+        if host.planned_state("container", &self.args.name).is_some() {
             return Ok(Outcome::new().with_unknown("container"));
         }
         let mut container = self.inspect(host)?;

@@ -82,7 +82,7 @@ pub(crate) fn find(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<Option<Json>, ModuleError> {
-    if let Some(known) = host.remembered("image", name) {
+    if let Some(known) = host.planned_state("image", name) {
         return Ok(match known {
             Value::Null => None,
             Value::Unknown(_) => Some(Json::Null),

@@ -21,7 +21,7 @@ fn inspect_object(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<Outcome, ModuleError> {
-    if let Some(known) = host.remembered(kind, name) {
+    if let Some(known) = host.planned_state(kind, name) {
         // The result of this plan's change is known only after apply.
         let exists = !matches!(known, protocol::value::Value::Null);
         let outcome = Outcome::new().with("exists", exists);

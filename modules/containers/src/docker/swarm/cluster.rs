@@ -88,7 +88,7 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
-    let state = match host.remembered("swarm", "swarm") {
+    let state = match host.planned_state("swarm", "swarm") {
         Some(known) if known.as_str() == Some(PLANNED_JOIN_STATE) => "active".to_string(),
         Some(known) => known.to_string(),
         None => local_node_state(&engine, host)?,
@@ -236,7 +236,7 @@ fn present(
             host,
         );
     }
-    if host.remembered("swarm", "swarm").is_some() {
+    if host.planned_state("swarm", "swarm").is_some() {
         return with_facts(Outcome::new(), host);
     }
     let Some(existing) = swarm(engine, host)? else {
@@ -308,7 +308,7 @@ fn swarm(engine: &Engine, host: &mut Host) -> Result<Option<Json>, ModuleError> 
 /// Adds `swarm_facts` to the outcome, with join tokens and unlock key marked secret; unknown if
 /// this plan changes the swarm.
 fn facts(outcome: Outcome, engine: &Engine, host: &mut Host) -> Result<Outcome, ModuleError> {
-    if host.remembered("swarm", "swarm").is_some() {
+    if host.planned_state("swarm", "swarm").is_some() {
         return Ok(outcome.with_unknown("swarm_facts"));
     }
     let existing = swarm(engine, host)?.unwrap_or_default();
@@ -400,7 +400,7 @@ fn remove(args: &Args, engine: &Engine, host: &mut Host) -> Result<Outcome, Modu
         ));
     };
     let path = format!("/nodes/{}", escaped(id));
-    let existing = match host.remembered("swarm node", id) {
+    let existing = match host.planned_state("swarm node", id) {
         Some(known) => Some(known.to_json()).filter(|node| !node.is_null()),
         None => host.docker_get(engine, &path)?,
     };

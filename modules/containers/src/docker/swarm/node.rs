@@ -48,7 +48,7 @@ pub(super) fn find_nodes(hostname: &str, nodes: &[Json]) -> Vec<Json> {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let key = args.hostname.as_str();
-    if matches!(host.remembered("swarm", "swarm"), Some(Value::Str(state)) if state.as_ref() == "active")
+    if matches!(host.planned_state("swarm", "swarm"), Some(Value::Str(state)) if state.as_ref() == "active")
     {
         return Err(ModuleError::Unknown(format!("the node {key}: the swarm comes first")));
     }
@@ -62,7 +62,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         };
         return Err(host.defer_failure(Failure::new(message)));
     };
-    let before = match host.remembered("swarm node", key) {
+    let before = match host.planned_state("swarm node", key) {
         Some(known) => known.to_json(),
         None => node["Spec"].clone(),
     };
@@ -106,7 +106,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .map(|_| ())
         })?;
     }
-    if host.remembered("swarm node", key).is_some() {
+    if host.planned_state("swarm node", key).is_some() {
         return Ok(Outcome::new().with_unknown("node"));
     }
     let node = host.docker_get(&engine, &format!("/nodes/{}", escaped(id)))?.unwrap_or_default();

@@ -50,7 +50,7 @@ pub(super) fn converge(
 ) -> Result<Outcome, ModuleError> {
     let Wanted { kind, name, .. } = wanted;
     let memory = format!("swarm {kind}");
-    if let Some(known) = host.remembered(&memory, name) {
+    if let Some(known) = host.planned_state(&memory, name) {
         // An earlier task in the plan handled it, so only different content is a change.
         let digest = content(wanted, host)?.map(|c| digest(&c));
         let is_up_to_date = if wanted.present {

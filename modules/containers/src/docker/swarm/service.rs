@@ -265,7 +265,7 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let key = args.name.as_str();
-    let existing = match host.remembered("swarm service", key) {
+    let existing = match host.planned_state("swarm service", key) {
         Some(known) => known.to_json(),
         None => find_service(key, &engine, host)?,
     };

@@ -349,7 +349,7 @@ fn network(given: &Value, engine: &Engine, host: &mut Host) -> Result<Json, Modu
     let existing = host.docker_get(engine, &format!("/networks/{}", escaped(&name)))?;
     let id = match existing.as_ref().and_then(|n| n["Id"].as_str()) {
         Some(id) => id.to_string(),
-        None if host.remembered("network", &name).is_some() => name,
+        None if host.planned_state("network", &name).is_some() => name,
         None => {
             return Err(host
                 .defer_failure(Failure::new(format!("Could not find a network named: {name}."))));
@@ -452,7 +452,9 @@ fn secret_or_config_ref(
                 .find(|one| json_at(one, "Spec.Name") == name.as_str());
             match one.and_then(|one| one["ID"].as_str()) {
                 Some(id) => id.to_string(),
-                None if host.remembered(&format!("swarm {kind}"), &name).is_some() => name.clone(),
+                None if host.planned_state(&format!("swarm {kind}"), &name).is_some() => {
+                    name.clone()
+                }
                 None => {
                     return Err(host.defer_failure(Failure::new(format!(
                         "Could not find a {kind} named \"{name}\""

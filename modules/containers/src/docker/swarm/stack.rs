@@ -102,7 +102,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         output = done.unwrap_or_default().require("docker stack up failed")?;
         Ok(())
     })?;
-    if host.remembered("stack", &args.name).is_some() {
+    if host.planned_state("stack", &args.name).is_some() {
         return Ok(Outcome::new().with_unknown("stack_spec_diff"));
     }
     let (before, after) = (before.specs(), inspect_stack(&args.name, &engine, host)?.specs());
@@ -249,7 +249,7 @@ fn dry_run_deploy(
 /// Returns the stack's services, secrets and configs, and all networks; nothing if this plan
 /// creates the swarm.
 fn inspect_stack(stack: &str, engine: &Engine, host: &mut Host) -> Result<Stack, ModuleError> {
-    if host.remembered("swarm", "swarm").is_some_and(|state| state.as_str() == Some("active")) {
+    if host.planned_state("swarm", "swarm").is_some_and(|state| state.as_str() == Some("active")) {
         return Ok(Stack::default());
     }
     let filter =
@@ -276,7 +276,7 @@ fn remove(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<Outcome, ModuleError> {
-    let existing = match host.remembered("stack", &args.name) {
+    let existing = match host.planned_state("stack", &args.name) {
         Some(known) => known.truthy(),
         None => !inspect_stack(&args.name, engine, host)?.is_empty(&args.name),
     };

@@ -52,8 +52,8 @@ impl Host {
 
     /// Returns true if the plan has recorded no state for this resource, so that its real state
     /// applies.
-    pub fn is_settled(&mut self, kind: &str, name: &str) -> bool {
-        self.remembered(kind, name).is_none()
+    pub fn is_unchanged_by_plan(&mut self, kind: &str, name: &str) -> bool {
+        self.planned_state(kind, name).is_none()
     }
 }
 

@@ -196,7 +196,7 @@ impl Host {
 
     /// Records a change whose effects cannot be predicted. The plan then assumes that it may have
     /// created anything that is later found missing.
-    pub fn unpredicted(&mut self, change: Change) {
+    pub fn record_unpredictable(&mut self, change: Change) {
         if !self.is_live() {
             self.overlay()
                 .add_possible_creator(format!("`{}`", change.name), PossibleEffects::Anything);

@@ -52,8 +52,9 @@ impl Host {
                 .map(|name| (name.to_string(), String::new())),
         );
         let engine = Engine { version: None, ..engine.clone() };
-        let is_swarm_planned =
-            self.remembered("swarm", "swarm").is_some_and(|state| state.as_str() == Some("active"));
+        let is_swarm_planned = self
+            .planned_state("swarm", "swarm")
+            .is_some_and(|state| state.as_str() == Some("active"));
         let is_finished = AtomicBool::new(false);
         std::thread::scope(|scope| {
             let proxy_thread =

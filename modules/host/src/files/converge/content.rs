@@ -170,7 +170,9 @@ impl Files<'_> {
                         .is_ok_and(|found| found == piece)
                 })
             }
-            Content::Bytes(bytes) => self.bulk(at).is_ok_and(|found| found.as_ref() == Some(bytes)),
+            Content::Bytes(bytes) => {
+                self.read_large(at).is_ok_and(|found| found.as_ref() == Some(bytes))
+            }
             Content::Blob(hash) => self
                 .digest(at, digest::CONTENT)
                 .is_ok_and(|found| found.is_some_and(|f| f.eq_ignore_ascii_case(hash))),

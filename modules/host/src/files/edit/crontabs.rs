@@ -42,7 +42,7 @@ impl Host {
                 Ok(encoding::lossless(&bytes))
             }
             Crontab::User(user) => {
-                if let Some(text) = self.remembered(KIND, &Crontab::name(user.as_deref())) {
+                if let Some(text) = self.planned_state(KIND, &Crontab::name(user.as_deref())) {
                     return Ok(text.to_string());
                 }
                 match self.query(&Crontab::command(user.as_deref(), "-l")) {

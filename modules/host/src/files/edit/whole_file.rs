@@ -105,7 +105,7 @@ impl Host {
     /// Returns true if a program will generate this file during apply, so that the plan does not
     /// know its content.
     pub fn is_generated_during_apply(&mut self, path: &Path) -> bool {
-        self.remembered("made file", &path.display().to_string()).is_some()
+        self.planned_state("made file", &path.display().to_string()).is_some()
             && !matches!(self.files().stat(path), Ok(None))
     }
 
@@ -131,7 +131,7 @@ impl Host {
             return Ok(true);
         }
         Ok(match content {
-            Content::Bytes(bytes) => self.files().bulk(path)?.as_ref() != Some(bytes),
+            Content::Bytes(bytes) => self.files().read_large(path)?.as_ref() != Some(bytes),
             Content::Blob(hash) => {
                 self.files().digest(path, digest::CONTENT)?.as_ref() != Some(hash)
             }

@@ -123,7 +123,7 @@ impl Packages<'_> {
         let states = std::fs::read_to_string(EXTENDED_STATES).unwrap_or_default();
         let installed = self.dpkg()?;
         let automatic = auto_installed_packages(&states, &installed);
-        let is_automatic = |spec: &&Spec| match self.host.remembered(MARK, &spec.name) {
+        let is_automatic = |spec: &&Spec| match self.host.planned_state(MARK, &spec.name) {
             Some(mark) => mark.as_str() == Some(AUTOMATIC),
             None => spec.installed(&installed).is_some() && automatic.contains(&spec.name),
         };

@@ -75,7 +75,7 @@ impl Packages<'_> {
             waited += 1;
         }
         self.restore_policy()?;
-        if journal().is_empty() || self.host.remembered("command", LINE).is_some() {
+        if journal().is_empty() || self.host.planned_state("command", LINE).is_some() {
             return Ok(());
         }
         let unfinished = self.dpkg()?.unfinished.clone();
@@ -142,7 +142,7 @@ impl Packages<'_> {
         {
             return Ok(());
         }
-        if self.host.remembered("file", PACMAN_LOCK).is_some() {
+        if self.host.planned_state("file", PACMAN_LOCK).is_some() {
             return Ok(());
         }
         self.host.warn(format!(

@@ -195,7 +195,7 @@ impl Units<'_> {
         let before = match (unit.property("UnitFileState"), self.scope) {
             // Only `is-enabled` reports the state of sysvinit scripts and global units.
             ("generated" | "", _) | (_, Scope::Global)
-                if self.host.remembered(KIND, &self.key(name)).is_none() =>
+                if self.host.planned_state(KIND, &self.key(name)).is_none() =>
             {
                 Some(self.systemctl(&["is-enabled", name])?.success())
             }
@@ -250,7 +250,7 @@ impl Units<'_> {
     /// Returns true if another unit wants or requires this one by a link, or will after the earlier
     /// tasks of a plan.
     fn is_linked(&mut self, name: &str) -> bool {
-        match self.host.remembered(ENABLED_BY_PLAN, &self.key(name)) {
+        match self.host.planned_state(ENABLED_BY_PLAN, &self.key(name)) {
             Some(enabled) => enabled == Value::Bool(true),
             None => !self.links(name).is_empty(),
         }

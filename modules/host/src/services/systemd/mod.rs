@@ -112,7 +112,7 @@ impl Units<'_> {
     /// install it.
     pub fn observe(&mut self, name: &str) -> Result<Unit, ModuleError> {
         let key = self.key(name);
-        if let Some(state) = self.host.remembered(KIND, &key) {
+        if let Some(state) = self.host.planned_state(KIND, &key) {
             return Ok(from_value(&state));
         }
         let unit = if self.offline()? { self.state_from_files(name)? } else { self.show(name)? };

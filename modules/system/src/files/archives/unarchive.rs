@@ -169,7 +169,7 @@ fn read_archive(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleErro
             .hint("with `remote_src: true`, `src` is a path on the host")
             .into()
     };
-    host.files().bulk(Path::new(src))?.ok_or_else(missing)
+    host.files().read_large(Path::new(src))?.ok_or_else(missing)
 }
 
 /// Returns a member's path as the result `files` lists it, with a trailing slash for a directory.

@@ -191,7 +191,7 @@ fn copy_item(args: &Args, host: &mut Host, dest: &Path, item: Item) -> Result<()
         ItemKind::File(content) => content,
         ItemKind::CopyOf(other) => {
             host.inherit_secrecy(&other);
-            Content::of(host.files().bulk(&other)?.unwrap_or_default())
+            Content::of(host.files().read_large(&other)?.unwrap_or_default())
         }
     };
     let desired = Desired { brief: item.brief, ..file_attributes(args, item.mode) };

@@ -77,7 +77,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         vec![create_command()]
     })?;
     // A plan cannot query a bridge that it has yet to create.
-    let planned = host.remembered(KIND, &format!("{name} state")).is_some();
+    let planned = host.planned_state(KIND, &format!("{name} state")).is_some();
     let query_bridge = |host: &mut Host, verb: &str| match planned {
         true => Ok(String::new()),
         false => switch.query_stdout(host, &[verb, name], "cannot inspect the bridge"),

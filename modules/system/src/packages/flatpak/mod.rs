@@ -55,14 +55,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut lines = Vec::new();
     for name in &args.name {
         let wanted = Reference::from_name(name, args, host)?;
-        let existing = match host.remembered(kind, &wanted.label) {
+        let existing = match host.planned_state(kind, &wanted.label) {
             Some(planned) => planned.truthy(),
             None => list_refs(args, &["list"], host)?.iter().any(|line| wanted.matches_line(line)),
         };
         let (action, verb) = match (args.state, existing) {
             (State::Absent, true) => (Action::Delete, "uninstall"),
             (State::Present | State::Latest, false) => (Action::Create, "install"),
-            (State::Latest, true) if host.is_settled(kind, &wanted.label) => {
+            (State::Latest, true) if host.is_unchanged_by_plan(kind, &wanted.label) => {
                 if updates.is_none() {
                     updates = Some(list_refs(args, &["remote-ls", "--updates"], host)?);
                 }

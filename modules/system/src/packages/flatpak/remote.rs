@@ -42,7 +42,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(host.missing_program(&args.executable, "install the package `flatpak`"));
     }
     let kind = args.method.resource_kind("flatpak remote", "user's flatpak remote");
-    let before = match host.remembered(kind, &args.name) {
+    let before = match host.planned_state(kind, &args.name) {
         Some(planned) => planned,
         None => remote_state(args, host)?,
     };

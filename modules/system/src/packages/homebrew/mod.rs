@@ -97,7 +97,7 @@ impl Brew {
         host: &mut Host,
     ) -> Result<bool, ModuleError> {
         let resource = if kind == "--cask" { "cask" } else { "formula" };
-        let planned = host.remembered(resource, name);
+        let planned = host.planned_state(resource, name);
         let known = self.package_info(kind, name, host)?;
         let Some(known) = known else {
             if wanted == DesiredState::Absent {
@@ -157,7 +157,7 @@ impl Brew {
                 .into());
         }
         let linked = host
-            .remembered("link of the formula", name)
+            .planned_state("link of the formula", name)
             .map_or(known.linked, |planned| planned.truthy());
         if linked == wanted {
             return Ok(false);
@@ -194,7 +194,7 @@ impl Brew {
         for package in all.get(list).and_then(Json::as_array).into_iter().flatten() {
             let name = text(package.get("name"));
             if package.get("pinned").and_then(Json::as_bool) == Some(true)
-                || host.remembered(resource, &name).is_some()
+                || host.planned_state(resource, &name).is_some()
             {
                 continue;
             }

@@ -115,7 +115,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Value::Null,
             steps,
         );
-        host.unpredicted(change);
+        host.record_unpredictable(change);
         host.perform(&command)?
     };
     let Some(output) = output else {

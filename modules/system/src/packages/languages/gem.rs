@@ -71,7 +71,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(host.missing_program("gem", "install the package `ruby` or `rubygems`"));
     }
     let outcome = Outcome::new().with("name", args.name.as_str()).with("state", args.state.word());
-    let before = match host.remembered(KIND, &args.name) {
+    let before = match host.planned_state(KIND, &args.name) {
         Some(planned) => planned,
         None => Value::from(installed_versions(args, host)?),
     };

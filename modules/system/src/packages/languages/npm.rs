@@ -79,7 +79,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let dir = args.path.as_ref().map_or_else(|| "global".to_string(), |p| p.display().to_string());
     let key = format!("{dir} {}", args.name.as_deref().unwrap_or("package.json"));
     let should_exist = args.state != State::Absent;
-    if host.remembered("npm", &key).is_some_and(|known| known.truthy() == should_exist) {
+    if host.planned_state("npm", &key).is_some_and(|known| known.truthy() == should_exist) {
         return Ok(Outcome::new());
     }
     let installed = list_installed(args, &program, host)?;

@@ -128,7 +128,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Returns the path's current diversion, or the one that the plan has already decided on; `None` if
 /// it is not diverted.
 fn current_diversion(path: &str, host: &mut Host) -> Result<Option<Diversion>, ModuleError> {
-    if let Some(known) = host.remembered("diversion", path) {
+    if let Some(known) = host.planned_state("diversion", path) {
         return Ok(known
             .as_str()
             .and_then(|text| text.split_once('\n'))

@@ -39,7 +39,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let wanted = args.state == State::Present;
     let mut names = Vec::new();
     for name in &args.name {
-        let locked = match host.remembered(KIND, &format!("{name} state")) {
+        let locked = match host.planned_state(KIND, &format!("{name} state")) {
             Some(planned) => planned != Value::Null,
             None => text.lines().any(|line| lock_matches(line, name)),
         };

@@ -108,7 +108,7 @@ fn list_repositories(host: &mut Host) -> Result<Vec<Repository>, ModuleError> {
     })?;
     let mut all = parse_repositories(&output.require("cannot list the repositories")?.text());
     for repository in &mut all {
-        if let Some(planned) = host.remembered(KIND, &format!("{} state", repository.id)) {
+        if let Some(planned) = host.planned_state(KIND, &format!("{} state", repository.id)) {
             repository.enabled = planned.as_str() == Some("enabled");
         }
     }

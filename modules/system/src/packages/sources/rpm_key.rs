@@ -42,7 +42,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         (true, _) => Some(host.download_from(&args.key, args.validate_certs)?),
         (false, true) => None,
         (false, false) => {
-            let content = host.files().bulk(Path::new(&args.key))?;
+            let content = host.files().read_large(Path::new(&args.key))?;
             Some(content.ok_or_else(|| Failure::new(format!("Not a valid key {}", args.key)))?)
         }
     };

@@ -160,7 +160,7 @@ fn desired_repository(args: &Args, host: &mut Host) -> Result<Repository, Module
     if let Some(repo) = args.repo.as_deref().filter(|repo| repo.ends_with(".repo")) {
         let text = match repo.contains("://") {
             true => host.download_from(repo, true)?,
-            false => host.files().bulk(Path::new(repo))?.ok_or_else(|| {
+            false => host.files().read_large(Path::new(repo))?.ok_or_else(|| {
                 Failure::new(format!("Error reading file {repo}: it does not exist"))
             })?,
         };

@@ -43,7 +43,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let local_names = own_names(host)?;
     let present = args.state == State::Present;
     for node in &args.nodes {
-        let known = host.remembered("gluster peer", node);
+        let known = host.planned_state("gluster peer", node);
         let existing = match known {
             Some(known) => known.truthy(),
             None => peers.contains(node) || is_among(node, &peers, host)?,

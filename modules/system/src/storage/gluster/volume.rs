@@ -121,7 +121,7 @@ fn state(started: bool) -> &'static str {
 
 /// Returns the volume's current state, including the changes of earlier tasks in a plan.
 fn observe(name: &str, host: &mut Host) -> Result<Option<Volume>, ModuleError> {
-    if let Some(known) = host.remembered("gluster volume", name) {
+    if let Some(known) = host.planned_state("gluster volume", name) {
         let texts = |key: &str| {
             known
                 .get(key)
@@ -296,7 +296,7 @@ fn set_options(args: &Args, existing: &Volume, host: &mut Host) -> Result<(), Mo
             .map(|(_, value)| value.clone());
         if current.as_ref() != Some(&value)
             && host
-                .remembered("gluster option", &format!("{name} {option}"))
+                .planned_state("gluster option", &format!("{name} {option}"))
                 .is_none_or(|v| v != value.as_str().into())
         {
             change = change.field(&option, current, value.as_str());
@@ -317,7 +317,7 @@ fn set_options(args: &Args, existing: &Volume, host: &mut Host) -> Result<(), Mo
                 || parse_size(current).is_some() && parse_size(current) == parse_size(quota)
         };
         if !current.as_ref().is_some_and(is_same)
-            && host.remembered("gluster quota", &format!("{name} {dir}")).is_none()
+            && host.planned_state("gluster quota", &format!("{name} {dir}")).is_none()
         {
             change = change.field(&format!("quota {dir}"), current, quota.as_str());
             host.set_planned_state(

@@ -116,7 +116,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let full_name = format!("{}/{name}", args.vg);
     let setting = Setting { kind: "logical volume", name: &full_name, field: "size" };
-    let known = host.remembered(setting.kind, &format!("{full_name} size"));
+    let known = host.planned_state(setting.kind, &format!("{full_name} size"));
     let Some(group) = Group::read(&args.vg, host)? else {
         let failure = Failure::new(format!("Volume group {} does not exist.", args.vg));
         return match (args.state, known) {

@@ -88,7 +88,7 @@ impl<'a> Attempt<'a> {
         resource: &Resource,
         history: &ResourceHistory,
     ) -> Restored {
-        let planned_mount = self.host.remembered("mount", &path.to_string_lossy());
+        let planned_mount = self.host.planned_state("mount", &path.to_string_lossy());
         if planned_mount == Some(Value::Null) && history.original().is_none() {
             // A plan cannot see the directory under a mount. The apply checks it.
             self.require_removable("directory", &shown_path(path))?;

@@ -85,7 +85,7 @@ impl Packages<'_> {
             let hint = format!(
                 "{name} {newer} is installed and the file has {version}; to downgrade, set `allow_downgrade: true`"
             );
-            return Err(self.host.unless_prevented(
+            return Err(self.host.failure_or_unknown(
                 Failure::new("A later version is already installed").hint(hint),
             ));
         }

@@ -117,7 +117,7 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
         (true, false) => "absent",
         // The sources are gone, so detect the state from the file itself.
         (true, true) => match unpack(
-            host.files().bulk(&dest)?.unwrap_or_default(),
+            host.files().read_large(&dest)?.unwrap_or_default(),
             &dest.display().to_string(),
             host,
         ) {
@@ -389,7 +389,7 @@ fn read_member(
     let Some(stat) = stat else { return Ok(None) };
     let vanished_error = || Failure::new(format!("{} cannot be read: it is gone", path.display()));
     let kind = match stat.kind {
-        FileKind::File => Kind::File(host.files().bulk(path)?.ok_or_else(vanished_error)?),
+        FileKind::File => Kind::File(host.files().read_large(path)?.ok_or_else(vanished_error)?),
         FileKind::Directory => Kind::Directory,
         FileKind::Link => Kind::Link(stat.target.clone().unwrap_or_default()),
         _ => return Ok(None),
@@ -422,7 +422,7 @@ fn desired_archive_bytes(
     host: &mut Host,
 ) -> Result<LargeContent, ModuleError> {
     let existing = match host.files().stat_followed(dest)? {
-        Some(stat) if stat.kind == FileKind::File => host.files().bulk(dest)?,
+        Some(stat) if stat.kind == FileKind::File => host.files().read_large(dest)?,
         _ => None,
     };
     let members: Vec<&Member> = members.iter().map(|(_, member)| member).collect();
