@@ -254,7 +254,7 @@ mod tests {
         let args = |validation: &str| json!({"name": "rule", "user": "bob", "commands": "ls", "sudoers_path": "/scratch", "validation": validation});
         for validation in ["detect", "required"] {
             let message = bench.failure(&MODULE, args(validation));
-            assert!(message.starts_with("`visudo -c -f %s` refuses"), "{message}");
+            assert!(message.starts_with("`visudo -c -f %s` rejected"), "{message}");
             assert_eq!(bench.read("rule"), None);
         }
         bench.apply(&MODULE, args("absent"));
