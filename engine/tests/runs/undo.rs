@@ -160,7 +160,11 @@ fn the_last_apply_is_the_same_on_all_hosts_and_to_selects_another() {
     assert_eq!(confs(&project), ["1", "1"]);
     project.run(0, &format!("{UNDO} --to {}", ids[2]));
     assert_eq!(confs(&project), ["3", "2"]);
-    assert!(project.run(1, &format!("{UNDO} --to yesterday")).contains("no run `yesterday`"));
+    assert!(
+        project
+            .run(1, &format!("{UNDO} --to yesterday"))
+            .contains("no record of the run `yesterday`")
+    );
 }
 
 #[test]
