@@ -2,14 +2,17 @@
 
 use super::Failure;
 use super::peers::{VOLANT, Volant, mitogen};
-use super::report::{Cost, Goal, Row, log_duration};
+use super::report::{Cost, Goal, Row, log_duration, median};
 use super::usual::{Contender, recap_has_changes, time};
 use std::path::Path;
+use std::process::Command;
 use tests::Hosts;
-use tests::program::built;
+use tests::program::{built, repository};
 
 const PLAYBOOK: &str = "python_modules.yaml";
 const HOST_COUNT: usize = 2;
+/// The directory on each host for `bare_forks.py` and the code that it imports.
+const BARE_FORKS_DIRECTORY: &str = "opt/bare-forks";
 
 /// The required speedup over each peer.
 const MIN_SPEEDUP: [(&str, f64); 3] = [("ansible-core", 5.0), ("mitogen", 4.0), (VOLANT, 1.5)];
@@ -26,7 +29,10 @@ pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failur
         time(contender, &hosts, &home, false)?;
     }
     let mut costs = vec![Vec::new(); contenders.len()];
+    let mut bare_forks = Vec::new();
+    install_bare_forks(&hosts, programs)?;
     for _ in 0..rounds {
+        bare_forks.push(time_bare_forks(&hosts)?);
         for (contender, costs) in contenders.iter().zip(&mut costs) {
             let cost = time(contender, &hosts, &home, true)?;
             log_duration("Python modules", contender.name, cost.seconds);
@@ -46,7 +52,44 @@ pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failur
             )
             .metric("CPU", cost.cpu_seconds, "s", None)
     });
-    Ok(rows.collect())
+    let seconds = median(bare_forks);
+    let baseline = Row::new("bare forks").metric("rerun", seconds, "s", None).metric(
+        "vs engine",
+        seconds / medians[0].seconds,
+        "x",
+        None,
+    );
+    Ok(rows.chain([baseline]).collect())
+}
+
+/// Copies `bare_forks.py`, the two modules and their libraries to the hosts.
+fn install_bare_forks(hosts: &Hosts, programs: &Path) -> Result<(), Failure> {
+    let copy = "mkdir \"$1\" && cp \"$2\" \"$1\" && cd ../lib/python3*/site-packages && \
+        cp -r --parents ansible/{module_utils,release.py} \
+        ansible_collections/community/general/plugins/{module_utils,modules/{cronvar,read_csv}.py} \"$1\"";
+    for index in 0..hosts.count() {
+        let mut command = Command::new("bash");
+        command.args(["-c", copy, "bash"]).arg(hosts.root(index).join(BARE_FORKS_DIRECTORY));
+        command.arg(repository().join("tests/benchmark/bare_forks.py")).current_dir(programs);
+        if !command.status()?.success() {
+            return Err("cannot copy the Python modules to a host".into());
+        }
+    }
+    // The first run compiles the libraries.
+    time_bare_forks(hosts).map(drop)
+}
+
+/// Runs `bare_forks.py` on all hosts at once, and returns the longest time.
+fn time_bare_forks(hosts: &Hosts) -> Result<f64, Failure> {
+    let line = &format!("python3 /{BARE_FORKS_DIRECTORY}/bare_forks.py");
+    std::thread::scope(|scope| {
+        let runs: Vec<_> =
+            (0..hosts.count()).map(|index| scope.spawn(move || hosts.sh(index, line))).collect();
+        runs.into_iter().try_fold(0.0, |longest: f64, run| {
+            let printed = run.join().map_err(|_| "bare_forks.py failed")?;
+            Ok(longest.max(printed.trim().parse()?))
+        })
+    })
 }
 
 /// Returns the tools to time, starting with engine.
