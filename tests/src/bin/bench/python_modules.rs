@@ -66,7 +66,8 @@ pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failur
 fn install_bare_forks(hosts: &Hosts, programs: &Path) -> Result<(), Failure> {
     let copy = "mkdir \"$1\" && cp \"$2\" \"$1\" && cd ../lib/python3*/site-packages && \
         cp -r --parents ansible/{module_utils,release.py} \
-        ansible_collections/community/general/plugins/{module_utils,modules/{cronvar,read_csv}.py} \"$1\"";
+        ansible_collections/community/general/plugins/{module_utils,modules/{cronvar,read_csv}.py} \"$1\" && \
+        touch \"$1/ansible/__init__.py\"";
     for index in 0..hosts.count() {
         let mut command = Command::new("bash");
         command.args(["-c", copy, "bash"]).arg(hosts.root(index).join(BARE_FORKS_DIRECTORY));
