@@ -369,7 +369,7 @@ fn set_environment(
     context: &CommandContext<'_>,
 ) {
     process.env("PATH", search_path(std::env::var_os("PATH").unwrap_or_default()));
-    process.envs(run_lock::ancestors_environment());
+    process.envs(run_lock::ancestor_processes_variable());
     process.envs(
         context
             .environment

@@ -485,7 +485,7 @@ impl TaskOutcome {
     pub(crate) fn report(&self, elapsed: Duration, item: Option<String>) -> TaskResult {
         let hidden = self.hidden;
         if hidden {
-            self.changes.iter().for_each(hidden_names::hide);
+            self.changes.iter().for_each(hidden_names::redact_in_later_messages);
         }
         let redact_origin = |change: &Change| Change {
             brought_by: change.brought_by.as_deref().map(hidden_names::redact_hidden_names),

@@ -48,7 +48,7 @@ pub fn remove(path: &Path) -> io::Result<()> {
     match fs::symlink_metadata(path) {
         // Check first, to avoid leaving a partly removed tree.
         Ok(meta) if meta.is_dir() => match first_immutable_path(path) {
-            Some(immutable_path) => Err(contains_mounts_error(&immutable_path)),
+            Some(immutable_path) => Err(immutable_path_error(&immutable_path)),
             None => ignore_not_found(remove_tree(path)),
         },
         Ok(_) => ignore_not_found(fs::remove_file(path)),
@@ -58,7 +58,7 @@ pub fn remove(path: &Path) -> io::Result<()> {
 
 /// Returns the error for a tree that cannot be removed because it contains the immutable or
 /// append-only path `immutable_path`.
-pub(super) fn contains_mounts_error(immutable_path: &Path) -> io::Error {
+pub(super) fn immutable_path_error(immutable_path: &Path) -> io::Error {
     let why = format!(
         "{} is immutable or append-only (see `lsattr`), so nothing was removed",
         immutable_path.display()

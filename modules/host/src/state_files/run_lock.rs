@@ -318,7 +318,7 @@ pub(crate) fn ancestors(id: u32) -> Vec<u32> {
 
 /// Returns the environment variable that lists this process and its ancestors for a task's
 /// programs; `None` if they can read `/proc` instead.
-pub(crate) fn ancestors_environment() -> Option<(&'static str, String)> {
+pub(crate) fn ancestor_processes_variable() -> Option<(&'static str, String)> {
     let (own_pid, processes) = (std::process::id(), Processes(Path::new(PROC_PATH)));
     let all = || {
         std::iter::once(own_pid)

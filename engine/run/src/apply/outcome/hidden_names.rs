@@ -12,7 +12,7 @@ static HIDDEN_NAMES: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 /// Registers a change's command line, or its resource as messages name it (`the package nginx`),
 /// for redaction in all later messages.
-pub(crate) fn hide(change: &Change) {
+pub(crate) fn redact_in_later_messages(change: &Change) {
     if !change.name.is_empty() && change.name != REDACTED {
         let line = if change.action == Action::Run {
             change.name.clone()
@@ -37,13 +37,17 @@ mod tests {
 
     #[test]
     fn hidden_line_is_never_shown() {
-        hide(&Change::new(Action::Run, "command", "/bin/sh -c 'echo unseen-word'"));
+        redact_in_later_messages(&Change::new(
+            Action::Run,
+            "command",
+            "/bin/sh -c 'echo unseen-word'",
+        ));
         assert_eq!(
             redact_hidden_names("may be made by `/bin/sh -c 'echo unseen-word'`"),
             "may be made by `(sensitive)`"
         );
         assert_eq!(redact_hidden_names("/bin/sh"), "/bin/sh");
-        hide(&Change::new(Action::Create, "package", "unseen-package"));
+        redact_in_later_messages(&Change::new(Action::Create, "package", "unseen-package"));
         assert_eq!(
             redact_hidden_names("may come from the package unseen-package"),
             "may come from (sensitive)"

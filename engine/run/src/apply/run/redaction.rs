@@ -204,7 +204,7 @@ impl Redactor {
             self.text(&change.name)
         };
         if name != change.name {
-            hidden_names::hide(change);
+            hidden_names::redact_in_later_messages(change);
         }
         change.name = name;
         for field in &mut change.fields {

@@ -42,7 +42,7 @@ impl Files<'_> {
             return Err(failed(
                 step.operation.description(),
                 &step.at,
-                &remove::contains_mounts_error(&immutable_path),
+                &remove::immutable_path_error(&immutable_path),
             ));
         }
         match self.predicted_errno(step, before) {
