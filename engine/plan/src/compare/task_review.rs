@@ -1,8 +1,9 @@
 //! What a reviewed plan permits one task to do on one host.
 
-use super::{
-    Rules, covers_action, creates_planned_parent, describe_change, field_differences,
-    has_unknown_before_state, has_unknown_version, is_package_install_or_update, is_path,
+use super::Rules;
+use super::change::{
+    covers_action, creates_planned_parent, describe_change, field_differences,
+    has_unknown_before_state, has_unknown_version, is_package_install_or_update,
     only_sets_attributes_below, resource_label,
 };
 use crate::event::Status;
@@ -12,6 +13,7 @@ use host::review::UNPREDICTABLE_TASK;
 use language::vault::REDACTED;
 use protocol::change::Action;
 use protocol::messages::ReviewedPackages;
+use protocol::protection::is_path_kind as is_path;
 use protocol::review::{ReviewedChange, ReviewedField};
 use protocol::value::GAP;
 use std::collections::HashSet;

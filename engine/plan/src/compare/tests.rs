@@ -1,7 +1,10 @@
 //! Tests for `compare.rs`.
 
 use super::*;
-use crate::event::{Changed, Status};
+use crate::PlannedField;
+use crate::event::{Changed, Fingerprint, Status};
+use protocol::change::Partial;
+use protocol::value::Value;
 
 fn field(name: &str, before: &str, after: Option<&str>) -> PlannedField {
     let before = Some(before).filter(|b| *b != "?");
