@@ -398,7 +398,7 @@ fn compile(
 /// play. In the play that contains it, the implicit first steps, which gather facts and validate
 /// variables, are kept.
 fn skip_to_start_task(run: &Run, steps: Vec<Arc<Step>>) -> Vec<Arc<Step>> {
-    let mut start_at = lock(&run.start_at);
+    let mut start_at = lock(&run.selection.start_at);
     let Some(name) = start_at.as_ref() else { return steps };
     let is_start_task = |step: &Arc<Step>| {
         let task_name = step

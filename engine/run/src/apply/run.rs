@@ -44,7 +44,7 @@ use records::RunRecords;
 use records::commit::CommitProbe;
 use remote::Remotes;
 use rules::RunRules;
-use selection::MatchedTargets;
+use selection::SelectionState;
 use settings::{MoreSettings, Settings};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, Weak};
@@ -65,6 +65,7 @@ pub struct Run {
     pub live: bool,
     /// Options.
     pub settings: Settings,
+    /// A handle to this run, which `shared` upgrades.
     this: Weak<Run>,
     /// Additional options.
     pub(crate) more_settings: MoreSettings,
@@ -84,20 +85,23 @@ pub struct Run {
     pub(crate) rules: RunRules,
     /// Connections over which the run has changed login access.
     pub(crate) access_changes: AccessChanges,
-    /// The `--target` resources that matched a task.
-    pub(crate) matched_targets: MatchedTargets,
+    /// What `--target` and `--start-at-task` have matched.
+    pub(crate) selection: SelectionState,
+    /// The changes that tasks have made to the inventory.
     pub(crate) inventory: InventoryState,
+    /// Enforces `--forks` and `throttle`.
     pub(crate) limits: ConcurrencyLimits,
+    /// The secrets sent to each host, which are redacted from later results.
     pub(crate) host_secrets: HostSecrets,
+    /// The packed libraries of the Python modules that have run.
     pub(crate) python_libraries: PythonLibraries,
     next_request_id: AtomicU64,
     /// The `set_stats` statistics, per host or for the whole run.
     pub stats: Mutex<indexmap::IndexMap<Option<String>, protocol::value::Map>>,
     /// Whether the run is ending early, and why.
     pub(crate) termination: Termination,
+    /// True if any task ran as another user. Set by `close`.
     pub(crate) has_used_become: AtomicBool,
-    /// The task to start at. Cleared once it is found.
-    pub(crate) start_at: Mutex<Option<String>>,
 }
 
 /// The state that ends a run early.
@@ -179,7 +183,7 @@ impl Run {
             remotes: setup.remotes,
             observer: setup.observer,
             live: setup.live,
-            start_at: Mutex::new(setup.settings.start_at.clone()),
+            selection: SelectionState::new(setup.settings.start_at.clone()),
             settings: setup.settings,
             more_settings,
             progress: Progress::default(),
@@ -188,7 +192,6 @@ impl Run {
             records: RunRecords::start(),
             rules: RunRules::default(),
             access_changes: AccessChanges::default(),
-            matched_targets: MatchedTargets::default(),
             inventory: InventoryState::new(setup.inventory_sources),
             host_secrets: HostSecrets::default(),
             python_libraries: PythonLibraries::default(),

@@ -35,7 +35,7 @@ impl TaskContext<'_> {
         if matched.is_empty() {
             return ActionResult { changed: Changed::No, changes: Vec::new(), ..result };
         }
-        lock(&self.run.matched_targets.0).extend(matched);
+        lock(&self.run.selection.matched_targets).extend(matched);
         result
     }
 
@@ -58,7 +58,7 @@ impl TaskContext<'_> {
             .filter(|resource| changes.iter().any(|change| resource.is_called(&change.name)))
             .collect();
         let is_unmatched = matched.is_empty();
-        lock(&self.run.matched_targets.0).extend(matched);
+        lock(&self.run.selection.matched_targets).extend(matched);
         is_unmatched
     }
 

@@ -53,9 +53,20 @@ impl TargetFilter {
     }
 }
 
-/// The targeted resources that matched a task.
-#[derive(Default)]
-pub(crate) struct MatchedTargets(pub(crate) Mutex<HashSet<Named>>);
+/// Tracks what the options that select part of a run have matched, so that an option that matches
+/// nothing can be reported at the end.
+pub(crate) struct SelectionState {
+    /// The `--target` resources that matched a task.
+    pub(crate) matched_targets: Mutex<HashSet<Named>>,
+    /// The name given to `--start-at-task`. Cleared once that task is found.
+    pub(crate) start_at: Mutex<Option<String>>,
+}
+
+impl SelectionState {
+    pub(crate) fn new(start_at: Option<String>) -> SelectionState {
+        SelectionState { matched_targets: Mutex::default(), start_at: Mutex::new(start_at) }
+    }
+}
 
 /// Returns the resources that the run is limited to on a host, or `None` if there is no limit.
 pub(crate) fn targeted_resources(run: &Run, host: &str) -> Option<Vec<Named>> {
@@ -77,7 +88,7 @@ pub(crate) fn targeted_resources(run: &Run, host: &str) -> Option<Vec<Named>> {
 impl Run {
     /// Warns about targeted resources that no task manages.
     pub(crate) fn warn_about_unmatched_targets(&self) {
-        let matched = lock(&self.matched_targets.0);
+        let matched = lock(&self.selection.matched_targets);
         for filter in &self.settings.aims {
             if filter.resource.as_ref().is_some_and(|resource| !matched.contains(resource)) {
                 let warning = Diagnostic::input(format!(
