@@ -62,13 +62,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .with("key", Value::Null)
             .with("state", args.state.word()));
     }
-    let is_address =
+    let is_url =
         ["http://", "https://", "file://"].iter().any(|scheme| args.key.starts_with(scheme));
-    let given = match is_address {
+    let key_text = match is_url {
         true => encoding::lossless(&host.download_from(args.key.trim_end(), args.validate_certs)?),
         false => args.key.to_string(),
     };
-    let lines = given.lines().map(str::trim).filter(|l| !l.is_empty() && !l.starts_with('#'));
+    let lines = key_text.lines().map(str::trim).filter(|l| !l.is_empty() && !l.starts_with('#'));
     let keys = deduplicate(lines.map(|l| parse_key(l, args)).collect::<Result<_, _>>()?);
     let user = host.accounts().user(&args.user)?.ok_or_else(|| {
         Failure::new(format!(
@@ -88,9 +88,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     // Roles pass an empty list for users who have no key, so that is allowed. But a URL without
     // keys is the wrong URL, and an empty list must not lock anyone out.
     if has_no_keys
-        && (is_address || args.exclusive && existing.texts().any(|line| Key::parse(line).is_some()))
+        && (is_url || args.exclusive && existing.texts().any(|line| Key::parse(line).is_some()))
     {
-        let from = if is_address {
+        let from = if is_url {
             format!("the response from {} contains", without_password(args.key.trim_end()))
         } else {
             "argument `key` of `authorized_key` contains".into()
@@ -114,15 +114,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let group = host.names().group_id(&group)?.map(|_| group);
         write_keys_file(args, group, host, &file, before.is_none(), after.bytes())?;
     }
-    let word = |word: &Option<String>| word.as_deref().map_or(Value::Null, Value::str);
+    let string_or_null = |text: &Option<String>| text.as_deref().map_or(Value::Null, Value::str);
     let outcome = Outcome::new()
         .with("user", args.user.as_str())
         .with("key", &*args.key)
         .with("keyfile", file.to_string_lossy().into_owned())
-        .with("path", word(&args.path))
+        .with("path", string_or_null(&args.path))
         .with("state", args.state.word())
-        .with("comment", word(&args.comment))
-        .with("key_options", word(&args.key_options))
+        .with("comment", string_or_null(&args.comment))
+        .with("key_options", string_or_null(&args.key_options))
         .with("exclusive", args.exclusive)
         .with("follow", args.follow)
         .with("manage_dir", args.manage_dir)
@@ -177,6 +177,7 @@ fn parse_key(line: &str, args: &Args) -> Result<Key, ModuleError> {
     if let Some(comment) = &args.comment {
         key.comment = comment.trim().to_string();
     }
+    // Reject line breaks, which would inject another key.
     lines::one(&key.options)?;
     lines::one(&key.comment)?;
     // sshd uses the first thing that looks like a key and treats the rest as its comment.

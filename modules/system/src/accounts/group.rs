@@ -58,17 +58,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if let Some((name, _)) = ranges.iter().find(|(_, given)| args.local && given.is_some()) {
         return Err(ModuleError::failed(format!("'{name}' can not be used with 'local'")));
     }
-    let number = |value: Option<u64>| {
+    let to_gid = |value: Option<u64>| {
         value
             .map(u32::try_from)
             .transpose()
             .map_err(|_| ModuleError::failed("a group ID must be below 4294967296"))
     };
     let desired = DesiredGroup {
-        gid: number(args.gid)?,
+        gid: to_gid(args.gid)?,
         system: args.system,
         non_unique: args.non_unique,
-        range: (number(args.gid_min)?, number(args.gid_max)?),
+        range: (to_gid(args.gid_min)?, to_gid(args.gid_max)?),
         local: args.local,
         force: args.force,
     };

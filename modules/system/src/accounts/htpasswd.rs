@@ -113,8 +113,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 Some((at, _)) => lines.set(*at, &line)?,
                 None => lines.push(&line)?,
             }
-            let word = if existing.is_some() { "Add/update" } else { "Add" };
-            format!("{word} {}", args.name)
+            let verb = if existing.is_some() { "Add/update" } else { "Add" };
+            format!("{verb} {}", args.name)
         }
     };
     if !exists {

@@ -139,9 +139,9 @@ fn edit(args: &Args, lines: &mut Lines) -> Result<String, ModuleError> {
 /// Returns the existing value `existing` if `use_max` or `use_min` keeps it or both mean unlimited;
 /// otherwise the task's value.
 fn value_to_write<'a>(args: &'a Args, existing: &'a str) -> &'a str {
-    let size =
+    let numeric_limit =
         |value: &str| if is_unlimited(value) { i64::MAX } else { value.parse().unwrap_or(0) };
-    let (wanted, current) = (size(&args.value), size(existing));
+    let (wanted, current) = (numeric_limit(&args.value), numeric_limit(existing));
     let keep_existing = args.use_max && current >= wanted
         || args.use_min && current <= wanted
         || is_unlimited(existing) && is_unlimited(&args.value);

@@ -104,12 +104,12 @@ impl Rule {
         line
     }
 
-    /// Formats the rule as a line that ends with `end`. Fails if it would be parsed back as a
-    /// different rule.
-    fn to_checked_line(&self, end: &str) -> Result<String, ModuleError> {
+    /// Formats the rule as a line that ends with `line_ending`. Fails if it would be parsed back as
+    /// a different rule.
+    fn to_checked_line(&self, line_ending: &str) -> Result<String, ModuleError> {
         let line = one(&self.to_line())?.to_string();
         match Rule::parse(&line).as_ref() == Some(self) {
-            true => Ok(line + end),
+            true => Ok(line + line_ending),
             false => {
                 let failure = Failure::new(
                     "PAM would parse a different rule from the one that the task declares",
@@ -197,19 +197,19 @@ fn logical_lines(text: &str) -> Vec<String> {
 /// Returns the edited file content and the number of rules changed.
 fn edit_rules(args: &Args, text: &str) -> Result<(String, usize), ModuleError> {
     args.module_arguments.iter().flatten().try_for_each(|text| one(text).map(drop))?;
-    let given: Vec<String> =
+    let task_arguments: Vec<String> =
         args.module_arguments.iter().flatten().flat_map(|text| split_words(text)).collect();
     // Always end lines with LF: PAM treats a carriage return as part of the last word.
-    let (lines, end) = (logical_lines(text), "\n");
+    let (lines, line_ending) = (logical_lines(text), "\n");
     let rules: Vec<Option<Rule>> = lines.iter().map(|line| Rule::parse(line)).collect();
     let new = Rule {
         kind: args.new_type.map(Type::word).unwrap_or_default().to_string(),
         control: args.new_control.clone().unwrap_or_default(),
         module: args.new_module_path.clone().unwrap_or_default(),
-        arguments: given.clone(),
+        arguments: task_arguments.clone(),
         comment: String::new(),
     };
-    let is_new = |rule: Option<&Rule>| {
+    let matches_new_rule = |rule: Option<&Rule>| {
         rule.is_some_and(|rule| rule.matches_rule(&new.kind, &new.control, &new.module))
     };
     let (mut out, mut count) = (String::new(), 0);
@@ -222,25 +222,25 @@ fn edit_rules(args: &Args, text: &str) -> Result<(String, usize), ModuleError> {
             continue;
         };
         let terminated_line =
-            if line.ends_with('\n') { line.clone() } else { format!("{line}{end}") };
+            if line.ends_with('\n') { line.clone() } else { format!("{line}{line_ending}") };
         match args.state {
             State::Absent => count += 1,
-            State::Before if !is_new(rules[..at].iter().rev().flatten().next()) => {
-                out += &(new.to_checked_line(end)? + line);
+            State::Before if !matches_new_rule(rules[..at].iter().rev().flatten().next()) => {
+                out += &(new.to_checked_line(line_ending)? + line);
                 count += 1;
             }
-            State::After if !is_new(rules[at + 1..].iter().flatten().next()) => {
-                out += &(terminated_line + &new.to_checked_line(end)?);
+            State::After if !matches_new_rule(rules[at + 1..].iter().flatten().next()) => {
+                out += &(terminated_line + &new.to_checked_line(line_ending)?);
                 count += 1;
             }
             State::Before | State::After => out.push_str(line),
             State::Updated | State::ArgsAbsent | State::ArgsPresent => {
-                let changed = apply_state(args, rule, &given);
+                let changed = apply_state(args, rule, &task_arguments);
                 count += usize::from(changed != *rule);
                 out.push_str(&if changed == *rule {
                     line.clone()
                 } else {
-                    changed.to_checked_line(end)?
+                    changed.to_checked_line(line_ending)?
                 });
             }
         }
@@ -248,14 +248,14 @@ fn edit_rules(args: &Args, text: &str) -> Result<(String, usize), ModuleError> {
     Ok((out, count))
 }
 
-/// Returns `rule` with the task's `state` applied: the `given` arguments removed or added, or its
+/// Returns `rule` with the task's `state` applied: `task_arguments` removed or added, or its
 /// fields replaced.
-fn apply_state(args: &Args, rule: &Rule, given: &[String]) -> Rule {
+fn apply_state(args: &Args, rule: &Rule, task_arguments: &[String]) -> Rule {
     let mut rule = rule.clone();
     match args.state {
-        State::ArgsAbsent => rule.arguments.retain(|word| !given.contains(word)),
+        State::ArgsAbsent => rule.arguments.retain(|word| !task_arguments.contains(word)),
         State::ArgsPresent => {
-            for word in given
+            for word in task_arguments
                 .iter()
                 .filter(|word| !rule.arguments.contains(word))
                 .cloned()
@@ -278,7 +278,7 @@ fn apply_state(args: &Args, rule: &Rule, given: &[String]) -> Rule {
             rule.control = args.new_control.clone().unwrap_or(rule.control);
             rule.module = args.new_module_path.clone().unwrap_or(rule.module);
             if args.module_arguments.is_some() {
-                rule.arguments = given.to_vec();
+                rule.arguments = task_arguments.to_vec();
             }
         }
     }

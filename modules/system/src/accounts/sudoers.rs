@@ -104,13 +104,13 @@ fn ignored_file_warning(file: &Path) -> String {
 /// Formats the rule as a sudoers line, after one line for each of `defaults`.
 fn format_rule(args: &Args, defaults: &[String]) -> Result<String, ModuleError> {
     // Whitespace would end the field, unless it is escaped or follows a comma in a list.
-    let plain = |text: &str| -> Result<(), ModuleError> {
+    let validate_names = |text: &str| -> Result<(), ModuleError> {
         let text = one(text)?.replace("\\\\", "").replace(", ", ",");
         let delimiters =
             text.match_indices(|c: char| c.is_whitespace() || matches!(c, '=' | '(' | ')' | '#'));
         match delimiters
             .into_iter()
-            .any(|(at, sign)| !(text[..at].ends_with('\\') || sign == "#" && at == 0))
+            .any(|(at, character)| !(text[..at].ends_with('\\') || character == "#" && at == 0))
         {
             true => Err(refused(
                 &text,
@@ -122,7 +122,7 @@ fn format_rule(args: &Args, defaults: &[String]) -> Result<String, ModuleError> 
     [args.user.as_ref(), args.group.as_ref(), args.runas.as_ref(), Some(&args.host)]
         .into_iter()
         .flatten()
-        .try_for_each(|text| plain(text))?;
+        .try_for_each(|text| validate_names(text))?;
     let principal = match (&args.user, &args.group) {
         (Some(_), Some(_)) => {
             return Err(ModuleError::failed("parameters are mutually exclusive: user|group"));
@@ -151,7 +151,7 @@ fn format_rule(args: &Args, defaults: &[String]) -> Result<String, ModuleError> 
     Ok(format!(
         "{settings}{principal} {}={runas}{tags} {}\n",
         args.host,
-        commands.iter().map(|one| escape_command(one)).collect::<Vec<_>>().join(", ")
+        commands.iter().map(|command| escape_command(command)).collect::<Vec<_>>().join(", ")
     ))
 }
 
@@ -164,7 +164,7 @@ fn escape_command(text: &str) -> String {
     let (prefix, arguments) = text
         .split_at(text[program..].find(char::is_whitespace).map_or(text.len(), |at| program + at));
     let mut out = prefix.to_string();
-    for (at, sign) in arguments.char_indices() {
+    for (at, character) in arguments.char_indices() {
         let starts_command = |rest: &str| {
             let rest = rest.trim_start();
             rest.starts_with(|c: char| "/!^".contains(c) || c.is_ascii_uppercase())
@@ -172,10 +172,10 @@ fn escape_command(text: &str) -> String {
                 || rest.starts_with("sha")
         };
         let needs_escape =
-            matches!(sign, '#' | ':') || sign == ',' && !starts_command(&arguments[at + 1..]);
+            matches!(character, '#' | ':') || character == ',' && !starts_command(&arguments[at + 1..]);
         let is_escaped = arguments[..at].chars().rev().take_while(|c| *c == '\\').count() % 2 == 1;
         out.extend((needs_escape && !is_escaped).then_some('\\'));
-        out.push(sign);
+        out.push(character);
     }
     out
 }

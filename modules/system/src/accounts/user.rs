@@ -212,31 +212,31 @@ fn is_hash(password: &str) -> bool {
 }
 
 /// Converts the argument `name` to a 32-bit user id; fails if it is out of range.
-fn number(name: &str, value: Option<i64>) -> Result<Option<u32>, ModuleError> {
+fn to_uid(name: &str, value: Option<i64>) -> Result<Option<u32>, ModuleError> {
     value.map(u32::try_from).transpose().map_err(|_| {
         Failure::new(format!("argument `{name}` of `user` must be a number from 0 to 4294967295"))
             .into()
     })
 }
 
-fn path(path: Option<&PathBuf>) -> Option<String> {
+fn path_to_string(path: Option<&PathBuf>) -> Option<String> {
     path.map(|p| p.to_string_lossy().into_owned())
 }
 
 fn desired_user(args: &Args) -> Result<DesiredUser, ModuleError> {
     Ok(DesiredUser {
-        uid: number("uid", args.uid)?,
+        uid: to_uid("uid", args.uid)?,
         non_unique: args.non_unique,
         group: args.group.clone(),
         groups: args.groups.clone(),
         append: args.append,
         comment: args.comment.clone(),
-        home: path(args.home.as_ref()),
+        home: path_to_string(args.home.as_ref()),
         create_home: args.create_home,
         move_home: args.move_home,
         skeleton: args.skeleton.clone(),
         umask: args.umask.clone(),
-        shell: path(args.shell.as_ref()),
+        shell: path_to_string(args.shell.as_ref()),
         password: args.password.clone(),
         password_on_create_only: args.update_password == UpdatePassword::OnCreate,
         locked: args.password_lock,
@@ -248,7 +248,7 @@ fn desired_user(args: &Args) -> Result<DesiredUser, ModuleError> {
         },
         inactive: args.password_expire_account_disable,
         system: args.system,
-        range: (number("uid_min", args.uid_min)?, number("uid_max", args.uid_max)?),
+        range: (to_uid("uid_min", args.uid_min)?, to_uid("uid_max", args.uid_max)?),
         seuser: args.seuser.clone(),
         local: args.local,
     })
@@ -292,11 +292,11 @@ fn add_return_values(args: &Args, base_outcome: Outcome, user: &User, existed: b
     } else {
         outcome
     };
-    let number = |planned: bool, name: &str, number: u32| {
-        if planned { Value::unknown(name) } else { number.into() }
+    let id_or_unknown = |planned: bool, name: &str, id: u32| {
+        if planned { Value::unknown(name) } else { id.into() }
     };
-    let uid = number(user.planned, "uid", user.entry.uid);
-    outcome.with("uid", uid).with("group", number(user.planned_group, "group", user.entry.gid))
+    let uid = id_or_unknown(user.planned, "uid", user.entry.uid);
+    outcome.with("uid", uid).with("group", id_or_unknown(user.planned_group, "group", user.entry.gid))
 }
 
 #[cfg(test)]

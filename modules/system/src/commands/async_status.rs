@@ -44,8 +44,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let dir = args.folder.as_deref().unwrap_or(FOLDER);
     if args.mode == Mode::Cleanup {
         let file = host.forget_job(dir, &args.jid)?;
-        let done = Outcome::new().with("ansible_job_id", args.jid.as_str());
-        return Ok(done.with("erased", file.display().to_string()));
+        let outcome = Outcome::new().with("ansible_job_id", args.jid.as_str());
+        return Ok(outcome.with("erased", file.display().to_string()));
     }
     let progress = host.job(dir, &args.jid)?;
     let mut state = progress.state;

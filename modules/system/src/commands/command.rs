@@ -103,13 +103,13 @@ pub(crate) const WARN_REMOVED_MESSAGE: &str =
 fn resolve_argv(args: &Args) -> Result<(Vec<String>, Value), ModuleError> {
     let argv = match (&args.argv, args.cmd.as_ref().or(args.raw_line())) {
         (Some(_), Some(_)) => {
-            return Err(Failure::new("`command` takes either a line or `argv`, not both")
+            return Err(Failure::new("`command` takes either a command line or `argv`, not both")
                 .with("msg", "parameters are mutually exclusive: _raw_params|cmd|argv")
                 .into());
         }
         (Some(list), None) => list.iter().map(|v| v.reveal().to_string()).collect(),
         (None, Some(line)) => shell_words::split(line).map_err(|reason| {
-            ModuleError::failed(format!("cannot split the line `{line}`: {reason}"))
+            ModuleError::failed(format!("cannot split the command line `{line}`: {reason}"))
         })?,
         (None, None) => Vec::new(),
     };
@@ -222,9 +222,9 @@ pub(crate) fn expand_glob(host: &mut Host, pattern: &Path) -> Result<Vec<PathBuf
         for dir in found {
             if has_wildcard(&part) {
                 let names = host.files().names(&dir).ok().flatten().unwrap_or_default();
-                let hidden = part.starts_with('.');
+                let include_hidden = part.starts_with('.');
                 let matches_part = |name: &str| {
-                    (hidden || !name.starts_with('.')) && wildcard::matches(&part, name)
+                    (include_hidden || !name.starts_with('.')) && wildcard::matches(&part, name)
                 };
                 next.extend(
                     names
@@ -251,9 +251,9 @@ fn expand_variables(word: &str, host: &Host) -> String {
         let braced = after
             .strip_prefix('{')
             .and_then(|t| t.split_once('}').map(|(name, _)| (name, name.len() + 2)));
-        let plain = after.len()
+        let unbraced_length = after.len()
             - after.trim_start_matches(|c: char| c.is_ascii_alphanumeric() || c == '_').len();
-        let (name, length) = braced.unwrap_or((&after[..plain], plain));
+        let (name, length) = braced.unwrap_or((&after[..unbraced_length], unbraced_length));
         match host.variable(name).filter(|_| !name.is_empty()) {
             Some(value) => out.push_str(&value),
             None => out.push_str(&rest[at..at + 1 + length]),
@@ -310,14 +310,14 @@ pub(crate) fn run_and_report(
         return Ok(deferred_outcome(cmd));
     };
     let utc_offset = host.time_zone().0;
-    let clock = |t: SystemTime| {
+    let format_timestamp = |t: SystemTime| {
         Moment::at(t.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default(), utc_offset).stamp()
     };
     let mut returns = output_fields(&output, strip);
     returns.insert(Value::str("cmd"), cmd);
     returns.insert(Value::str("rc"), output.code.into());
-    returns.insert(Value::str("start"), clock(start).into());
-    returns.insert(Value::str("end"), clock(end).into());
+    returns.insert(Value::str("start"), format_timestamp(start).into());
+    returns.insert(Value::str("end"), format_timestamp(end).into());
     returns.insert(
         Value::str("delta"),
         format_timedelta(end.duration_since(start).unwrap_or_default()).into(),
@@ -371,7 +371,7 @@ fn add_start_failure_fields(error: ModuleError, cmd: &Value) -> ModuleError {
 }
 
 /// Returns the return values `stdout` and `stderr`, without trailing newlines if `strip`. The
-/// receiver derives their `_lines`.
+/// receiver of the result derives `stdout_lines` and `stderr_lines` from them.
 pub(crate) fn output_fields(output: &Output, strip: bool) -> Map {
     let mut returns = Map::default();
     for (name, text) in [

@@ -59,7 +59,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(skipped_outcome(shown, reason));
     }
     let argv = shell_words::split(&args.command).map_err(|reason| {
-        ModuleError::failed(format!("cannot split the line `{}`: {reason}", args.command))
+        ModuleError::failed(format!("cannot split the command line `{}`: {reason}", args.command))
     })?;
     let dialogue = Dialogue {
         questions: args
@@ -71,7 +71,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         patience: u64::try_from(args.timeout).ok().map(Duration::from_secs),
     };
     let mut timed_out = false;
-    let done = run_and_report(host, shown, true, NON_ZERO_EXIT, |host| {
+    let result = run_and_report(host, shown, true, NON_ZERO_EXIT, |host| {
         let session_result =
             host.run_interactive(&Command { cwd: chdir.clone(), ..Command::new(argv) }, &dialogue)?;
         timed_out = session_result.as_ref().is_some_and(|session_result| session_result.late);
@@ -81,7 +81,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let drop_stderr = |returns: &mut Map| {
         returns.retain(|name, _| !name.as_str().is_some_and(|name| name.starts_with("stderr")))
     };
-    match done {
+    match result {
         Ok(mut outcome) => {
             drop_stderr(&mut outcome.returns);
             Ok(outcome)
@@ -99,10 +99,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
 }
 
-/// Compiles one entry of `responses`: the prompt's regular expression `shown`, with one answer for
-/// every time or a list of answers to give in turn.
-fn compile_response(shown: &str, answer: &Value) -> Result<Question, ModuleError> {
-    let pattern = Pattern::new(shown, Flags { dotall: true, ..Flags::default() })
+/// Compiles one entry of `responses`: the prompt's regular expression `prompt_regex`, with one
+/// answer for every time or a list of answers to give in turn.
+fn compile_response(prompt_regex: &str, answer: &Value) -> Result<Question, ModuleError> {
+    let pattern = Pattern::new(prompt_regex, Flags { dotall: true, ..Flags::default() })
         .map_err(ModuleError::failed)?;
     let (answers, repeats) = match answer.reveal() {
         Value::List(list) => {
@@ -110,7 +110,7 @@ fn compile_response(shown: &str, answer: &Value) -> Result<Question, ModuleError
         }
         response => (vec![response.to_string()], true),
     };
-    Ok(Question { pattern, answers, always: repeats, shown: shown.to_string() })
+    Ok(Question { pattern, answers, always: repeats, shown: prompt_regex.to_string() })
 }
 
 #[cfg(test)]

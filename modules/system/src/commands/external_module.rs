@@ -186,10 +186,10 @@ fn insert_json_args(source: &[u8], json: &str) -> Vec<u8> {
 
 /// Formats arguments as shell-quoted `name='value'` words, secrets revealed.
 fn format_key_value_args(arguments: &Map) -> String {
-    let word = |(name, value): (&Value, &Value)| {
+    let format_pair = |(name, value): (&Value, &Value)| {
         format!("{name}={}", single_quoted(&value.reveal().to_string()))
     };
-    arguments.iter().map(word).collect::<Vec<_>>().join(" ")
+    arguments.iter().map(format_pair).collect::<Vec<_>>().join(" ")
 }
 
 /// Extracts the JSON object from a module's stdout, ignoring any text around it.
@@ -210,6 +210,7 @@ fn extract_json_object(text: &str) -> Option<Map> {
 
 /// Turns an external module's output into the task's outcome, recording its warnings and change.
 /// Fails if it reports failure or prints no JSON object.
+/// `influence` is how likely the plan's earlier changes are to affect that result.
 fn parse_result(
     args: &Args,
     host: &mut Host,
@@ -218,8 +219,8 @@ fn parse_result(
 ) -> Result<Outcome, ModuleError> {
     let text = output.text();
     let Some(result) = extract_json_object(&text) else {
-        let query_output = if output.stderr.is_empty() { text.clone() } else { output.errors() };
-        let last = query_output.trim_end().lines().last().unwrap_or_default().to_string();
+        let diagnostics = if output.stderr.is_empty() { text.clone() } else { output.errors() };
+        let last = diagnostics.trim_end().lines().last().unwrap_or_default().to_string();
         return Err(Failure::new(format!(
             "the module `{}` ended without a result (exit code {}): {last}",
             args.module, output.code

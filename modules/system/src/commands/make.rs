@@ -84,11 +84,11 @@ fn make_argv(args: &Args, question_mode: bool) -> Vec<String> {
     }
     words.extend(args.target.clone());
     words.extend(args.targets.clone().unwrap_or_default());
-    let given = |(name, value): (&Value, &Value)| match value {
+    let format_param = |(name, value): (&Value, &Value)| match value {
         Value::Null => name.to_string(),
         value => format!("{name}={}", value.reveal()),
     };
-    words.extend(args.params.iter().flatten().map(given));
+    words.extend(args.params.iter().flatten().map(format_param));
     words
 }
 

@@ -62,7 +62,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .with("msg", NO_SCRIPT)
     })?;
     let words = shell_words::split(line).map_err(|reason| {
-        ModuleError::failed(format!("cannot split the line `{line}`: {reason}"))
+        ModuleError::failed(format!("cannot split the command line `{line}`: {reason}"))
     })?;
     let name = args
         ._source_name

@@ -158,7 +158,7 @@ fn planned_fields(
     name: &str,
     host: &mut Host,
 ) -> Result<Option<Value>, ModuleError> {
-    let number = |id: Option<u32>, what: &str| {
+    let id_or_unknown = |id: Option<u32>, what: &str| {
         id.map_or_else(|| Value::unknown(format!("{what} of {name}")), |id| id.to_string().into())
     };
     let unknown = Value::unknown(format!("the {database} entry of {name}"));
@@ -170,13 +170,13 @@ fn planned_fields(
             );
             let (comment, home, shell) =
                 (user.entry.comment.into(), user.entry.home.into(), user.entry.shell.into());
-            Value::list(["x".into(), number(uid, "uid"), number(gid, "gid"), comment, home, shell])
+            Value::list(["x".into(), id_or_unknown(uid, "uid"), id_or_unknown(gid, "gid"), comment, home, shell])
         }),
         "shadow" => host.accounts().user(name)?.map(|_| unknown),
         "group" => host
             .accounts()
             .group(name)?
-            .map(|group| Value::list(["x".into(), number(group.gid, "gid"), unknown])),
+            .map(|group| Value::list(["x".into(), id_or_unknown(group.gid, "gid"), unknown])),
         _ => host.accounts().group(name)?.map(|_| unknown),
     })
 }
@@ -184,8 +184,8 @@ fn planned_fields(
 /// Returns the fields of a group with the last one, its members, unknown.
 fn with_unknown_members(fields: &Value) -> Value {
     match fields.as_list().and_then(<[Value]>::split_last) {
-        Some((_, others)) => {
-            Value::list(others.iter().cloned().chain([Value::unknown("the members of a group")]))
+        Some((_, leading_fields)) => {
+            Value::list(leading_fields.iter().cloned().chain([Value::unknown("the members of a group")]))
         }
         None => fields.clone(),
     }
@@ -194,10 +194,10 @@ fn with_unknown_members(fields: &Value) -> Value {
 /// Parses the output of `getent` into a map from each line's first field to a list of its other
 /// fields.
 fn parse_entries(text: &str, database: &str, split: Option<&str>) -> Map {
-    let colons = ["passwd", "shadow", "group", "gshadow"].contains(&database);
+    let is_colon_separated = ["passwd", "shadow", "group", "gshadow"].contains(&database);
     let mut found = Map::default();
     for line in text.lines() {
-        let fields: Vec<&str> = match split.or(colons.then_some(":")) {
+        let fields: Vec<&str> = match split.or(is_colon_separated.then_some(":")) {
             Some(separator) => line.split(separator).collect(),
             None => line.split_whitespace().collect(),
         };

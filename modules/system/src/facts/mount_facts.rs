@@ -58,7 +58,7 @@ struct MountEntry {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let mut all = Vec::new();
+    let mut mounts = Vec::new();
     let mut seen_sources = HashSet::new();
     for source in resolve_sources(args)? {
         // Read each file only once, even if it is listed under several names.
@@ -67,30 +67,30 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             None => host.files().followed(Path::new(&source))?,
         };
         if seen_sources.insert(canonical_source) {
-            all.extend(read_mounts(args, host, &source)?);
+            mounts.extend(read_mounts(args, host, &source)?);
         }
     }
-    let matches_patterns = |patterns: &Option<Vec<String>>, field: &str, found: &MountEntry| {
-        let text = found.fields.get(field).and_then(Value::as_str).unwrap_or_default();
+    let matches_patterns = |patterns: &Option<Vec<String>>, field: &str, mount: &MountEntry| {
+        let text = mount.fields.get(field).and_then(Value::as_str).unwrap_or_default();
         patterns
             .as_ref()
             .is_none_or(|patterns| patterns.iter().any(|pattern| matches(pattern, text)))
     };
-    all.retain(|found| {
-        matches_patterns(&args.devices, "device", found)
-            && matches_patterns(&args.fstypes, "fstype", found)
+    mounts.retain(|mount| {
+        matches_patterns(&args.devices, "device", mount)
+            && matches_patterns(&args.fstypes, "fstype", mount)
     });
     let uuids = uuids();
     let (mut mount_points, mut aggregate, mut duplicates) =
         (Map::default(), Vec::new(), Vec::new());
-    for found in all {
-        let mount_point = Value::str(&found.mount_point);
+    for mount in mounts {
+        let mount_point = Value::str(&mount.mount_point);
         let is_duplicate = mount_points.contains_key(&mount_point);
         if is_duplicate && args.include_aggregate_mounts != Some(true) {
-            duplicates.push(found.mount_point);
+            duplicates.push(mount.mount_point);
             continue;
         }
-        let details = Value::from(mount_details(args, host, found, &uuids)?);
+        let details = Value::from(mount_details(args, host, mount, &uuids)?);
         if !is_duplicate {
             mount_points.insert(mount_point, details.clone());
         }
@@ -181,7 +181,7 @@ fn mount_entry(line: &str, source: &str, fields: [(&str, String); 4]) -> MountEn
     MountEntry { fields, mount_point, source: source.to_string() }
 }
 
-/// Parses `DEVICE PLACE TYPE OPTIONS [DUMP [PASSNO]]`, as in fstab; `None` for comments and
+/// Parses `DEVICE MOUNT_POINT TYPE OPTIONS [DUMP [PASSNO]]`, as in fstab; `None` for comments and
 /// incomplete lines.
 fn parse_fstab_line(line: &str, source: &str) -> Option<MountEntry> {
     let line = line.trim();
@@ -195,17 +195,17 @@ fn parse_fstab_line(line: &str, source: &str) -> Option<MountEntry> {
     };
     let texts =
         [("device", device), ("mount", mount_point), ("fstype", fstype), ("options", options)];
-    let mut found = mount_entry(line, source, texts.map(|(name, text)| (name, text.clone())));
+    let mut mount = mount_entry(line, source, texts.map(|(name, text)| (name, text.clone())));
     for (name, number) in ["dump", "passno"].into_iter().zip(numbers) {
-        found.fields.insert(
+        mount.fields.insert(
             Value::str(name),
             number.parse::<i64>().map_or_else(|_| Value::str(number), Value::Int),
         );
     }
-    Some(found)
+    Some(mount)
 }
 
-/// Parses `DEVICE on PLACE type TYPE (OPTIONS)`, as `mount` prints it.
+/// Parses `DEVICE on MOUNT_POINT type TYPE (OPTIONS)`, as `mount` prints it.
 fn parse_mount_line(line: &str, source: &str) -> Option<MountEntry> {
     let (device, rest) = line.split_once(" on ")?;
     let (mount_point, rest) = rest.rsplit_once(" type ")?;
@@ -221,10 +221,10 @@ fn parse_mount_line(line: &str, source: &str) -> Option<MountEntry> {
 fn mount_details(
     args: &Args,
     host: &mut Host,
-    found: MountEntry,
+    mount: MountEntry,
     uuids: &HashMap<String, String>,
 ) -> Result<Map, ModuleError> {
-    let MountEntry { mut fields, mount_point, source } = found;
+    let MountEntry { mut fields, mount_point, source } = mount;
     let device = fields.get("device").map(ToString::to_string).unwrap_or_default();
     let uuid = device
         .strip_prefix("UUID=")
@@ -235,11 +235,11 @@ fn mount_details(
         (Some(sizes), _) => fields.extend(sizes),
         (None, Late::Ignore) => {}
         (None, Late::Warn) => {
-            host.warn(format!("the mount {mount_point} of {source} did not answer in time"))
+            host.warn(format!("the mount {mount_point} listed in {source} did not respond in time"))
         }
         (None, Late::Error) => {
             let failure = Failure::new(format!(
-                "the mount {mount_point} of {source} did not answer within {} s",
+                "the mount {mount_point} listed in {source} did not respond within {} s",
                 args.timeout.unwrap_or_default()
             ));
             return Err(failure.hint("to omit its sizes instead, set `on_timeout: warn`").into());

@@ -37,11 +37,11 @@ module! {
 type Packages = Vec<(String, Value)>;
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let all = [Manager::Apt, Manager::Rpm, Manager::Apk, Manager::Pacman];
+    let supported_managers = [Manager::Apt, Manager::Rpm, Manager::Apk, Manager::Pacman];
     let mut requested_managers: Vec<Manager> = Vec::new();
     for manager in &args.manager {
         let expanded: &[Manager] =
-            if *manager == Manager::Auto { &all } else { std::slice::from_ref(manager) };
+            if *manager == Manager::Auto { &supported_managers } else { std::slice::from_ref(manager) };
         requested_managers.extend(expanded);
     }
     let (mut found, mut found_manager): (Map, bool) = (Map::default(), false);
@@ -89,12 +89,12 @@ fn apply_planned_change(packages: &mut Map, name: &str, version: Value) {
         return;
     }
     // All packages of a manager have the same fields.
-    let model = packages
+    let field_template = packages
         .values()
         .next()
         .and_then(|versions| versions.as_list()?.first()?.as_map().cloned())
         .unwrap_or_default();
-    let has_whole_version = model.get("source").and_then(Value::as_str) == Some("apt");
+    let has_whole_version = field_template.get("source").and_then(Value::as_str) == Some("apt");
     let field = |(field, value): (Value, Value)| match field.as_str() {
         Some("name") => (field, name.into()),
         Some("source") => (field, value),
@@ -102,7 +102,7 @@ fn apply_planned_change(packages: &mut Map, name: &str, version: Value) {
         _ => (field.clone(), Value::unknown(format!("the {field} of the package {name}"))),
     };
     packages
-        .insert(name.into(), Value::list([model.into_iter().map(field).collect::<Map>().into()]));
+        .insert(name.into(), Value::list([field_template.into_iter().map(field).collect::<Map>().into()]));
 }
 
 /// Lists the packages that a manager has installed; `None` if the manager is missing, unsupported

@@ -53,10 +53,10 @@ fn converge(_: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         services.extend(parse_openrc(&listed));
     }
     if host.runs_systemd() {
-        let list = |host: &mut Host, what: &str| {
+        let list = |host: &mut Host, subcommand: &str| {
             let argv = [
                 "systemctl",
-                what,
+                subcommand,
                 "--no-pager",
                 "--no-legend",
                 "--plain",
@@ -211,12 +211,12 @@ fn parse_systemd(units: &str, files: &str) -> Map {
         }
         let state = if *sub == "running" { "running" } else { "stopped" };
         // A missing, masked or failed state takes precedence over the unit file's state.
-        let known = match (*load, *active) {
+        let unit_status = match (*load, *active) {
             ("not-found" | "masked", _) => *load,
             (_, "failed") => "failed",
             _ => status(name).unwrap_or(active),
         };
-        let (key, value) = service_entry(name, state, known, "systemd");
+        let (key, value) = service_entry(name, state, unit_status, "systemd");
         found.insert(key, value);
     }
     for line in files.lines() {

@@ -153,8 +153,8 @@ fn build_entry(args: &Args) -> Result<String, ModuleError> {
             "'etype' MUST be set to 'user', 'group', 'mask' or 'other', or 'entry' be given.",
         );
     };
-    let default = if args.default { "default:" } else { "" };
-    let qualifier = format!("{default}{}:{}", etype.word(), args.entity);
+    let default_prefix = if args.default { "default:" } else { "" };
+    let qualifier = format!("{default_prefix}{}:{}", etype.word(), args.entity);
     match &args.permissions {
         Some(_) if is_removal => reject("'permissions' MUST NOT be set when 'state=absent'."),
         Some(permissions) => Ok(format!("{qualifier}:{permissions}")),

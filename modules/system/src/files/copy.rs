@@ -141,7 +141,7 @@ contract::module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.src.is_some() && args.content.is_some() {
         return Err(ModuleError::failed(
-            "`src` and `content` exclude each other: give one of them",
+            "`src` and `content` are mutually exclusive",
         ));
     }
     if let Some(listing) = &args.listing {
@@ -285,12 +285,12 @@ fn directory_attributes(args: &Args) -> Desired {
     }
 }
 
-/// Returns the file attributes that the task asks for; `original` is the source's mode, used by
+/// Returns the file attributes that the task asks for; `source_mode` is the source's mode, used by
 /// `mode: preserve`.
-fn file_attributes(args: &Args, original: Option<Mode>) -> Desired {
+fn file_attributes(args: &Args, source_mode: Option<Mode>) -> Desired {
     let mode = match &args.mode {
         Some(CopyMode::Exactly(mode)) => Some(mode.clone()),
-        Some(CopyMode::Preserve) => original,
+        Some(CopyMode::Preserve) => source_mode,
         None => None,
     };
     Desired {
@@ -305,14 +305,14 @@ fn file_attributes(args: &Args, original: Option<Mode>) -> Desired {
     }
 }
 
-/// Writes one file, honouring `checksum`, `force`, `backup` and `validate`. `name` and `original`
-/// are the source's file name and mode.
+/// Writes one file, honouring `checksum`, `force`, `backup` and `validate`. `name` and
+/// `source_mode` are the source's file name and mode.
 fn copy_one_file(
     args: &Args,
     host: &mut Host,
     content: Content,
     name: Option<&str>,
-    original: Option<Mode>,
+    source_mode: Option<Mode>,
 ) -> Result<Outcome, ModuleError> {
     if let Some(expected) = &args.checksum {
         let bytes = match &content {
@@ -340,7 +340,7 @@ fn copy_one_file(
         && stat.kind == FileKind::Directory
     {
         return Err(ModuleError::failed(format!(
-            "{} is a directory, a file cannot take its place",
+            "{} is a directory and cannot be replaced with a file",
             dest.display()
         )));
     }
@@ -350,11 +350,11 @@ fn copy_one_file(
         let _ = host.files().digests(&dest, &[digest::CONTENT, "sha1"]);
     }
     // `dest` has already been resolved if `follow` is set.
-    let desired = Desired { follow: false, ..file_attributes(args, original) };
+    let desired = Desired { follow: false, ..file_attributes(args, source_mode) };
     let backup_path = host.edit(&dest, content, desired, args.backup, args.validate.as_deref())?;
     outcome = host.with_copy(outcome, backup_path);
-    let writes = |change: &Change| change.fields.iter().any(|field| field.name == "content");
-    if !host.changes().iter().any(writes) {
+    let changes_content = |change: &Change| change.fields.iter().any(|field| field.name == "content");
+    if !host.changes().iter().any(changes_content) {
         outcome = outcome.with("path", dest.display().to_string());
     }
     // Computing the digests takes longer than writing the file, so skip them if the result is
@@ -367,10 +367,10 @@ fn copy_one_file(
 /// something.
 fn with_digests(host: &mut Host, path: &Path, outcome: Outcome) -> Result<Outcome, ModuleError> {
     let (fields, algorithms) = (["checksum", "md5sum"], ["sha1", "md5"]);
-    let wanted = if host.changed() { 2 } else { 1 };
-    let digests = match host.files().digests(path, &algorithms[..wanted]) {
+    let digest_count = if host.changed() { 2 } else { 1 };
+    let digests = match host.files().digests(path, &algorithms[..digest_count]) {
         // The content is too large to be sent for a plan.
-        Err(ModuleError::Unknown(reason)) => vec![Value::unknown(reason); wanted],
+        Err(ModuleError::Unknown(reason)) => vec![Value::unknown(reason); digest_count],
         found => found?.into_iter().flatten().map(Value::from).collect(),
     };
     Ok(fields

@@ -78,6 +78,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ));
         return Ok(Outcome::new().with("path", lossless_path(&args.path)).with("state", "absent"));
     }
+    // A plan that cannot tell whether an earlier task creates the path assumes that it exists, if
+    // this task would remove it or only set its attributes.
     let may_remove = args.state == Some(State::Absent)
         && !(host.is_guessing() && host.files().remains_missing(&args.path)?);
     if may_remove || args.state == Some(State::File) || args.state.is_none() && !args.recurse {
@@ -176,14 +178,14 @@ fn list_tree(host: &mut Host, path: &Path) -> Result<Option<Value>, ModuleError>
     Ok(Some(Value::map([("directories", Value::list(directories)), ("files", Value::list(files))])))
 }
 
-/// Builds Ansible's `before` and `after` diff from the recorded changes of the path. `removed_tree` lists
-/// the content of a removed directory.
+/// Builds Ansible's `before` and `after` diff from the recorded changes of the path. `removed_tree`
+/// lists the content of a removed directory.
 fn build_diff(args: &Args, host: &Host, removed_tree: Option<Value>) -> Value {
     let mut before = Map::from_iter([(Value::str("path"), Value::from(display_path(&args.path)))]);
     let mut after = before.clone();
-    let all = host.changes();
+    let changes = host.changes();
     let path_changes =
-        all.iter().filter(|change| all.len() == 1 || Path::new(&change.name) == args.path);
+        changes.iter().filter(|change| changes.len() == 1 || Path::new(&change.name) == args.path);
     for field in path_changes.flat_map(|change| &change.fields) {
         let name = match field.name.as_str() {
             "target" => "src",
@@ -215,6 +217,7 @@ fn path_error(args: &Args, message: String) -> ModuleError {
     Failure::new(message).with("path", lossless_path(&args.path)).into()
 }
 
+/// Returns the `state` value that describes an existing path.
 fn kind_name(stat: &Stat) -> &'static str {
     match stat.kind {
         FileKind::Directory => "directory",
@@ -244,7 +247,7 @@ fn desired_attributes(args: &Args, touch: bool) -> Result<Desired, ModuleError> 
 /// Parses a UTC time in a `strptime` format with `%Y %m %d %H %M %S %%` into seconds since the Unix
 /// epoch. Returns `None` if it does not match.
 fn parse_time(text: &str, format: &str) -> Option<f64> {
-    let (mut year, mut rest) = ([1970i64, 1, 1, 0, 0, 0], text);
+    let (mut fields, mut rest) = ([1970i64, 1, 1, 0, 0, 0], text);
     let mut chars = format.chars();
     while let Some(c) = chars.next() {
         if c != '%' {
@@ -267,10 +270,10 @@ fn parse_time(text: &str, format: &str) -> Option<f64> {
         // As in C, every field except the year may omit its leading zero.
         let found = rest.bytes().take(digits).take_while(u8::is_ascii_digit).count();
         let digits = if slot == 0 { digits } else { found };
-        year[slot] = rest.get(..digits)?.parse().ok()?;
+        fields[slot] = rest.get(..digits)?.parse().ok()?;
         rest = &rest[digits..];
     }
-    let [y, m, d, hours, minutes, seconds] = year;
+    let [y, m, d, hours, minutes, seconds] = fields;
     let valid = rest.is_empty()
         && (1..=12).contains(&m)
         && (1..=31).contains(&d)
@@ -311,10 +314,10 @@ fn ensure_directory(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError
         host.untracked(|host| {
             set_attributes_recursively(host, &path, &attributes, args.follow, &mut BTreeSet::new())
         })?;
-        let all = [args.owner.clone(), args.group.clone(), args.mode.as_ref().map(Mode::shown)];
-        let all: Vec<String> = all.into_iter().flatten().collect();
-        if !all.is_empty() {
-            host.plan_recursive_change(&path, &all.join(" "))?;
+        let attribute_labels = [args.owner.clone(), args.group.clone(), args.mode.as_ref().map(Mode::shown)];
+        let attribute_labels: Vec<String> = attribute_labels.into_iter().flatten().collect();
+        if !attribute_labels.is_empty() {
+            host.plan_recursive_change(&path, &attribute_labels.join(" "))?;
         }
     }
     host.describe(&path, Outcome::new().with("path", lossless_path(&path)))
@@ -392,6 +395,7 @@ fn ensure_file(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.describe(&path, Outcome::new().with("path", lossless_path(&args.path)))
 }
 
+/// Implements `state: touch`: creates an empty file if needed, and sets times and attributes.
 fn touch(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = if args.follow { host.resolve(&args.path)? } else { args.path.clone() };
     let attributes = desired_attributes(args, true)?;
@@ -434,8 +438,8 @@ fn require_replaceable(
     Ok(())
 }
 
-/// Implements `state: link`: creates or retargets the symlink and sets attributes. `existing` is what
-/// is at the path now.
+/// Implements `state: link`: creates or retargets the symlink and sets attributes. `existing` is
+/// what is at the path now.
 fn ensure_symlink(
     args: &Args,
     host: &mut Host,
@@ -475,12 +479,12 @@ fn ensure_symlink(
     let to_create = Desired { entry: Some(Entry::Link(PathBuf::from(&src))), ..Desired::default() };
     host.files().converge(&args.path, &to_create)?;
     let attributes = desired_attributes(args, false)?;
-    let given = attributes.owner.is_some()
+    let has_attributes = attributes.owner.is_some()
         || attributes.group.is_some()
         || attributes.mode.is_some()
         || attributes.flags.is_some();
     let resolved_target =
-        if args.follow && given { Some(host.files().followed(&args.path)?) } else { None };
+        if args.follow && has_attributes { Some(host.files().followed(&args.path)?) } else { None };
     if resolved_target
         .is_some_and(|target| host.files().stat(&target).is_ok_and(|stat| stat.is_none()))
     {
@@ -488,7 +492,7 @@ fn ensure_symlink(
             "{}: the link's target does not exist, so its owner, group and mode are not set; `follow: false` sets those of the link",
             display_path(&args.path)
         ));
-    } else if given {
+    } else if has_attributes {
         // On Linux, a symlink has no mode of its own.
         let mode: Option<Mode> = attributes.mode.clone().filter(|_| args.follow);
         host.files().converge(&args.path, &Desired { mode, ..attributes })?;
@@ -496,8 +500,8 @@ fn ensure_symlink(
     host.describe(&args.path, outcome)
 }
 
-/// Implements `state: hard`: hard-links the path to `src` and sets attributes. `existing` is what is
-/// at the path now.
+/// Implements `state: hard`: hard-links the path to `src` and sets attributes. `existing` is what
+/// is at the path now.
 fn ensure_hard_link(
     args: &Args,
     host: &mut Host,

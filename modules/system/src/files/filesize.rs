@@ -100,8 +100,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             args.size,
             args.source.display()
         );
-        let done = host.run_unrecorded(&steps);
-        done.map_err(|error| {
+        let result = host.run_unrecorded(&steps);
+        result.map_err(|error| {
             error.returning(format!("dd error while {error_context}: see stderr for details"))
         })?;
         let length = if host.is_live() {

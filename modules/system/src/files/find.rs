@@ -1,6 +1,6 @@
 //! The `find` module: searches directories by name, type, age, size, content and mode.
 
-use crate::files::stat::{Algorithm, find_result_item, names};
+use crate::files::stat::{Algorithm, find_result_item, add_owner_names};
 use host::Host;
 use host::files::encoding;
 use host::files::{FileKind, Mode, Stat};
@@ -79,8 +79,8 @@ contract::module! {
 /// A search's parsed filters and its results.
 struct Search<'a> {
     args: &'a Args,
-    patterns: Vec<Name>,
-    excludes: Vec<Name>,
+    patterns: Vec<NamePattern>,
+    excludes: Vec<NamePattern>,
     contains: Option<Pattern>,
     age: Option<(i64, bool)>,
     size: Option<(i64, bool)>,
@@ -90,16 +90,16 @@ struct Search<'a> {
     skipped: Map,
 }
 
-enum Name {
+enum NamePattern {
     Wildcard(String),
     Regex(Pattern),
 }
 
-impl Name {
+impl NamePattern {
     fn matches(&self, name: &str) -> bool {
         match self {
-            Name::Wildcard(pattern) => wildcard::matches(pattern, name),
-            Name::Regex(pattern) => pattern.found(name),
+            NamePattern::Wildcard(pattern) => wildcard::matches(pattern, name),
+            NamePattern::Regex(pattern) => pattern.found(name),
         }
     }
 }
@@ -112,12 +112,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Walks the task's paths and returns the matches.
 fn search(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let names = |sources: &[String]| -> Result<Vec<Name>, ModuleError> {
+    let compile_patterns = |sources: &[String]| -> Result<Vec<NamePattern>, ModuleError> {
         let compile_name_pattern = |source: &String| match args.use_regex {
             true => Pattern::at_start(source, Flags::default())
-                .map(Name::Regex)
+                .map(NamePattern::Regex)
                 .map_err(ModuleError::failed),
-            false => Ok(Name::Wildcard(source.clone())),
+            false => Ok(NamePattern::Wildcard(source.clone())),
         };
         sources.iter().map(compile_name_pattern).collect()
     };
@@ -127,8 +127,8 @@ fn search(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     });
     let mut search = Search {
         args,
-        patterns: names(&args.patterns)?,
-        excludes: names(&args.excludes)?,
+        patterns: compile_patterns(&args.patterns)?,
+        excludes: compile_patterns(&args.excludes)?,
         contains: contains.transpose().map_err(ModuleError::failed)?,
         age: parse_bound(
             args.age.as_deref(),
@@ -177,7 +177,7 @@ fn search(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// bound. `None` if not given or empty.
 fn parse_bound(
     text: Option<&str>,
-    what: &str,
+    argument_name: &str,
     units: &[(char, i64)],
 ) -> Result<Option<(i64, bool)>, ModuleError> {
     let Some(text) = text.map(str::trim).filter(|text| !text.is_empty()) else {
@@ -189,7 +189,7 @@ fn parse_bound(
     let digits = unit.map_or(lower.as_str(), |_| &lower[..lower.len() - 1]);
     let number: i64 = digits.parse().map_err(|_| {
         ModuleError::failed(format!(
-            "failed to process {what}: {text:?} is not a number with a unit"
+            "failed to process {argument_name}: {text:?} is not a number with a unit"
         ))
     })?;
     Ok(Some((number.saturating_mul(unit.map_or(1, |(_, factor)| *factor)), negative)))
@@ -345,7 +345,7 @@ impl Search<'_> {
     /// Adds a match to the results, with its stat fields, owner names and, if requested, checksum.
     fn add_match(&mut self, host: &mut Host, path: &Path, stat: &Stat) -> Result<(), ModuleError> {
         let mut entry = find_result_item(path, stat);
-        names(host, stat, &mut entry)?;
+        add_owner_names(host, stat, &mut entry)?;
         if self.args.get_checksum && stat.kind == FileKind::File {
             let digest = host.files().digest(path, self.args.checksum_algorithm.word())?;
             entry.insert(Value::str("checksum"), digest.into());

@@ -76,7 +76,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let content = String::from_utf8(host.files().read(&args.src)?.unwrap_or_default());
         let hint = "omit `armor: false`, and decode `content` with `b64decode`";
         let content = content
-            .map_err(|_| Failure::new(format!("{shown} is not text in UTF-8")).hint(hint))?;
+            .map_err(|_| Failure::new(format!("{shown} is not valid UTF-8")).hint(hint))?;
         return Ok(Outcome::new()
             .with("source", shown)
             .with("encoding", "utf-8")
@@ -126,7 +126,7 @@ mod tests {
         assert!(
             bench
                 .failure(&MODULE, json!({"src": "/scratch/f", "armor": false}))
-                .ends_with("is not text in UTF-8")
+                .ends_with("is not valid UTF-8")
         );
         bench.write("text", "a\n");
         assert_eq!(

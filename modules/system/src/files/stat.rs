@@ -85,7 +85,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let counts = [("block_size", stat.blocks.1), ("device_type", stat.device_type)];
     found.extend(counts.map(|(name, count)| (Value::str(name), count.into())));
-    names(host, &stat, &mut found)?;
+    add_owner_names(host, &stat, &mut found)?;
     if args.get_checksum && stat.kind == FileKind::File {
         let digest =
             digest_or_unknown(host.files().digest(&args.path, args.checksum_algorithm.word()))?;
@@ -138,7 +138,7 @@ fn digest_or_unknown(digest: Result<Option<String>, ModuleError>) -> Result<Valu
 }
 
 /// Adds the owner's and group's names, if the host can resolve them.
-pub(crate) fn names(host: &mut Host, stat: &Stat, found: &mut Map) -> Result<(), ModuleError> {
+pub(crate) fn add_owner_names(host: &mut Host, stat: &Stat, found: &mut Map) -> Result<(), ModuleError> {
     if let Some(name) = host.user_name(stat.uid)? {
         found.insert(Value::str("pw_name"), name.into());
     }

@@ -110,7 +110,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             host.missing_program("rsync", "install rsync on both the source and the destination")
         );
     }
-    if args.link_dest.iter().flatten().any(|other| Path::new(&args.dest).starts_with(other)) {
+    if args.link_dest.iter().flatten().any(|link_dir| Path::new(&args.dest).starts_with(link_dir)) {
         let failure = Failure::new(
             "`link_dest` contains `dest`: the copied files would be linked to themselves",
         );
@@ -120,11 +120,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         host.require_unaffected_by_plan(Path::new(&args.src))?;
     }
     let argv = rsync_argv(args);
-    let run = |argv: Vec<String>| Command {
+    let build_command = |argv: Vec<String>| Command {
         timeout: Some(Duration::from_secs(24 * 3600)),
         ..Command::new(argv)
     };
-    let dry_run_command = run(argv
+    let dry_run_command = build_command(argv
         .iter()
         .take(1)
         .cloned()
@@ -139,8 +139,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         // An earlier task may still provide the directory, rsync or the connection.
         return Err(host.defer_failure(failure.hint("rsync must be installed on both sides")));
     }
-    let query_output = dry_run_output.text();
-    let lines: Vec<&str> = query_output
+    let dry_run_text = dry_run_output.text();
+    let lines: Vec<&str> = dry_run_text
         .lines()
         .filter_map(|line| line.strip_prefix(CHANGE_PREFIX))
         .filter(|line| reports_change(line))
@@ -162,20 +162,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let overflow_summary = format!("{unlisted} more beneath {}", args.dest);
         host.record(Change::new(Action::Update, "file", overflow_summary));
     }
-    let shown = |text: &str| text.replace(CHANGE_PREFIX, "");
-    let command = run(argv);
+    let strip_markers = |text: &str| text.replace(CHANGE_PREFIX, "");
+    let command = build_command(argv);
     let outcome = Outcome::new().with("cmd", command.line()).with("rc", 0);
     if lines.is_empty() {
-        return Ok(outcome.with("msg", shown(&query_output)).with("stdout_lines", Value::list([])));
+        return Ok(outcome.with("msg", strip_markers(&dry_run_text)).with("stdout_lines", Value::list([])));
     }
     match host.perform(&command)? {
         Some(output) => {
-            let text = shown(&output.require("rsync failed")?.text());
+            let text = strip_markers(&output.require("rsync failed")?.text());
             let list = Value::list(text.lines().map(Value::str));
             Ok(outcome.with("msg", text).with("stdout_lines", list))
         }
         None => Ok(outcome
-            .with("msg", shown(&query_output))
+            .with("msg", strip_markers(&dry_run_text))
             .with("stdout_lines", Value::list(lines.iter().map(Value::str)))),
     }
 }
@@ -238,9 +238,9 @@ fn rsync_argv(args: &Args) -> Vec<String> {
             _ => {}
         }
     }
-    for other in args.link_dest.iter().flatten() {
+    for link_dir in args.link_dest.iter().flatten() {
         flag(true, "-H");
-        flag(true, &format!("--link-dest={other}"));
+        flag(true, &format!("--link-dest={link_dir}"));
     }
     // rsync reports hard-linked files only with `-ii`, which also lists unchanged files.
     flag(args.link_dest.is_some(), "-ii");
@@ -251,23 +251,23 @@ fn rsync_argv(args: &Args) -> Vec<String> {
     if let Some(shell) = args.shell.as_ref().filter(|_| remote.is_some()) {
         flag(true, &format!("--rsh={shell}"));
     }
-    if let Some(remote_path) = args
+    if let Some(remote_rsync) = args
         .rsync_path
         .as_ref()
         .or(args.far.as_ref())
         .filter(|_| !host_path.starts_with("rsync://"))
     {
-        flag(true, &format!("--rsync-path={remote_path}"));
+        flag(true, &format!("--rsync-path={remote_rsync}"));
     }
     if args.delete && remote.is_some() {
         // Never delete inside file systems mounted beneath the destination. Pass the option only to
         // the deleting side, so that the sender still crosses mount points. rsync garbles such
         // options if both sides are local.
-        let [local_is_dest, remote_path] =
+        let [local_is_dest, remote_is_dest] =
             if args.mode == Mode::Pull { [true, false] } else { [false, true] };
         flag(local_is_dest, "--one-file-system");
         flag(local_is_dest, "--remote-option=--no-one-file-system");
-        flag(remote_path, "--remote-option=--one-file-system");
+        flag(remote_is_dest, "--remote-option=--one-file-system");
     }
     argv.extend(args.rsync_opts.iter().cloned());
     argv.push(format!("--out-format={CHANGE_PREFIX}%i %n%L"));

@@ -97,13 +97,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// A client for the Cloudflare API.
-struct Zone<'a> {
+struct ApiClient<'a> {
     root: &'a str,
     headers: Vec<(String, String)>,
     timeout: Duration,
 }
 
-impl Zone<'_> {
+impl ApiClient<'_> {
     fn request(&self, method: &str, path: &str, body: Option<&Json>) -> Request {
         let mut headers = self.headers.clone();
         headers.push(("Content-Type".into(), "application/json".into()));
@@ -175,8 +175,8 @@ fn converge_record(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, 
             ));
         }
     };
-    let zone = Zone { root, headers, timeout: Duration::from_secs(args.timeout) };
-    let found = zone.get_items(&format!("/zones?name={}", escaped(&args.zone)), host)?;
+    let client = ApiClient { root, headers, timeout: Duration::from_secs(args.timeout) };
+    let found = client.get_items(&format!("/zones?name={}", escaped(&args.zone)), host)?;
     let Some(id) = found.first().and_then(|zone| zone["id"].as_str()) else {
         return Err(Failure::new(format!("No zone found with name {}", args.zone))
             .hint("check that the token has permission to read the zone")
@@ -185,8 +185,8 @@ fn converge_record(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, 
     let (records, name) = (format!("/zones/{id}/dns_records"), full_name(args)?);
     let kind = args.kind.map(Type::word);
     let query = kind.map(|kind| format!("&type={kind}")).unwrap_or_default();
-    let all =
-        zone.get_items(&format!("{records}?per_page=100&name={}{query}", escaped(&name)), host)?;
+    let existing_records =
+        client.get_items(&format!("{records}?per_page=100&name={}{query}", escaped(&name)), host)?;
     let title = |record: &Json| {
         format!(
             "{} {name} {}",
@@ -206,7 +206,7 @@ fn converge_record(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, 
         );
         let path = format!("{records}/{}", record["id"].as_str().unwrap_or_default());
         host.perform_change(change, Value::Null, |host| {
-            zone.send_change("DELETE", &path, None, host).map(drop)
+            client.send_change("DELETE", &path, None, host).map(drop)
         })
     };
     if args.state == State::Absent {
@@ -215,7 +215,7 @@ fn converge_record(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, 
                 .as_ref()
                 .is_none_or(|value| has_same_content(record, &desired_record(args, &name, value)))
         };
-        all.iter().filter(has_requested_value).try_for_each(|record| remove(record, host))?;
+        existing_records.iter().filter(has_requested_value).try_for_each(|record| remove(record, host))?;
         return Ok(Outcome::new());
     }
     let (Some(kind), Some(value)) = (args.kind, &args.value) else {
@@ -225,15 +225,15 @@ fn converge_record(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, 
     };
     let wanted = desired_record(args, &name, value);
     // A name can have only one CNAME, so update it instead of adding another.
-    let existing = all
+    let existing = existing_records
         .iter()
         .find(|record| has_same_content(record, &wanted))
-        .or_else(|| all.first().filter(|_| kind == Type::Cname));
+        .or_else(|| existing_records.first().filter(|_| kind == Type::Cname));
     if args.solo == Some(true) {
-        let others = all
+        let surplus_records = existing_records
             .iter()
             .filter(|record| existing.is_none_or(|existing| existing["id"] != record["id"]));
-        others.into_iter().try_for_each(|record| remove(record, host))?;
+        surplus_records.into_iter().try_for_each(|record| remove(record, host))?;
     }
     let fields = ["content", "ttl", "proxied", "priority", "comment", "tags"];
     let differs = |existing: &Json, field: &str| match field {
@@ -270,7 +270,7 @@ fn converge_record(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, 
         };
         record = wanted.clone();
         host.perform_change(change, Value::Bool(true), |host| {
-            record = zone.send_change(method, &path, Some(&wanted), host)?;
+            record = client.send_change(method, &path, Some(&wanted), host)?;
             Ok(())
         })?;
     }
@@ -288,13 +288,13 @@ fn full_name(args: &Args) -> Result<String, ModuleError> {
         }
         short => format!("{short}.{zone}"),
     };
-    let part = |text: &str| format!("_{}", text.trim_start_matches('_').to_lowercase());
+    let underscore_label = |text: &str| format!("_{}", text.trim_start_matches('_').to_lowercase());
     match (args.kind, &args.service, args.port, &args.proto) {
         (Some(Type::Srv), Some(service), _, Some(proto)) => {
-            Ok(format!("{}.{}.{name}", part(service), part(proto)))
+            Ok(format!("{}.{}.{name}", underscore_label(service), underscore_label(proto)))
         }
         (Some(Type::Tlsa), _, Some(port), Some(proto)) => {
-            Ok(format!("_{port}.{}.{name}", part(proto)))
+            Ok(format!("_{port}.{}.{name}", underscore_label(proto)))
         }
         (Some(Type::Srv), ..) => Err(ModuleError::failed(
             "type is SRV but all of the following are missing: service, proto",
@@ -369,14 +369,14 @@ fn normalize_content(content: &str) -> String {
     if !content.starts_with('"') {
         return content.trim_end_matches('.').to_string();
     }
-    let (mut text, mut is_within, mut escapes) = (String::new(), false, false);
+    let (mut text, mut in_quotes, mut is_escaped) = (String::new(), false, false);
     for letter in content.chars() {
         match letter {
-            '\\' if is_within && !escapes => escapes = true,
-            '"' if !escapes => is_within = !is_within,
-            letter if is_within => {
+            '\\' if in_quotes && !is_escaped => is_escaped = true,
+            '"' if !is_escaped => in_quotes = !in_quotes,
+            letter if in_quotes => {
                 text.push(letter);
-                escapes = false;
+                is_escaped = false;
             }
             _ => {}
         }

@@ -97,7 +97,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !running && !args.offline {
         return Err(match host.pending_creator(HostObject::Program("firewall-cmd")) {
             Some(reason) => ModuleError::Unknown(format!("firewalld ({reason})")),
-            None => Failure::new("firewalld does not run on this host")
+            None => Failure::new("firewalld is not running on this host")
                 .hint("start firewalld first, or set `offline: true`")
                 .into(),
         });
@@ -170,9 +170,9 @@ fn converge_item(
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     let present_value = Value::str("enabled");
-    let on = matches!(args.state, State::Enabled | State::Present) != item.inverted;
-    let wanted = if on { present_value.clone() } else { Value::Null };
-    let word = |verb: &str| match &item.value {
+    let should_enable = matches!(args.state, State::Enabled | State::Present) != item.inverted;
+    let wanted = if should_enable { present_value.clone() } else { Value::Null };
+    let option_for = |verb: &str| match &item.value {
         Some(value) => format!("--{verb}-{}={value}", item.kind),
         None => format!("--{verb}-{}", item.kind),
     };
@@ -183,7 +183,7 @@ fn converge_item(
         item.value.as_ref().map(|v| format!(" {v}")).unwrap_or_default()
     );
     let setting = Setting { kind: "firewalld", name: &name, field: cli.config_name() };
-    let query_command = cli.command(&[word("query")]);
+    let query_command = cli.command(&[option_for("query")]);
     let observe = |host: &mut Host| {
         let mut output = host.query(&query_command)?;
         if let Some(zone) =
@@ -192,9 +192,9 @@ fn converge_item(
             host.activate_zone(zone)?;
             output = host.query(&query_command)?;
         }
-        if output.success() != on {
-            let commands = ["query", "add", "remove"].map(|verb| cli.command(&[word(verb)]));
-            host.before_flag_change(setting, !on, commands);
+        if output.success() != should_enable {
+            let commands = ["query", "add", "remove"].map(|verb| cli.command(&[option_for(verb)]));
+            host.before_flag_change(setting, !should_enable, commands);
         }
         Ok(if output.success() { present_value.clone() } else { Value::Null })
     };
@@ -202,7 +202,7 @@ fn converge_item(
         let timeout_flag = (args.timeout > 0 && cli.config_name() == "runtime")
             .then(|| format!("--timeout={}", args.timeout));
         let verb = if wanted == Value::Null { "remove" } else { "add" };
-        vec![cli.command(&[vec![word(verb)], timeout_flag.into_iter().collect()].concat())]
+        vec![cli.command(&[vec![option_for(verb)], timeout_flag.into_iter().collect()].concat())]
     };
     host.converge_setting(setting, &wanted, observe, build_commands).map(|_| ())
 }
@@ -415,7 +415,7 @@ esac
             std::fs::remove_file(bench.path(file)).unwrap();
         }
         let mut args = json!({"port": "80/tcp", "state": "enabled", "permanent": true});
-        assert_eq!(bench.failure(&MODULE, args.clone()), "firewalld does not run on this host");
+        assert_eq!(bench.failure(&MODULE, args.clone()), "firewalld is not running on this host");
         args["offline"] = json!(true);
         bench.apply(&MODULE, args);
         bench.apply(

@@ -199,9 +199,9 @@ fn validate_args(args: &Args) -> Result<(), ModuleError> {
         }
     }
     let ports = args.destination_ports.as_ref().is_some_and(|p| !p.is_empty());
-    let known =
+    let protocol_has_ports =
         matches!(args.protocol.as_deref(), Some("tcp" | "udp" | "udplite" | "dccp" | "sctp"));
-    if ports && !known {
+    if ports && !protocol_has_ports {
         return Err(ModuleError::failed(
             "destination_ports requires protocol to be one of: tcp, udp, udplite, dccp, sctp",
         ));
@@ -209,6 +209,7 @@ fn validate_args(args: &Args) -> Result<(), ModuleError> {
     Ok(())
 }
 
+/// Builds an iptables command for the task's table: the operation `words`, followed by `rule`.
 fn command(args: &Args, program: &str, words: &[&str], rule: &[String]) -> Command {
     let mut argv = vec![program.to_string(), "-t".into(), args.table.word().into()];
     argv.extend(args.wait.iter().flat_map(|w| ["-w".to_string(), w.clone()]));
@@ -243,9 +244,9 @@ fn converge_rule(
         if args.state == State::Absent {
             // The rule may exist several times, and each call deletes one copy.
             let delete = command(args, program, &["-D", chain], rule);
-            let all = ["sh", "-c", "\"$@\" || exit; while \"$@\" 2>/dev/null; do :; done", "sh"]
+            let repeat_until_failure = ["sh", "-c", "\"$@\" || exit; while \"$@\" 2>/dev/null; do :; done", "sh"]
                 .map(str::to_owned);
-            return vec![Command::new(all.into_iter().chain(delete.argv))];
+            return vec![Command::new(repeat_until_failure.into_iter().chain(delete.argv))];
         }
         let words: Vec<&str> = match args.action {
             Where::Append => vec!["-A", chain],
@@ -357,6 +358,7 @@ fn set_policy(
     .map(|_| ())
 }
 
+/// Deletes all rules in the task's chain, or in the whole table if it names no chain.
 fn flush(args: &Args, program: &str, host: &mut Host) -> Result<(), ModuleError> {
     let chain_args: Vec<&str> = args.chain.as_deref().into_iter().collect();
     let name = format!("{program} -t {} {}", args.table.word(), chain_args.join(""));
@@ -507,8 +509,8 @@ impl Rule {
     }
     /// Appends `-m name` unless the rule already loads that match extension.
     fn load_extension(&mut self, name: &str) {
-        let known = self.words.windows(2).any(|w| w[0] == "-m" && w[1] == name);
-        if !known {
+        let is_loaded = self.words.windows(2).any(|w| w[0] == "-m" && w[1] == name);
+        if !is_loaded {
             self.words.extend(["-m".to_string(), name.to_string()]);
         }
     }

@@ -98,15 +98,15 @@ impl<'a> HostKeyEntry<'a> {
     /// Returns the entry's host field without `name`; empty if it is hashed or only negated
     /// patterns remain.
     fn other_hosts(&self, name: &str) -> String {
-        let others: Vec<&str> = self
+        let remaining_hosts: Vec<&str> = self
             .hosts
             .split(',')
             .filter(|host| !self.is_hashed() && !host.eq_ignore_ascii_case(name))
             .collect();
-        if others.iter().all(|host| host.starts_with('!')) {
+        if remaining_hosts.iter().all(|host| host.starts_with('!')) {
             String::new()
         } else {
-            others.join(",")
+            remaining_hosts.join(",")
         }
     }
 }
@@ -119,10 +119,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     lines::word(&name)?;
     // `ssh-keyscan` prints a line for each type of key, and comments.
-    let given = args.key.as_deref().unwrap_or_default().lines().map(str::trim);
-    let given: Vec<&str> =
-        given.filter(|line| !line.is_empty() && !line.starts_with('#')).collect();
-    if given.is_empty() && args.state == State::Present {
+    let key_lines = args.key.as_deref().unwrap_or_default().lines().map(str::trim);
+    let key_lines: Vec<&str> =
+        key_lines.filter(|line| !line.is_empty() && !line.starts_with('#')).collect();
+    if key_lines.is_empty() && args.state == State::Present {
         return Err(Failure::new("No key specified when adding a host")
             .hint("give the host's line as `key`")
             .into());
@@ -139,16 +139,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .map(|_| ())
             .ok_or_else(failure)
     };
-    given.iter().try_for_each(entry)?;
+    key_lines.iter().try_for_each(entry)?;
     let before = read_text(host, &args.path, &args.path, "utf-8")?;
     let mut lines = Lines::read(before.as_deref().unwrap_or_default());
-    if given.is_empty() {
+    if key_lines.is_empty() {
         remove_host(&mut lines, &name, |_| true)?;
     }
-    for line in &given {
+    for line in &key_lines {
         converge_key(args, &name, line, &mut lines)?;
     }
-    for entry in given
+    for entry in key_lines
         .iter()
         .filter_map(|line| HostKeyEntry::parse(line))
         .filter(|_| args.state == State::Present)
@@ -220,8 +220,8 @@ fn converge_key(args: &Args, name: &str, line: &str, lines: &mut Lines) -> Resul
     if found { Ok(()) } else { lines.push(&line_to_add(args, name, line, &entry)) }
 }
 
-/// Removes the host from each of its lines for which `should_remove` returns true. A line that also lists
-/// other hosts is kept for them.
+/// Removes the host from each of its lines for which `should_remove` returns true. A line that also
+/// lists other hosts is kept for them.
 fn remove_host(
     lines: &mut Lines,
     name: &str,
@@ -233,9 +233,9 @@ fn remove_host(
             .filter(|existing| existing.lists_host(name) && should_remove(existing));
         match existing.map(|existing| (existing.other_hosts(name), existing)) {
             None => at += 1,
-            Some((others, _)) if others.is_empty() => lines.remove(at),
-            Some((others, existing)) => {
-                let line = existing.with_host_field(line, &others);
+            Some((remaining_hosts, _)) if remaining_hosts.is_empty() => lines.remove(at),
+            Some((remaining_hosts, existing)) => {
+                let line = existing.with_host_field(line, &remaining_hosts);
                 lines.set(at, &line)?;
                 at += 1;
             }

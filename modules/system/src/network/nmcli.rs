@@ -103,14 +103,14 @@ impl Arguments for Args {
             .collect();
         let mut options = Vec::new();
         for row in OPTIONS {
-            let OptionSpec(_, shape, property, default, _) = row;
+            let OptionSpec(_, value_format, property, default, _) = row;
             let argument = row.argument();
-            let text = match shape {
+            let text = match value_format {
                 ValueFormat::Text => args::read::<String>(module, given, &argument)?,
                 ValueFormat::Number => {
                     args::read::<i64>(module, given, &argument)?.map(|number| number.to_string())
                 }
-                ValueFormat::Flag => args::read::<bool>(module, given, &argument)?.map(flag),
+                ValueFormat::Flag => args::read::<bool>(module, given, &argument)?.map(yes_or_no),
                 ValueFormat::List => args::read::<Vec<String>>(module, given, &argument)?
                     .map(|items| items.join(",")),
             };
@@ -121,7 +121,7 @@ impl Arguments for Args {
     }
 }
 
-fn flag(on: bool) -> String {
+fn yes_or_no(on: bool) -> String {
     if on { "yes" } else { "no" }.to_string()
 }
 
@@ -194,7 +194,7 @@ fn read_properties(name: &str, host: &mut Host) -> Result<Option<Properties>, Mo
         )),
         10 => Ok(None),
         _ => Err(host.defer_failure(Failure::new(format!(
-            "NetworkManager does not answer: {}",
+            "cannot query NetworkManager: {}",
             output.errors().trim()
         )))),
     }
@@ -212,11 +212,11 @@ fn set_up_or_down(
     if is_up == up {
         return Ok(());
     }
-    let word = |up: bool| if up { "up" } else { "down" };
+    let state_name = |up: bool| if up { "up" } else { "down" };
     existing.insert("GENERAL.STATE".into(), if up { "activated".into() } else { String::new() });
-    let change = Change::new(Action::Update, KIND, name).field("state", word(is_up), word(up));
+    let change = Change::new(Action::Update, KIND, name).field("state", state_name(is_up), state_name(up));
     host.perform_change(change, to_planned_state(&existing), |host| {
-        host.run_unrecorded(&[nmcli(["con", word(up), "id", name])])
+        host.run_unrecorded(&[nmcli(["con", state_name(up), "id", name])])
     })
 }
 
@@ -225,8 +225,8 @@ fn to_planned_state(properties: &Properties) -> Value {
     Value::map(properties.iter().map(|(key, value)| (key, Value::str(value))))
 }
 
-/// Creates the connection or modifies the properties that differ from `existing`, then verifies them.
-/// Secrets are passed on stdin.
+/// Creates the connection or modifies the properties that differ from `existing`, then verifies
+/// them. Secrets are passed on stdin.
 fn ensure_present(
     args: &Args,
     existing: Option<Properties>,
@@ -334,8 +334,8 @@ fn setting_group(kind: Kind) -> &'static str {
 
 fn is_secret(property: &str) -> bool {
     let name = property.rsplit('.').next().unwrap_or_default();
-    let plain = name.ends_with("-flags") || name == "wep-key-type";
-    !plain
+    let is_metadata = name.ends_with("-flags") || name == "wep-key-type";
+    !is_metadata
         && (["psk", "pin", "password", "leap-password", "private-key"].contains(&name)
             || name.starts_with("wep-key")
             || name == "secrets")
@@ -360,7 +360,7 @@ fn desired_properties(args: &Args, existing: Option<&Properties>) -> Properties 
         }
         name => general.kind.is_some_and(|kind| setting_group(kind) == name),
     };
-    let mut all = Properties::new();
+    let mut properties = Properties::new();
     // Keep bond options that the task omits.
     let mut bond: Properties = existing
         .and_then(|existing| existing.get("bond.options"))
@@ -372,24 +372,24 @@ fn desired_properties(args: &Args, existing: Option<&Properties>) -> Properties 
     for (property, text) in args.options.iter().filter(|(property, _)| is_applicable(property)) {
         match property.split_once(' ') {
             Some((_, option)) => drop(bond.insert(option.to_string(), text.clone())),
-            None => drop(all.insert((*property).to_string(), text.clone())),
+            None => drop(properties.insert((*property).to_string(), text.clone())),
         }
     }
     if general.kind == Some(Kind::Bond) {
-        all.insert(
+        properties.insert(
             "bond.options".into(),
             bond.iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(","),
         );
     }
     if let Some(slave) = slave {
-        all.insert("connection.slave-type".into(), slave.into());
+        properties.insert("connection.slave-type".into(), slave.into());
     }
     let vpn = general.kind == Some(Kind::Vpn);
     let interface = general
         .ifname
         .clone()
         .or_else(|| (existing.is_none() && !vpn).then(|| general.conn_name.clone()));
-    all.extend(interface.map(|name| {
+    properties.extend(interface.map(|name| {
         ("connection.interface-name".to_string(), if name == "*" { String::new() } else { name })
     }));
     if let Some(mac) = &general.mac {
@@ -398,10 +398,10 @@ fn desired_properties(args: &Args, existing: Option<&Properties>) -> Properties 
             Some(Kind::Wifi) => "802-11-wireless.cloned-mac-address",
             _ => "802-3-ethernet.cloned-mac-address",
         };
-        all.insert(property.into(), mac.clone());
+        properties.insert(property.into(), mac.clone());
     }
     if let Some(kind @ (Kind::Gre | Kind::Ipip | Kind::Sit)) = general.kind {
-        all.insert("ip-tunnel.mode".into(), kind.word().into());
+        properties.insert("ip-tunnel.mode".into(), kind.word().into());
     }
     for (prefix, map, kind) in [
         ("802-11-wireless", &general.wifi, Some(Kind::Wifi)),
@@ -413,37 +413,37 @@ fn desired_properties(args: &Args, existing: Option<&Properties>) -> Properties 
     ] {
         // Ignore settings for other types, since one task may serve several types.
         let applicable = map.iter().filter(|_| general.kind.is_none() || general.kind == kind);
-        all.extend(applicable.map(|(key, value)| (format!("{prefix}.{key}"), format_value(value))));
+        properties.extend(applicable.map(|(key, value)| (format!("{prefix}.{key}"), format_value(value))));
     }
-    all.extend(vpn_properties(&general.vpn));
+    properties.extend(vpn_properties(&general.vpn));
     for (family, routes) in
         [("ipv4", &general.routes4_extended), ("ipv6", &general.routes6_extended)]
     {
         if !routes.is_empty() {
-            all.insert(
+            properties.insert(
                 format!("{family}.routes"),
                 routes.iter().map(format_route).collect::<Vec<_>>().join(","),
             );
         }
         let defaults_to_no_ip =
             matches!(general.kind, Some(Kind::Dummy | Kind::Macvlan | Kind::Wireguard));
-        let method = if all.get(&format!("{family}.addresses")).is_some_and(|text| !text.is_empty())
+        let method = if properties.get(&format!("{family}.addresses")).is_some_and(|text| !text.is_empty())
         {
             Some("manual")
         } else {
             defaults_to_no_ip.then_some("disabled")
         };
         if let Some(method) = method.filter(|_| is_applicable(family)) {
-            all.entry(format!("{family}.method")).or_insert_with(|| method.into());
+            properties.entry(format!("{family}.method")).or_insert_with(|| method.into());
         }
     }
-    all
+    properties
 }
 
 /// Formats a value for nmcli: booleans as `yes` or `no`, lists comma-separated.
 fn format_value(value: &Value) -> String {
     match value.reveal() {
-        Value::Bool(on) => flag(*on),
+        Value::Bool(on) => yes_or_no(*on),
         Value::List(items) => items.iter().map(ToString::to_string).collect::<Vec<_>>().join(","),
         other => other.to_string(),
     }
@@ -452,29 +452,29 @@ fn format_value(value: &Value) -> String {
 /// Converts the `vpn` argument into properties: most keys go into `vpn.data`, passwords into
 /// `vpn.secrets`.
 fn vpn_properties(vpn: &Map) -> Properties {
-    let (mut data, mut secrets, mut all) = (Vec::new(), Vec::new(), Properties::new());
+    let (mut data, mut secrets, mut properties) = (Vec::new(), Vec::new(), Properties::new());
     for (key, value) in vpn {
         match key.to_string().as_str() {
-            "service-type" => drop(all.insert("vpn.service-type".into(), format_value(value))),
-            "permissions" => drop(all.insert("connection.permissions".into(), format_value(value))),
+            "service-type" => drop(properties.insert("vpn.service-type".into(), format_value(value))),
+            "permissions" => drop(properties.insert("connection.permissions".into(), format_value(value))),
             key @ ("password" | "ipsec-psk") => {
                 secrets.push(format!("{key}={}", format_value(value)))
             }
             key => data.push(format!("{key}={}", format_value(value))),
         }
     }
-    all.extend((!data.is_empty()).then(|| ("vpn.data".to_string(), data.join(","))));
-    all.extend((!secrets.is_empty()).then(|| ("vpn.secrets".to_string(), secrets.join(","))));
-    all
+    properties.extend((!data.is_empty()).then(|| ("vpn.data".to_string(), data.join(","))));
+    properties.extend((!secrets.is_empty()).then(|| ("vpn.secrets".to_string(), secrets.join(","))));
+    properties
 }
 
 /// Formats an item of `routes4_extended` or `routes6_extended` for nmcli:
 /// `10.2.0.0/16 10.1.1.9 100 mtu=1400 onlink=true`.
 fn format_route(route: &Map) -> String {
-    let plain = ["ip", "next_hop", "metric"];
-    let head = plain.iter().filter_map(|name| route.get(*name)).map(ToString::to_string);
+    let positional_keys = ["ip", "next_hop", "metric"];
+    let head = positional_keys.iter().filter_map(|name| route.get(*name)).map(ToString::to_string);
     let given = route.iter().filter(|(key, value)| {
-        !plain.contains(&key.to_string().as_str()) && !matches!(value, Value::Null)
+        !positional_keys.contains(&key.to_string().as_str()) && !matches!(value, Value::Null)
     });
     let attributes =
         given.map(|(key, value)| format!("{key}={}", value.to_string().to_lowercase()));

@@ -156,7 +156,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 fn parse_ports(ports: &str, protocol: Option<&str>) -> Vec<OpenPorts> {
     let protocols: &[&str] = match protocol {
         None | Some("any") => &["tcp", "udp"],
-        Some(ref one) => std::slice::from_ref(one),
+        Some(ref protocol) => std::slice::from_ref(protocol),
     };
     let port_specs = ports.split(',').filter(|port| !port.is_empty());
     port_specs
@@ -260,6 +260,7 @@ fn set_default(args: &Args, policy: Policy, host: &mut Host) -> Result<(), Modul
     .map(|_| ())
 }
 
+/// Adds, inserts or deletes the task's rule, unless ufw is already in that state.
 fn set_rule(args: &Args, rule: Rule, host: &mut Host) -> Result<(), ModuleError> {
     let insert = match args.insert {
         Some(insert) if args.insert_relative_to != Relative::Zero && !args.delete => {

@@ -93,11 +93,11 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     Ok(with_output(host, Outcome::new(), output))
 }
 
-/// Returns the explicitly installed packages: those in `/etc/apk/world` and in the world file
-/// `other`.
-fn explicit_packages(other: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+/// Returns the explicitly installed packages: those in `/etc/apk/world` and in
+/// `extra_world_file`.
+fn explicit_packages(extra_world_file: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let mut all = Vec::new();
-    for list in [WORLD_FILE, other] {
+    for list in [WORLD_FILE, extra_world_file] {
         let text = host.files().read(Path::new(list))?.unwrap_or_default();
         all.extend(String::from_utf8_lossy(&text).split_whitespace().map(String::from));
     }

@@ -97,13 +97,13 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
         .map(|n| n.trim().to_string())
         .filter(|n| !n.is_empty())
         .collect();
-    let all = args.state == State::Latest && names.iter().any(|n| n == "*");
-    if all && names.len() > 1 {
+    let upgrades_all = args.state == State::Latest && names.iter().any(|n| n == "*");
+    if upgrades_all && names.len() > 1 {
         return Err(ModuleError::failed(
             "unable to install additional packages when upgrading all installed packages",
         ));
     }
-    let upgrade = if all { UpgradeOf::Yes } else { args.upgrade };
+    let upgrade = if upgrades_all { UpgradeOf::Yes } else { args.upgrade };
     let update = args.update_cache.unwrap_or(args.cache_valid_time > 0);
     let retries =
         Retries { times: args.update_cache_retries, longest: args.update_cache_retry_max_delay };
@@ -120,7 +120,7 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
         output = host.packages().converge_deb_from(deb, &options)?.or(output);
     }
     let mut packages = host.packages();
-    let done = match args.state {
+    let state_output = match args.state {
         State::Fixed => {
             let fixed = packages.fix_apt(&options)?;
             let installed = if names.is_empty() {
@@ -130,13 +130,13 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
             };
             installed.or(fixed)
         }
-        _ if names.is_empty() || all => None,
+        _ if names.is_empty() || upgrades_all => None,
         State::BuildDep => packages.build_dependencies(&names, &options)?,
         State::Present => packages.converge_apt(&names, Wanted::Present, &options, updated)?,
         State::Latest => packages.converge_apt(&names, Wanted::Latest, &options, updated)?,
         State::Absent => packages.converge_apt(&names, Wanted::Absent, &options, false)?,
     };
-    output = done.or(output);
+    output = state_output.or(output);
     if args.autoremove && args.state != State::Absent {
         output = packages.autoremove_apt(&options)?.or(output);
     }

@@ -96,10 +96,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let program = extract_program(args, host, bytes, &path)?;
     crate::files::edit::lineinfile::create_parents(host, &path)?;
-    let before = host.changed();
+    let changed_earlier = host.changed();
     let backup_path = host.edit(&path, Content::of(program), desired, args.backup, None)?;
     outcome = host.with_copy(outcome, backup_path);
-    if let (Some(version), false, false) = (&args.version, before, host.changed()) {
+    if let (Some(version), false, false) = (&args.version, changed_earlier, host.changed()) {
         let reported_version = previous.as_deref().unwrap_or("no version");
         outcome = outcome.warn(format!(
             "{} reports {reported_version}, not {version}, although it is identical to the task's source: check `version`, `version_command` and `version_regex`",
@@ -176,7 +176,7 @@ fn source_label(args: &Args) -> &str {
 fn read_source(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError> {
     match (&args.blob, &args.url, &args.src) {
         (_, Some(_), Some(_)) => {
-            Err(ModuleError::failed("`src` and `url` exclude each other: give one of them"))
+            Err(ModuleError::failed("`src` and `url` are mutually exclusive"))
         }
         (Some(hash), ..) => host.content(hash),
         (None, Some(url), None) => {
@@ -225,15 +225,15 @@ fn extract_program(
     bytes: LargeContent,
     path: &Path,
 ) -> Result<LargeContent, ModuleError> {
-    let what = without_password(source_label(args));
-    match unpack(bytes, &what, host)? {
+    let source_name = without_password(source_label(args));
+    match unpack(bytes, &source_name, host)? {
         Unpacked::File(_) if args.member.is_some() => {
-            Err(Failure::new(format!("{what} is not an archive, so it has no members"))
+            Err(Failure::new(format!("{source_name} is not an archive, so it has no members"))
                 .hint("leave out `member`")
                 .into())
         }
         Unpacked::File(program) => Ok(program),
-        Unpacked::Archive(archive) => select_member(args, archive, path, &what),
+        Unpacked::Archive(archive) => select_member(args, archive, path, &source_name),
     }
 }
 
@@ -243,7 +243,7 @@ fn select_member(
     args: &Args,
     archive: Archive,
     path: &Path,
-    what: &str,
+    source_name: &str,
 ) -> Result<LargeContent, ModuleError> {
     let name = args
         .name
@@ -256,14 +256,14 @@ fn select_member(
         }
         None => member.path.file_name().is_some_and(|file| file.to_string_lossy() == name),
     };
-    let files = |member: &&Member| matches!(member.kind, Kind::File(_));
+    let is_file = |member: &&Member| matches!(member.kind, Kind::File(_));
     let found: Vec<&Member> =
-        archive.members.iter().filter(files).filter(|member| is_candidate(member)).collect();
+        archive.members.iter().filter(is_file).filter(|member| is_candidate(member)).collect();
     match found.as_slice() {
         [Member { kind: Kind::File(content), .. }] => Ok(content.clone()),
         candidates => {
             let members_to_list = if candidates.is_empty() {
-                archive.members.iter().filter(files).collect()
+                archive.members.iter().filter(is_file).collect()
             } else {
                 candidates.to_vec()
             };
@@ -274,8 +274,8 @@ fn select_member(
                 .collect();
             let member_name = args.member.clone().unwrap_or(name);
             let message = match candidates.len() {
-                0 => format!("{what} holds no file {member_name}"),
-                n => format!("{what} holds {n} files {member_name}"),
+                0 => format!("{source_name} contains no file matching {member_name}"),
+                n => format!("{source_name} contains {n} files matching {member_name}"),
             };
             Err(Failure::new(message)
                 .hint(format!("name one with `member`: {}", names.join(", ")))
@@ -324,12 +324,12 @@ mod tests {
         assert!(
             bench
                 .failure(&MODULE, json!({"path": "/scratch/q", "_blob": blob}))
-                .ends_with("holds no file q")
+                .ends_with("contains no file matching q")
         );
         assert!(
             bench
                 .failure(&MODULE, json!({"path": "/scratch/q", "_blob": blob, "member": "*"}))
-                .contains("holds 2 files")
+                .contains("contains 2 files")
         );
         assert!(
             bench

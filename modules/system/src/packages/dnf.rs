@@ -112,7 +112,7 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
         }
     }
     let state = args.state.unwrap_or(if args.autoremove { State::Absent } else { State::Present });
-    let done = match state {
+    let result_lines = match state {
         State::Latest if names.iter().any(|name| name == "*") => {
             packages.upgrade_dnf(manager, names, &options)?
         }
@@ -122,7 +122,7 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
         _ => packages.converge_dnf(manager, names, state.wanted(), &options)?,
     };
     let message = if host.changed() { "" } else { "Nothing to do" };
-    let results: Vec<Value> = done.into_iter().map(Value::from).collect();
+    let results: Vec<Value> = result_lines.into_iter().map(Value::from).collect();
     Ok(Outcome::new().with("msg", message).with("results", results).with("rc", 0))
 }
 

@@ -47,7 +47,7 @@ fn install_args(request: &Request) -> Option<(Map, Vec<String>)> {
 }
 
 /// Splits a task's arguments into those that affect how it installs, and the package names. `None`
-/// unless its state is `present` and it has neither `undo` nor `only`.
+/// unless its state is `present` and it is neither an undo nor limited to targeted resources.
 fn split_install_args(request: &Request) -> Option<(Map, Vec<String>)> {
     let is_plain = request.undo.is_none() && request.only.is_none();
     let (mut options, mut names) = (request.args.clone(), Vec::new());
@@ -79,6 +79,7 @@ pub fn await_others(
     waiting: &mut VecDeque<ToAgent>,
     jobs: &Receiver<ToAgent>,
 ) -> bool {
+    // Only wait in a plan, for a queued request that has no rollback timer.
     if request.live || request.turn.is_none() || request.guard.is_some() {
         return false;
     }

@@ -92,8 +92,8 @@ fn list_local_rules(host: &mut Host) -> Result<String, ModuleError> {
 
 /// Builds one `semanage fcontext` command with these arguments, adding `-N` unless `reload` is set.
 fn semanage<'w>(args: &Args, words: impl IntoIterator<Item = &'w str>) -> Vec<Command> {
-    let quiet = (!args.reload).then_some("-N");
-    vec![Command::new(["semanage", "fcontext"].into_iter().chain(quiet).chain(words))]
+    let no_reload_flag = (!args.reload).then_some("-N");
+    vec![Command::new(["semanage", "fcontext"].into_iter().chain(no_reload_flag).chain(words))]
 }
 
 /// Adds, modifies or deletes the file context rule for `target` and `ftype`.

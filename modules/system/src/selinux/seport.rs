@@ -57,7 +57,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .into());
     }
     for port in &args.ports {
-        let known = |host: &mut Host, local: bool| {
+        let query_port_type = |host: &mut Host, local: bool| {
             let options = ["-l", "-n"].into_iter().chain(local.then_some("-C"));
             let output =
                 host.query(&Command::new(["semanage", "port"].into_iter().chain(options)))?;
@@ -68,7 +68,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             ))
         };
         let observe = |host: &mut Host| {
-            Ok(known(host, args.local)?
+            Ok(query_port_type(host, args.local)?
                 .filter(|t| args.state == State::Present || *t == args.setype)
                 .into())
         };
@@ -80,7 +80,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             field: "type",
         };
         // A port that the policy defines must be modified rather than added, even with `local`.
-        let exists = known(host, false)?.is_some();
+        let exists = query_port_type(host, false)?.is_some();
         host.converge_setting(setting, &wanted, observe, |_| vec![command(args, port, exists)])?;
     }
     let ports: Vec<Value> = args.ports.iter().map(Value::str).collect();
@@ -88,6 +88,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome.with("setype", args.setype.as_str()).with("state", args.state.word()))
 }
 
+/// Builds the `semanage port` command. `exists` is true if the port already has a type.
 fn command(args: &Args, port: &str, exists: bool) -> Command {
     let action = match args.state {
         State::Absent => "-d",

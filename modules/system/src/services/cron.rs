@@ -125,8 +125,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         host.declare_cron_part(&crontab, &before, &part)?;
     }
     let backup_path = host.converge_crontab(&crontab, &after, args.backup)?;
-    let names = |prefix: fn(&str) -> Option<&str>| {
-        after.lines().filter_map(prefix).map(encoding::legible).collect::<Vec<_>>()
+    let names = |parse_name: fn(&str) -> Option<&str>| {
+        after.lines().filter_map(parse_name).map(encoding::legible).collect::<Vec<_>>()
     };
     let mut outcome =
         Outcome::new().with("jobs", names(job_name)).with("envs", names(variable_name));
@@ -175,8 +175,8 @@ fn job_name(line: &str) -> Option<&str> {
 fn variable_name(line: &str) -> Option<&str> {
     let (name, _) = line.split_once('=')?;
     let name = name.trim_end();
-    let word = !name.is_empty() && name.chars().all(|c| c.is_alphanumeric() || c == '_');
-    word.then_some(name)
+    let is_valid_name = !name.is_empty() && name.chars().all(|c| c.is_alphanumeric() || c == '_');
+    is_valid_name.then_some(name)
 }
 
 /// Returns the crontab with the task's job or variable set or removed. Other lines are preserved
@@ -191,6 +191,7 @@ fn edit_crontab(before: &str, args: &Args) -> Result<String, ModuleError> {
     Ok(lines.whole())
 }
 
+/// Replaces the variable's line, or inserts it according to `insertafter` or `insertbefore`.
 fn set_variable(lines: &mut Lines, args: &Args, value: &str) -> Result<(), ModuleError> {
     let line = entry::format_variable(&args.name, value)?;
     if variable_name(&line) != Some(&args.name) {

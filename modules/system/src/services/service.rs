@@ -56,6 +56,7 @@ pub const MODULE: Module = Module {
 pub const MODULE_TRAITS: ModuleTraits =
     host::module_traits![controls_systemd_units, manages_service];
 
+/// Returns this module's arguments, followed by those that only `systemd` has.
 fn declared() -> &'static [Argument] {
     static ALL: LazyLock<Vec<Argument>> = LazyLock::new(|| {
         let service_arguments = Args::declared();

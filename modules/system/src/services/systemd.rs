@@ -17,7 +17,7 @@ choices! {
 }
 
 impl State {
-    /// Converts the `state` argument into the host layer's `Run`.
+    /// Converts the `state` argument into the desired run state of a service.
     pub(crate) fn run(self) -> Run {
         match self {
             State::Started => Run::Started,

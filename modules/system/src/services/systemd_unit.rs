@@ -153,8 +153,8 @@ fn remove_unit(
     file: PathBuf,
     host: &mut Host,
 ) -> Result<Outcome, ModuleError> {
-    let known = host.units(scope).observe(name)?.exists();
-    if known {
+    let unit_exists = host.units(scope).observe(name)?.exists();
+    if unit_exists {
         let desired =
             DesiredUnit { run: Some(Run::Stopped), enabled: Some(false), ..DesiredUnit::default() };
         host.units(scope).converge(name, &desired)?;
@@ -180,23 +180,23 @@ fn render_unit(args: &Args) -> Result<String, ModuleError> {
         ("Timer", &args.timer),
         ("Install", &args.install),
     ];
-    let given = sections.iter().any(|(_, s)| s.is_some());
+    let has_sections = sections.iter().any(|(_, s)| s.is_some());
     match &args.content {
-        Some(_) if given => {
+        Some(_) if has_sections => {
             Err(ModuleError::failed("`systemd_unit` takes either `content` or sections, not both"))
         }
         Some(content) if content.ends_with('\n') => Ok(content.clone()),
         Some(content) => Ok(format!("{content}\n")),
-        None if !given => Err(Failure::new(format!(
+        None if !has_sections => Err(Failure::new(format!(
             "`systemd_unit` needs a definition of the unit {}",
             args.name
         ))
         .hint("set `content`, or sections such as `service: {ExecStart: …}`")
         .into()),
         None => {
-            let given =
+            let rendered =
                 sections.iter().filter_map(|(name, s)| s.as_ref().map(|s| render_section(name, s)));
-            Ok(given.collect::<Result<Vec<_>, _>>()?.join("\n"))
+            Ok(rendered.collect::<Result<Vec<_>, _>>()?.join("\n"))
         }
     }
 }

@@ -46,10 +46,10 @@ fn status_result(args: &Args, host: &Host) -> Value {
             .flat_map(|c| &c.fields)
             .any(|field| (field.name == "enabled") == enabled)
     };
-    let part = |changed: bool| {
-        let done = changed && host.is_live();
-        let output_value = || if done { Value::str("") } else { Value::Null };
-        let code = if done { Value::Int(0) } else { Value::Null };
+    let action_status = |changed: bool| {
+        let was_applied = changed && host.is_live();
+        let output_value = || if was_applied { Value::str("") } else { Value::Null };
+        let code = if was_applied { Value::Int(0) } else { Value::Null };
         Value::map([
             ("changed", changed.into()),
             ("rc", code),
@@ -58,11 +58,11 @@ fn status_result(args: &Args, host: &Host) -> Value {
         ])
     };
     let state = args.state.map_or("null", State::word);
-    let mut enabled = part(is_changed(true)).as_map().cloned().unwrap_or_default();
+    let mut enabled = action_status(is_changed(true)).as_map().cloned().unwrap_or_default();
     if let Some(runlevels) = &args.runlevels {
         enabled.insert(Value::str("runlevels"), runlevels.clone().into());
     }
-    Value::map([("enabled", enabled.into()), (state, part(is_changed(false)))])
+    Value::map([("enabled", enabled.into()), (state, action_status(is_changed(false)))])
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {

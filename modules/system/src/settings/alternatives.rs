@@ -65,7 +65,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "the argument `path` is missing; only `state: auto` works without it",
         ));
     };
-    let known =
+    let state_setting =
         Setting { kind: "alternative", name: &format!("{} {path}", args.name), field: "state" };
     let observe = |host: &mut Host| {
         let group = LinkGroup::read(program, &args.name, host)?;
@@ -114,25 +114,25 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         _ => vec![install.clone()],
     };
     let mut messages = Vec::new();
-    if host.converge_setting(known, &wanted, observe, build_commands)?.differed {
+    if host.converge_setting(state_setting, &wanted, observe, build_commands)?.differed {
         messages.push(match args.state {
             State::Absent => format!("Remove alternative '{path}' from '{}'.", args.name),
             _ => format!("Install alternative '{path}' for '{}'.", args.name),
         });
     }
     if args.subcommands.is_some() && args.state != State::Absent && !new {
-        let shown = |all: &[SlaveLink]| {
+        let to_sorted_list = |all: &[SlaveLink]| {
             let mut all: Vec<String> =
                 all.iter().map(|f| format!("{} {} {}", f.link, f.name, f.path)).collect();
             all.sort();
             Value::list(all.into_iter().map(Value::from))
         };
         let observe = |host: &mut Host| {
-            Ok(shown(&LinkGroup::read(program, &args.name, host)?.slave_links(path)))
+            Ok(to_sorted_list(&LinkGroup::read(program, &args.name, host)?.slave_links(path)))
         };
-        let setting = Setting { field: "subcommands", ..known };
+        let setting = Setting { field: "subcommands", ..state_setting };
         if host
-            .converge_setting(setting, &shown(&slaves), observe, |_| vec![install.clone()])?
+            .converge_setting(setting, &to_sorted_list(&slaves), observe, |_| vec![install.clone()])?
             .differed
         {
             messages.push(format!("Install alternative '{path}' for '{}'.", args.name));
@@ -146,7 +146,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             let group = LinkGroup::read(program, &args.name, host)?;
             Ok(group.paths.iter().find(|(p, _)| p == path).map(|(_, n)| *n).into())
         };
-        let setting = Setting { field: "priority", ..known };
+        let setting = Setting { field: "priority", ..state_setting };
         if host
             .converge_setting(setting, &wanted.into(), observe, |_| vec![install.clone()])?
             .differed
@@ -268,14 +268,14 @@ impl LinkGroup {
     /// `alternatives --display`. An unknown name gives an empty group.
     fn read(program: &str, name: &str, host: &mut Host) -> Result<LinkGroup, ModuleError> {
         if program == "alternatives" {
-            let shown = host.query(&Command {
+            let display_output = host.query(&Command {
                 environment: vec![("LC_ALL".into(), "C".into())],
                 ..Command::new([program, "--display", name])
             })?;
-            let known = host.files().read(&Path::new("/var/lib/alternatives").join(name))?;
+            let state_file = host.files().read(&Path::new("/var/lib/alternatives").join(name))?;
             return Ok(LinkGroup::parse_display(
-                &shown.text(),
-                &String::from_utf8_lossy(&known.unwrap_or_default()),
+                &display_output.text(),
+                &String::from_utf8_lossy(&state_file.unwrap_or_default()),
             ));
         }
         let output = host.query(&Command {
@@ -297,8 +297,8 @@ impl LinkGroup {
                 }
                 Some(("Alternative", path)) => group.paths.push((path.to_string(), 0)),
                 Some(("Priority", priority)) => {
-                    if let Some((_, known)) = group.paths.last_mut() {
-                        *known = priority.parse().unwrap_or(0);
+                    if let Some((_, last_priority)) = group.paths.last_mut() {
+                        *last_priority = priority.parse().unwrap_or(0);
                     }
                 }
                 _ => {

@@ -54,7 +54,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(failure.hint(format!("e.g. `{name}+ep`")).into());
     }
     let wanted =
-        if args.state == State::Present { Value::from(sorted(flags)) } else { Value::Null };
+        if args.state == State::Present { Value::from(sort_flags(flags)) } else { Value::Null };
     let read = |host: &mut Host| {
         Ok::<_, ModuleError>(parse_getcap(
             &host.query(&Command::new(["getcap", &path]))?.require("`getcap` failed")?.text(),
@@ -63,7 +63,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut all = read(host)?;
     let observe = |host: &mut Host| Ok(read(host)?.remove(name).map_or(Value::Null, Value::from));
     match args.state {
-        State::Present => all.insert(name.to_string(), sorted(flags)),
+        State::Present => all.insert(name.to_string(), sort_flags(flags)),
         State::Absent => all.remove(name),
     };
     let text =
@@ -83,7 +83,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("state", args.state.word()))
 }
 
-fn sorted(flags: &str) -> String {
+fn sort_flags(flags: &str) -> String {
     let mut letters: Vec<char> = flags.chars().collect();
     letters.sort_unstable();
     letters.into_iter().collect()
@@ -100,7 +100,7 @@ fn parse_getcap(text: &str) -> Capabilities {
         .filter(|word| word.starts_with("cap_"));
     let mut found = Capabilities::new();
     for (names, flags) in clauses.filter_map(|clause| clause.split_once(['=', '+'])) {
-        found.extend(names.split(',').map(|name| (name.to_string(), sorted(flags))));
+        found.extend(names.split(',').map(|name| (name.to_string(), sort_flags(flags))));
     }
     found
 }

@@ -35,13 +35,13 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let label = |l: &str| {
+    let is_valid_label = |l: &str| {
         !l.is_empty()
             && l.len() <= 63
             && !l.starts_with('-')
             && l.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_'))
     };
-    if args.name.len() > 64 || !args.name.split('.').all(label) {
+    if args.name.len() > 64 || !args.name.split('.').all(is_valid_label) {
         let failure = Failure::new(format!("`{}` cannot be the name of a host", args.name));
         return Err(failure.hint("letters, digits, hyphens and dots, at most 64 in all").into());
     }

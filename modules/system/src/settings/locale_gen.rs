@@ -42,18 +42,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     {
         return Err(host.missing_program("locale-gen", "install the package `locales`"));
     }
-    let mut known = read_list(host, SUPPORTED_LOCALES_FILE)?;
+    let mut supported = read_list(host, SUPPORTED_LOCALES_FILE)?;
     let mut existing = host.lines(Path::new(LOCALE_GEN_FILE))?;
     let file = existing.whole();
-    let is_missing = |name: &str, known: &str| {
-        find_locale_line(name, known).or_else(|| find_locale_line(name, &file)).is_none()
+    let is_missing = |name: &str, supported: &str| {
+        find_locale_line(name, supported).or_else(|| find_locale_line(name, &file)).is_none()
     };
     // Read the custom list only if needed, because a plan may not know whether it exists.
-    if args.name.iter().any(|name| is_missing(name, &known)) && !host.is_guessing() {
-        known += &read_list(host, CUSTOM_LOCALES_FILE)?;
+    if args.name.iter().any(|name| is_missing(name, &supported)) && !host.is_guessing() {
+        supported += &read_list(host, CUSTOM_LOCALES_FILE)?;
     }
     let unsupported: Vec<&str> =
-        args.name.iter().filter(|name| is_missing(name, &known)).map(String::as_str).collect();
+        args.name.iter().filter(|name| is_missing(name, &supported)).map(String::as_str).collect();
     if !unsupported.is_empty() && !host.is_guessing() {
         return Err(Failure::new(format!(
             "The following locales you have entered are not available on your system: {}",
@@ -64,7 +64,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let present = args.state == State::Present;
     // If the locale lists are not installed yet, derive the line from the name.
     let line = |name: &String| {
-        find_locale_line(name, &known)
+        find_locale_line(name, &supported)
             .or_else(|| find_locale_line(name, &file))
             .unwrap_or_else(|| default_line(name))
     };

@@ -37,6 +37,7 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    // Reject line breaks, which would inject lines into modprobe.d.
     one(&args.params)?;
     if args.name.is_empty()
         || args.name.starts_with('-')

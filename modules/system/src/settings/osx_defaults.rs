@@ -81,10 +81,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Failure::new(format!("{key} is of type {kind}, not {}", type_name(args.kind)));
         return Err(failure.hint("`check_type: false` replaces it").into());
     }
-    let present = before.map_or(Value::Null, |(_, value)| value);
+    let current = before.map_or(Value::Null, |(_, value)| value);
     // Do not append values that the array already contains.
     let (wanted, write_value) =
-        match (args.array_add && args.kind == Type::Array, present.as_list(), wanted.as_list()) {
+        match (args.array_add && args.kind == Type::Array, current.as_list(), wanted.as_list()) {
             (true, Some(existing_items), Some(new_items)) => {
                 let missing: Vec<Value> = new_items
                     .iter()
@@ -138,13 +138,13 @@ impl Defaults<'_> {
             return if stderr.contains("does not exist") {
                 Ok(None)
             } else {
-                output.require("defaults cannot read").map(|_| None)
+                output.require("`defaults` cannot read the setting").map(|_| None)
             };
         }
         let kind = output.text().trim().trim_start_matches("Type is ").to_owned();
         let text = host
             .query(&Command::new(self.command("read")))?
-            .require("defaults cannot read")?
+            .require("`defaults` cannot read the setting")?
             .text();
         let text = text.trim_end_matches('\n');
         let value = match kind.as_str() {
@@ -226,11 +226,11 @@ fn parse_array(text: &str) -> Vec<Value> {
         .lines()
         .map(|line| line.trim().trim_end_matches(','))
         .filter(|line| !matches!(*line, "(" | ")" | ""));
-    let plain = |line: &str| match line.strip_prefix('"').and_then(|line| line.strip_suffix('"')) {
+    let unquote = |line: &str| match line.strip_prefix('"').and_then(|line| line.strip_suffix('"')) {
         Some(quoted) => Value::from(quoted.replace("\\\"", "\"").replace("\\\\", "\\")),
         None => Value::str(line),
     };
-    lines.map(plain).collect()
+    lines.map(unquote).collect()
 }
 
 #[cfg(test)]

@@ -88,10 +88,10 @@ fn set_zone(name: &str, host: &mut Host) -> Result<Option<String>, ModuleError> 
         host.files()
             .converge(&link, &Desired { entry: Some(Entry::Link(target)), ..Desired::default() })?;
     }
-    let text = Path::new("/etc/timezone");
-    if host.files().stat(text)?.is_some() {
+    let timezone_file = Path::new("/etc/timezone");
+    if host.files().stat(timezone_file)?.is_some() {
         let entry = Some(Entry::File(Content::of(format!("{name}\n").into_bytes())));
-        host.files().converge(text, &Desired { entry, ..Desired::default() })?;
+        host.files().converge(timezone_file, &Desired { entry, ..Desired::default() })?;
     }
     let before = current_target
         .as_deref()
@@ -109,11 +109,11 @@ fn set_hardware_clock(clock: Clock, host: &mut Host) -> Result<(), ModuleError> 
     let text = before.clone().unwrap_or_else(|| "0.0 0 0.0\n0\nUTC\n".into());
     let mut lines: Vec<&str> = text.lines().collect();
     lines.resize(lines.len().max(3), "0");
-    let word = if clock == Clock::Utc { "UTC" } else { "LOCAL" };
-    if lines[2] == word && (before.is_some() || clock == Clock::Utc) {
+    let clock_mode = if clock == Clock::Utc { "UTC" } else { "LOCAL" };
+    if lines[2] == clock_mode && (before.is_some() || clock == Clock::Utc) {
         return Ok(());
     }
-    lines[2] = word;
+    lines[2] = clock_mode;
     let entry = Some(Entry::File(Content::of(
         lines.iter().flat_map(|l| [l, "\n"]).collect::<String>().into_bytes(),
     )));

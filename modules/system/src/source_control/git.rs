@@ -197,15 +197,15 @@ impl Git<'_> {
     /// version.
     fn clone_new(&self, host: &mut Host) -> Result<Outcome, ModuleError> {
         let args = self.args;
-        let names = match self.list_remote_refs(host, false) {
+        let remote_refs = match self.list_remote_refs(host, false) {
             Err(ModuleError::Unknown(reason))
                 if args.clone && args.dest.is_some() && !host.is_live() =>
             {
                 return self.plan_clone(host, &reason);
             }
-            names => names?,
+            remote_refs => remote_refs?,
         };
-        let (after, is_branch) = self.resolve_version(&names)?;
+        let (after, is_branch) = self.resolve_version(&remote_refs)?;
         if args.clone && args.dest.is_some() && self.dest_is_occupied(host) {
             let failure = Failure::new(format!(
                 "cannot clone to {}: it already contains files and is not a checkout",
@@ -229,7 +229,7 @@ impl Git<'_> {
             .as_ref()
             .map(|path| format!("--separate-git-dir={}", path.display()));
         let is_named_ref = args.version != "HEAD"
-            && names.iter().any(|(name, _)| {
+            && remote_refs.iter().any(|(name, _)| {
                 name.strip_prefix("refs/heads/").or(name.strip_prefix("refs/tags/"))
                     == Some(args.version.as_str())
             });
@@ -323,8 +323,8 @@ impl Git<'_> {
             .into());
         }
         let (url_changed, url) = self.remote_url_change(host)?;
-        let names = self.list_remote_refs(host, true)?;
-        let (after, is_branch) = self.resolve_version_with_checkout(host, &names)?;
+        let remote_refs = self.list_remote_refs(host, true)?;
+        let (after, is_branch) = self.resolve_version_with_checkout(host, &remote_refs)?;
         let is_same_commit = before.as_deref() == Some(after.as_str());
         if is_same_commit && !modified && !url_changed {
             self.verify_signature(host, false)?;
@@ -339,14 +339,14 @@ impl Git<'_> {
         if modified {
             change = change.field("local changes", true, false);
         }
-        for (what, lost) in self.work_at_risk(
+        for (label, lost) in self.work_at_risk(
             host,
-            &names,
+            &remote_refs,
             is_branch,
             before.as_deref().filter(|_| !is_same_commit),
             &after,
         )? {
-            change = change.field(what, lost.join("\n"), Value::Null);
+            change = change.field(label, lost.join("\n"), Value::Null);
         }
         change = self.add_url_change(change, url_changed, url.as_deref());
         let mut steps = Vec::new();
@@ -354,7 +354,7 @@ impl Git<'_> {
             let remote_subcommand = if url.is_some() { "set-url" } else { "add" };
             steps.extend(self.set_remote_commands(remote_subcommand));
         }
-        steps.extend(self.checkout_commands(&names, is_branch, &after));
+        steps.extend(self.checkout_commands(&remote_refs, is_branch, &after));
         host.apply_with_commands(change, &steps)?;
         self.verify_signature(host, true)?;
         self.update_submodules(host)?;
@@ -397,15 +397,15 @@ impl Git<'_> {
     fn work_at_risk(
         &self,
         host: &mut Host,
-        names: &[(String, String)],
+        remote_refs: &[(String, String)],
         is_branch: bool,
         before: Option<&str>,
         after: &str,
     ) -> Result<Vec<(&'static str, Vec<String>)>, ModuleError> {
         let Some(before) = before else { return Ok(Vec::new()) };
-        let branch = self.branch_name(names).filter(|_| is_branch);
-        let files = self.lost_files(host, names, before, after)?;
-        let commits = self.lost_commits(host, names, branch.as_deref())?;
+        let branch = self.branch_name(remote_refs).filter(|_| is_branch);
+        let files = self.lost_files(host, remote_refs, before, after)?;
+        let commits = self.lost_commits(host, remote_refs, branch.as_deref())?;
         if !self.args.force && !files.is_empty() {
             let message = format!(
                 "files in {} that git does not track would be overwritten: {}",
@@ -452,7 +452,7 @@ impl Git<'_> {
     /// Returns the commands that fetch, check out the version and hard-reset to `commit`.
     fn checkout_commands(
         &self,
-        names: &[(String, String)],
+        remote_refs: &[(String, String)],
         is_branch: bool,
         commit: &str,
     ) -> Vec<Command> {
@@ -469,7 +469,7 @@ impl Git<'_> {
         words.extend(["--tags", from, &tracking]);
         words.extend(args.refspec.as_deref());
         let mut steps = vec![self.git_command(true, words)];
-        match self.branch_name(names).filter(|_| is_branch) {
+        match self.branch_name(remote_refs).filter(|_| is_branch) {
             Some(branch) => {
                 steps.push(self.git_command(
                     true,
@@ -509,10 +509,10 @@ impl Git<'_> {
     /// `track_submodules`. Does nothing unless `recursive` is set.
     fn update_submodules(&self, host: &mut Host) -> Result<(), ModuleError> {
         let args = self.args;
-        let listed = self.dest.join(".gitmodules");
+        let gitmodules = self.dest.join(".gitmodules");
         if !args.recursive
             || args.bare
-            || !matches!(host.files().stat_followed(&listed), Ok(Some(_)))
+            || !matches!(host.files().stat_followed(&gitmodules), Ok(Some(_)))
         {
             return Ok(());
         }

@@ -49,7 +49,7 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let scope = args.scope.unwrap_or(Scope::System);
-    for (applies, given, needed) in [
+    for (applies, given, message) in [
         (
             scope == Scope::Local,
             args.repo.is_some(),
@@ -67,7 +67,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ),
     ] {
         if applies && !given {
-            return Err(ModuleError::failed(needed));
+            return Err(ModuleError::failed(message));
         }
     }
     if !host.has_program("git") {
@@ -160,7 +160,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let converged = host.converge_setting(setting, &wanted, observe, |_| steps)?;
     let shown = |values: &Value| match values.as_list().unwrap_or_default() {
         [] => Value::str("\n"),
-        [one] => Value::from(format!("{one}\n")),
+        [single_value] => Value::from(format!("{single_value}\n")),
         items => Value::list(items.iter().cloned()),
     };
     let diff = Value::map([("before", shown(&converged.before)), ("after", shown(&wanted))]);

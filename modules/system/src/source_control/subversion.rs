@@ -141,8 +141,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("before", Value::Null).with("after", after.summary_lines()))
 }
 
-/// Runs `svn export`. An export has no revision to compare, so an existing `dest` (`dest_exists`) is
-/// overwritten with `force` and is an error without.
+/// Runs `svn export`. An export has no revision to compare, so an existing `dest` (`dest_exists`)
+/// is overwritten with `force` and is an error without.
 fn export(
     args: &Args,
     host: &mut Host,

@@ -88,7 +88,7 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
         }
         return Ok(Outcome::new());
     }
-    let found = if current == Value::Null { Vec::new() } else { host.signatures(&args.dev)? };
+    let signatures = if current == Value::Null { Vec::new() } else { host.signatures(&args.dev)? };
     if current != Value::Null && !args.force {
         let message =
             format!("'{}' is already used as {current}, use force=true to overwrite", args.dev);
@@ -111,7 +111,7 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
     // Wipe first: old file system or partition table signatures at other offsets would survive and
     // conflict with the new one.
     let mut steps: Vec<Command> =
-        (!found.is_empty()).then(|| wipe_command(&args.dev)).into_iter().collect();
+        (!signatures.is_empty()).then(|| wipe_command(&args.dev)).into_iter().collect();
     steps.push(command);
     if current == Value::str(kind) {
         // `force` recreates the file system even if the type already matches.
@@ -152,8 +152,8 @@ fn ensure_absent(
     host: &mut Host,
 ) -> Result<Outcome, ModuleError> {
     let observe = |host: &mut Host| {
-        let found = host.signatures(&args.dev)?;
-        Ok(if found.iter().all(|kind| is_table(kind)) {
+        let signatures = host.signatures(&args.dev)?;
+        Ok(if signatures.iter().all(|kind| is_table(kind)) {
             Value::Null
         } else {
             probe_device(&args.dev, host)?
@@ -163,9 +163,9 @@ fn ensure_absent(
         return Ok(Outcome::new());
     }
     host.require_unused(&args.dev)?;
-    let found = host.signatures(&args.dev)?;
+    let signatures = host.signatures(&args.dev)?;
     let (tables, filesystems): (Vec<String>, Vec<String>) =
-        found.into_iter().partition(|kind| is_table(kind));
+        signatures.into_iter().partition(|kind| is_table(kind));
     let build_commands = |_: &Value| {
         vec![Command::new(["wipefs", "--all", "--types", &filesystems.join(","), "--", &args.dev])]
     };
@@ -178,12 +178,12 @@ fn ensure_absent(
 /// several or none is a file system, or null if it is blank. A boot sector next to a file system
 /// looks like a partition table and is ignored.
 fn probe_device(device: &str, host: &mut Host) -> Result<Value, ModuleError> {
-    let found = host.signatures(device)?;
-    let filesystems: Vec<&String> = found.iter().filter(|kind| !is_table(kind)).collect();
-    Ok(match (filesystems.as_slice(), found.is_empty()) {
+    let signatures = host.signatures(device)?;
+    let filesystems: Vec<&String> = signatures.iter().filter(|kind| !is_table(kind)).collect();
+    Ok(match (filesystems.as_slice(), signatures.is_empty()) {
         (_, true) => Value::Null,
-        ([one], _) => Value::str(*one),
-        _ => Value::from(described(&found)),
+        ([fstype], _) => Value::str(*fstype),
+        _ => Value::from(described(&signatures)),
     })
 }
 
@@ -251,7 +251,7 @@ fn device_size_bytes(device: &str, host: &mut Host) -> Result<i64, ModuleError> 
     }
     let output = host
         .query(&Command::new(["blockdev", "--getsize64", device]))?
-        .require("the device's size is not known")?
+        .require("cannot determine the device's size")?
         .text();
     output.trim().parse().map_err(|_| {
         ModuleError::failed(format!(

@@ -272,7 +272,7 @@ fn check_table_replacement(args: &Args, host: &mut Host) -> Result<(), ModuleErr
             ),
         };
         let message = format!(
-            "{} is not empty: it holds {contents}, which a new table ({}) would destroy",
+            "{} is not empty: it contains {contents}, which a new table ({}) would destroy",
             args.device,
             args.label.word()
         );
@@ -307,6 +307,8 @@ fn partition_device(disk: &str, number: u64, host: &mut Host) -> Option<String> 
     host.files().stat_followed(Path::new(&path)).ok().flatten().map(|_| path)
 }
 
+/// Sets exactly these flags on a partition, and appends a summary to `script` if they differed.
+/// `is_new` is true if this task creates the partition.
 fn set_flags(
     args: &Args,
     number: u64,
@@ -503,7 +505,7 @@ impl Disk {
         })
     }
 
-    /// Returns the results `disk` and `partitions`, labelled with `unit`.
+    /// Builds the return values `disk` and `partitions`, labelled with `unit`.
     fn to_return_values(&self, unit: &str) -> (Value, Value) {
         let unit = unit.to_lowercase();
         let disk = Value::map([

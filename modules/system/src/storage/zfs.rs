@@ -123,10 +123,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             }
         }
     })?;
-    let shows_files = !name.contains('@') && !wanted.contains_key("volsize");
+    let is_filesystem = !name.contains('@') && !wanted.contains_key("volsize");
     if !host.is_live()
         && is_new
-        && shows_files
+        && is_filesystem
         && let Some(mount_path) = mount_point(name, &wanted, host)?
     {
         // A clone starts with its snapshot's content.

@@ -77,6 +77,8 @@ contract::module! {
 /// The overall time limit for a download that keeps making progress.
 pub(crate) const MAX_DOWNLOAD_TIME: Duration = Duration::from_secs(86_400);
 
+/// Builds a GET request for `url` with the task's options. The `timeout` argument limits the wait
+/// for the server (`patience`), not the whole download.
 fn request(args: &Args, url: &str) -> Request {
     let headers =
         args.headers.iter().flatten().map(|(name, value)| (name.to_string(), value.to_string()));
@@ -324,7 +326,7 @@ impl Checksum {
         let (algorithm, hex) = text.split_once(':').ok_or_else(malformed)?;
         let Some(sample) = digest::hex(algorithm, b"") else {
             return Err(ModuleError::failed(format!(
-                "the digest {algorithm:?} is not known: md5, sha1, sha224, sha256, sha384, sha512, sha3_224 to sha3_512, blake2b and blake2s are"
+                "unknown checksum algorithm {algorithm:?}: use md5, sha1, sha224, sha256, sha384, sha512, sha3_224 to sha3_512, blake2b or blake2s"
             )));
         };
         // As in Ansible, ignore punctuation and whitespace that were copied along with the digest.

@@ -117,7 +117,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 fn send_command(args: &Args, line: &str, host: &mut Host) -> Result<String, ModuleError> {
     host.query_socket(&args.socket, line, TIMEOUT).map_err(|reason| {
         let failure =
-            Failure::new(format!("HAProxy does not answer on {}: {reason}", args.socket.display()));
+            Failure::new(format!("HAProxy is not responding on {}: {reason}", args.socket.display()));
         host.defer_failure(failure.hint(
             "is HAProxy running, and does its configuration have `stats socket … level admin`?",
         ))
@@ -225,7 +225,7 @@ fn converge_server(
         match selected_servers(args, host)?.iter().find(|current| current.name == *name) {
             Some(current) if current.state() == args.state => Ok(()),
             _ => Err(Failure::new(format!(
-                "{name} did not become {}: HAProxy answers: {answer}",
+                "{name} did not become {}: HAProxy replied: {answer}",
                 args.state.word()
             ))
             .into()),
@@ -320,18 +320,18 @@ fn wait(
     })
 }
 
-/// Converts a weight given as a percentage into a number, by the initial weight in HAProxy's reply
-/// `known`, such as `5 (initial 10)`. A plain number is returned as it is.
-fn absolute_weight(given: &str, known: &str) -> Result<String, ModuleError> {
+/// Converts a weight given as a percentage into a number, by the initial weight in HAProxy's
+/// `reply`, such as `5 (initial 10)`. A plain number is returned as it is.
+fn absolute_weight(given: &str, reply: &str) -> Result<String, ModuleError> {
     let Some(percent) = given.strip_suffix('%') else { return Ok(given.to_string()) };
-    let initial = known
+    let initial = reply
         .split_once("(initial ")
         .and_then(|(_, rest)| rest.trim().trim_end_matches(')').parse::<u64>().ok());
     match (percent.trim().parse::<u64>(), initial) {
         (Ok(percent), Some(initial)) if percent <= 100 => Ok((initial * percent / 100).to_string()),
         (Ok(_), None) => Err(ModuleError::failed(format!(
             "HAProxy did not report the server's weight: {}",
-            known.trim()
+            reply.trim()
         ))),
         _ => Err(ModuleError::failed(format!(
             "weight: `{given}` is not a percentage from 0% to 100%"

@@ -99,7 +99,8 @@ contract::arguments! {
 
 contract::arguments! {
     struct AddedArgs {
-        /// Path of a Unix socket to send the request through, instead of connecting to the URL's host.
+        /// Path of a Unix socket to send the request through, instead of connecting to the URL's
+        /// host.
         unix_socket: Option<PathBuf>,
     }
 }
@@ -204,12 +205,14 @@ fn connection_failure(error: ModuleError, args: &Args) -> ModuleError {
     }
 }
 
+/// Builds the task's HTTP request. The `timeout` argument limits the wait for the server
+/// (`patience`), not the whole transfer.
 fn request(args: &Args, host: &mut Host) -> Result<Request, ModuleError> {
     let mut headers: Vec<(String, String)> =
         args.headers.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
     let has_content_type =
         headers.iter().any(|(name, _)| name.eq_ignore_ascii_case("content-type"));
-    let (body, kind) = match (&args.blob, &args.src) {
+    let (body, content_type) = match (&args.blob, &args.src) {
         (Some(blob), _) => (Some(host.content(blob)?.into_vec()), None),
         (None, Some(path)) => {
             let bytes = host.files().read(path)?.ok_or_else(|| {
@@ -219,7 +222,7 @@ fn request(args: &Args, host: &mut Host) -> Result<Request, ModuleError> {
         }
         (None, None) => encode_body(args, host)?,
     };
-    let kind = kind.or_else(|| match args.body_format {
+    let content_type = content_type.or_else(|| match args.body_format {
         BodyFormat::Json if args.src.is_some() || args.blob.is_some() => {
             Some("application/json".into())
         }
@@ -228,8 +231,8 @@ fn request(args: &Args, host: &mut Host) -> Result<Request, ModuleError> {
         }
         _ => None,
     });
-    if let Some(kind) = kind.filter(|_| !has_content_type) {
-        headers.push(("Content-Type".into(), kind));
+    if let Some(content_type) = content_type.filter(|_| !has_content_type) {
+        headers.push(("Content-Type".into(), content_type));
     }
     if args.force {
         headers.push(("Cache-Control".into(), "no-cache".into()));
@@ -274,6 +277,7 @@ fn request(args: &Args, host: &mut Host) -> Result<Request, ModuleError> {
     })
 }
 
+/// A request's body and its content type.
 type Body = (Option<Vec<u8>>, Option<String>);
 
 /// Encodes `body` according to `body_format`. Returns the bytes and the content type, each if there
@@ -342,6 +346,7 @@ fn form_encode(text: &str) -> String {
     host::formats::percent::encode_form(text.as_bytes())
 }
 
+/// Encodes a dictionary as `multipart/form-data`, one part per key.
 fn encode_multipart(body: &Value, host: &mut Host) -> Result<Body, ModuleError> {
     let map = body
         .as_map()
@@ -439,9 +444,9 @@ fn response_outcome(args: &Args, response: &Response, started_at: Instant) -> Ou
         let value = if name == "location" { http::joined(&response.url, &value) } else { value };
         outcome = outcome.with(&name.replace('-', "_"), value);
     }
-    let kind = response.header("content-type").unwrap_or_default();
-    let kind = kind.split(';').next().unwrap_or_default().trim();
-    if (kind == "application/json" || kind.ends_with("+json") || kind == "text/json")
+    let content_type = response.header("content-type").unwrap_or_default();
+    let content_type = content_type.split(';').next().unwrap_or_default().trim();
+    if (content_type == "application/json" || content_type.ends_with("+json") || content_type == "text/json")
         && let Ok(json) = Value::parse_json(&String::from_utf8_lossy(&response.body))
     {
         outcome = outcome.with("json", json);

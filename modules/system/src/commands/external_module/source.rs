@@ -46,6 +46,7 @@ pub(super) fn may_have_secrets(source: &str, arguments: &Map) -> bool {
     enables(source, "no_log") || has_secret_entry(arguments)
 }
 
+/// Returns true if a key's name suggests a secret, or its value looks like one.
 fn has_secret_entry(map: &Map) -> bool {
     map.iter().any(|(name, value)| {
         let name = name.to_string().to_lowercase();

@@ -80,31 +80,31 @@ pub enum Unpacked {
 }
 
 /// Decompresses and parses an archive or a single file, detecting the format by magic bytes, not by
-/// name. `what` names it in errors.
+/// name. `archive_name` names it in errors.
 ///
 /// # Errors
 /// The data is damaged, a member's path escapes the destination, or the host lacks a needed
 /// program.
-pub fn unpack(bytes: LargeContent, what: &str, host: &mut Host) -> Result<Unpacked, ModuleError> {
-    unpack_with_names(bytes, what, host, &mut Vec::new())
+pub fn unpack(bytes: LargeContent, archive_name: &str, host: &mut Host) -> Result<Unpacked, ModuleError> {
+    unpack_with_names(bytes, archive_name, host, &mut Vec::new())
 }
 
 /// Like [`unpack`], and appends the name of each member to `stored_names`, exactly as the archive
 /// has it.
 pub(super) fn unpack_with_names(
     bytes: LargeContent,
-    what: &str,
+    archive_name: &str,
     host: &mut Host,
     stored_names: &mut Vec<PathBuf>,
 ) -> Result<Unpacked, ModuleError> {
     if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"PK\x05\x06") {
         return Ok(Unpacked::Archive(Archive {
             handler: "ZipArchive",
-            members: parse_zip(bytes, what, stored_names)?,
+            members: parse_zip(bytes, archive_name, stored_names)?,
         }));
     }
-    let damaged = |e: std::io::Error| ModuleError::failed(format!("{what} is damaged: {e}"));
-    let (handler, plain) = match &*bytes {
+    let damaged = |e: std::io::Error| ModuleError::failed(format!("{archive_name} is damaged: {e}"));
+    let (handler, decompressed) = match &*bytes {
         [0x1f, 0x8b, ..] => (
             "TgzArchive",
             read_limited(flate2::read::MultiGzDecoder::new(&*bytes)).map_err(damaged)?,
@@ -117,16 +117,16 @@ pub(super) fn unpack_with_names(
             "TarZstdArchive",
             zstd::stream::read::Decoder::new(&*bytes).and_then(read_limited).map_err(damaged)?,
         ),
-        [b'B', b'Z', b'h', ..] => ("TarBzipArchive", bunzip(bytes, what, host)?),
+        [b'B', b'Z', b'h', ..] => ("TarBzipArchive", bunzip(bytes, archive_name, host)?),
         _ => ("TarArchive", bytes),
     };
-    if is_tar(&plain) {
+    if is_tar(&decompressed) {
         return Ok(Unpacked::Archive(Archive {
             handler,
-            members: parse_tar(&plain, what, stored_names)?,
+            members: parse_tar(&decompressed, archive_name, stored_names)?,
         }));
     }
-    Ok(Unpacked::File(plain))
+    Ok(Unpacked::File(decompressed))
 }
 
 /// Reads a stream to its end, cutting it off at `MAX_UNPACKED_BYTES` bytes.
@@ -134,14 +134,15 @@ fn read_limited(reader: impl Read) -> std::io::Result<LargeContent> {
     LargeContent::read(reader.take(MAX_UNPACKED_BYTES))
 }
 
-fn bunzip(bytes: LargeContent, what: &str, host: &mut Host) -> Result<LargeContent, ModuleError> {
+/// Decompresses bzip2 data with the host's `bzip2` program.
+fn bunzip(bytes: LargeContent, archive_name: &str, host: &mut Host) -> Result<LargeContent, ModuleError> {
     let command = Command { stdin: Some(bytes.into_vec()), ..Command::new(["bzip2", "-dc"]) };
     match host.query(&command) {
-        Ok(output) => Ok(output.require(&format!("unpacking {what} with bzip2"))?.stdout.into()),
+        Ok(output) => Ok(output.require(&format!("unpacking {archive_name} with bzip2"))?.stdout.into()),
         Err(_) => Err(Failure::new(format!(
-            "{what} is packed with bzip2, which this host does not have"
+            "{archive_name} is compressed with bzip2, which is not installed on this host"
         ))
-        .hint("install the package bzip2 first, or use an archive packed with gzip, xz or zstd")
+        .hint("install the package bzip2 first, or use an archive compressed with gzip, xz or zstd")
         .into()),
     }
 }
@@ -164,7 +165,7 @@ fn is_tar(bytes: &[u8]) -> bool {
 }
 
 /// Makes a member's path relative by dropping a leading `/` and any `.`; fails if it contains `..`.
-pub(super) fn safe_relative_path(path: &Path, what: &str) -> Result<PathBuf, ModuleError> {
+pub(super) fn safe_relative_path(path: &Path, archive_name: &str) -> Result<PathBuf, ModuleError> {
     let mut out = PathBuf::new();
     for part in path.components() {
         match part {
@@ -172,7 +173,7 @@ pub(super) fn safe_relative_path(path: &Path, what: &str) -> Result<PathBuf, Mod
             Component::CurDir | Component::RootDir => {}
             Component::ParentDir | Component::Prefix(_) => {
                 return Err(ModuleError::failed(format!(
-                    "{what} holds {}, which leads out of its folder",
+                    "{archive_name} contains {}, which escapes the destination directory",
                     path.display()
                 )));
             }
@@ -185,15 +186,15 @@ pub(super) fn safe_relative_path(path: &Path, what: &str) -> Result<PathBuf, Mod
 /// path traversal.
 fn parse_tar(
     bytes: &LargeContent,
-    what: &str,
+    archive_name: &str,
     stored_names: &mut Vec<PathBuf>,
 ) -> Result<Vec<Member>, ModuleError> {
-    let damaged = |e: std::io::Error| ModuleError::failed(format!("{what} is damaged: {e}"));
+    let damaged = |e: std::io::Error| ModuleError::failed(format!("{archive_name} is damaged: {e}"));
     let mut members = Vec::new();
     for entry in tar::Archive::new(Cursor::new(&**bytes)).entries().map_err(damaged)? {
         let mut entry = entry.map_err(damaged)?;
         let stored_name = entry.path().map_err(damaged)?.into_owned();
-        let path = safe_relative_path(&stored_name, what)?;
+        let path = safe_relative_path(&stored_name, archive_name)?;
         let target = entry
             .link_name()
             .map_err(damaged)?
@@ -213,7 +214,7 @@ fn parse_tar(
         let kind = match header.entry_type() {
             tar::EntryType::Directory => Kind::Directory,
             tar::EntryType::Symlink => Kind::Link(target),
-            tar::EntryType::Link => Kind::Hard(safe_relative_path(&target, what)?),
+            tar::EntryType::Link => Kind::Hard(safe_relative_path(&target, archive_name)?),
             tar::EntryType::Regular | tar::EntryType::Continuous => {
                 let (start, size) = (entry.raw_file_position() as usize, entry.size() as usize);
                 let end = start.checked_add(size).filter(|end| *end <= bytes.len());
@@ -224,7 +225,7 @@ fn parse_tar(
             // A sparse file's holes take no space in the archive, but are expanded here.
             tar::EntryType::GNUSparse if entry.size() > MAX_UNPACKED_BYTES => {
                 return Err(ModuleError::failed(format!(
-                    "{what} is damaged: {} claims to have {} bytes",
+                    "{archive_name} is damaged: {} claims to have {} bytes",
                     path.display(),
                     entry.size()
                 )));
@@ -238,29 +239,29 @@ fn parse_tar(
         stored_names.push(stored_name);
         members.push(Member { path, kind, mode, owner: Some(owner), modified });
     }
-    check_symlinks(members, what)
+    check_symlinks(members, archive_name)
 }
 
 /// Extracts the members of a zip archive, refusing path traversal.
 fn parse_zip(
     bytes: LargeContent,
-    what: &str,
+    archive_name: &str,
     stored_names: &mut Vec<PathBuf>,
 ) -> Result<Vec<Member>, ModuleError> {
     let damaged =
-        |e: zip::result::ZipError| ModuleError::failed(format!("{what} cannot be unpacked: {e}"));
+        |e: zip::result::ZipError| ModuleError::failed(format!("{archive_name} cannot be unpacked: {e}"));
     let mut archive = zip::ZipArchive::new(Cursor::new(bytes.clone())).map_err(damaged)?;
-    // `all` holds the concatenated contents of all files.
-    let (mut all, mut parts, mut members) = (Gathering::default(), Vec::new(), Vec::new());
+    // All files share one buffer; `parts` has each member's byte range in it.
+    let (mut file_contents, mut parts, mut members) = (Gathering::default(), Vec::new(), Vec::new());
     for number in 0..archive.len() {
         let mut file = archive.by_index(number).map_err(damaged)?;
         let stored_name = zip_member_name(&file, &bytes).map_err(damaged)?;
-        let path = safe_relative_path(&stored_name, what)?;
+        let path = safe_relative_path(&stored_name, archive_name)?;
         stored_names.push(stored_name);
         let mode = file.unix_mode().filter(|mode| mode & 0o777 != 0).map(|mode| mode & 0o7777);
-        let (directory, link, start) = (file.is_dir(), file.is_symlink(), all.length());
+        let (directory, link, start) = (file.is_dir(), file.is_symlink(), file_contents.length());
         let damaged_error =
-            |e: std::io::Error| ModuleError::failed(format!("{what} is damaged: {e}"));
+            |e: std::io::Error| ModuleError::failed(format!("{archive_name} is damaged: {e}"));
         let kind = match (directory, link) {
             (true, _) => Kind::Directory,
             (false, true) => Kind::Link(PathBuf::from(
@@ -268,23 +269,23 @@ fn parse_zip(
                     .map_err(damaged_error)?,
             )),
             (false, false) => {
-                std::io::copy(&mut (&mut file).take(MAX_UNPACKED_BYTES), &mut all)
+                std::io::copy(&mut (&mut file).take(MAX_UNPACKED_BYTES), &mut file_contents)
                     .map_err(damaged_error)?;
                 Kind::File(LargeContent::default())
             }
         };
-        parts.push(start..all.length());
+        parts.push(start..file_contents.length());
         let mode = mode.unwrap_or(if directory { 0o755 } else { 0o644 });
         members.push(Member { path, kind, mode, owner: None, modified: None });
     }
-    let all =
-        all.finish().map_err(|e| ModuleError::failed(format!("{what} cannot be unpacked: {e}")))?;
+    let file_contents =
+        file_contents.finish().map_err(|e| ModuleError::failed(format!("{archive_name} cannot be unpacked: {e}")))?;
     for (member, part) in members.iter_mut().zip(parts) {
         if let Kind::File(content) = &mut member.kind {
-            *content = all.part(part);
+            *content = file_contents.part(part);
         }
     }
-    check_symlinks(members, what)
+    check_symlinks(members, archive_name)
 }
 
 /// Returns a member's name: the raw bytes if it was packed on Unix or is valid UTF-8, otherwise the
@@ -310,7 +311,7 @@ fn zip_member_name<R: Read>(
 /// with hard links to symlinks turned into symlinks.
 pub(super) fn check_symlinks(
     mut members: Vec<Member>,
-    what: &str,
+    archive_name: &str,
 ) -> Result<Vec<Member>, ModuleError> {
     let target = |member: &Member| {
         if let Kind::Link(target) = &member.kind {
@@ -324,7 +325,7 @@ pub(super) fn check_symlinks(
         let path = member.path.display();
         let refuse = |member_path: &Path| {
             ModuleError::failed(format!(
-                "{what} holds {path} beneath {}, which is a link",
+                "{archive_name} contains {path} beneath {}, which is a symlink",
                 member_path.display()
             ))
         };
@@ -335,7 +336,7 @@ pub(super) fn check_symlinks(
         // The directory's owner and mode would be applied to the symlink's target.
         if member.kind == Kind::Directory && links.contains_key(&member.path) {
             return Err(ModuleError::failed(format!(
-                "{what} holds {path} both as a directory and as a link"
+                "{archive_name} contains {path} both as a directory and as a symlink"
             )));
         }
         if let Kind::Hard(other) = &member.kind {

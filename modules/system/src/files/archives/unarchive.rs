@@ -88,7 +88,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !args.include.is_empty() && !args.exclude.is_empty() {
         return Err(ModuleError::failed("parameters are mutually exclusive: include|exclude"));
     }
-    let what = without_password(source_label(args));
+    let archive_name = without_password(source_label(args));
     let bytes = read_archive(args, host)?;
     host.assume_directory(&args.dest);
     if host.files().stat_followed(&args.dest)?.is_none_or(|stat| stat.kind != FileKind::Directory) {
@@ -100,16 +100,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .into());
     }
     let mut stored_names = Vec::new();
-    let Unpacked::Archive(archive) = unpack_with_names(bytes, &what, host, &mut stored_names)?
+    let Unpacked::Archive(archive) = unpack_with_names(bytes, &archive_name, host, &mut stored_names)?
     else {
-        return Err(Failure::new(format!("{what} is not an archive"))
-            .hint("tar, plain or packed with gzip, xz, zstd or bzip2, and zip can be unpacked")
+        return Err(Failure::new(format!("{archive_name} is not an archive"))
+            .hint("the supported formats are zip and tar (plain, gzip, xz, zstd or bzip2)")
             .into());
     };
     let is_zip = archive.handler == "ZipArchive";
-    let options = Options::parse(&args.extra_opts, is_zip, &what)?;
+    let options = Options::parse(&args.extra_opts, is_zip, &archive_name)?;
     let members =
-        selection::select_and_rename(archive.members, &stored_names, args, &options, &what)?;
+        selection::select_and_rename(archive.members, &stored_names, args, &options, &archive_name)?;
     let names: Vec<Value> =
         members.iter().map(|member| Value::str(listed_member_name(member))).collect();
     for member in members {
@@ -125,7 +125,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let outcome = Outcome::new()
         .with("handler", archive.handler)
         .with("dest", args.dest.display().to_string())
-        .with("src", what);
+        .with("src", archive_name);
     let outcome = if args.list_files { outcome.with("files", Value::list(names)) } else { outcome };
     host.describe(&args.dest, outcome)
 }
@@ -265,15 +265,15 @@ fn inherit_owner(
     is_numeric: bool,
 ) -> Result<(), ModuleError> {
     if desired.owner.is_none() {
-        let known =
+        let use_name =
             !is_numeric && !owner.user.is_empty() && host.names().user_id(&owner.user)?.is_some();
-        desired.owner = Some(if known { owner.user.clone() } else { owner.uid.to_string() });
+        desired.owner = Some(if use_name { owner.user.clone() } else { owner.uid.to_string() });
     }
     if desired.group.is_none() {
-        let known = !is_numeric
+        let use_name = !is_numeric
             && !owner.group.is_empty()
             && host.names().group_id(&owner.group)?.is_some();
-        desired.group = Some(if known { owner.group.clone() } else { owner.gid.to_string() });
+        desired.group = Some(if use_name { owner.group.clone() } else { owner.gid.to_string() });
     }
     Ok(())
 }
@@ -346,7 +346,7 @@ mod tests {
         assert!(
             bench
                 .failure(&MODULE, json!({"src": path, "remote_src": true, "dest": "/scratch/out", "extra_opts": "--to-command=x"}))
-                .contains("not understood")
+                .contains("in `extra_opts` is not supported")
         );
         assert!(
             bench
@@ -483,7 +483,7 @@ mod tests {
         for option in ["--transform=s,^top,..,", "--one-top-level=../x"] {
             let args =
                 json!({"src": "a.tar", "_blob": blob, "dest": "/scratch", "extra_opts": [option]});
-            assert!(bench.failure(&MODULE, args).contains("leads out"), "{option}");
+            assert!(bench.failure(&MODULE, args).contains("escapes the destination"), "{option}");
         }
     }
 

@@ -163,7 +163,7 @@ fn copies_trees() {
     assert!(
         bench
             .failure(&MODULE, json!({"dest": "/scratch/tree", "_tree": out}))
-            .contains("leads out of it")
+            .contains("escapes the directory being copied")
     );
 }
 

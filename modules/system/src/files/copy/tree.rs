@@ -24,7 +24,7 @@ pub(super) struct Item {
     entry: ItemKind,
     mode: Option<Mode>,
     /// The file's size, if a plan does not need its content.
-    brief: Option<u64>,
+    digest_only_size: Option<u64>,
 }
 
 enum ItemKind {
@@ -38,7 +38,7 @@ enum ItemKind {
 /// Returns the error for a path that escapes the copied tree.
 fn path_escape_error(path: &Path) -> ModuleError {
     ModuleError::failed(format!(
-        "the path {:?} in a copied tree leads out of it",
+        "the path {:?} escapes the directory being copied",
         path.display().to_string()
     ))
 }
@@ -77,7 +77,7 @@ impl Item {
             .transpose();
         let mode = mode
             .map_err(|reason| ModuleError::failed(format!("`mode` in a copied tree {reason}")))?;
-        Ok(Item { path, entry, mode, brief: None })
+        Ok(Item { path, entry, mode, digest_only_size: None })
     }
 
     /// Converts an entry of a `Listing`. Refuses a path that escapes the tree.
@@ -91,7 +91,7 @@ impl Item {
             ListedKind::Link(target) => ItemKind::Link(target),
             ListedKind::File { hash, .. } => ItemKind::File(Content::Blob(hash.to_string())),
         };
-        Ok(Item { path, entry, mode: Some(Mode::Bits(mode)), brief: None })
+        Ok(Item { path, entry, mode: Some(Mode::Bits(mode)), digest_only_size: None })
     }
 }
 
@@ -113,8 +113,8 @@ pub(super) fn copy_listing(
     copy_outcome(args, host, &reported_dest)
 }
 
-/// Copies every entry of the listing. Beyond `MAX_DIFF_FILES` or `MAX_DIFF_BYTES`, changes may show a
-/// digest instead of the content.
+/// Copies every entry of the listing. Beyond `MAX_DIFF_FILES` or `MAX_DIFF_BYTES`, changes may show
+/// a digest instead of the content.
 fn copy_listing_entries(
     args: &Args,
     host: &mut Host,
@@ -132,9 +132,9 @@ fn copy_listing_entries(
             (files, bytes) = (files + 1, bytes + size);
             // Diffs of existing files matter most, so show them unless there are very many changes.
             let is_reported = || host.count_changes() < MAX_DIFF_FILES;
-            let is_brief = over_limit
+            let show_digest_only = over_limit
                 && (!is_reported() || host.files().stat(&args.dest.join(&item.path))?.is_none());
-            item.brief = is_brief.then_some(size);
+            item.digest_only_size = show_digest_only.then_some(size);
             host.announce_listing(listing, remaining);
         }
         copy_item(args, host, &args.dest, item)?;
@@ -182,23 +182,23 @@ fn copy_item(args: &Args, host: &mut Host, dest: &Path, item: Item) -> Result<()
         }
         // For a tree on the host, set the owner of the symlinks themselves, wherever they point.
         ItemKind::Link(target) => {
-            let given = file_attributes(args, None);
+            let attributes = file_attributes(args, None);
             let entry = Some(Entry::Link(target));
             let desired =
-                Desired { entry, mode: None, follow: given.follow && !args.remote_src, ..given };
+                Desired { entry, mode: None, follow: attributes.follow && !args.remote_src, ..attributes };
             return host.files().converge(&path, &desired).map(|_| ());
         }
         ItemKind::File(content) => content,
-        ItemKind::CopyOf(other) => {
-            host.inherit_secrecy(&other);
-            Content::of(host.files().read_large(&other)?.unwrap_or_default())
+        ItemKind::CopyOf(source) => {
+            host.inherit_secrecy(&source);
+            Content::of(host.files().read_large(&source)?.unwrap_or_default())
         }
     };
-    let desired = Desired { brief: item.brief, ..file_attributes(args, item.mode) };
+    let desired = Desired { brief: item.digest_only_size, ..file_attributes(args, item.mode) };
     host.edit(&path, content, desired, args.backup, args.validate.as_deref()).map(|_| ())
 }
 
-/// Appends all directories, symlinks and files under `base/beneath` to `items`, recursively, with
+/// Appends all directories, symlinks and files under `base/subdir` to `items`, recursively, with
 /// paths relative to `base`.
 pub(super) fn walk(
     host: &mut Host,
@@ -223,7 +223,7 @@ pub(super) fn walk(
             _ => continue,
         };
         let descend = matches!(entry, ItemKind::Directory);
-        items.push(Item { path: relative.clone(), entry, mode, brief: None });
+        items.push(Item { path: relative.clone(), entry, mode, digest_only_size: None });
         if descend {
             walk(host, base, &relative, follow, items)?;
         }

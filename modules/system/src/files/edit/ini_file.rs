@@ -97,7 +97,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         && args.values.as_ref().is_some_and(Vec::is_empty)
     {
         return Err(Failure::new(
-            "argument `values` of `ini_file` is an empty list, and `exclusive` would remove every value that is there",
+            "argument `values` of `ini_file` is an empty list, and `exclusive` would remove every existing value",
         )
         .hint("is the source list empty? To remove all values, set `state: absent`")
         .into());
@@ -237,31 +237,31 @@ fn section_range(
     section: Option<&str>,
     conditions: &[SectionCondition],
 ) -> Option<(usize, usize)> {
-    let to_next = |start: usize| {
+    let range_to_next_heading = |start: usize| {
         let end = entries[start..]
             .iter()
             .position(|entry| entry.heading().is_some())
             .map_or(entries.len(), |offset| start + offset);
         (start, end)
     };
-    let Some(section) = section else { return Some(to_next(0)) };
+    let Some(section) = section else { return Some(range_to_next_heading(0)) };
     let starts = entries
         .iter()
         .enumerate()
         .filter(|(_, entry)| entry.heading() == Some(section.trim()))
-        .map(|(at, _)| to_next(at + 1));
+        .map(|(at, _)| range_to_next_heading(at + 1));
     starts.into_iter().find(|(start, end)| {
-        conditions.iter().all(|conditions| conditions.is_met_by(&entries[*start..*end]))
+        conditions.iter().all(|condition| condition.is_met_by(&entries[*start..*end]))
     })
 }
 
-/// Formats an option's line, honouring `no_extra_spaces`, with the line ending `end`. Refuses a
+/// Formats an option's line, honouring `no_extra_spaces`, with `line_ending`. Refuses a
 /// name or value that would not parse back.
 fn format_option(
     args: &Args,
     name: &str,
     value: Option<&str>,
-    end: &str,
+    line_ending: &str,
 ) -> Result<Entry, ModuleError> {
     let has_reserved_prefix = name.starts_with(['[', '#', ';']);
     if field(name, |c| c == '=')?.trim().is_empty() || has_reserved_prefix {
@@ -271,13 +271,14 @@ fn format_option(
         ));
     }
     let text = match value.map(one).transpose()? {
-        Some(value) if args.no_extra_spaces => format!("{name}={value}{end}"),
-        Some(value) => format!("{name} = {value}{end}"),
-        None => format!("{name}{end}"),
+        Some(value) if args.no_extra_spaces => format!("{name}={value}{line_ending}"),
+        Some(value) => format!("{name} = {value}{line_ending}"),
+        None => format!("{name}{line_ending}"),
     };
     Ok(Entry::from_line(text))
 }
 
+/// A file's entries, with its line ending (before an edit) or the result's `msg` (after it).
 type Edited = (Vec<Entry>, &'static str);
 
 /// Applies the task to the parsed entries, given with the file's line ending. Returns the new
@@ -285,13 +286,13 @@ type Edited = (Vec<Entry>, &'static str);
 fn apply_edit(
     args: &Args,
     conditions: &[SectionCondition],
-    (mut entries, end): Edited,
+    (mut entries, line_ending): Edited,
     values: &[String],
 ) -> Result<Edited, ModuleError> {
     let section = args.section.as_deref().filter(|section| !section.is_empty());
     if entries.is_empty() && args.state == State::Present {
         // Start a new file with a blank line, as Ansible does.
-        entries.push(Entry::from_line(end.to_string()));
+        entries.push(Entry::from_line(line_ending.to_string()));
     }
     let found = section_range(&entries, section, conditions);
     let Some(name) = &args.option else {
@@ -301,7 +302,7 @@ fn apply_edit(
                 (entries, "section removed")
             }
             (State::Present, None, Some(section)) => {
-                append_heading(&mut entries, section, end)?;
+                append_heading(&mut entries, section, line_ending)?;
                 (entries, "only section added")
             }
             _ => (entries, "OK"),
@@ -316,27 +317,27 @@ fn apply_edit(
         (Some(range), _) => range,
         (None, State::Absent) => return Ok((entries, "OK")),
         (None, State::Present) => {
-            append_heading(&mut entries, section.unwrap_or_default(), end)?;
-            for conditions in conditions.iter().filter(|conditions| conditions.option != *name) {
-                let values = if conditions.values.is_empty() {
+            append_heading(&mut entries, section.unwrap_or_default(), line_ending)?;
+            for condition in conditions.iter().filter(|condition| condition.option != *name) {
+                let values = if condition.values.is_empty() {
                     vec![None]
                 } else {
-                    conditions.values.iter().map(|value| Some(value.as_str())).collect()
+                    condition.values.iter().map(|value| Some(value.as_str())).collect()
                 };
                 values.into_iter().try_for_each(|value| {
-                    format_option(args, &conditions.option, value, end)
+                    format_option(args, &condition.option, value, line_ending)
                         .map(|line| entries.push(line))
                 })?;
             }
             let condition_values = conditions
                 .iter()
-                .filter(|conditions| conditions.option == *name && !args.exclusive)
-                .flat_map(|conditions| &conditions.values);
+                .filter(|condition| condition.option == *name && !args.exclusive)
+                .flat_map(|condition| &condition.values);
             let condition_values = condition_values
                 .filter(|value| !values.contains(value))
                 .map(|value| Some(value.as_str()));
             wanted.into_iter().chain(condition_values).try_for_each(|value| {
-                format_option(args, name, value, end).map(|line| entries.push(line))
+                format_option(args, name, value, line_ending).map(|line| entries.push(line))
             })?;
             return Ok((entries, "section and option added"));
         }
@@ -371,7 +372,7 @@ fn apply_edit(
                 let new = if args.ignore_spaces {
                     entry.clone()
                 } else {
-                    format_option(args, name, value, entry.line_ending().unwrap_or(end))?
+                    format_option(args, name, value, entry.line_ending().unwrap_or(line_ending))?
                 };
                 // The last line of a file may have no line ending.
                 let is_unchanged =
@@ -384,7 +385,7 @@ fn apply_edit(
             {
                 missing.remove(at);
                 message = "option changed";
-                body.push(format_option(args, name, value, entry.line_ending().unwrap_or(end))?);
+                body.push(format_option(args, name, value, entry.line_ending().unwrap_or(line_ending))?);
             }
             (State::Present, true, _) if is_replaceable(&existing) => {
                 replace_at.get_or_insert(body.len());
@@ -417,10 +418,10 @@ fn apply_edit(
         }
         let new = missing
             .into_iter()
-            .map(|value| format_option(args, name, value, end))
+            .map(|value| format_option(args, name, value, line_ending))
             .collect::<Result<Vec<_>, _>>()?;
         let previous = if at == 0 { entries[..start].last_mut() } else { body.get_mut(at - 1) };
-        previous.into_iter().for_each(|previous| terminate_last_line(previous, end));
+        previous.into_iter().for_each(|previous| terminate_last_line(previous, line_ending));
         body.splice(at..at, new);
     }
     entries.splice(start..start, body);
@@ -428,16 +429,16 @@ fn apply_edit(
 }
 
 /// Adds a line ending to the entry's last line if it has none.
-fn terminate_last_line(entry: &mut Entry, end: &str) {
+fn terminate_last_line(entry: &mut Entry, line_ending: &str) {
     if let Some(last) = entry.lines.last_mut().filter(|last| !last.ends_with('\n')) {
-        last.push_str(end);
+        last.push_str(line_ending);
     }
 }
 
-/// Appends a section's heading to the entries; `end` is the line ending.
-fn append_heading(entries: &mut Vec<Entry>, section: &str, end: &str) -> Result<(), ModuleError> {
-    let heading = format!("[{}]{end}", field(section, |c| c == ']')?);
-    entries.last_mut().into_iter().for_each(|last| terminate_last_line(last, end));
+/// Appends a section's heading to the entries.
+fn append_heading(entries: &mut Vec<Entry>, section: &str, line_ending: &str) -> Result<(), ModuleError> {
+    let heading = format!("[{}]{line_ending}", field(section, |c| c == ']')?);
+    entries.last_mut().into_iter().for_each(|last| terminate_last_line(last, line_ending));
     entries.push(Entry::from_line(heading));
     Ok(())
 }

@@ -170,13 +170,13 @@ impl Args {
 }
 
 fn validate_args(args: &Args) -> Result<(), ModuleError> {
-    let both = |a: bool, b: bool, names: &str| match a && b {
+    let reject_both = |a: bool, b: bool, names: &str| match a && b {
         true => Err(ModuleError::failed(format!("parameters are mutually exclusive: {names}"))),
         false => Ok(()),
     };
-    both(args.insertbefore.is_some(), args.insertafter.is_some(), "insertbefore|insertafter")?;
-    both(args.regexp.is_some(), args.search_string.is_some(), "regexp|search_string")?;
-    both(args.backrefs, args.search_string.is_some(), "backrefs|search_string")?;
+    reject_both(args.insertbefore.is_some(), args.insertafter.is_some(), "insertbefore|insertafter")?;
+    reject_both(args.regexp.is_some(), args.search_string.is_some(), "regexp|search_string")?;
+    reject_both(args.backrefs, args.search_string.is_some(), "backrefs|search_string")?;
     match args.state {
         State::Present if args.backrefs && args.regexp.is_none() => {
             Err(ModuleError::failed("regexp is required with backrefs=true"))
@@ -313,11 +313,11 @@ fn strip_trailing_cr(text: &str) -> &str {
     text.strip_suffix('\r').unwrap_or(text)
 }
 
-/// Appends the line ending `end` to each line; one that already ends in CR gets only LF.
-fn with_line_endings(wanted: &[&str], end: &str) -> Vec<String> {
+/// Appends `line_ending` to each line; one that already ends in CR gets only LF.
+fn with_line_endings(wanted: &[&str], line_ending: &str) -> Vec<String> {
     wanted
         .iter()
-        .map(|text| if text.ends_with('\r') { format!("{text}\n") } else { format!("{text}{end}") })
+        .map(|text| if text.ends_with('\r') { format!("{text}\n") } else { format!("{text}{line_ending}") })
         .collect()
 }
 
@@ -339,14 +339,14 @@ fn ensure_line(
 ) -> Result<(Vec<String>, &'static str), ModuleError> {
     let text = args.line.clone().unwrap_or_default();
     let task_lines = wanted_lines(&text);
-    let end = end_of(&lines.concat());
+    let line_ending = end_of(&lines.concat());
     let (position, expanded_line) = find_position(args, &lines, &text)?;
     let at = match position {
         Position::At(at) => {
             let expanded_line = expanded_line.as_deref().map(wanted_lines);
             let wanted = expanded_line.as_ref().unwrap_or(&task_lines);
-            let existing = &lines[at][bare(&lines[at]).len()..];
-            let new = with_line_endings(wanted, if existing.is_empty() { end } else { existing });
+            let existing_ending = &lines[at][bare(&lines[at]).len()..];
+            let new = with_line_endings(wanted, if existing_ending.is_empty() { line_ending } else { existing_ending });
             // For a multi-line value, the match may be on any of its lines.
             let is_present_at = |from: usize| lines.get(from..from + new.len()) == Some(&new);
             if (at.saturating_sub(new.len() - 1)..=at).any(is_present_at) {
@@ -382,9 +382,9 @@ fn ensure_line(
     if at == lines.len()
         && let Some(last) = lines.last_mut().filter(|last| !last.ends_with('\n'))
     {
-        last.push_str(end);
+        last.push_str(line_ending);
     }
-    lines.splice(at..at, with_line_endings(&task_lines, end));
+    lines.splice(at..at, with_line_endings(&task_lines, line_ending));
     Ok((lines, "line added"))
 }
 

@@ -15,8 +15,8 @@ pub(super) enum ValueFormat {
     List,
 }
 
-/// An argument's name, shape, property, default and documentation. Bond options share one property,
-/// so the option's name follows the property's after a space.
+/// An argument's name, value format, property, default and documentation. Bond options share one
+/// property, so the option's name follows the property's after a space.
 pub(super) struct OptionSpec(
     pub(super) &'static str,
     pub(super) ValueFormat,
@@ -27,8 +27,8 @@ pub(super) struct OptionSpec(
 
 impl OptionSpec {
     pub(super) fn argument(&self) -> Argument {
-        let OptionSpec(name, shape, _, default, doc) = self;
-        let kind = match shape {
+        let OptionSpec(name, value_format, _, default, doc) = self;
+        let kind = match value_format {
             ValueFormat::Text => Kind::of("string"),
             ValueFormat::Number => Kind::of("integer"),
             ValueFormat::Flag => Kind::of("boolean"),

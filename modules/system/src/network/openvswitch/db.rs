@@ -89,8 +89,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Quotes a string for `ovs-vsctl` unless it has only safe characters.
 fn quote_value(text: &str) -> String {
-    let plain = |c: char| c.is_ascii_alphanumeric() || "_-./+%@".contains(c);
-    if !text.is_empty() && text.chars().all(plain) {
+    let is_safe = |c: char| c.is_ascii_alphanumeric() || "_-./+%@".contains(c);
+    if !text.is_empty() && text.chars().all(is_safe) {
         text.to_string()
     } else {
         Value::str(text).to_json().to_string()

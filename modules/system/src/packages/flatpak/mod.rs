@@ -74,12 +74,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             _ => continue,
         };
         let present = args.state != State::Absent;
-        let word = |existing: bool| if existing { Value::str("installed") } else { Value::Null };
-        let after = if action == Action::Update { Value::str("the newest") } else { word(present) };
+        let state_value = |existing: bool| if existing { Value::str("installed") } else { Value::Null };
+        let after = if action == Action::Update { Value::str("the newest") } else { state_value(present) };
         let command = command(args, verb, &wanted);
         lines.push(command.line());
         let change =
-            Change::new(action, kind, wanted.label.as_str()).field("state", word(existing), after);
+            Change::new(action, kind, wanted.label.as_str()).field("state", state_value(existing), after);
         host.perform_change(change, Value::Bool(present), |host| {
             host.run_unrecorded(&[command])?;
             if list_refs(args, &["list"], host)?.iter().any(|line| wanted.matches_line(line))
@@ -155,7 +155,7 @@ impl Reference {
 }
 
 /// Builds a non-interactive `flatpak` command.
-fn command(args: &Args, verb: &str, what: &Reference) -> Command {
+fn command(args: &Args, verb: &str, reference: &Reference) -> Command {
     let mut argv = vec![
         args.executable.clone(),
         verb.to_string(),
@@ -164,8 +164,8 @@ fn command(args: &Args, verb: &str, what: &Reference) -> Command {
     ];
     argv.extend((args.no_dependencies && verb != "uninstall").then(|| "--no-deps".to_string()));
     // Only `install` accepts URLs, which specify their own remote.
-    argv.extend((verb == "install" && !what.is_url).then(|| args.remote.clone()));
-    argv.push(if verb == "install" { &what.install_arg } else { &what.label }.clone());
+    argv.extend((verb == "install" && !reference.is_url).then(|| args.remote.clone()));
+    argv.push(if verb == "install" { &reference.install_arg } else { &reference.label }.clone());
     Command::new(argv)
 }
 

@@ -46,9 +46,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(planned) => planned,
         None => remote_state(args, host)?,
     };
-    let word = |enabled: bool| Value::str(if enabled { "enabled" } else { "disabled" });
+    let state_value = |enabled: bool| Value::str(if enabled { "enabled" } else { "disabled" });
     let present = args.state == State::Present;
-    let after = if present { word(args.enabled) } else { Value::Null };
+    let after = if present { state_value(args.enabled) } else { Value::Null };
     if before == after {
         return Ok(Outcome::new());
     }
@@ -63,12 +63,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut steps = Vec::new();
     let action = match (&before, present) {
         (Value::Null, _) => {
-            let Some(address) = &args.flatpakrepo_url else {
+            let Some(url) = &args.flatpakrepo_url else {
                 return Err(ModuleError::failed(
                     "state is present but all of the following are missing: flatpakrepo_url",
                 ));
             };
-            steps.push(flatpak(&["remote-add", &args.name, address]));
+            steps.push(flatpak(&["remote-add", &args.name, url]));
             Action::Create
         }
         (_, true) => Action::Update,

@@ -98,8 +98,8 @@ impl Brew {
     ) -> Result<bool, ModuleError> {
         let resource = if kind == "--cask" { "cask" } else { "formula" };
         let planned = host.planned_state(resource, name);
-        let known = self.package_info(kind, name, host)?;
-        let Some(known) = known else {
+        let info = self.package_info(kind, name, host)?;
+        let Some(info) = info else {
             if wanted == DesiredState::Absent {
                 return Ok(false);
             }
@@ -111,29 +111,29 @@ impl Brew {
         let is_planned = planned.is_some();
         let before = match planned {
             Some(version) => version,
-            None => known.installed.as_deref().map_or(Value::Null, Value::str),
+            None => info.installed.as_deref().map_or(Value::Null, Value::str),
         };
         let exists = before != Value::Null;
         let (verb, action, after) = match wanted {
             DesiredState::Present | DesiredState::Latest if !exists => {
-                ("install", Action::Create, Value::str(&known.newest))
+                ("install", Action::Create, Value::str(&info.newest))
             }
-            DesiredState::Latest if known.outdated && !is_planned => {
-                ("upgrade", Action::Update, Value::str(&known.newest))
+            DesiredState::Latest if info.outdated && !is_planned => {
+                ("upgrade", Action::Update, Value::str(&info.newest))
             }
             DesiredState::Absent if exists => ("uninstall", Action::Delete, Value::Null),
             DesiredState::Linked | DesiredState::Unlinked => {
-                return self.set_linked(name, wanted == DesiredState::Linked, exists, &known, host);
+                return self.set_linked(name, wanted == DesiredState::Linked, exists, &info, host);
             }
             _ => return Ok(false),
         };
-        let given = match verb {
+        let verb_options = match verb {
             "install" => options.install,
             "upgrade" => options.upgrade,
             _ => &[],
         };
         let mut words = vec![verb, kind];
-        words.extend(given.iter().map(String::as_str));
+        words.extend(verb_options.iter().map(String::as_str));
         words.push(name);
         let command = self.command(&words);
         let change = Change::new(action, resource, name).field("version", before, after.clone());
@@ -148,7 +148,7 @@ impl Brew {
         name: &str,
         wanted: bool,
         exists: bool,
-        known: &PackageInfo,
+        info: &PackageInfo,
         host: &mut Host,
     ) -> Result<bool, ModuleError> {
         if !exists {
@@ -158,7 +158,7 @@ impl Brew {
         }
         let linked = host
             .planned_state("link of the formula", name)
-            .map_or(known.linked, |planned| planned.truthy());
+            .map_or(info.linked, |planned| planned.truthy());
         if linked == wanted {
             return Ok(false);
         }

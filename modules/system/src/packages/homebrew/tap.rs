@@ -51,7 +51,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             })
         };
         let present = args.state == State::Present;
-        let words = |_: &Value| {
+        let build_commands = |_: &Value| {
             let mut words = vec![if present { "tap" } else { "untap" }, name];
             words.extend(args.url.as_deref().filter(|_| present));
             vec![brew.command(&words)]
@@ -61,7 +61,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Setting { kind: "tap", name, field: "state" },
             &wanted,
             observe,
-            words,
+            build_commands,
         )?;
     }
     Ok(Outcome::new())

@@ -78,7 +78,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     {
         return Err(match host.pending_creator(HostObject::Path(dir)) {
             Some(reason) => {
-                ModuleError::Unknown(format!("the folder {} ({reason})", dir.display()))
+                ModuleError::Unknown(format!("the directory {} ({reason})", dir.display()))
             }
             None => Failure::new(format!("there is no directory {}", dir.display())).into(),
         });

@@ -79,7 +79,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let dir = args.path.as_ref().map_or_else(|| "global".to_string(), |p| p.display().to_string());
     let key = format!("{dir} {}", args.name.as_deref().unwrap_or("package.json"));
     let should_exist = args.state != State::Absent;
-    if host.planned_state("npm", &key).is_some_and(|known| known.truthy() == should_exist) {
+    if host.planned_state("npm", &key).is_some_and(|planned| planned.truthy() == should_exist) {
         return Ok(Outcome::new());
     }
     let installed = list_installed(args, &program, host)?;
@@ -130,9 +130,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         State::Latest => {
             let missing = existing.is_empty() || existing.iter().any(|(_, v)| v.is_none());
-            let old = list_outdated(args, &program, host)?;
+            let outdated = list_outdated(args, &program, host)?;
             let stale: Vec<&(String, String)> =
-                old.iter().filter(|(n, _)| args.name.is_none() || n == name).collect();
+                outdated.iter().filter(|(n, _)| args.name.is_none() || n == name).collect();
             if !missing && stale.is_empty() {
                 return Ok(Outcome::new());
             }
@@ -145,11 +145,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             };
             change = change.field("version", before.join(", "), after);
             let verb = if missing { "install" } else { "update" };
-            let what = args
+            let operands = args
                 .name
                 .as_ref()
                 .map(|_| if missing { format!("{name}@latest") } else { name.to_string() });
-            vec![command(args, &program, &[verb], &what.into_iter().collect::<Vec<_>>())]
+            vec![command(args, &program, &[verb], &operands.into_iter().collect::<Vec<_>>())]
         }
     };
     if let Some(dir) = args.path.as_ref().filter(|_| should_exist && !args.global) {
@@ -179,7 +179,8 @@ fn split_name_version(label: &str) -> (&str, Option<&str>) {
     }
 }
 
-fn command(args: &Args, program: &str, verb: &[&str], what: &[String]) -> Command {
+/// Builds `npm VERB FLAGS OPERANDS`, which runs in the project directory unless `global` is set.
+fn command(args: &Args, program: &str, verb: &[&str], operands: &[String]) -> Command {
     let mut argv = vec![program.to_string()];
     argv.extend(verb.iter().map(|v| v.to_string()));
     for (on, flag) in [
@@ -195,7 +196,7 @@ fn command(args: &Args, program: &str, verb: &[&str], what: &[String]) -> Comman
         argv.extend(on.then(|| flag.to_string()));
     }
     argv.extend(args.registry.iter().flat_map(|r| ["--registry".to_string(), r.clone()]));
-    argv.extend(what.iter().cloned());
+    argv.extend(operands.iter().cloned());
     let cwd = args.path.clone().filter(|_| !args.global);
     Command { cwd, ..Command::new(argv) }
 }
@@ -212,7 +213,7 @@ fn list_installed(
     {
         return match host.pending_creator(HostObject::Path(path)) {
             Some(reason) => {
-                Err(ModuleError::Unknown(format!("the folder {} ({reason})", path.display())))
+                Err(ModuleError::Unknown(format!("the directory {} ({reason})", path.display())))
             }
             None => Ok(Vec::new()),
         };

@@ -119,16 +119,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if steps.is_empty() {
         return Ok(outcome.with("stdout", "").with("stderr", ""));
     }
-    let query_output = host.converge_together(
+    let pip_output = host.converge_together(
         CHANGE_KIND_AND_FIELD,
         &steps,
         &command,
         &format!("{} failed", pip.join(" ")),
     )?;
-    if query_output.is_some() {
+    if pip_output.is_some() {
         verify_converged(args, &specs, &pip, host)?;
     }
-    Ok(match query_output {
+    Ok(match pip_output {
         Some(output) => outcome.with("stdout", output.text()).with("stderr", output.errors()),
         None => outcome,
     })
@@ -250,14 +250,14 @@ struct Spec {
 impl Spec {
     fn parse(text: &str) -> Spec {
         let text = text.trim();
-        let plain = text.split(';').next().unwrap_or(text).trim();
-        if plain.contains("://") || plain.starts_with(['.', '/', '-']) {
+        let without_marker = text.split(';').next().unwrap_or(text).trim();
+        if without_marker.contains("://") || without_marker.starts_with(['.', '/', '-']) {
             return Spec { requirement: text.into(), name: None, versions: Vec::new() };
         }
-        let end = plain
+        let end = without_marker
             .find(|c: char| !(c.is_ascii_alphanumeric() || "-_.".contains(c)))
-            .unwrap_or(plain.len());
-        let (name, rest) = plain.split_at(end);
+            .unwrap_or(without_marker.len());
+        let (name, rest) = without_marker.split_at(end);
         let rest = rest.trim_start();
         let rest =
             rest.strip_prefix('[').and_then(|r| r.split_once(']')).map_or(rest, |(_, after)| after);
@@ -408,6 +408,7 @@ fn installed_versions(
     }
 }
 
+/// Parses `NAME==VERSION` lines into versions by normalised package name.
 fn parse_freeze(text: &str) -> BTreeMap<String, String> {
     text.lines()
         .filter_map(|l| l.trim().split_once("=="))
@@ -457,7 +458,7 @@ fn pending_changes(
         let pinned = spec
             .versions
             .iter()
-            .find(|(sign, v)| sign.starts_with("==") && !v.ends_with(".*"))
+            .find(|(operator, v)| operator.starts_with("==") && !v.ends_with(".*"))
             .map(|(_, v)| v.clone());
         let target_version =
             pinned.map_or_else(|| Value::unknown(format!("version of {shown}")), Value::from);
@@ -514,6 +515,7 @@ fn index_options(extra: &[String]) -> Vec<String> {
     found
 }
 
+/// Builds the `pip install` or `pip uninstall` command for the task's `state`.
 fn command(args: &Args, pip: &[String], specs: &[Spec]) -> Result<Command, ModuleError> {
     let mut argv = pip.to_vec();
     let words: &[&str] = match args.state {

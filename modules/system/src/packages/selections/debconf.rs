@@ -55,6 +55,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             ));
         }
     };
+    // `debconf-set-selections` reads one line of fields, so require single words and a single line.
     word(question)?;
     word(&args.name)?;
     one(&value)?;
@@ -69,14 +70,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         field: if kind == Kind::Seen { "seen" } else { "value" },
     };
     let (package, question_name) = (args.name.clone(), question.clone());
-    let listed = args.value.as_ref().is_some_and(|value| value.as_list().is_some());
+    let is_list = args.value.as_ref().is_some_and(|value| value.as_list().is_some());
     let observe = move |host: &mut Host| match kind {
         Kind::Seen => Ok(Value::str(if is_seen(host, &question_name)? { "true" } else { "false" })),
         _ => Ok(current_answers(host, &package)?
             .get(question_name.as_str())
-            .map_or(Value::Null, |v| Value::str(normalize_answer(kind, listed, &v.to_string())))),
+            .map_or(Value::Null, |v| Value::str(normalize_answer(kind, is_list, &v.to_string())))),
     };
-    let wanted = Value::str(normalize_answer(kind, listed, &value));
+    let wanted = Value::str(normalize_answer(kind, is_list, &value));
     let build_commands = |_: &Value| vec![set_selection_command(args, question, kind, &value)];
     host.converge_setting(setting, &wanted, observe, build_commands)?;
     answer_outcome(args, question, Value::str(&value), before, host)
@@ -155,11 +156,11 @@ fn has_mixed_types(items: &[Value]) -> bool {
 }
 
 /// Normalises an answer for comparison: lower-cases a boolean, and sorts a multiselect if the task
-/// gave it as a list (`listed`).
-fn normalize_answer(kind: Kind, listed: bool, value: &str) -> String {
+/// gave it as a list (`is_list`).
+fn normalize_answer(kind: Kind, is_list: bool, value: &str) -> String {
     match kind {
         Kind::Boolean => value.to_lowercase(),
-        Kind::Multiselect if listed => {
+        Kind::Multiselect if is_list => {
             let mut parts: Vec<&str> = value.split(',').map(str::trim).collect();
             parts.sort_unstable();
             parts.join(", ")

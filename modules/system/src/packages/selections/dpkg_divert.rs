@@ -60,7 +60,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .map_or_else(|| format!("{path}.distrib"), |d| d.display().to_string()),
         holder: args.holder.clone().unwrap_or_else(|| "LOCAL".into()),
     });
-    let shown = |d: &Option<Diversion>| match d {
+    let to_value = |d: &Option<Diversion>| match d {
         Some(d) => Value::map([
             ("state", Value::str("present")),
             ("path", Value::str(&path)),
@@ -75,7 +75,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ]),
     };
     let mut outcome =
-        Outcome::new().with("diversion", shown(&wanted)).with("messages", Value::list([]));
+        Outcome::new().with("diversion", to_value(&wanted)).with("messages", Value::list([]));
     if existing == wanted {
         return Ok(outcome.with("commands", Value::list([])));
     }
@@ -99,13 +99,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         _ => Action::Update,
     };
     let mut change = Change::new(action, "diversion", path.as_str());
-    let part =
-        |d: &Option<Diversion>, of: fn(&Diversion) -> &String| d.as_ref().map(|d| of(d).clone());
-    for (name, of) in
+    let field_value =
+        |d: &Option<Diversion>, getter: fn(&Diversion) -> &String| d.as_ref().map(|d| getter(d).clone());
+    for (name, getter) in
         [("divert", (|d| &d.divert) as fn(&Diversion) -> &String), ("holder", |d| &d.holder)]
     {
-        if part(&existing, of) != part(&wanted, of) {
-            change = change.field(name, part(&existing, of), part(&wanted, of));
+        if field_value(&existing, getter) != field_value(&wanted, getter) {
+            change = change.field(name, field_value(&existing, getter), field_value(&wanted, getter));
         }
     }
     let lines: Vec<String> = steps.iter().map(Command::line).collect();
@@ -128,8 +128,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Returns the path's current diversion, or the one that the plan has already decided on; `None` if
 /// it is not diverted.
 fn current_diversion(path: &str, host: &mut Host) -> Result<Option<Diversion>, ModuleError> {
-    if let Some(known) = host.planned_state("diversion", path) {
-        return Ok(known
+    if let Some(planned) = host.planned_state("diversion", path) {
+        return Ok(planned
             .as_str()
             .and_then(|text| text.split_once('\n'))
             .map(|(d, h)| Diversion { divert: d.into(), holder: h.into() }));

@@ -74,13 +74,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 fn lock_matches(line: &str, name: &str) -> bool {
     let line = line.trim().trim_end_matches(".*");
     // The line is name, version and release. The epoch may precede either the name or the version.
-    let plain = line
+    let without_epoch = line
         .split_once(':')
         .filter(|(epoch, _)| epoch.chars().all(|c| c.is_ascii_digit()))
         .map_or(line, |(_, rest)| rest);
-    let mut parts = plain.rsplitn(3, '-');
-    let package = parts.nth(2).unwrap_or(plain);
-    [package, plain, line].into_iter().any(|text| matches(name.trim_end_matches(".*"), text))
+    let mut parts = without_epoch.rsplitn(3, '-');
+    let package = parts.nth(2).unwrap_or(without_epoch);
+    [package, without_epoch, line].into_iter().any(|text| matches(name.trim_end_matches(".*"), text))
 }
 
 #[cfg(test)]

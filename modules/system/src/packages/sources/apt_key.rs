@@ -52,9 +52,9 @@ const LEGACY_KEYRING: &str = "/etc/apt/trusted.gpg";
 const KEYRING_DIR: &str = "/etc/apt/trusted.gpg.d";
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let given =
+    let key_sources =
         [args.data.is_some(), args.file.is_some(), args.url.is_some(), args.keyserver.is_some()];
-    if given.iter().filter(|g| **g).count() > 1 {
+    if key_sources.iter().filter(|g| **g).count() > 1 {
         return Err(ModuleError::failed(
             "parameters are mutually exclusive: data|file|keyserver|url",
         ));
@@ -67,7 +67,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut keyring_paths = keyrings_to_search(args, host)?;
     let before = fingerprints(host, &keyring_paths)?;
     let id = args.id.as_deref();
-    let mut given = None;
+    let mut first_fingerprint = None;
     if args.state == State::Absent {
         let Some(id) = id else {
             return Err(ModuleError::failed("key is required to remove a key"));
@@ -76,17 +76,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             remove_key(host, keyring_path, id)?;
         }
     } else if !(id.is_some() && has_key(host, &keyring_paths, id)?) {
-        given = match add_keys(args, host, &mut keyring_paths) {
+        first_fingerprint = match add_keys(args, host, &mut keyring_paths) {
             Err(ModuleError::Unknown(reason)) if !host.is_live() => {
                 return plan_unknown_keys(args, host, &keyring_paths, reason);
             }
-            given => given?,
+            first_fingerprint => first_fingerprint?,
         };
     }
     let after = fingerprints(host, &keyring_paths)?;
     let outcome = Outcome::new().with("before", before).with("after", after.clone());
     let long_id =
-        given.map(|fingerprint| fingerprint[fingerprint.len().saturating_sub(16)..].to_string());
+        first_fingerprint.map(|fingerprint| fingerprint[fingerprint.len().saturating_sub(16)..].to_string());
     let normalized_id = id.map(plain_id).or(long_id).unwrap_or_default();
     let id_suffix = |n: usize| {
         normalized_id.get(normalized_id.len().saturating_sub(n)..).unwrap_or_default().to_string()
@@ -197,20 +197,20 @@ fn add_keys(
         );
     }
     let first = new.first().map(|key| key.fingerprint.clone());
-    let known = fingerprints(host, keyring_paths)?;
+    let existing_fingerprints = fingerprints(host, keyring_paths)?;
     let new_packets: Vec<u8> = new
         .into_iter()
-        .filter(|key| !known.contains(&key.fingerprint))
+        .filter(|key| !existing_fingerprints.contains(&key.fingerprint))
         .flat_map(|key| key.packets)
         .collect();
     if new_packets.is_empty() {
         return Ok(first);
     }
-    let is_own = args.keyring.is_some()
+    let has_target_keyring = args.keyring.is_some()
         || keyring_paths
             .first()
             .is_some_and(|keyring_path| keyring_path == Path::new(LEGACY_KEYRING));
-    if !is_own {
+    if !has_target_keyring {
         let name = first
             .as_deref()
             .map_or("", |fingerprint| &fingerprint[fingerprint.len().saturating_sub(16)..]);

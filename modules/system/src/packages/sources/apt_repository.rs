@@ -287,8 +287,8 @@ fn remove_source(
 
 /// Derives a file name from a source's URL, replacing every non-alphanumeric character with `_`.
 fn file_name(line: &str) -> String {
-    let address = line.split_whitespace().find(|w| w.contains("://")).unwrap_or(line);
-    let host_and_path = address.split("://").last().unwrap_or(address);
+    let url = line.split_whitespace().find(|w| w.contains("://")).unwrap_or(line);
+    let host_and_path = url.split("://").last().unwrap_or(url);
     let host_and_path =
         host_and_path.split_once('@').map_or(host_and_path, |(_, host)| host).trim_end_matches('/');
     host_and_path.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '_' }).collect()

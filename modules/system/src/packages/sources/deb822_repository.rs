@@ -142,13 +142,13 @@ fn resolve_signed_by(
     if openpgp::keys(&content).is_none() {
         return Err(ModuleError::failed(format!("the content of {given} is not an OpenPGP key")));
     }
-    let end = if openpgp::is_armored(&content) { "asc" } else { "gpg" };
+    let extension = if openpgp::is_armored(&content) { "asc" } else { "gpg" };
     let dir = Desired { entry: Some(Entry::Directory), ..Desired::default() };
     if host.files().stat_followed(Path::new(KEYRING_DIR))?.is_none() {
         host.files()
             .converge(Path::new(KEYRING_DIR), &Desired { mode: Some(Mode::Bits(0o755)), ..dir })?;
     }
-    let file = Path::new(KEYRING_DIR).join(format!("{slug}.{end}"));
+    let file = Path::new(KEYRING_DIR).join(format!("{slug}.{extension}"));
     let entry = Some(Entry::File(Content::of(content)));
     host.files().converge(
         &file,

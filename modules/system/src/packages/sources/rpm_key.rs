@@ -95,14 +95,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(Outcome::new());
     }
     let Some(content) = content else {
-        let known = host.setting(setting, observe)? != Value::Null;
+        let is_imported = host.setting(setting, observe)? != Value::Null;
         let failure = || {
             Failure::new(format!(
                 "When importing a key, a valid file must be given: rpm has no key {}",
                 args.key
             ))
         };
-        return if known { Ok(Outcome::new()) } else { Err(failure().into()) };
+        return if is_imported { Ok(Outcome::new()) } else { Err(failure().into()) };
     };
     let dir = PrivateFolder::new()?;
     let file = dir.path().join("key");

@@ -170,8 +170,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Returns `text` with the section `name` replaced, or removed if `section` is `None`. A new
 /// section is appended. Other sections are preserved byte for byte.
 fn replace_section(text: &str, name: &str, section: Option<&str>) -> String {
-    let end = end_of(text);
-    let section = section.map(|section| section.replace('\n', end));
+    let line_ending = end_of(text);
+    let section = section.map(|section| section.replace('\n', line_ending));
     let mut parts: Vec<String> = Vec::new();
     for line in text.split_inclusive('\n') {
         match parts.last_mut().filter(|_| !line.starts_with('[')) {
@@ -187,10 +187,10 @@ fn replace_section(text: &str, name: &str, section: Option<&str>) -> String {
     let mut out: String = new_parts.collect();
     if let Some(section) = section.filter(|_| !found) {
         if !out.is_empty() && !out.ends_with('\n') {
-            out.push_str(end);
+            out.push_str(line_ending);
         }
-        if !out.is_empty() && !out.ends_with(&end.repeat(2)) {
-            out.push_str(end);
+        if !out.is_empty() && !out.ends_with(&line_ending.repeat(2)) {
+            out.push_str(line_ending);
         }
         out.push_str(&section);
     }

@@ -67,10 +67,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("zypper") {
         return Err(host.missing_program("zypper", "is this a SUSE-based host?"));
     }
-    let keys = args.auto_import_keys.then_some("--gpg-auto-import-keys");
+    let import_keys_flag = args.auto_import_keys.then_some("--gpg-auto-import-keys");
     let refresh = |alias: Option<&str>, host: &mut Host| -> Result<(), ModuleError> {
         let words =
-            ["zypper", "--non-interactive"].into_iter().chain(keys).chain(["refresh"]).chain(alias);
+            ["zypper", "--non-interactive"].into_iter().chain(import_keys_flag).chain(["refresh"]).chain(alias);
         host.execute(&Command::new(words).whole())?
             .map(|output| output.require("zypper refresh failed"))
             .transpose()
@@ -86,11 +86,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(outcome);
     }
     let wanted = desired_repository(args, host)?;
-    let known = list_repositories(host)?;
+    let configured = list_repositories(host)?;
     let is_same_repository = |repository: &&Repository| {
         repository.alias == wanted.alias || !wanted.url.is_empty() && repository.url == wanted.url
     };
-    let existing: Vec<&Repository> = known.iter().filter(is_same_repository).collect();
+    let existing: Vec<&Repository> = configured.iter().filter(is_same_repository).collect();
     if existing.len() > 1 && !args.overwrite_multiple && args.state == State::Present {
         let names: Vec<&str> =
             existing.iter().map(|repository| repository.alias.as_str()).collect();
@@ -114,8 +114,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         field: "settings",
     };
     let observe = |host: &mut Host| {
-        let known = list_repositories(host)?;
-        let existing: Vec<&Repository> = known.iter().filter(is_same_repository).collect();
+        let configured = list_repositories(host)?;
+        let existing: Vec<&Repository> = configured.iter().filter(is_same_repository).collect();
         Ok(match existing[..] {
             [] => Value::Null,
             [repository] => to_value(repository, args),

@@ -58,7 +58,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("launchctl") {
         return Err(host.missing_program("launchctl", "only macOS has it"));
     }
-    let plist = find(args, host)?;
+    let plist = find_plist(args, host)?;
     let plist_changed = update_plist(args, &plist, host)?;
     let setting = Setting { kind: "service", name: &args.name, field: "state" };
     let previous = Job::find(&args.name, host)?;
@@ -83,11 +83,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let is_running =
             current.as_str() != Some("stopped") && current.as_str() != Some("unloaded");
         let pid =
-            if is_running { Value::unknown("the number of its process") } else { Value::str("-") };
+            if is_running { Value::unknown("the service's PID") } else { Value::str("-") };
         status.extend([
             ("current_state", current),
             ("current_pid", pid),
-            ("status_code", Value::unknown("how it ended the last time")),
+            ("status_code", Value::unknown("the service's last exit status")),
         ]);
     } else {
         let current_job = Job::find(&args.name, host)?;
@@ -147,8 +147,8 @@ fn run_launchctl(
     commands: &[[String; 2]],
 ) -> Result<(), ModuleError> {
     let Some((last, first)) = commands.split_last() else { return Ok(()) };
-    let command = |[verb, what]: &[String; 2]| Command::new(["launchctl", verb, what]);
-    let error_context = |[verb, what]: &[String; 2]| format!("`launchctl {verb} {what}` failed");
+    let command = |[verb, operand]: &[String; 2]| Command::new(["launchctl", verb, operand]);
+    let error_context = |[verb, operand]: &[String; 2]| format!("`launchctl {verb} {operand}` failed");
     for step in first {
         host.perform(&command(step).whole())?
             .map(|output| output.require(&error_context(step)))
@@ -178,7 +178,7 @@ fn run_launchctl(
 
 /// Returns the path of the service's plist, searching `PLIST_DIRS` in order; fails if there is
 /// none.
-fn find(args: &Args, host: &mut Host) -> Result<PathBuf, ModuleError> {
+fn find_plist(args: &Args, host: &mut Host) -> Result<PathBuf, ModuleError> {
     let name = args.plist.clone().unwrap_or_else(|| format!("{}.plist", args.name));
     for dir in PLIST_DIRS {
         let path = host.expand_home(dir).join(&name);

@@ -41,20 +41,20 @@ impl Git<'_> {
         before: Option<String>,
     ) -> Result<Outcome, ModuleError> {
         let (url_changed, url) = self.remote_url_change(host)?;
-        let names = self.list_remote_refs(host, true)?;
+        let remote_refs = self.list_remote_refs(host, true)?;
         // An unknown version is an error, even though all refs are fetched.
-        self.resolve_version_with_checkout(host, &names)?;
+        self.resolve_version_with_checkout(host, &remote_refs)?;
         let existing_refs = self.local_refs(host, &["refs/heads", "refs/tags"])?;
         let is_ref = |name: &str| {
             name.starts_with("refs/heads/")
                 || name.starts_with("refs/tags/") && !name.ends_with("^{}")
         };
         let changed_refs: Vec<&(String, String)> =
-            names.iter().filter(|pair| is_ref(&pair.0) && !existing_refs.contains(pair)).collect();
-        let shown = self.query(host, &["symbolic-ref", "--quiet", "HEAD"])?.success_text();
-        let after = names
+            remote_refs.iter().filter(|pair| is_ref(&pair.0) && !existing_refs.contains(pair)).collect();
+        let head_ref = self.query(host, &["symbolic-ref", "--quiet", "HEAD"])?.success_text();
+        let after = remote_refs
             .iter()
-            .find(|(name, _)| Some(name) == shown.as_ref())
+            .find(|(name, _)| Some(name) == head_ref.as_ref())
             .map(|(_, commit)| commit.clone())
             .or(before.clone());
         if changed_refs.is_empty() && !url_changed {
@@ -62,7 +62,7 @@ impl Git<'_> {
             self.write_archive(host, after.as_deref().unwrap_or("HEAD"), false)?;
             return Ok(self.outcome(before.clone(), before).with("remote_url_changed", false));
         }
-        let lost = self.lost_bare_commits(host, &names, &existing_refs, &changed_refs)?;
+        let lost = self.lost_bare_commits(host, &remote_refs, &existing_refs, &changed_refs)?;
         let mut change = self.add_url_change(
             Change::new(Action::Update, "repository", self.display_path()),
             url_changed,
@@ -109,13 +109,13 @@ impl Git<'_> {
     }
 
     /// Builds a forced `git fetch` of these refspecs from the repository's URL.
-    fn fetch_command(&self, what: &[&str]) -> Command {
+    fn fetch_command(&self, refspecs: &[&str]) -> Command {
         let depth = self.args.depth.map(|depth| format!("--depth={depth}"));
         let words = ["fetch", "--force"]
             .into_iter()
             .chain(depth.as_deref())
             .chain([self.repo_url.url.as_str()]);
-        self.git_command(true, words.chain(what.iter().copied()))
+        self.git_command(true, words.chain(refspecs.iter().copied()))
     }
 
     /// Returns the commits that exist only in this repository and would no longer be on any branch,
@@ -126,7 +126,7 @@ impl Git<'_> {
     fn lost_bare_commits(
         &self,
         host: &mut Host,
-        names: &[(String, String)],
+        remote_refs: &[(String, String)],
         existing_refs: &[(String, String)],
         changed_refs: &[&(String, String)],
     ) -> Result<Vec<String>, ModuleError> {
@@ -142,12 +142,12 @@ impl Git<'_> {
             return Ok(Vec::new());
         }
         // Checking whether the remote contains them needs its commits, which a plan does not fetch.
-        if !host.is_live() && names.iter().any(|(_, commit)| !self.has_commit(host, commit)) {
+        if !host.is_live() && remote_refs.iter().any(|(_, commit)| !self.has_commit(host, commit)) {
             return Ok(Vec::new());
         }
         host.run_unrecorded(&[self.fetch_command(&[&self.tracking_refspec()])])?;
         let exclusions: String =
-            names.iter().chain(&tracking_refs).map(|(_, commit)| format!("^{commit}\n")).collect();
+            remote_refs.iter().chain(&tracking_refs).map(|(_, commit)| format!("^{commit}\n")).collect();
         let max_count = format!("--max-count={}", MAX_LISTED + 1);
         let words = ["log", "--ignore-missing", "--stdin", "--format=%h %s", &max_count]
             .into_iter()

@@ -81,8 +81,8 @@ pub(crate) fn write_secret_commands(
 fn quote_config_value(value: &str) -> String {
     let escaped =
         value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n").replace('\t', "\\t");
-    let plain = value.trim() == value && !value.contains([';', '#']);
-    if plain { escaped } else { format!("\"{escaped}\"") }
+    let is_safe_unquoted = value.trim() == value && !value.contains([';', '#']);
+    if is_safe_unquoted { escaped } else { format!("\"{escaped}\"") }
 }
 
 #[cfg(test)]

@@ -49,7 +49,7 @@ impl Git<'_> {
     pub(super) fn lost_commits(
         &self,
         host: &mut Host,
-        names: &[(String, String)],
+        remote_refs: &[(String, String)],
         branch: Option<&str>,
     ) -> Result<Vec<String>, ModuleError> {
         let detached = !self.query(host, &["symbolic-ref", "--quiet", "HEAD"])?.success();
@@ -64,7 +64,7 @@ impl Git<'_> {
             return Ok(Vec::new());
         }
         // Exclude the commits that the remote has now, and those that it had at the last fetch.
-        let exclusions: String = names.iter().map(|(_, commit)| format!("^{commit}\n")).collect();
+        let exclusions: String = remote_refs.iter().map(|(_, commit)| format!("^{commit}\n")).collect();
         let exclude_option = branch.map(|branch| format!("--exclude={branch}"));
         let max_count = format!("--max-count={}", MAX_LISTED + 1);
         let mut words = vec!["log", "--ignore-missing", "--stdin", "--format=%h %s", &max_count];
@@ -85,7 +85,7 @@ impl Git<'_> {
     pub(super) fn lost_files(
         &self,
         host: &mut Host,
-        names: &[(String, String)],
+        remote_refs: &[(String, String)],
         before: &str,
         after: &str,
     ) -> Result<Vec<String>, ModuleError> {
@@ -105,7 +105,7 @@ impl Git<'_> {
         if untracked.stdout.is_empty() && unchecked_files.is_empty() {
             return Ok(Vec::new());
         }
-        let differences = self.differences(host, names, before, after)?;
+        let differences = self.differences(host, remote_refs, before, after)?;
         let removed_paths: HashSet<&Path> = differences
             .iter()
             .filter(|difference| difference.before.0 != ABSENT_MODE)
@@ -113,8 +113,8 @@ impl Git<'_> {
             .collect();
         let (mut lost, mut dirs) = (Vec::new(), HashSet::new());
         for difference in &differences {
-            let is_known = difference.before.0 != ABSENT_MODE;
-            if is_known
+            let is_tracked = difference.before.0 != ABSENT_MODE;
+            if is_tracked
                 && unchecked_files.contains(&difference.path)
                 && self.has_content(host, &difference.path, &difference.before.1)? == Some(false)
             {
@@ -124,8 +124,8 @@ impl Git<'_> {
                 continue;
             }
             match self.find_blocking_path(host, &difference.path, &mut dirs, &removed_paths) {
-                Some(other) => lost.push(other),
-                None if is_known => {}
+                Some(blocking_path) => lost.push(blocking_path),
+                None if is_tracked => {}
                 None => {
                     let content_matches =
                         self.has_content(host, &difference.path, &difference.after.1)?;
@@ -139,8 +139,8 @@ impl Git<'_> {
     }
 
     /// Returns an untracked path that blocks the next version's file `path`: a non-directory among
-    /// its parents, or a file inside a directory at `path`. `removed_paths` holds the tracked paths that
-    /// change; `dirs` caches parents already checked.
+    /// its parents, or a file inside a directory at `path`. `removed_paths` holds the tracked paths
+    /// that change; `dirs` caches parents already checked.
     fn find_blocking_path(
         &self,
         host: &mut Host,
@@ -220,7 +220,7 @@ impl Git<'_> {
     fn differences(
         &self,
         host: &mut Host,
-        names: &[(String, String)],
+        remote_refs: &[(String, String)],
         before: &str,
         after: &str,
     ) -> Result<Vec<Difference>, ModuleError> {
@@ -245,7 +245,7 @@ impl Git<'_> {
         };
         host.query(&scratch_git(&["init", "--quiet", "--bare", "."]))?.require(&error_context)?;
         let url = self.repo_url.url.as_str();
-        let name = names.iter().find(|(name, commit)| commit == after && name.starts_with("refs/"));
+        let name = remote_refs.iter().find(|(name, commit)| commit == after && name.starts_with("refs/"));
         let name = name.map_or(after, |(name, _)| name.trim_end_matches("^{}"));
         let fetch_output = host.query(&scratch_git(&[
             "fetch",

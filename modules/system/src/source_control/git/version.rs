@@ -29,15 +29,15 @@ impl Git<'_> {
         Ok(output.text().lines().filter_map(pair).collect())
     }
 
-    /// Resolves `version` against the remote's refs `names`. Returns the commit, and whether the
+    /// Resolves `version` against `remote_refs`. Returns the commit, and whether the
     /// version is a branch or HEAD; a hash is returned as given.
     pub(super) fn resolve_version(
         &self,
-        names: &[(String, String)],
+        remote_refs: &[(String, String)],
     ) -> Result<(String, bool), ModuleError> {
         let version = self.args.version.as_str();
         let commit_for_ref = |name: String| {
-            names.iter().find(|(known, _)| *known == name).map(|(_, commit)| commit.clone())
+            remote_refs.iter().find(|(known, _)| *known == name).map(|(_, commit)| commit.clone())
         };
         if version == "HEAD" {
             return commit_for_ref("HEAD".into())
@@ -79,24 +79,24 @@ impl Git<'_> {
             .ok_or_else(|| self.unknown_version())
     }
 
-    /// Resolves `version` like `wanted`, then falls back on the checkout for abbreviated hashes and
-    /// local-only names.
+    /// Resolves `version` like `resolve_version`, then falls back on the checkout for abbreviated
+    /// hashes and local-only names.
     pub(super) fn resolve_version_with_checkout(
         &self,
         host: &mut Host,
-        names: &[(String, String)],
+        remote_refs: &[(String, String)],
     ) -> Result<(String, bool), ModuleError> {
-        let wanted = self.resolve_version(names);
+        let wanted = self.resolve_version(remote_refs);
         let version = self.args.version.as_str();
         let is_advertised =
-            wanted.as_ref().is_ok_and(|(commit, _)| names.iter().any(|(_, known)| known == commit));
+            wanted.as_ref().is_ok_and(|(commit, _)| remote_refs.iter().any(|(_, known)| known == commit));
         if is_advertised || version.starts_with('-') {
             return wanted;
         }
-        let known = self
+        let local_commit = self
             .query(host, &["rev-parse", "--verify", "--quiet", &format!("{version}^{{commit}}")])?
             .success_text();
-        known.map_or(wanted, |commit| Ok((commit, false)))
+        local_commit.map_or(wanted, |commit| Ok((commit, false)))
     }
 
     fn unknown_version(&self) -> ModuleError {
@@ -110,9 +110,9 @@ impl Git<'_> {
     }
 
     /// Infers the remote's default branch from the branches at the same commit as HEAD.
-    fn default_branch(names: &[(String, String)]) -> Option<String> {
-        let head = &names.iter().find(|(name, _)| name == "HEAD")?.1;
-        let heads = names
+    fn default_branch(remote_refs: &[(String, String)]) -> Option<String> {
+        let head = &remote_refs.iter().find(|(name, _)| name == "HEAD")?.1;
+        let heads = remote_refs
             .iter()
             .filter(|(_, commit)| commit == head)
             .filter_map(|(name, _)| name.strip_prefix("refs/heads/"));
@@ -124,9 +124,9 @@ impl Git<'_> {
 
     /// Returns `version` as a branch name, or for `HEAD` the remote's default branch if one is
     /// found. It does not check that `version` is a branch.
-    pub(super) fn branch_name(&self, names: &[(String, String)]) -> Option<String> {
+    pub(super) fn branch_name(&self, remote_refs: &[(String, String)]) -> Option<String> {
         if self.args.version == "HEAD" {
-            Self::default_branch(names)
+            Self::default_branch(remote_refs)
         } else {
             Some(self.args.version.clone())
         }

@@ -17,25 +17,25 @@ pub(crate) fn gluster<'a>(words: impl IntoIterator<Item = &'a str>) -> Command {
 pub(crate) fn query(command: &Command, host: &mut Host) -> Result<Output, ModuleError> {
     let output = host.query(command).map_err(|error| match error {
         ModuleError::Failed(failure) => {
-            host.defer_failure(failure.hint("the package is glusterfs-server"))
+            host.defer_failure(failure.hint("install the package `glusterfs-server`"))
         }
         unknown => unknown,
     })?;
-    let words = format!("{}{}", output.text(), output.errors());
-    if words.contains("Connection failed") {
+    let combined_output = format!("{}{}", output.text(), output.errors());
+    if combined_output.contains("Connection failed") {
         return Err(host.defer_failure(
-            Failure::new(format!("gluster: {}", words.trim())).hint("is glusterd started?"),
+            Failure::new(format!("gluster: {}", combined_output.trim())).hint("is glusterd started?"),
         ));
     }
     Ok(output)
 }
 
-/// Reads the peers' hostnames (`what` is `peers`) or the volumes' names (`vols`) from
+/// Reads the peers' hostnames (`subdir` is `peers`) or the volumes' names (`vols`) from
 /// `/var/lib/glusterd`, for a plan that has yet to start the daemon.
-pub(crate) fn read_state_names(what: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
-    let dir = Path::new("/var/lib/glusterd").join(what);
+pub(crate) fn read_state_names(subdir: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+    let dir = Path::new("/var/lib/glusterd").join(subdir);
     let names = host.files().list(&dir)?.unwrap_or_default();
-    if what != "peers" {
+    if subdir != "peers" {
         return Ok(names);
     }
     let mut found = Vec::new();

@@ -40,17 +40,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Err(ModuleError::Unknown(_)) => read_state_names("peers", host)?,
         Err(failed) => return Err(failed),
     };
-    let local_names = own_names(host)?;
+    let local_names = local_names_and_addresses(host)?;
     let present = args.state == State::Present;
     for node in &args.nodes {
-        let known = host.planned_state("gluster peer", node);
-        let existing = match known {
-            Some(known) => known.truthy(),
-            None => peers.contains(node) || is_among(node, &peers, host)?,
+        let planned = host.planned_state("gluster peer", node);
+        let existing = match planned {
+            Some(planned) => planned.truthy(),
+            None => peers.contains(node) || resolves_to_any(node, &peers, host)?,
         };
         if existing == present
             || local_names.contains(node)
-            || present && is_among(node, &local_names, host)?
+            || present && resolves_to_any(node, &local_names, host)?
         {
             continue;
         }
@@ -83,7 +83,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Returns this host's names and addresses.
-fn own_names(host: &mut Host) -> Result<Vec<String>, ModuleError> {
+fn local_names_and_addresses(host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let mut names = vec!["localhost".to_string(), "127.0.0.1".to_string(), "::1".to_string()];
     for words in [&["hostname"][..], &["hostname", "-f"], &["hostname", "-I"]] {
         if let Ok(output) = host.query(&Command::new(words.iter().copied())) {
@@ -95,17 +95,17 @@ fn own_names(host: &mut Host) -> Result<Vec<String>, ModuleError> {
 
 /// Returns true if `node` resolves to an address of one of `hosts`. A pool may list its founding
 /// peer under a different name than the task uses.
-fn is_among(node: &str, hosts: &[String], host: &mut Host) -> Result<bool, ModuleError> {
+fn resolves_to_any(node: &str, hosts: &[String], host: &mut Host) -> Result<bool, ModuleError> {
     if hosts.is_empty() {
         return Ok(false);
     }
     // Also read `/etc/hosts`: in a plan, it may have entries that the resolver cannot see yet.
-    let listed = String::from_utf8_lossy(
+    let hosts_file = String::from_utf8_lossy(
         &host.files().read(Path::new("/etc/hosts")).ok().flatten().unwrap_or_default(),
     )
     .into_owned();
     let hosts_file_addresses = |names: &[String]| {
-        let lines = listed.lines().map(|line| {
+        let lines = hosts_file.lines().map(|line| {
             line.split('#').next().unwrap_or_default().split_whitespace().collect::<Vec<_>>()
         });
         let matching_lines = lines

@@ -121,9 +121,9 @@ fn state(started: bool) -> &'static str {
 
 /// Returns the volume's current state, including the changes of earlier tasks in a plan.
 fn observe(name: &str, host: &mut Host) -> Result<Option<Volume>, ModuleError> {
-    if let Some(known) = host.planned_state("gluster volume", name) {
+    if let Some(planned) = host.planned_state("gluster volume", name) {
         let texts = |key: &str| {
-            known
+            planned
                 .get(key)
                 .and_then(Value::as_list)
                 .unwrap_or_default()
@@ -131,8 +131,8 @@ fn observe(name: &str, host: &mut Host) -> Result<Option<Volume>, ModuleError> {
                 .map(ToString::to_string)
                 .collect()
         };
-        let started = known.get("started").is_some_and(Value::truthy);
-        return Ok(known.truthy().then(|| Volume {
+        let started = planned.get("started").is_some_and(Value::truthy);
+        return Ok(planned.truthy().then(|| Volume {
             started,
             bricks: texts("bricks"),
             options: Vec::new(),
@@ -149,6 +149,7 @@ fn observe(name: &str, host: &mut Host) -> Result<Option<Volume>, ModuleError> {
     }
 }
 
+/// Finds the volume `name` in the output of `gluster --xml volume info`.
 fn parse(text: &str, name: &str) -> Option<Volume> {
     let volume = text
         .split("<volume>")
@@ -275,6 +276,7 @@ fn add_bricks(
     })
 }
 
+/// Sets the volume options and the quota that differ from the task's.
 fn set_options(args: &Args, existing: &Volume, host: &mut Host) -> Result<(), ModuleError> {
     let name = args.name.as_str();
     let mut change = Change::new(Action::Update, "gluster volume", name);

@@ -108,8 +108,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         for name in pvs {
             wanted.push(canonical_device(name, host)?);
         }
-        let known = list_physical_volumes(host)?;
-        if let Some((name, group)) = known
+        let physical_volumes = list_physical_volumes(host)?;
+        if let Some((name, group)) = physical_volumes
             .iter()
             .find(|(name, group)| wanted.contains(name) && !group.is_empty() && *group != args.vg)
         {
@@ -125,7 +125,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             );
         }
         wanted.sort();
-        let known: Vec<&String> = known.iter().map(|(name, _)| name).collect();
+        let physical_volumes: Vec<&String> = physical_volumes.iter().map(|(name, _)| name).collect();
         let sets_autoactivation =
             args.vg_options.as_ref().is_some_and(|options| options.contains("--setautoactivation"));
         let disable_autoactivation = current == Value::Null
@@ -134,7 +134,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             && supports_autoactivation(host)?;
         let devices_to_wipe = check_devices(
             args,
-            wanted.iter().filter(|name| !known.contains(name) && !existing.contains(name)),
+            wanted.iter().filter(|name| !physical_volumes.contains(name) && !existing.contains(name)),
             host,
         )?;
         let build_commands = |before: &Value| {
@@ -143,7 +143,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 before,
                 &wanted,
                 &existing,
-                &known,
+                &physical_volumes,
                 &devices_to_wipe,
                 disable_autoactivation,
             )

@@ -79,8 +79,8 @@ pub(crate) fn canonical_device(name: &str, host: &mut Host) -> Result<String, Mo
     Ok(host.kernel_name(&path).display().to_string())
 }
 
-/// Lists physical volumes. Each row is the device name, as [`canonical_device`] resolves it, followed by
-/// `fields`.
+/// Lists physical volumes. Each row is the device name, as [`canonical_device`] resolves it,
+/// followed by `fields`.
 fn physical_volume_rows(fields: &str, host: &mut Host) -> Result<Vec<Vec<String>>, ModuleError> {
     let mut rows = query_report("pvs", &format!("pv_name,{fields}"), None, host)?;
     for name in rows.iter_mut().filter_map(|row| row.first_mut()) {

@@ -116,10 +116,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let full_name = format!("{}/{name}", args.vg);
     let setting = Setting { kind: "logical volume", name: &full_name, field: "size" };
-    let known = host.planned_state(setting.kind, &format!("{full_name} size"));
+    let planned_size = host.planned_state(setting.kind, &format!("{full_name} size"));
     let Some(group) = Group::read(&args.vg, host)? else {
         let failure = Failure::new(format!("Volume group {} does not exist.", args.vg));
-        return match (args.state, known) {
+        return match (args.state, planned_size) {
             (State::Absent, _) => Ok(Outcome::new().with("stdout", failure.message)),
             (_, Some(_)) => Ok(Outcome::new()),
             (State::Present, None) => Err(host.defer_failure(failure)),
@@ -127,10 +127,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let mut existing = read_volume(&args.vg, name, host)?;
     // Use the size planned by earlier tasks, if any.
-    if let (Some(existing), Some(size)) = (&mut existing, known.as_ref().and_then(Value::as_int)) {
+    if let (Some(existing), Some(size)) = (&mut existing, planned_size.as_ref().and_then(Value::as_int)) {
         existing.size = u64::try_from(size).unwrap_or(0);
     }
-    let present = known.map_or(existing.is_some(), |known| known != Value::Null);
+    let present = planned_size.map_or(existing.is_some(), |planned_size| planned_size != Value::Null);
     if args.state == State::Absent {
         if present && !args.force {
             let message = format!("Sorry, no removal of logical volume {name} without force=true.");
@@ -231,6 +231,8 @@ fn rounding_tolerance(args: &Args, group: &Group) -> u64 {
     if args.opts.is_some() { 64 * group.extent } else { group.extent }
 }
 
+/// Creates the logical volume. `target` is the result of converting `size` to bytes, and `origin`
+/// is the volume to take a snapshot of.
 fn create(
     args: &Args,
     name: &str,
@@ -252,8 +254,8 @@ fn create(
     if target.is_none() && !thin_snapshot {
         return Err(ModuleError::failed("No size given."));
     }
-    let full = format!("{}/{name}", args.vg);
-    let setting = Setting { kind: "logical volume", name: &full, field: "size" };
+    let full_name = format!("{}/{name}", args.vg);
+    let setting = Setting { kind: "logical volume", name: &full_name, field: "size" };
     let wanted = target.or(origin.map(|origin| origin.size)).unwrap_or(0);
     let build_commands = |_: &Value| vec![lvcreate_command(args, name, target, thin_snapshot)];
     let observe = |host: &mut Host| {
@@ -311,7 +313,7 @@ fn resize(
     group: &Group,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let full = format!("{}/{name}", args.vg);
+    let full_name = format!("{}/{name}", args.vg);
     let grows = target > existing.size;
     if !grows && (!args.shrink || existing.size - target <= rounding_tolerance(args, group)) {
         return Ok(());
@@ -331,12 +333,12 @@ fn resize(
             .hint("its data may be lost")
             .into());
     }
-    let setting = Setting { kind: "logical volume", name: &full, field: "size" };
+    let setting = Setting { kind: "logical volume", name: &full_name, field: "size" };
     let build_commands = |_: &Value| {
         let mut argv = vec![if grows { "lvextend" } else { "lvreduce" }.to_string()];
         argv.extend((!grows).then(|| "--force".to_string()));
         argv.extend(args.resizefs.then(|| "--resizefs".to_string()));
-        argv.extend(["-L".to_string(), format!("{target}b"), full.clone()]);
+        argv.extend(["-L".to_string(), format!("{target}b"), full_name.clone()]);
         if grows {
             argv.extend(args.pvs.iter().flatten().cloned());
         }

@@ -19,7 +19,8 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 choices! { pub enum Format { Bz2 = "bz2", Gz = "gz", Tar = "tar", Xz = "xz", Zip = "zip" } }
-choices! { pub(super) enum Packing { Bz2 = "bz2", Gz = "gz", Tar = "tar", Xz = "xz", Zip = "zip", Zstd = "zstd" } }
+// `Format` plus zstd: a released enum cannot get new variants.
+choices! { pub(super) enum OutputFormat { Bz2 = "bz2", Gz = "gz", Tar = "tar", Xz = "xz", Zip = "zip", Zstd = "zstd" } }
 
 arguments! {
     pub struct Args {
@@ -44,7 +45,7 @@ arguments! {
 arguments! {
     struct AddedArgs {
         /// The archive or compression format.
-        format: Packing = Packing::Gz,
+        format: OutputFormat = OutputFormat::Gz,
     }
 }
 
@@ -63,7 +64,7 @@ module_with_added_arguments! {
 /// The paths to archive.
 #[derive(Debug)]
 struct Sources {
-    format: Packing,
+    format: OutputFormat,
     expanded: Vec<PathBuf>,
     excluded: Vec<PathBuf>,
     targets: Vec<PathBuf>,
@@ -100,9 +101,9 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
     }
     // If an earlier run archived and removed the files, the leftover directories must not replace
     // the archive.
-    let done =
+    let already_archived =
         args.remove && existing && members.iter().all(|(_, member)| member.kind == Kind::Directory);
-    if !sources.targets.is_empty() && !done {
+    if !sources.targets.is_empty() && !already_archived {
         let content = desired_archive_bytes(&sources, &members, &dest, host)?;
         host.edit(&dest, Content::of(content), args.desired(), false, None)?;
         if args.remove {
@@ -131,7 +132,7 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
     // Like Ansible, do not list the directories of a zip archive.
     let member_names = members
         .iter()
-        .filter(|(_, member)| sources.format != Packing::Zip || member.kind != Kind::Directory);
+        .filter(|(_, member)| sources.format != OutputFormat::Zip || member.kind != Kind::Directory);
     let archived: Vec<PathBuf> = member_names.map(|(path, _)| path.clone()).collect();
     let outcome = Outcome::new()
         .with("archived", list(&archived))
@@ -151,7 +152,7 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
 impl Sources {
     /// Expands the task's path patterns and sorts the results into existing, missing and excluded
     /// paths. Fails if no path results, unless the archive exists already.
-    fn from_args(args: &Args, format: Packing, host: &mut Host) -> Result<Sources, ModuleError> {
+    fn from_args(args: &Args, format: OutputFormat, host: &mut Host) -> Result<Sources, ModuleError> {
         let mut sources = Sources {
             format,
             expanded: Vec::new(),
@@ -164,17 +165,17 @@ impl Sources {
         sources.expanded = expand_globs(&args.path, host)?;
         if let Some(dest) = &args.dest {
             // Do not let a pattern match the archive from an earlier run.
-            let at = host.files().followed(dest)?;
+            let resolved_dest = host.files().followed(dest)?;
             for path in std::mem::take(&mut sources.expanded) {
                 let is_named = args.path.contains(&path);
                 if is_named
-                    || path.file_name() != at.file_name()
-                    || host.files().followed(&path)? != at
+                    || path.file_name() != resolved_dest.file_name()
+                    || host.files().followed(&path)? != resolved_dest
                 {
                     sources.expanded.push(path);
                 }
             }
-            if sources.expanded.is_empty() && host.files().stat(&at)?.is_some() {
+            if sources.expanded.is_empty() && host.files().stat(&resolved_dest)?.is_some() {
                 return Ok(sources);
             }
         }
@@ -198,7 +199,7 @@ impl Sources {
         let has_multiple_sources = args.path.len() > 1
             || sources.expanded.len() > 1
             || args.path.iter().any(|path| is_pattern(path));
-        let needs_archive = matches!(sources.format, Packing::Tar | Packing::Zip)
+        let needs_archive = matches!(sources.format, OutputFormat::Tar | OutputFormat::Zip)
             || args.force_archive
             || has_multiple_sources;
         sources.compress_only = !needs_archive && !sources.has_directory(host)?;
@@ -249,7 +250,7 @@ impl Sources {
                         .any(|pattern| wildcard::matches(pattern, &text));
                 match if wanted {
                     read_member(
-                        self.format == Packing::Zip || self.compress_only,
+                        self.format == OutputFormat::Zip || self.compress_only,
                         &path,
                         name,
                         host,
@@ -269,16 +270,16 @@ impl Sources {
     fn require_removable(&self, dest: &Path, host: &mut Host) -> Result<(), ModuleError> {
         let dest = host.files().followed(dest)?;
         for target in self.targets.iter().map(|target| without_trailing_slash(target)) {
-            let at = match (target.parent(), target.file_name()) {
+            let resolved_target = match (target.parent(), target.file_name()) {
                 (Some(ancestor), Some(name)) => host.files().followed(ancestor)?.join(name),
                 _ => host.files().followed(&target)?,
             };
             let is_dir =
-                host.files().stat(&at)?.is_some_and(|stat| stat.kind == FileKind::Directory);
+                host.files().stat(&resolved_target)?.is_some_and(|stat| stat.kind == FileKind::Directory);
             if !is_dir
                 && host
                     .files()
-                    .stat_followed(&at)?
+                    .stat_followed(&resolved_target)?
                     .is_some_and(|stat| stat.kind == FileKind::Directory)
             {
                 let message = format!(
@@ -290,8 +291,8 @@ impl Sources {
                     .into());
             }
             // The same directory can be visible at several paths.
-            if dest.starts_with(&at)
-                || is_dir && dest.ancestors().any(|ancestor| is_one(ancestor, &at))
+            if dest.starts_with(&resolved_target)
+                || is_dir && dest.ancestors().any(|ancestor| is_one(ancestor, &resolved_target))
             {
                 let message = format!(
                     "the archive {} would be inside {}, which `remove` deletes",
@@ -348,7 +349,7 @@ fn common_parent(paths: &[PathBuf]) -> Vec<u8> {
     let dirs: Vec<Vec<u8>> = paths.iter().filter_map(dir).collect();
     let Some(first) = dirs.first() else { return Vec::new() };
     let shared =
-        |other: &Vec<u8>| first.iter().zip(other).take_while(|(one, other)| one == other).count();
+        |other: &Vec<u8>| first.iter().zip(other).take_while(|(left, right)| left == right).count();
     let common = dirs.iter().map(shared).min().unwrap_or(0);
     let end = first[..common].iter().rposition(|byte| *byte == b'/').map_or(0, |at| at + 1);
     first[..end].to_vec()
@@ -387,7 +388,7 @@ fn read_member(
         stat => stat,
     };
     let Some(stat) = stat else { return Ok(None) };
-    let vanished_error = || Failure::new(format!("{} cannot be read: it is gone", path.display()));
+    let vanished_error = || Failure::new(format!("{} cannot be read: it no longer exists", path.display()));
     let kind = match stat.kind {
         FileKind::File => Kind::File(host.files().read_large(path)?.ok_or_else(vanished_error)?),
         FileKind::Directory => Kind::Directory,
@@ -440,7 +441,7 @@ fn desired_archive_bytes(
         return compress(sources.format, content.unwrap_or_default(), host);
     }
     match sources.format {
-        Packing::Zip => build_zip(&members, host).map(LargeContent::from),
+        OutputFormat::Zip => build_zip(&members, host).map(LargeContent::from),
         format => {
             let tar = build_tar(&members)
                 .map_err(|e| Failure::new(format!("cannot pack {}: {e}", dest.display())))?;
@@ -455,23 +456,23 @@ fn has_same_members(sources: &Sources, members: &[&Member], old: &Unpacked) -> b
     let old = match old {
         Unpacked::File(content) => {
             return sources.compress_only
-                && matches!(members, [Member { kind: Kind::File(own), .. }] if own == content);
+                && matches!(members, [Member { kind: Kind::File(new), .. }] if new == content);
         }
         Unpacked::Archive(old) => old,
     };
     let handler = match sources.format {
-        Packing::Gz => "TgzArchive",
-        Packing::Xz => "TarXzArchive",
-        Packing::Bz2 => "TarBzipArchive",
-        Packing::Zstd => "TarZstdArchive",
-        Packing::Tar => "TarArchive",
-        Packing::Zip => "ZipArchive",
+        OutputFormat::Gz => "TgzArchive",
+        OutputFormat::Xz => "TarXzArchive",
+        OutputFormat::Bz2 => "TarBzipArchive",
+        OutputFormat::Zstd => "TarZstdArchive",
+        OutputFormat::Tar => "TarArchive",
+        OutputFormat::Zip => "ZipArchive",
     };
     // Zip archives store neither owners nor exact times.
-    let members_match = |one: &Member, other: &Member| {
-        let metadata_matches = sources.format == Packing::Zip
-            || one.owner == other.owner && one.modified == other.modified && one.mode == other.mode;
-        one.path == other.path && one.kind == other.kind && metadata_matches
+    let members_match = |left: &Member, right: &Member| {
+        let metadata_matches = sources.format == OutputFormat::Zip
+            || left.owner == right.owner && left.modified == right.modified && left.mode == right.mode;
+        left.path == right.path && left.kind == right.kind && metadata_matches
     };
     let mut new_members: Vec<&Member> = members.to_vec();
     let mut old_members: Vec<&Member> = old.members.iter().collect();
@@ -480,7 +481,7 @@ fn has_same_members(sources: &Sources, members: &[&Member], old: &Unpacked) -> b
     !sources.compress_only
         && old.handler == handler
         && new_members.len() == old_members.len()
-        && new_members.iter().zip(old_members).all(|(one, other)| members_match(one, other))
+        && new_members.iter().zip(old_members).all(|(left, right)| members_match(left, right))
 }
 
 #[cfg(test)]

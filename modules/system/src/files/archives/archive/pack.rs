@@ -1,6 +1,6 @@
 //! Serializes members into an archive.
 
-use super::create::Packing;
+use super::create::OutputFormat;
 use super::{Kind, Member};
 use host::files::content::large_content::{Gathering, LargeContent};
 use host::files::shown_path;
@@ -48,19 +48,19 @@ pub(super) fn build_zip(members: &[&Member], host: &mut Host) -> Result<Vec<u8>,
     let pack_error = |e: zip::result::ZipError| ModuleError::failed(format!("cannot pack: {e}"));
     let mut writer = zip::ZipWriter::new(Cursor::new(Vec::new()));
     for member in members {
-        let at = Moment::at(
+        let modified_at = Moment::at(
             Duration::from_secs(member.modified.map_or(0, |seconds| seconds.max(0.0) as u64)),
             utc_offset,
         );
-        let part = |number: u32| u8::try_from(number).unwrap_or(0);
-        let year = u16::try_from(at.year).unwrap_or(1980);
+        let to_u8 = |number: u32| u8::try_from(number).unwrap_or(0);
+        let year = u16::try_from(modified_at.year).unwrap_or(1980);
         let time = zip::DateTime::from_date_and_time(
             year,
-            part(at.month),
-            part(at.day),
-            part(at.hour),
-            part(at.minute),
-            part(at.second),
+            to_u8(modified_at.month),
+            to_u8(modified_at.day),
+            to_u8(modified_at.hour),
+            to_u8(modified_at.minute),
+            to_u8(modified_at.second),
         );
         let options = zip::write::SimpleFileOptions::default()
             .compression_method(zip::CompressionMethod::Deflated)
@@ -99,24 +99,24 @@ pub(super) fn build_zip(members: &[&Member], host: &mut Host) -> Result<Vec<u8>,
 /// Compresses the bytes with gzip, xz, zstd or bzip2; for the formats tar and zip, returns them
 /// unchanged.
 pub(super) fn compress(
-    format: Packing,
+    format: OutputFormat,
     uncompressed: LargeContent,
     host: &mut Host,
 ) -> Result<LargeContent, ModuleError> {
     let compress_error = |e: std::io::Error| ModuleError::failed(format!("cannot compress: {e}"));
     match format {
-        Packing::Gz => {
+        OutputFormat::Gz => {
             let mut encoder =
                 flate2::write::GzEncoder::new(Gathering::default(), flate2::Compression::default());
             encoder.write_all(&uncompressed).map_err(compress_error)?;
             encoder.finish().and_then(Gathering::finish).map_err(compress_error)
         }
-        Packing::Xz => {
+        OutputFormat::Xz => {
             let mut encoder = liblzma::write::XzEncoder::new(Gathering::default(), 6);
             encoder.write_all(&uncompressed).map_err(compress_error)?;
             encoder.finish().and_then(Gathering::finish).map_err(compress_error)
         }
-        Packing::Zstd => {
+        OutputFormat::Zstd => {
             let mut packed = Gathering::default();
             zstd::stream::copy_encode(
                 &uncompressed[..],
@@ -126,7 +126,7 @@ pub(super) fn compress(
             .map_err(compress_error)?;
             packed.finish().map_err(compress_error)
         }
-        Packing::Bz2 => {
+        OutputFormat::Bz2 => {
             if !host.has_program("bzip2") {
                 return Err(host.missing_program(
                     "bzip2",
@@ -137,6 +137,6 @@ pub(super) fn compress(
                 Command { stdin: Some(uncompressed.into_vec()), ..Command::new(["bzip2", "-c"]) };
             Ok(host.query(&command)?.require("packing with bzip2")?.stdout.into())
         }
-        Packing::Tar | Packing::Zip => Ok(uncompressed),
+        OutputFormat::Tar | OutputFormat::Zip => Ok(uncompressed),
     }
 }

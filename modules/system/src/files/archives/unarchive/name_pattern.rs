@@ -47,6 +47,7 @@ impl NamePattern {
         })
     }
 
+    /// Matches the whole of `name`, literally or as a glob, according to the matching options.
     fn equals(&self, pattern: &str, name: &str) -> bool {
         if !self.matching.wildcards.unwrap_or(self.excludes) {
             return pattern == name;

@@ -122,7 +122,7 @@ impl Options {
             _ if is_listed(IGNORED_OPTIONS, flag) && !(is_zip && matches!(flag, "-x" | "-a")) => {}
             _ => {
                 let failure =
-                    Failure::new(format!("the option {flag} in `extra_opts` is not understood"));
+                    Failure::new(format!("the option {flag} in `extra_opts` is not supported"));
                 return Err(failure
                     .hint("`engine modules unarchive` lists the supported options; for others, run tar with `command`")
                     .into());

@@ -96,6 +96,7 @@ fn rename(
     }
 }
 
+/// Applies each `--transform` expression to the name, in order.
 fn transform(name: String, kind: NameKind, options: &Options) -> Result<String, ModuleError> {
     options.transforms.iter().try_fold(name, |name, transform| {
         transform.apply(&name, kind).map_err(|reason| {

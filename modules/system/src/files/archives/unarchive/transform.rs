@@ -76,7 +76,7 @@ impl Transform {
             .iter()
             .any(|piece| matches!(piece, ReplacementPart::Group(number) if *number >= pattern.captures_len()))
         {
-            return Err("it refers to a group that it does not have".into());
+            return Err("the replacement refers to a group that the pattern does not have".into());
         }
         Ok(Transform { pattern, replacement, occurrence, is_global: flags.contains('g'), scope })
     }
@@ -119,6 +119,7 @@ fn set_scope(scope: &mut [bool; 3], flag: char) -> Result<(), String> {
     Ok(())
 }
 
+/// Splits at the first `delimiter` that is not escaped with a backslash.
 fn split_unescaped(text: &str, delimiter: char) -> Result<(&str, &str), String> {
     let mut chars = text.char_indices();
     while let Some((at, c)) = chars.next() {
@@ -132,6 +133,7 @@ fn split_unescaped(text: &str, delimiter: char) -> Result<(&str, &str), String> 
     Err(format!("a {delimiter} is missing"))
 }
 
+/// Parses a sed replacement, in which `&` is the whole match and `\1` to `\9` are groups.
 fn parse_replacement(text: &str) -> Result<Vec<ReplacementPart>, String> {
     let (mut pieces, mut chars) = (Vec::new(), text.chars());
     while let Some(c) = chars.next() {

@@ -136,14 +136,14 @@ fn heading(line: &str) -> Option<&str> {
 fn parse_setting(line: &str) -> Option<Setting> {
     let text = line.trim();
     // Several comment characters mark prose or an example, not a disabled option.
-    let plain = text.strip_prefix(['#', ';']).unwrap_or(text).trim_start();
-    if plain.is_empty() || plain.starts_with('[') {
+    let uncommented = text.strip_prefix(['#', ';']).unwrap_or(text).trim_start();
+    if uncommented.is_empty() || uncommented.starts_with('[') {
         return None;
     }
-    let (name, value) = plain
+    let (name, value) = uncommented
         .split_once('=')
-        .map_or((plain, None), |(name, value)| (name.trim(), Some(value.trim().to_string())));
-    Some(Setting { name: name.to_string(), value, inactive: plain.len() != text.len() })
+        .map_or((uncommented, None), |(name, value)| (name.trim(), Some(value.trim().to_string())));
+    Some(Setting { name: name.to_string(), value, inactive: uncommented.len() != text.len() })
 }
 
 #[cfg(test)]

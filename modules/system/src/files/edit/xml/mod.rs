@@ -78,7 +78,7 @@ module! {
 }
 
 /// The kind of operation that a task performs.
-enum Task {
+enum Operation {
     Query,
     Change,
     /// Only the formatting may change.
@@ -92,12 +92,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let (path, before) = read_source(args, host)?;
     let parse_options =
         ParseOptions { no_blanks: args.pretty_print, no_cdata: args.strip_cdata_tags };
-    let what = args
+    let source_name = args
         .path
         .as_ref()
         .map_or_else(|| "xmlstring".to_string(), |path| path.display().to_string());
     let tree = Tree::parse(&before, parse_options).map_err(|reason| {
-        ModuleError::failed(format!("Error while parsing document: {what} ({reason})"))
+        ModuleError::failed(format!("Error while parsing document: {source_name} ({reason})"))
     })?;
     let shown = args.xpath.as_deref().unwrap_or_default();
     let expression = args.xpath.as_deref().map(|text| {
@@ -119,12 +119,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let (outcome, task) = run_operation(args, expression.as_ref(), &mut editor, outcome)
         .map_err(ModuleError::failed)?;
     let after = editor.tree.write(args.pretty_print);
-    let differs = matches!(task, Task::Change) && after != original_xml;
+    let differs = matches!(task, Operation::Change) && after != original_xml;
     let after = if end_of(&before) == "\r\n" { after.replace('\n', "\r\n") } else { after };
     let differs = match task {
-        Task::Query => false,
-        Task::Change => differs,
-        Task::Reformat => after != before,
+        Operation::Query => false,
+        Operation::Change => differs,
+        Operation::Reformat => after != before,
     };
     let Some(path) = path else {
         if differs {
@@ -229,10 +229,10 @@ fn run_operation(
     expression: Option<&Expression>,
     editor: &mut Editor<'_>,
     outcome: Outcome,
-) -> Result<(Outcome, Task), String> {
+) -> Result<(Outcome, Operation), String> {
     let Some(expression) = expression else {
         return match args.pretty_print {
-            true => Ok((outcome, Task::Reformat)),
+            true => Ok((outcome, Operation::Reformat)),
             false => Err("Don't know what to do".into()),
         };
     };
@@ -244,17 +244,17 @@ fn run_operation(
             editor.shown,
             serde_json::json!(locations).to_string().replace("\",\"", "\", \"")
         );
-        return Ok((outcome.with("matches", Value::list([])).with("msg", msg), Task::Query));
+        return Ok((outcome.with("matches", Value::list([])).with("msg", msg), Operation::Query));
     }
     if args.count {
         let count = editor.items(expression)?.len() as i64;
         return Ok((
             outcome.with("count", count).with("msg", format!("found {count} nodes")),
-            Task::Query,
+            Operation::Query,
         ));
     }
-    if let Some(shown) = args.content {
-        return Ok((add_matched_content(shown, editor, expression, outcome)?, Task::Query));
+    if let Some(content_kind) = args.content {
+        return Ok((add_matched_content(content_kind, editor, expression, outcome)?, Operation::Query));
     }
     if args.state == State::Absent {
         editor.delete(expression)?;
@@ -274,7 +274,7 @@ fn run_operation(
             set_value(args, &value.reveal().to_string(), editor, expression)?;
         }
     }
-    Ok((outcome, Task::Change))
+    Ok((outcome, Operation::Change))
 }
 
 /// Returns the XPath location of a matched node or attribute, for `print_match`.
@@ -287,7 +287,7 @@ fn xpath_location(editor: &Editor<'_>, item: &Item) -> String {
 /// Adds the texts or attributes of the matched elements to the result as `matches`, with their
 /// `count`. Fails if none match.
 fn add_matched_content(
-    shown: Shown,
+    content_kind: Shown,
     editor: &Editor<'_>,
     expression: &Expression,
     outcome: Outcome,
@@ -300,7 +300,7 @@ fn add_matched_content(
         .iter()
         .map(|id| {
             let name = editor.tree.name(*id).map(Name::full).unwrap_or_default();
-            let inner = match shown {
+            let inner = match content_kind {
                 Shown::Text => editor.tree.text(*id).map_or(Value::Null, Value::from),
                 Shown::Attribute => Value::map(
                     editor
@@ -331,6 +331,7 @@ fn build_children(
     given.iter().map(build_child).collect()
 }
 
+/// Sets the task's `attribute`, or else the text, of every matched element to `value`.
 fn set_value(
     args: &Args,
     value: &str,

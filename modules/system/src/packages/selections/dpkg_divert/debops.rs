@@ -61,7 +61,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let exists = |path: &Path, host: &mut Host| host.files().stat(path).map(|stat| stat.is_some());
     let deletes =
         args.delete && args.state == State::Absent && existing.is_some() && exists(&from, host)?;
-    let given = super::Args {
+    let divert_args = super::Args {
         path: args.path.clone(),
         state: args.state,
         divert: Some(divert),
@@ -69,7 +69,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         rename: args.rename && (deletes || !exists(&to, host)?),
         force: deletes,
     };
-    super::converge(&given, host)
+    super::converge(&divert_args, host)
 }
 
 #[cfg(test)]
