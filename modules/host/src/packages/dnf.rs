@@ -1,5 +1,6 @@
 //! Manages packages with dnf and yum, which can both preview a transaction.
 
+mod list;
 mod lookahead;
 
 use super::{KIND, Manager, Packages, Step, Wanted, did_not_converge, no_such_package};
@@ -389,91 +390,6 @@ impl Packages<'_> {
             Some(output) if !output.success() => Err(dnf_error(manager, &output, names)),
             _ => Ok(wanted.iter().map(|row| format!("Downloaded: {}", row.full_name())).collect()),
         }
-    }
-
-    /// Lists the packages or repositories for the `dnf` module's `list` argument, in the format of
-    /// its results.
-    pub fn list_dnf(
-        &mut self,
-        manager: Manager,
-        what: &str,
-        options: &DnfOptions,
-    ) -> Result<Vec<Value>, ModuleError> {
-        const FIELDS: [&str; 6] = ["name", "epoch", "version", "release", "arch", "repoid"];
-        let to_strings =
-            |words: &[&str]| words.iter().map(|word| (*word).to_string()).collect::<Vec<_>>();
-        if what == "repos" {
-            let words = to_strings(&["--enabled"]);
-            let text = self
-                .run_dnf_query(manager, |extra_args| {
-                    command(manager, "repolist", &words, options, &[&["-q"], extra_args].concat())
-                })?
-                .text();
-            let names = text
-                .lines()
-                .filter(|line| !line.starts_with("repo id"))
-                .filter_map(|line| line.split_whitespace().next());
-            return Ok(names
-                .map(|name| {
-                    Value::map([("repoid", Value::str(name)), ("state", Value::str("enabled"))])
-                })
-                .collect());
-        }
-        let mut lines: Vec<String> = Vec::new();
-        if !matches!(what, "available" | "updates" | "upgrades") {
-            let format = "%{NAME}|%{EPOCHNUM}|%{VERSION}|%{RELEASE}|%{ARCH}|@System\\n";
-            let words: Vec<&str> = ["-qa", "--qf", format]
-                .into_iter()
-                .chain((what != "installed").then_some(what))
-                .collect();
-            let text = self.rpm(&words, options)?.text();
-            let mut found: Vec<String> = text
-                .lines()
-                .filter(|line| !line.starts_with("gpg-pubkey|"))
-                .map(str::to_owned)
-                .collect();
-            found.sort();
-            lines.append(&mut found);
-        }
-        if what != "installed" {
-            let format =
-                format!("--qf={}\\n", FIELDS.map(|field| format!("%{{{field}}}")).join("|"));
-            let words = match what {
-                "available" => to_strings(&[&format, "--available"]),
-                "updates" | "upgrades" => to_strings(&[&format, "--upgrades"]),
-                name => to_strings(&[&format, "--available", "--", name]),
-            };
-            let output = self.run_dnf_query(manager, |extra_args| {
-                command(manager, "repoquery", &words, options, &[&["-q"], extra_args].concat())
-            })?;
-            if !self.host.is_live() && lacks_fresh_cache(&output.errors()) {
-                return Err(ModuleError::Unknown(
-                    "what the repositories hold, whose lists were never fetched".into(),
-                ));
-            }
-            lines.extend(
-                output
-                    .require(&format!("{} cannot list packages", manager.name()))?
-                    .text()
-                    .lines()
-                    .map(str::to_owned),
-            );
-        }
-        let package = |line: &String| {
-            let values: Vec<&str> = line.split('|').collect();
-            let [name, epoch, version, release, arch, repository] = values[..] else { return None };
-            let nevra = Value::from(format!("{epoch}:{name}-{version}-{release}.{arch}"));
-            let state = if repository == "@System" { "installed" } else { "available" };
-            let fields = ["name", "epoch", "version", "release", "arch", "repo"]
-                .into_iter()
-                .zip(values.iter().copied().map(Value::str));
-            Some(Value::map(fields.chain([
-                ("envra", nevra.clone()),
-                ("nevra", nevra),
-                ("yumstate", Value::str(state)),
-            ])))
-        };
-        Ok(lines.iter().filter_map(package).collect())
     }
 }
 
