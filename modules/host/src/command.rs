@@ -240,11 +240,11 @@ pub(crate) fn run(command: &Command, context: &CommandContext<'_>) -> Result<Out
     if let Some(stdin) = child.stdin.take() {
         feed_stdin(stdin, command.stdin.clone().unwrap_or_default());
     }
-    let ended = Streams::of(&mut child).and_then(|mut streams| {
+    let wait_result = Streams::of(&mut child).and_then(|mut streams| {
         Ok((streams.watch(&mut child, deadline, context.children)?, streams))
     });
     *context.children.running() = None;
-    into_output(command, context, started, ended)
+    into_output(command, context, started, wait_result)
 }
 
 /// Returns the output of a program that has ended, given its exit status, whether it timed out, and
@@ -253,9 +253,9 @@ fn into_output(
     command: &Command,
     context: &CommandContext<'_>,
     started: Instant,
-    ended: io::Result<((ExitStatus, bool), Streams)>,
+    wait_result: io::Result<((ExitStatus, bool), Streams)>,
 ) -> Result<Output, ModuleError> {
-    let ((status, timed_out), streams) = ended.map_err(|e| {
+    let ((status, timed_out), streams) = wait_result.map_err(|e| {
         ModuleError::failed(format!(
             "cannot wait for `{}`: {}",
             command.line(),
@@ -276,9 +276,9 @@ fn into_output(
         )));
     }
     if timed_out {
-        let after = started.elapsed().as_secs_f64();
+        let elapsed_secs = started.elapsed().as_secs_f64();
         return Err(Failure::new(format!(
-            "`{}` was ended after {after:.0} s, its time limit",
+            "`{}` was ended after {elapsed_secs:.0} s, its time limit",
             command.line()
         ))
         .with("rc", output.code)
@@ -382,12 +382,12 @@ fn set_environment(
 /// Appends any missing standard directories to a `PATH` value.
 fn search_path(inherited_path: OsString) -> OsString {
     let mut path = inherited_path;
-    for folder in STANDARD_PROGRAM_DIRECTORIES {
-        if !std::env::split_paths(&path).any(|known| known == Path::new(folder)) {
+    for directory in STANDARD_PROGRAM_DIRECTORIES {
+        if !std::env::split_paths(&path).any(|known| known == Path::new(directory)) {
             if !path.is_empty() {
                 path.push(":");
             }
-            path.push(folder);
+            path.push(directory);
         }
     }
     path
@@ -467,7 +467,7 @@ fn program_path(command: &Command, context: &CommandContext<'_>, program: &str) 
     let find_in_standard_directories = || {
         STANDARD_PROGRAM_DIRECTORIES
             .iter()
-            .map(|folder| Path::new(folder).join(program))
+            .map(|directory| Path::new(directory).join(program))
             .find(|path| path.is_file())
     };
     let missing =
@@ -486,7 +486,7 @@ fn is_in_path(command: &Command, context: &CommandContext<'_>, program: &str) ->
         || search_path(std::env::var_os("PATH").unwrap_or_default()),
         |(_, path)| path.into(),
     );
-    std::env::split_paths(&path).any(|folder| folder.join(program).is_file())
+    std::env::split_paths(&path).any(|directory| directory.join(program).is_file())
 }
 
 /// Writes `bytes` to a program's stdin in a background thread and closes it, ignoring errors.

@@ -189,7 +189,7 @@ impl Write for Gathering {
 fn anonymous_temp_file() -> Option<File> {
     [PathBuf::from("/var/tmp"), std::env::temp_dir()]
         .iter()
-        .find_map(|folder| tempfile::tempfile_in(folder).ok())
+        .find_map(|directory| tempfile::tempfile_in(directory).ok())
 }
 
 #[cfg(test)]

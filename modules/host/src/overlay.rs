@@ -33,10 +33,10 @@ pub struct Overlay {
     pub(crate) nodes: BTreeMap<PathBuf, Option<Node>>,
     /// Paths that were removed or created as empty directories, each with the length of `makers` at
     /// that time. Anything at or below such a path that the plan does not contain can only come
-    /// from a later maker.
+    /// from a later action in `makers`.
     #[serde(with = "path_serialization::map")]
     pub(crate) certain: BTreeMap<PathBuf, usize>,
-    /// The paths in `certain` that are only presumed to be new and empty, since an earlier maker
+    /// The paths in `certain` that are only presumed to be new and empty, since an earlier action
     /// may have populated them.
     #[serde(with = "path_serialization::set")]
     pub(crate) presumed: BTreeSet<PathBuf>,
@@ -182,7 +182,7 @@ impl Overlay {
                 }
                 "unit" => self.may_change_unit(change, what),
                 "command" => self.may_stop_units(&change.name, what),
-                // Its maker was already added above.
+                // Its `PossibleCreator` was already added above.
                 "package" => {}
                 _ => self.add_possible_creator(what, PossibleEffects::Other),
             }
@@ -192,11 +192,11 @@ impl Overlay {
     /// Returns the description of an earlier planned action that may create `object`, which the
     /// host lacks. `None` means it will still be missing.
     pub fn possible_creator_of(&self, object: HostObject<'_>) -> Option<&str> {
-        let before = match object {
+        let first_index = match object {
             HostObject::Path(path) => self.creators_before(path),
             _ => 0,
         };
-        self.creator_since(before, object)
+        self.creator_since(first_index, object)
     }
 
     /// Returns the number of actions that preceded the plan's last removal of a path, or its
@@ -223,11 +223,11 @@ impl Overlay {
             .map(|creator| creator.what.as_str())
     }
 
-    /// Returns the description of a planned action that may create `object`, skipping the first
-    /// `before` actions. Prefers one with known effects to an arbitrary command.
-    fn creator_since(&self, before: usize, object: HostObject<'_>) -> Option<&str> {
+    /// Returns the description of a planned action that may create `object`, skipping the actions
+    /// before `first_index`. Prefers one with known effects to an arbitrary command.
+    fn creator_since(&self, first_index: usize, object: HostObject<'_>) -> Option<&str> {
         let query = CreatorQuery::of(object);
-        let mut creators = self.makers.get(before..).unwrap_or_default().iter().filter(|creator| {
+        let mut creators = self.makers.get(first_index..).unwrap_or_default().iter().filter(|creator| {
             let started = self.includes_service_files
                 && matches!(
                     (&creator.makes, object),
@@ -241,7 +241,7 @@ impl Overlay {
             .chain(creators)
             .find(|creator| !matches!(creator.makes, PossibleEffects::Anything))
             .unwrap_or(first);
-        let likeliest = || likeliest_package(self.makers.get(before..).unwrap_or_default(), &query);
+        let likeliest = || likeliest_package(self.makers.get(first_index..).unwrap_or_default(), &query);
         let is_package = matches!(most_specific.makes, PossibleEffects::Package(_));
         Some(&if is_package { likeliest().unwrap_or(most_specific) } else { most_specific }.what)
     }
@@ -271,8 +271,8 @@ impl Overlay {
         self.makers.iter().any(|creator| matches!(creator.makes, PossibleEffects::Started))
     }
 
-    /// Marks the directories that the plan has created since the snapshot `certain` as only
-    /// presumed to be new and empty.
+    /// Marks the directories that the plan has created as only presumed to be new and empty, unless
+    /// they are in `certain`, an earlier snapshot of the paths known to be empty or removed.
     pub(crate) fn presume_new_since(&mut self, certain: &BTreeMap<PathBuf, usize>) {
         let is_new = |path: &&PathBuf| {
             !certain.contains_key(*path) && matches!(self.nodes.get(*path), Some(Some(_)))
@@ -374,14 +374,14 @@ impl Overlay {
         self.certain.insert(path.to_path_buf(), self.makers.len());
     }
 
-    /// Returns a directory's entry names: the real ones in `system`, with the plan's additions and
-    /// removals applied.
+    /// Returns a directory's entry names: the real ones in `names_on_disk`, with the plan's
+    /// additions and removals applied.
     pub(crate) fn names_in(
         &self,
         directory: &Path,
-        system: impl IntoIterator<Item = OsString>,
+        names_on_disk: impl IntoIterator<Item = OsString>,
     ) -> BTreeSet<OsString> {
-        let mut names: BTreeSet<OsString> = system.into_iter().collect();
+        let mut names: BTreeSet<OsString> = names_on_disk.into_iter().collect();
         for (path, node) in self
             .nodes
             .range(directory.to_path_buf()..)

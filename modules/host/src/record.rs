@@ -153,9 +153,9 @@ impl Host {
     pub(crate) fn without_changes<T>(&mut self, work: impl FnOnce(&mut Host) -> T) -> T {
         let (changes, request) =
             (std::mem::take(&mut self.changes.pending), self.changes.request.take());
-        let done = work(self);
+        let result = work(self);
         (self.changes.pending, self.changes.request) = (changes, request);
-        done
+        result
     }
 
     /// Removes and returns the resources that the module run manages. Call it after `finish`.
@@ -183,7 +183,7 @@ impl Host {
     pub fn declare(&mut self, kind: &str, name: impl Into<String>, absent: bool) {
         let name = name.into();
         self.track_declared(kind, &name, absent);
-        self.note(Resource {
+        self.add_managed_resource(Resource {
             kind: kind.to_owned(),
             name,
             absent,
@@ -196,7 +196,7 @@ impl Host {
 
     /// Adds a resource to those that the task manages, merging it with an earlier entry of the same
     /// kind and name.
-    pub(crate) fn note(&mut self, mut resource: Resource) {
+    pub(crate) fn add_managed_resource(&mut self, mut resource: Resource) {
         if self.is_uncounted {
             return;
         }
@@ -207,8 +207,8 @@ impl Host {
         self.declared.add(resource);
     }
 
-    /// Writes the task's journal entry and pending handlers to disk before its first change, so
-    /// that they survive an interrupted run. Writes nothing in a plan.
+    /// Writes the task's journal entry and pending handlers (`beginning` and `owes`) to disk before
+    /// its first change, so that they survive an interrupted run. Writes nothing in a plan.
     pub(crate) fn persist_before_first_change(&mut self) {
         if self.live
             && let Some(beginning) = self.beginning.take()
@@ -259,10 +259,10 @@ impl Host {
         self.forget_searches();
         // Files are backed up separately, before they are written.
         if !matches!(change.kind.as_str(), "file" | "directory" | "link") {
-            self.watch(&change);
+            self.back_up_if_lockout_risk(&change);
         }
         if let Some(resource) = Resource::of(&change) {
-            self.note(resource);
+            self.add_managed_resource(resource);
         }
         if !self.live && change.starts() {
             self.overlay.add_possible_creator(
@@ -293,14 +293,14 @@ impl Host {
         }
     }
 
-    /// Redacts the `content` field of all changes from the index `from` on, showing `what` instead.
-    /// For content that is secret or differs each time it is generated.
-    pub fn redact_content_from(&mut self, from: usize, what: &str) {
+    /// Redacts the `content` field of all changes from the index `from` on, showing `placeholder`
+    /// instead. For content that is secret or differs each time it is generated.
+    pub fn redact_content_from(&mut self, from: usize, placeholder: &str) {
         self.changes
             .pending
             .iter_mut()
             .skip(from)
-            .for_each(|change| *change = with_content_placeholder(change, what));
+            .for_each(|change| *change = with_content_placeholder(change, placeholder));
     }
 }
 

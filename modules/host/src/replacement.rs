@@ -99,16 +99,16 @@ fn in_memory(bytes: &[u8]) -> io::Result<File> {
 /// Writes an executable atomically, accessible only to this user. Fails unless the directory is
 /// private to this user: if it was removed from `/tmp`, anyone could have recreated it.
 fn install(path: &Path, program: &[u8]) -> io::Result<()> {
-    let folder = path.parent().unwrap_or(Path::new("."));
-    let found = folder.symlink_metadata()?;
+    let directory = path.parent().unwrap_or(Path::new("."));
+    let found = directory.symlink_metadata()?;
     if !found.is_dir()
         || found.uid() != rustix::process::geteuid().as_raw()
         || found.mode() & 0o077 != 0
     {
-        return Err(io::Error::other(format!("{} is not private to this user", folder.display())));
+        return Err(io::Error::other(format!("{} is not private to this user", directory.display())));
     }
     // The agent's launch command removes files with this prefix that a killed process left behind.
-    let mut new = tempfile::Builder::new().prefix(".new-").tempfile_in(folder)?;
+    let mut new = tempfile::Builder::new().prefix(".new-").tempfile_in(directory)?;
     new.as_file_mut().write_all(program)?;
     new.as_file().set_permissions(Permissions::from_mode(0o700))?;
     Ok(new.into_temp_path().persist(path)?)

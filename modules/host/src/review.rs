@@ -133,7 +133,8 @@ impl Host {
         self.live && self.restriction.is_some()
     }
 
-    /// Returns true if the current request is a probe that has tried to change something.
+    /// Returns true if the current request is read-only (a probe) and has tried to change
+    /// something.
     pub fn is_refused_probe(&self) -> bool {
         self.restriction.as_ref().is_some_and(|restriction| {
             restriction.review.is_read_only && restriction.stage == Stage::Refused
@@ -190,8 +191,8 @@ impl Host {
     /// itself.
     ///
     /// # Errors
-    /// A change was refused, or none has been approved yet. The module is rehearsed in the second
-    /// case.
+    /// A change was refused, or none has been approved yet. In the second case, `run_checked`
+    /// dry-runs the module to check its changes, and then runs it again.
     pub(crate) fn require_approval(&mut self) -> Result<(), ModuleError> {
         if let Some(restriction) = self
             .restriction
@@ -253,7 +254,8 @@ impl Host {
         }
     }
 
-    /// Runs a module, with a rehearsal if it needs one.
+    /// Runs a module. If it tries to act before it has recorded a change, it is first rehearsed:
+    /// run as a plan whose changes are checked against the reviewed plan.
     ///
     /// # Errors
     /// The module's errors. A refusal is an error even if the module ignores it.

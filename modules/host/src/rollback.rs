@@ -50,9 +50,9 @@ fn timer_directory(id: &str) -> Option<PathBuf> {
 }
 
 impl Host {
-    /// Checks that `revert_after` can roll back all of a task's changes. With `guard.again`, those
-    /// of `command` and `shell` pass too, as they are run again; other modules record only
-    /// descriptions as commands.
+    /// Checks that `revert_after` can roll back all of a task's changes. If `guard.again` is true,
+    /// the rollback reruns commands, so `command` and `shell` tasks are accepted too. The commands
+    /// that other modules record are only descriptions, and cannot be rerun.
     ///
     /// # Errors
     /// Names the first change that cannot be rolled back.
@@ -79,30 +79,30 @@ impl Host {
     /// The backup or the timer fails; the caller must then change nothing.
     pub fn arm(&mut self, guard: &RollbackTimer, changes: &[Change]) -> Result<(), ModuleError> {
         tracing::debug!(changes = changes.len(), "arming the rollback timer");
-        let folder = timer_directory(&guard.id).ok_or_else(|| {
+        let directory = timer_directory(&guard.id).ok_or_else(|| {
             ModuleError::failed("`revert_after` has no home directory to store rollback data in")
         })?;
         let backup_error = |e: io::Error| {
             ModuleError::failed(format!(
                 "`revert_after` cannot back up the current state in {}: {}",
-                folder.display(),
+                directory.display(),
                 io_error_message(&e)
             ))
         };
-        DirBuilder::new().recursive(true).mode(0o700).create(&folder).map_err(backup_error)?;
-        let list = folder.join("puts.json");
+        DirBuilder::new().recursive(true).mode(0o700).create(&directory).map_err(backup_error)?;
+        let list = directory.join("puts.json");
         let mut steps: Vec<RollbackStep> = store::read(&list).map_err(|why| {
             ModuleError::failed(format!("`revert_after` cannot back up the current state: {why}"))
         })?;
         for change in changes {
-            self.back_up(change, &folder, &mut steps)?;
+            self.back_up(change, &directory, &mut steps)?;
         }
         let write = || -> io::Result<PathBuf> {
             fs::write(&list, serde_json::to_vec(&steps)?)?;
-            fs::write(folder.join("put-back"), restore_commands::script(&steps, &folder))?;
-            let token = folder.join(format!("armed-{}", steps.len()));
+            fs::write(directory.join("put-back"), restore_commands::script(&steps, &directory))?;
+            let token = directory.join(format!("armed-{}", steps.len()));
             File::create(&token)?.sync_all()?;
-            start_countdown(&folder, &token, guard.seconds + CHANGE_GRACE_SECS)?;
+            start_countdown(&directory, &token, guard.seconds + CHANGE_GRACE_SECS)?;
             Ok(token)
         };
         write().map(drop).map_err(backup_error)
@@ -113,15 +113,15 @@ impl Host {
 /// reconnect: firewall tools that run once per rule may have used it up. Does nothing if the timer
 /// has fired or is disarmed.
 pub fn restart_timer(guard: &RollbackTimer) {
-    let Some(folder) = timer_directory(&guard.id) else { return };
-    let old_tokens = armed_tokens(&folder);
-    let token = folder.join(format!("armed-made-{}", old_tokens.len()));
+    let Some(directory) = timer_directory(&guard.id) else { return };
+    let old_tokens = armed_tokens(&directory);
+    let token = directory.join(format!("armed-made-{}", old_tokens.len()));
     // The timer has already fired, been disarmed or been restarted.
     if old_tokens.is_empty() || old_tokens.contains(&token) {
         return;
     }
     let is_started =
-        File::create(&token).is_ok() && start_countdown(&folder, &token, guard.seconds).is_ok();
+        File::create(&token).is_ok() && start_countdown(&directory, &token, guard.seconds).is_ok();
     // If the first countdown has expired, or the new one cannot start, the first one stays in
     // effect.
     if !is_started
@@ -134,8 +134,8 @@ pub fn restart_timer(guard: &RollbackTimer) {
 
 /// Returns the token files in a rollback timer's directory, one for each countdown that is still
 /// armed.
-fn armed_tokens(folder: &Path) -> Vec<PathBuf> {
-    let paths = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
+fn armed_tokens(directory: &Path) -> Vec<PathBuf> {
+    let paths = fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path());
     paths
         .filter(|path| {
             path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("armed-"))
@@ -145,18 +145,20 @@ fn armed_tokens(folder: &Path) -> Vec<PathBuf> {
 
 /// Starts a detached shell that runs the rollback script after `seconds`, unless `token` has been
 /// removed by then.
-fn start_countdown(folder: &Path, token: &Path, seconds: u64) -> io::Result<()> {
-    run_detached(&count_down_commands(folder, token, seconds))
+fn start_countdown(directory: &Path, token: &Path, seconds: u64) -> io::Result<()> {
+    run_detached(&countdown_script(directory, token, seconds))
 }
 
-fn count_down_commands(folder: &Path, token: &Path, seconds: u64) -> String {
+/// Returns shell commands that sleep for `seconds` and then run the rollback script `put-back`,
+/// unless `token` has been removed. The files `begun` and `over` mark its start and end.
+fn countdown_script(directory: &Path, token: &Path, seconds: u64) -> String {
     let path = |path: &Path| quoted(&path.display().to_string());
-    let (home, token) = (path(folder), path(token));
-    let mark = store::state_file_path(LAST_ROLLBACK_FILE)
-        .map(|mark| format!(": >{}; ", path(&mark)))
+    let (timer_dir, token) = (path(directory), path(token));
+    let record_rollback = store::state_file_path(LAST_ROLLBACK_FILE)
+        .map(|record_rollback| format!(": >{}; ", path(&record_rollback)))
         .unwrap_or_default();
     format!(
-        "sleep {seconds}; mv {token} {home}/begun 2>/dev/null || exit 0; {mark}sh {home}/put-back >{home}/log 2>&1; : >{home}/over"
+        "sleep {seconds}; mv {token} {timer_dir}/begun 2>/dev/null || exit 0; {record_rollback}sh {timer_dir}/put-back >{timer_dir}/log 2>&1; : >{timer_dir}/over"
     )
 }
 
@@ -206,33 +208,35 @@ pub fn check_timer(id: &str, disarm: bool) -> RollbackState {
     }
 }
 
+/// Returns the state of one rollback timer, first cancelling it if `disarm` is true. If it has
+/// fired, waits for the rollback and returns `PutBack` with the restored resources.
 fn timer_state(id: &str, disarm: bool) -> RollbackState {
-    let Some(folder) = timer_directory(id) else { return RollbackState::Disarmed };
-    let tokens = armed_tokens(&folder);
+    let Some(directory) = timer_directory(id) else { return RollbackState::Disarmed };
+    let tokens = armed_tokens(&directory);
     if !disarm && !tokens.is_empty() {
         return RollbackState::Armed;
     }
     // Only one process can remove a token, and that process decides the outcome.
     let removed_count = tokens.iter().filter(|token| fs::remove_file(token).is_ok()).count();
-    if !folder.join("begun").exists() && removed_count == tokens.len() {
-        if folder.join(access::LOCKOUT_BACKUP_MARKER).exists() {
+    if !directory.join("begun").exists() && removed_count == tokens.len() {
+        if directory.join(access::LOCKOUT_BACKUP_MARKER).exists() {
             // A login has just succeeded, so the backups are no longer needed.
-            let _ = fs::remove_dir_all(&folder);
+            let _ = fs::remove_dir_all(&directory);
         }
         return RollbackState::Disarmed;
     }
     let started_at = std::time::Instant::now();
-    while !folder.join("over").exists() && started_at.elapsed() < ROLLBACK_WAIT_TIMEOUT {
+    while !directory.join("over").exists() && started_at.elapsed() < ROLLBACK_WAIT_TIMEOUT {
         std::thread::sleep(Duration::from_millis(100));
     }
     // If this fails, the next run reports the rollback again.
-    let _ = File::create(folder.join(access::REPORTED));
-    RollbackState::PutBack(restored_resources(&folder))
+    let _ = File::create(directory.join(access::REPORTED));
+    RollbackState::PutBack(restored_resources(&directory))
 }
 
-/// Lists the resources that the rollback in `folder` restores.
-fn restored_resources(folder: &Path) -> Vec<String> {
-    let steps: Result<Vec<RollbackStep>, String> = store::read(&folder.join("puts.json"));
+/// Lists the resources that the rollback in `directory` restores.
+fn restored_resources(directory: &Path) -> Vec<String> {
+    let steps: Result<Vec<RollbackStep>, String> = store::read(&directory.join("puts.json"));
     let mut names: Vec<String> = match steps {
         Ok(steps) => steps.into_iter().map(|step| step.what).collect(),
         Err(why) => vec![format!(
@@ -246,15 +250,15 @@ fn restored_resources(folder: &Path) -> Vec<String> {
 /// Removes the backups of all rollback timers that are neither armed nor rolling back.
 pub fn clean_up() {
     // Only interrupted runs that may be resumed need the time of the last rollback.
-    if let Some(mark) = store::state_file_path(LAST_ROLLBACK_FILE)
+    if let Some(last_rollback_file) = store::state_file_path(LAST_ROLLBACK_FILE)
         .filter(|_| !crate::state_files::journal_files::any_interrupted())
     {
-        let _ = fs::remove_file(mark);
+        let _ = fs::remove_file(last_rollback_file);
     }
-    let Some(all) = store::state_file_path("guards") else { return };
-    for folder in fs::read_dir(&all).into_iter().flatten().flatten().map(|entry| entry.path()) {
+    let Some(timers_directory) = store::state_file_path("guards") else { return };
+    for directory in fs::read_dir(&timers_directory).into_iter().flatten().flatten().map(|entry| entry.path()) {
         let names =
-            fs::read_dir(&folder).into_iter().flatten().flatten().map(|entry| entry.file_name());
+            fs::read_dir(&directory).into_iter().flatten().flatten().map(|entry| entry.file_name());
         let names: Vec<String> = names.map(|name| name.to_string_lossy().into_owned()).collect();
         let busy = names.iter().any(|name| {
             name.starts_with("armed-")
@@ -262,10 +266,10 @@ pub fn clean_up() {
         });
         if !busy {
             // Leftovers are removed after the next run.
-            let _ = fs::remove_dir_all(&folder);
+            let _ = fs::remove_dir_all(&directory);
         }
     }
-    let _ = fs::remove_dir(&all);
+    let _ = fs::remove_dir(&timers_directory);
 }
 
 #[cfg(test)]

@@ -69,7 +69,7 @@ impl Host {
             mark: None,
             secret: true,
         };
-        self.note(resource);
+        self.add_managed_resource(resource);
     }
 
     /// Treats what the current module run writes as secret, if it copies from a file that holds a

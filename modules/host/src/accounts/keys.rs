@@ -80,13 +80,13 @@ impl Accounts<'_> {
         key: &KeyPair,
         file: &Path,
     ) -> Result<(), ModuleError> {
-        let failed = |what: &Path, e: std::io::Error| {
-            ModuleError::failed(format!("cannot make {}: {e}", what.display()))
+        let failed = |failed_path: &Path, e: std::io::Error| {
+            ModuleError::failed(format!("cannot make {}: {e}", failed_path.display()))
         };
-        if let Some(folder) = file.parent().filter(|f| !f.exists()) {
+        if let Some(directory) = file.parent().filter(|f| !f.exists()) {
             use std::os::unix::fs::DirBuilderExt;
-            std::fs::DirBuilder::new().mode(0o700).create(folder).map_err(|e| failed(folder, e))?;
-            chown_to_user(folder, user)?;
+            std::fs::DirBuilder::new().mode(0o700).create(directory).map_err(|e| failed(directory, e))?;
+            chown_to_user(directory, user)?;
         }
         let path = file.to_string_lossy().into_owned();
         let public = PathBuf::from(format!("{path}.pub"));

@@ -83,18 +83,18 @@ impl Accounts<'_> {
         let line = configured
             .lines()
             .find_map(|l| l.strip_prefix(database)?.strip_prefix(':').map(str::to_string))?;
-        let other = line
+        let has_other_sources = line
             .split_whitespace()
             .any(|s| !matches!(s, "files" | "systemd" | "compat") && !s.starts_with('['));
-        if !other {
+        if !has_other_sources {
             return None;
         }
         let output = self.host.query(&Command::new(["getent", database, key])).ok()?;
         output.success().then(|| output.text())
     }
 
-    /// Runs an account program such as `useradd`, except in a plan. Fails with the message `error_context`
-    /// if its exit code is not 0.
+    /// Runs an account program such as `useradd`, except in a plan. Fails with the message
+    /// `error_context` if its exit code is not 0.
     fn run_account_tool(
         &mut self,
         argv: Vec<String>,
@@ -113,11 +113,11 @@ impl Accounts<'_> {
 fn has_program(program: &str) -> bool {
     ["/usr/sbin", "/sbin", "/usr/bin", "/bin"]
         .iter()
-        .any(|folder| Path::new(folder).join(program).exists())
+        .any(|directory| Path::new(directory).join(program).exists())
 }
 
-fn did_not_converge(kind: &str, name: &str, what: &[String]) -> ModuleError {
-    Failure::new(format!("{kind} {name} did not converge: {} still differ after the system's programs ran without error", what.join(", ")))
+fn did_not_converge(kind: &str, name: &str, attributes: &[String]) -> ModuleError {
+    Failure::new(format!("{kind} {name} did not converge: {} still differ after the system's programs ran without error", attributes.join(", ")))
         .into()
 }
 

@@ -9,22 +9,22 @@ impl Accounts<'_> {
     /// Rejects a new account name that is invalid on every system. The system's tools report any
     /// further restrictions.
     pub(super) fn require_valid_name(&self, kind: &str, name: &str) -> Result<(), ModuleError> {
-        let is_sign = |c: char| c.is_whitespace() || c.is_control() || matches!(c, ':' | ',' | '/');
-        match name.is_empty() || name.starts_with('-') || name.contains(is_sign) {
+        let is_forbidden = |c: char| c.is_whitespace() || c.is_control() || matches!(c, ':' | ',' | '/');
+        match name.is_empty() || name.starts_with('-') || name.contains(is_forbidden) {
             true => Err(ModuleError::failed(format!("`{name}` cannot be the name of a {kind}"))),
             false => Ok(()),
         }
     }
 
-    /// Rejects an ID that another account already has, unless `shared` allows duplicates.
+    /// Rejects an ID that another account already has, unless `non_unique` allows duplicates.
     pub(super) fn require_unused_id(
         &mut self,
         kind: &str,
         name: &str,
         number: Option<u32>,
-        shared: bool,
+        non_unique: bool,
     ) -> Result<(), ModuleError> {
-        let Some(number) = number.filter(|_| !shared) else { return Ok(()) };
+        let Some(number) = number.filter(|_| !non_unique) else { return Ok(()) };
         let field = if kind == USER { "uid" } else { "gid" };
         let existing_account = self
             .account_ids(kind, field)?
@@ -68,10 +68,10 @@ impl Accounts<'_> {
             .into_iter()
             .find(|group| group.name == name)
             .map(|group| group.members);
-        let has_others = members.is_some_and(|members| members.iter().any(|member| member != name));
+        let has_other_members = members.is_some_and(|members| members.iter().any(|member| member != name));
         let is_primary =
             self.account_ids(USER, "gid")?.into_iter().any(|(_, gid)| Some(gid) == group.gid);
-        if !has_others && !is_primary {
+        if !has_other_members && !is_primary {
             self.host.overlay().set_state(GROUP, name, Value::Null);
         }
         Ok(())

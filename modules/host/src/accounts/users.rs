@@ -168,9 +168,9 @@ impl Accounts<'_> {
     fn verify_user(&mut self, name: &str, desired: &DesiredUser) -> Result<User, ModuleError> {
         let user =
             self.user(name)?.ok_or_else(|| did_not_converge("user", name, &["state".into()]))?;
-        let left: Vec<String> =
+        let remaining: Vec<String> =
             self.differences(&user, desired)?.iter().map(|d| d.name.to_string()).collect();
-        if left.is_empty() { Ok(user) } else { Err(did_not_converge("user", name, &left)) }
+        if remaining.is_empty() { Ok(user) } else { Err(did_not_converge("user", name, &remaining)) }
     }
 
     /// Applies the differences to an existing user with `usermod`, `chage` and `chpasswd`, or their
@@ -331,11 +331,11 @@ impl Accounts<'_> {
         }
         let change = self.host.unknown_if_package_provides(change, HostObject::User(name));
         self.host.record(change);
-        let own_group = group.is_none() && self.group(name)?.is_some();
+        let uses_same_name_group = group.is_none() && self.group(name)?.is_some();
         let argv = self.useradd(
             name,
             desired,
-            group.map(|g| g.0).or(own_group.then(|| name.to_string())),
+            group.map(|g| g.0).or(uses_same_name_group.then(|| name.to_string())),
             &groups,
         );
         // Depending on its configuration, useradd also creates a mailbox.
@@ -358,8 +358,8 @@ impl Accounts<'_> {
         self.set_password(name, desired)?;
         self.finish_new_user(name, desired)?;
         if !self.host.is_live() {
-            let shared_group = defaults.shared_group.filter(|_| !own_group);
-            if desired.group.is_none() && !own_group && shared_group.is_none() {
+            let shared_group = defaults.shared_group.filter(|_| !uses_same_name_group);
+            if desired.group.is_none() && !uses_same_name_group && shared_group.is_none() {
                 self.host.overlay().set_state(
                     super::GROUP,
                     name,
@@ -540,13 +540,13 @@ impl Accounts<'_> {
             }
         }
         shadow.expires = desired.expires.map_or(shadow.expires, expiry_in_days);
-        for (now, wanted) in [
+        for (current, wanted) in [
             (&mut shadow.least, desired.ageing.least),
             (&mut shadow.most, desired.ageing.most),
             (&mut shadow.warn, desired.ageing.warn),
             (&mut shadow.inactive, desired.inactive),
         ] {
-            *now = wanted.map_or(*now, |w| Some(w).filter(|d| *d >= 0));
+            *current = wanted.map_or(*current, |w| Some(w).filter(|d| *d >= 0));
         }
         self.host.overlay().set_state(USER, name, to_value(&user, &group));
         user
@@ -620,6 +620,8 @@ fn without_lock_prefix(hash: &str) -> &str {
     hash.trim_start_matches('!')
 }
 
+/// Converts a user to its state in the plan's overlay. IDs that the system has yet to choose are
+/// null.
 fn to_value(user: &User, group: &str) -> Value {
     let PasswdEntry { uid, gid, comment, home, shell, .. } = &user.entry;
     let number = |planned: bool, n: u32| if planned { Value::Null } else { n.into() };

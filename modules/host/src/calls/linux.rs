@@ -149,10 +149,10 @@ pub(crate) fn open_subdirectory_on_same_mount(
         // `openat2` is unavailable before Linux 5.6, and under container engines that do not
         // support it.
         Err(Errno::NOSYS | Errno::PERM) => {
-            let folder = rustix::fs::openat(parent, name, flags, Mode::empty())?;
+            let directory = rustix::fs::openat(parent, name, flags, Mode::empty())?;
             let is_same_device =
-                rustix::fs::fstat(&folder)?.st_dev == rustix::fs::fstat(parent)?.st_dev;
-            if is_same_device { Ok(folder) } else { Err(Errno::XDEV) }
+                rustix::fs::fstat(&directory)?.st_dev == rustix::fs::fstat(parent)?.st_dev;
+            if is_same_device { Ok(directory) } else { Err(Errno::XDEV) }
         }
         opened => opened,
     }
@@ -175,8 +175,8 @@ pub(crate) fn abstract_socket_address(name: String) -> io::Result<SocketAddr> {
 }
 
 /// Returns true if the directory is on a file system that is not mounted `noexec`.
-pub(crate) fn allows_exec(folder: &Path) -> bool {
-    rustix::fs::statvfs(folder)
+pub(crate) fn allows_exec(directory: &Path) -> bool {
+    rustix::fs::statvfs(directory)
         .is_ok_and(|system| !system.f_flag.contains(rustix::fs::StatVfsMountFlags::NOEXEC))
 }
 

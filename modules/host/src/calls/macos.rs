@@ -86,9 +86,9 @@ pub(crate) fn open_subdirectory_on_same_mount(
     name: &CStr,
 ) -> rustix::io::Result<OwnedFd> {
     let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
-    let folder = rustix::fs::openat(parent, name, flags, Mode::empty())?;
-    let is_same_device = rustix::fs::fstat(&folder)?.st_dev == rustix::fs::fstat(parent)?.st_dev;
-    if is_same_device { Ok(folder) } else { Err(Errno::XDEV) }
+    let directory = rustix::fs::openat(parent, name, flags, Mode::empty())?;
+    let is_same_device = rustix::fs::fstat(&directory)?.st_dev == rustix::fs::fstat(parent)?.st_dev;
+    if is_same_device { Ok(directory) } else { Err(Errno::XDEV) }
 }
 
 /// Fails as unsupported: only Linux has `chattr` attributes.
@@ -107,8 +107,8 @@ pub(crate) fn abstract_socket_address(_name: String) -> io::Result<SocketAddr> {
 }
 
 /// Returns true if the directory is on a file system without the `MNT_NOEXEC` flag of statfs(2).
-pub(crate) fn allows_exec(folder: &Path) -> bool {
-    rustix::fs::statfs(folder).is_ok_and(|system| system.f_flags & 0x4 == 0)
+pub(crate) fn allows_exec(directory: &Path) -> bool {
+    rustix::fs::statfs(directory).is_ok_and(|system| system.f_flags & 0x4 == 0)
 }
 
 /// Opens the master side of a new pseudo-terminal, with close-on-exec.
@@ -149,11 +149,11 @@ pub(crate) fn route_netlink_request(
 }
 
 /// Returns `None`: macOS has no netfilter.
-pub(crate) fn netfilter_request(_question: &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn netfilter_request(_request: &[u8]) -> Option<Vec<u8>> {
     None
 }
 
 /// Returns `None`: macOS has no `sock_diag` netlink.
-pub(crate) fn sock_diag_request(_question: &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn sock_diag_request(_request: &[u8]) -> Option<Vec<u8>> {
     None
 }

@@ -216,18 +216,18 @@ impl Host {
                 environment: self.programs.environment.clone(),
                 ..request.clone()
             };
-            let answer = (self.http)(&request).map_err(|error| {
+            let response = (self.http)(&request).map_err(|error| {
                 let hint = format!(
                     "the request went to {}: is that the right server, and is it running?",
                     server_of(&request.url)
                 );
                 self.defer_failure(Failure::new(error.to_string()).hint(hint).with("status", -1))
             })?;
-            match retry::pause(&request.method, &answer, tries) {
+            match retry::pause(&request.method, &response, tries) {
                 Some(pause) if self.time_left().is_none_or(|left| left > pause) => {
                     self.pause(pause)?
                 }
-                _ => return Ok(answer),
+                _ => return Ok(response),
             }
         }
         Err(ModuleError::failed("the service is overloaded"))
@@ -419,16 +419,16 @@ pub fn ask(request: &Request) -> Result<Response, HttpError> {
     if first.status != Some(401) || !may_authenticate {
         return Ok(first);
     }
-    let wanted: Vec<&str> = first
+    let challenges: Vec<&str> = first
         .headers
         .iter()
         .filter(|(name, _)| name == "www-authenticate")
         .map(|(_, value)| value.as_str())
         .collect();
     let target = format!("/{}", first.url.splitn(4, '/').nth(3).unwrap_or_default());
-    match authentication::answer_challenge(&wanted, (&user, &password), &request.method, &target) {
-        Some(answer) if !(request.eager_login && answer.starts_with("Basic")) => {
-            send(&Request { url: first.url.clone(), ..request.clone() }, Some(answer))
+    match authentication::answer_challenge(&challenges, (&user, &password), &request.method, &target) {
+        Some(authorization) if !(request.eager_login && authorization.starts_with("Basic")) => {
+            send(&Request { url: first.url.clone(), ..request.clone() }, Some(authorization))
         }
         _ => Ok(first),
     }
@@ -442,18 +442,18 @@ fn send(request: &Request, authorization: Option<String>) -> Result<Response, Ht
     let deadline = Instant::now() + request.timeout;
     for _ in 0..=redirects::MAX_REDIRECTS {
         let started = Instant::now();
-        let answer = exchange(&request);
+        let response = exchange(&request);
         // The path and the query are left out because webhooks and signed URLs keep their secrets
         // there.
-        let status = answer.as_ref().ok().and_then(|answer| answer.status);
+        let status = response.as_ref().ok().and_then(|response| response.status);
         tracing::debug!(method = request.method, server = server_of(&request.url), ?status, elapsed = ?started.elapsed(), "HTTP request");
-        let answer = answer?;
+        let response = response?;
         match redirects::next_request(
             &request,
-            answer.status.unwrap_or_default(),
-            answer.header("location").as_deref(),
+            response.status.unwrap_or_default(),
+            response.header("location").as_deref(),
         ) {
-            None => return Ok(answer),
+            None => return Ok(response),
             Some(next) => {
                 request =
                     Request { timeout: deadline.saturating_duration_since(Instant::now()), ..next }
@@ -496,25 +496,25 @@ fn exchange(request: &Request) -> Result<Response, HttpError> {
         http_request = http_request.header(*name, value);
     }
     let http_request = http_request.body(()).map_err(|e| e.to_string())?;
-    let new = || PooledClient::new(request, proxy.clone(), target_connector.clone());
-    let (line, mut answer) = connections::send_pooled(request, &http_request, pool.as_ref(), new)
+    let new_client = || PooledClient::new(request, proxy.clone(), target_connector.clone());
+    let (client, mut http_response) = connections::send_pooled(request, &http_request, pool.as_ref(), new_client)
         .map_err(error_message)?;
-    let headers = answer
+    let headers = http_response
         .headers()
         .iter()
         .map(|(n, v)| (n.as_str().to_string(), String::from_utf8_lossy(v.as_bytes()).into_owned()));
     let mut response = Response {
-        status: Some(answer.status().as_u16()),
-        reason: line
+        status: Some(http_response.status().as_u16()),
+        reason: client
             .phrase
             .recorded()
-            .unwrap_or_else(|| answer.status().canonical_reason().unwrap_or_default().to_string()),
+            .unwrap_or_else(|| http_response.status().canonical_reason().unwrap_or_default().to_string()),
         url: request.url.clone(),
         headers: headers.collect(),
         body: LargeContent::default(),
     };
     let incomplete_read = |why: String| HttpError::Broken { url: request.url.clone(), why };
-    let body = LargeContent::read(answer.body_mut().with_config().limit(request.limit).reader())
+    let body = LargeContent::read(http_response.body_mut().with_config().limit(request.limit).reader())
         .map_err(|e| incomplete_read(error_message(e.into())))?;
     let is_gzipped = request.decompress
         && !body.is_empty()
@@ -524,9 +524,9 @@ fn exchange(request: &Request) -> Result<Response, HttpError> {
     } else {
         body
     };
-    drop(answer);
+    drop(http_response);
     if let Some((pool, pool_key)) = pool {
-        pool.return_to_pool(pool_key, line);
+        pool.return_to_pool(pool_key, client);
     }
     Ok(response)
 }

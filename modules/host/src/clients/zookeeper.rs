@@ -92,7 +92,7 @@ enum SessionError {
     #[error("the connection failed: {0}")]
     Io(#[from] std::io::Error),
     #[error("the reply is not a valid ZooKeeper message")]
-    Answer,
+    InvalidReply,
     #[error("{0}")]
     Refused(&'static str),
 }
@@ -170,7 +170,7 @@ impl Session {
         let Some(bytes) = answer else { return Ok(None) };
         let mut fields = RecordReader(&bytes);
         let node = (|| Some(Node { data: fields.buffer()?, stat: fields.stat()? }))();
-        node.ok_or_else(|| operation_error("read", path, &SessionError::Answer)).map(Some)
+        node.ok_or_else(|| operation_error("read", path, &SessionError::InvalidReply)).map(Some)
     }
 
     /// Returns the sorted names of a node's children, or `None` if the node does not exist.
@@ -194,7 +194,7 @@ impl Session {
                 .collect::<Option<Vec<_>>>()
         })();
         let mut names =
-            names.ok_or_else(|| operation_error("list", path, &SessionError::Answer))?;
+            names.ok_or_else(|| operation_error("list", path, &SessionError::InvalidReply))?;
         names.sort();
         Ok(Some(names))
     }
@@ -222,18 +222,18 @@ impl Session {
     /// Creates one node; one that already exists counts as success. Returns false if its parent is
     /// missing.
     fn create_one(&mut self, path: &str, data: &[u8]) -> Result<bool, ModuleError> {
-        let done = self.send_request(1, path, |record| {
+        let result = self.send_request(1, path, |record| {
             record.buffer(data).int(1).int(31).text("world").text("anyone").int(0);
         });
-        done.map(|answer| answer.is_some()).map_err(|error| operation_error("make", path, &error))
+        result.map(|answer| answer.is_some()).map_err(|error| operation_error("make", path, &error))
     }
 
     /// Replaces a node's data.
     pub fn write(&mut self, path: &str, data: &[u8]) -> Result<(), ModuleError> {
-        let done = self.send_request(5, path, |record| {
+        let result = self.send_request(5, path, |record| {
             record.buffer(data).int(-1);
         });
-        done.map_err(|error| operation_error("write", path, &error))?.map(|_| ()).ok_or_else(|| {
+        result.map_err(|error| operation_error("write", path, &error))?.map(|_| ()).ok_or_else(|| {
             operation_error("write", path, &SessionError::Refused("it no longer exists"))
         })
     }
@@ -276,24 +276,24 @@ impl Session {
             .map_err(|error| operation_error("remove", path, &error))
     }
 
-    /// Sends the request with opcode `kind` for a path, with further fields written by
+    /// Sends the request with this `opcode` for a path, with further fields written by
     /// `write_body`, and returns the reply's payload, or `None` if there is no such node.
     fn send_request(
         &mut self,
-        kind: i32,
+        opcode: i32,
         path: &str,
         write_body: impl FnOnce(&mut RecordWriter),
     ) -> Result<Option<Vec<u8>>, SessionError> {
         self.xid += 1;
         let mut record = RecordWriter::default();
-        record.int(self.xid).int(kind).text(path);
+        record.int(self.xid).int(opcode).text(path);
         write_body(&mut record);
         self.send(&record.0)?;
         match self.read_reply(self.xid)? {
             Ok(bytes) => Ok(Some(bytes)),
             Err("no such node") => Ok(None),
             // Another client created the node in the meantime.
-            Err("it already exists") if kind == 1 => Ok(Some(Vec::new())),
+            Err("it already exists") if opcode == 1 => Ok(Some(Vec::new())),
             Err(why) => Err(SessionError::Refused(why)),
         }
     }
@@ -310,7 +310,7 @@ impl Session {
         self.stream.read_exact(&mut length)?;
         let length = u32::from_be_bytes(length);
         if length > MAX_REPLY_BYTES {
-            return Err(SessionError::Answer);
+            return Err(SessionError::InvalidReply);
         }
         // Allocate as data arrives instead of trusting the announced length.
         let mut bytes = Vec::new();
@@ -330,7 +330,7 @@ impl Session {
             let bytes = self.receive()?;
             let mut fields = RecordReader(&bytes);
             let head = (|| Some((fields.int()?, fields.long()?, fields.int()?)))();
-            let (reply_xid, _, code) = head.ok_or(SessionError::Answer)?;
+            let (reply_xid, _, code) = head.ok_or(SessionError::InvalidReply)?;
             if reply_xid == xid {
                 return Ok(if code == 0 {
                     Ok(fields.0.to_vec())
@@ -344,7 +344,7 @@ impl Session {
                 break;
             }
         }
-        Err(SessionError::Answer)
+        Err(SessionError::InvalidReply)
     }
 }
 

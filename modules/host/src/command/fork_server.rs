@@ -115,7 +115,7 @@ impl ForkedJob {
             }
             *running = Some(Running { group: pid, whole: false });
         }
-        let ended = Streams::of_pipes(stdout, stderr).and_then(|mut streams| {
+        let wait_result = Streams::of_pipes(stdout, stderr).and_then(|mut streams| {
             (&socket).write_all(&[0])?;
             socket.set_nonblocking(true)?;
             // The server writes the status with one call, so it is never read in part.
@@ -124,26 +124,26 @@ impl ForkedJob {
                 Err(e) if e.kind() == io::ErrorKind::WouldBlock => Ok(None),
                 Err(_) => Err(io::Error::other("the process that started it has been killed")),
             };
-            let ended =
+            let wait_result =
                 streams.watch_until(Some(socket.as_fd()), try_wait, context.deadline, children)?;
-            Ok((ended, streams))
+            Ok((wait_result, streams))
         });
-        if ended.is_err() {
+        if wait_result.is_err() {
             children.signal(Signal::KILL);
         }
         *children.running() = None;
-        if ended.is_err() {
+        if wait_result.is_err() {
             // At shutdown, the server may be signalled before the agent.
             children.wait_for_shutdown();
         }
-        into_output(&Command::new([name]), context, started, ended)
+        into_output(&Command::new([name]), context, started, wait_result)
     }
 }
 
 /// Limits how long a read or write blocks, to the task's deadline at most.
 fn set_timeouts(socket: &UnixStream, context: &CommandContext<'_>) -> io::Result<()> {
-    let left = context.deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
-    let timeout = left.unwrap_or(REPLY_TIMEOUT).clamp(Duration::from_millis(1), REPLY_TIMEOUT);
+    let time_left = context.deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
+    let timeout = time_left.unwrap_or(REPLY_TIMEOUT).clamp(Duration::from_millis(1), REPLY_TIMEOUT);
     socket.set_read_timeout(Some(timeout))?;
     socket.set_write_timeout(Some(timeout))
 }

@@ -102,21 +102,21 @@ impl Streams {
         deadline: Option<Instant>,
         children: &Children,
     ) -> io::Result<(ExitStatus, bool)> {
-        let end = open_pidfd(child.id());
-        self.watch_until(end.as_ref().map(AsFd::as_fd), || child.try_wait(), deadline, children)
+        let exit_fd = open_pidfd(child.id());
+        self.watch_until(exit_fd.as_ref().map(AsFd::as_fd), || child.try_wait(), deadline, children)
     }
 
     /// Like `watch`, for any process. `try_wait` returns its exit status once it has exited, and
-    /// `end`, if there is one, then becomes readable.
+    /// `exit_fd`, if there is one, then becomes readable.
     pub(super) fn watch_until(
         &mut self,
-        end: Option<BorrowedFd<'_>>,
+        exit_fd: Option<BorrowedFd<'_>>,
         mut try_wait: impl FnMut() -> io::Result<Option<ExitStatus>>,
         deadline: Option<Instant>,
         children: &Children,
     ) -> io::Result<(ExitStatus, bool)> {
         let mut pause =
-            if end.is_some() { Duration::from_secs(60) } else { Duration::from_micros(500) };
+            if exit_fd.is_some() { Duration::from_secs(60) } else { Duration::from_micros(500) };
         let mut terminated_at: Option<Instant> = None;
         let status = loop {
             // Check for exit before reading, so that everything written before the exit is already
@@ -130,10 +130,10 @@ impl Streams {
                 None => deadline,
                 Some(signalled_at) => Some(signalled_at + TERMINATION_GRACE),
             };
-            let left = next
+            let time_left = next
                 .map_or(pause, |next| next.saturating_duration_since(Instant::now()).min(pause));
-            self.wait(end, left)?;
-            if end.is_none() {
+            self.wait(exit_fd, time_left)?;
+            if exit_fd.is_none() {
                 pause = (pause * 2).min(Duration::from_millis(20));
             }
             match terminated_at {
@@ -150,9 +150,9 @@ impl Streams {
         if terminated_at.is_some() {
             children.signal(Signal::KILL);
         }
-        let ended = Instant::now();
+        let exited_at = Instant::now();
         while self.are_open()
-            && ended.elapsed() < TERMINATION_GRACE
+            && exited_at.elapsed() < TERMINATION_GRACE
             && self.wait(None, TRAILING_OUTPUT_TIMEOUT)?
         {
             self.read();
@@ -172,18 +172,18 @@ impl Streams {
     }
 
     /// Waits until there is output to read or the program exits. Returns false on timeout.
-    fn wait(&self, end: Option<BorrowedFd<'_>>, time: Duration) -> io::Result<bool> {
+    fn wait(&self, exit_fd: Option<BorrowedFd<'_>>, time: Duration) -> io::Result<bool> {
         let streams = [&self.out, &self.err]
             .into_iter()
             .filter_map(|stream| stream.from.as_ref())
             .map(AsFd::as_fd);
-        let mut all: Vec<PollFd<'_>> = streams
-            .chain(end.as_ref().map(AsFd::as_fd))
+        let mut poll_fds: Vec<PollFd<'_>> = streams
+            .chain(exit_fd.as_ref().map(AsFd::as_fd))
             .map(|fd| PollFd::from_borrowed_fd(fd, PollFlags::IN))
             .collect();
         let time =
             Timespec { tv_sec: time.as_secs().cast_signed(), tv_nsec: time.subsec_nanos().into() };
-        match poll(&mut all, Some(&time)) {
+        match poll(&mut poll_fds, Some(&time)) {
             Ok(ready) => Ok(ready > 0),
             Err(rustix::io::Errno::INTR) => Ok(true),
             Err(e) => Err(e.into()),

@@ -61,9 +61,9 @@ impl OutputFile {
     fn take(&mut self, buffer: &mut [u8]) {
         // Detect truncation, as caused by `>/dev/stderr`: the punched hole contains data again.
         let mut first = [0];
-        let is_new = self.is_hole_punched
+        let was_truncated = self.is_hole_punched
             && self.file.read_at(&mut first, 0).is_ok_and(|length| length == 1 && first != [0]);
-        if is_new || self.file.metadata().is_ok_and(|meta| meta.len() < self.read) {
+        if was_truncated || self.file.metadata().is_ok_and(|meta| meta.len() < self.read) {
             self.read = 0;
         }
         let from = self.read;
@@ -136,9 +136,9 @@ impl StartedProgram {
         context: &CommandContext<'_>,
         deadline: Option<Instant>,
     ) -> Result<Output, ModuleError> {
-        let ended = self.wait(deadline, None);
+        let wait_result = self.wait(deadline, None);
         context.children.unregister();
-        let status = ended.map_err(|e| {
+        let status = wait_result.map_err(|e| {
             ModuleError::failed(format!(
                 "cannot wait for `{}`: {}",
                 command.line(),
@@ -160,9 +160,9 @@ impl StartedProgram {
             let _ = child.wait();
             run_lock::remove_worker_process(id);
         });
-        let after = started_at.elapsed().as_secs_f64();
+        let elapsed_secs = started_at.elapsed().as_secs_f64();
         let failure = Failure::new(format!(
-            "`{}` did not finish within the task's time limit of {after:.0} s",
+            "`{}` did not finish within the task's time limit of {elapsed_secs:.0} s",
             command.line()
         ));
         let failure =
@@ -189,8 +189,8 @@ impl StartedProgram {
         pipe: Option<BorrowedFd<'_>>,
     ) -> io::Result<Option<ExitStatus>> {
         let mut buffer = vec![0; 64 << 10];
-        let end = open_pidfd(self.child.id());
-        let tick = if end.is_some() { DRAIN_INTERVAL } else { EXIT_POLL_INTERVAL };
+        let exit_fd = open_pidfd(self.child.id());
+        let tick = if exit_fd.is_some() { DRAIN_INTERVAL } else { EXIT_POLL_INTERVAL };
         loop {
             let status = self.child.try_wait()?;
             self.output_files.iter_mut().for_each(|output_file| output_file.take(&mut buffer));
@@ -198,16 +198,16 @@ impl StartedProgram {
                 self.output_files.iter().for_each(OutputFile::close);
                 return Ok(status);
             }
-            let left = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
-            if left.is_some_and(|left| left.is_zero()) {
+            let time_left = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
+            if time_left.is_some_and(|time_left| time_left.is_zero()) {
                 return Ok(None);
             }
-            let time = left.map_or(tick, |left| left.min(tick));
+            let time = time_left.map_or(tick, |time_left| time_left.min(tick));
             let time = Timespec {
                 tv_sec: time.as_secs().cast_signed(),
                 tv_nsec: time.subsec_nanos().into(),
             };
-            let watched = pipe.into_iter().chain(end.as_ref().map(AsFd::as_fd));
+            let watched = pipe.into_iter().chain(exit_fd.as_ref().map(AsFd::as_fd));
             let mut watched: Vec<PollFd<'_>> =
                 watched.map(|file| PollFd::from_borrowed_fd(file, PollFlags::IN)).collect();
             match poll(&mut watched, Some(&time)) {

@@ -20,7 +20,7 @@ const LINK_DIRECTORIES: [(&str, &str); 4] = [
 pub(super) fn gather(facts: &mut Facts) {
     let mut links: Links = LINK_DIRECTORIES
         .into_iter()
-        .map(|(kind, folder)| (kind, links_by_device(Path::new(folder))))
+        .map(|(kind, directory)| (kind, links_by_device(Path::new(directory))))
         .collect();
     let block = Device::at("/sys/block");
     let names = block.names_in(".");
@@ -34,9 +34,9 @@ pub(super) fn gather(facts: &mut Facts) {
 }
 
 /// Returns the names of the symlinks in a directory, grouped by target device.
-fn links_by_device(folder: &Path) -> BTreeMap<String, Vec<String>> {
+fn links_by_device(directory: &Path) -> BTreeMap<String, Vec<String>> {
     let mut found: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
+    for entry in std::fs::read_dir(directory).into_iter().flatten().flatten() {
         let Ok(target) = std::fs::read_link(entry.path()) else { continue };
         let device = target.file_name().unwrap_or_default().to_string_lossy().into_owned();
         found
@@ -85,9 +85,9 @@ fn devices(block: &Device, names: &[String], links: &Links) -> Map {
 }
 
 /// Builds the entry of the `devices` fact for one block device from its sysfs directory.
-fn device_fact(folder: &Device, name: &str, links: &Links) -> Map {
-    let text = |file: &str| folder.line(file);
-    let sectors: u64 = folder.number("size").unwrap_or(0);
+fn device_fact(directory: &Device, name: &str, links: &Links) -> Map {
+    let text = |file: &str| directory.line(file);
+    let sectors: u64 = directory.number("size").unwrap_or(0);
     let mut device = Map::default();
     put(&mut device, "virtual", 1);
     put(&mut device, "links", links_of(links, name));
@@ -112,8 +112,8 @@ fn device_fact(folder: &Device, name: &str, links: &Links) -> Map {
     put(&mut device, "sectorsize", text("queue/logical_block_size"));
     put(&mut device, "size", format_size(sectors * 512));
     put(&mut device, "host", "");
-    put(&mut device, "holders", holders(folder));
-    put(&mut device, "partitions", partitions(folder, name, links));
+    put(&mut device, "holders", holders(directory));
+    put(&mut device, "partitions", partitions(directory, name, links));
     device
 }
 
@@ -139,8 +139,8 @@ fn partitions(device: &Device, name: &str, links: &Links) -> Map {
         links.get("uuids").and_then(|l| l.get(part)).and_then(|names| names.first()).cloned()
     };
     let partition_fact = |part: String| {
-        let folder = device.below(&part);
-        let number = |file: &str| folder.number::<u64>(file).unwrap_or(0);
+        let directory = device.below(&part);
+        let number = |file: &str| directory.number::<u64>(file).unwrap_or(0);
         let mut map = Map::default();
         put(&mut map, "links", links_of(links, &part));
         put(&mut map, "start", number("start").to_string());
@@ -148,7 +148,7 @@ fn partitions(device: &Device, name: &str, links: &Links) -> Map {
         put(&mut map, "sectorsize", device.number::<i64>("queue/logical_block_size"));
         put(&mut map, "size", format_size(number("size") * 512));
         put(&mut map, "uuid", uuids(&part));
-        put(&mut map, "holders", holders(&folder));
+        put(&mut map, "holders", holders(&directory));
         (Value::str(&part), map.into())
     };
     names.into_iter().map(partition_fact).collect()

@@ -8,13 +8,13 @@ use protocol::value::{Map, Value};
 use std::path::Path;
 
 impl Host {
-    pub(super) fn local_facts(&mut self, folder: &Path) -> Result<Map, ModuleError> {
+    pub(super) fn local_facts(&mut self, directory: &Path) -> Result<Map, ModuleError> {
         let mut found = Map::default();
         // A directory that is missing or unreadable has no facts.
-        let names = self.files().names(folder).ok().flatten().unwrap_or_default();
+        let names = self.files().names(directory).ok().flatten().unwrap_or_default();
         for file in names
             .iter()
-            .map(|name| folder.join(name))
+            .map(|name| directory.join(name))
             .filter(|f| f.extension().is_some_and(|e| e == "fact"))
         {
             let name = file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
@@ -80,9 +80,9 @@ fn parse_fact(text: &str, file: &Path) -> Result<Value, String> {
 
 /// Formats an OS error as Python does.
 fn python_os_error(error: &std::io::Error, file: &Path) -> String {
-    let words = error.to_string();
-    let words = words.split(" (os error").next().unwrap_or_default();
-    format!("[Errno {}] {words}: '{}'", error.raw_os_error().unwrap_or_default(), file.display())
+    let message = error.to_string();
+    let message = message.split(" (os error").next().unwrap_or_default();
+    format!("[Errno {}] {message}: '{}'", error.raw_os_error().unwrap_or_default(), file.display())
 }
 
 /// INI sections and their entries, with lowercase keys. The first section is `[DEFAULT]`, which

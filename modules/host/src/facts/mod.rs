@@ -44,23 +44,23 @@ impl Subset {
     pub fn chosen(names: &[String]) -> Result<Vec<Subset>, String> {
         let (mut wanted, mut excluded, mut explicit) = (Vec::new(), Vec::new(), Vec::new());
         for name in names {
-            let (without, name) =
+            let (is_negated, name) =
                 name.strip_prefix('!').map_or((false, name.as_str()), |n| (true, n));
             let subsets: &[Subset] = match name {
                 // `!all` keeps `min`; only `!min` excludes it.
-                "all" if without => &ALL[1..],
+                "all" if is_negated => &ALL[1..],
                 "all" => &ALL,
                 _ => {
                     let subset = Subset::subset_of(name)
                         .ok_or_else(|| format!("there are no facts called `{name}`"))?;
                     // Excluding one fact does not exclude the rest of its subset.
-                    if without && !GROUPS.contains(&name) {
+                    if is_negated && !GROUPS.contains(&name) {
                         continue;
                     }
                     &[subset]
                 }
             };
-            if without {
+            if is_negated {
                 excluded.extend_from_slice(subsets);
             } else {
                 wanted.extend_from_slice(subsets);
@@ -125,8 +125,8 @@ impl Subset {
             "user" => &["user_", "real_", "effective_"],
             part => &[part],
         };
-        let is_platform = prefixes.contains(&"userspace") && fact.starts_with("system_cap");
-        prefixes.iter().any(|start| fact.starts_with(start)) && !is_platform
+        let is_capability_fact = prefixes.contains(&"userspace") && fact.starts_with("system_cap");
+        prefixes.iter().any(|start| fact.starts_with(start)) && !is_capability_fact
     }
 
     /// Returns the subset that a `gather_subset` name belongs to, or `None` for an unknown name.

@@ -111,8 +111,8 @@ fn kind_of(device: &Device) -> &'static str {
 }
 
 fn interface(name: &str, addresses: &[Address]) -> Map {
-    let folder = Path::new("/sys/class/net").join(name);
-    let device = Device::at(&folder);
+    let directory = Path::new("/sys/class/net").join(name);
+    let device = Device::at(&directory);
     let kind = kind_of(&device);
     let mut map = Map::default();
     put(&mut map, "device", name);
@@ -127,7 +127,7 @@ fn interface(name: &str, addresses: &[Address]) -> Map {
         put(&mut map, "id", device.line("bridge/bridge_id").unwrap_or_default());
         put(&mut map, "stp", device.line("bridge/stp_state").as_deref() == Some("1"));
     }
-    if let Ok(card) = std::fs::read_link(folder.join("device")) {
+    if let Ok(card) = std::fs::read_link(directory.join("device")) {
         put(&mut map, "pciid", card.file_name().unwrap_or_default().to_string_lossy().into_owned());
     }
     let flags = device
@@ -138,7 +138,7 @@ fn interface(name: &str, addresses: &[Address]) -> Map {
     if let Some(speed) = device.number::<i64>("speed") {
         put(&mut map, "speed", speed);
     }
-    if let Some(module) = std::fs::read_link(folder.join("device/driver/module"))
+    if let Some(module) = std::fs::read_link(directory.join("device/driver/module"))
         .ok()
         .and_then(|l| l.file_name().map(|n| n.to_string_lossy().into_owned()))
     {

@@ -474,17 +474,17 @@ fn services(facts: &mut Facts) {
             (std::os::unix::fs::MetadataExt::dev(&m), std::os::unix::fs::MetadataExt::ino(&m))
         })
     };
-    let other =
+    let is_chroot =
         matches!((root("/"), root("/proc/1/root/.")), (Some(own), Some(first)) if own != first);
-    put(facts, "is_chroot", other);
+    put(facts, "is_chroot", is_chroot);
 }
 
 /// Adds the facts for the public SSH host keys, from the first directory that has any.
 fn host_key_facts(facts: &mut Facts) {
-    for folder in ["/etc/ssh", "/etc/openssh", "/etc"] {
+    for directory in ["/etc/ssh", "/etc/openssh", "/etc"] {
         let mut found = false;
         for kind in ["dsa", "rsa", "ecdsa", "ed25519"] {
-            let text = read(Path::new(folder).join(format!("ssh_host_{kind}_key.pub")));
+            let text = read(Path::new(directory).join(format!("ssh_host_{kind}_key.pub")));
             let mut words = text.split_whitespace();
             if let (Some(name), Some(key)) = (words.next(), words.next()) {
                 put(facts, &format!("ssh_host_key_{kind}_public"), key);
@@ -529,16 +529,16 @@ fn dns(facts: &mut Facts) {
     put(facts, "dns", dns);
 }
 
-/// Parses the kernel command line. A repeated parameter becomes a list if `all` is true; otherwise
-/// its last value wins.
-fn command_line(text: &str, all: bool) -> Map {
+/// Parses the kernel command line. A repeated parameter becomes a list if `keep_repeats` is true;
+/// otherwise its last value wins.
+fn command_line(text: &str, keep_repeats: bool) -> Map {
     let mut map = Map::default();
     for word in text.split_whitespace() {
         let (key, value) =
             word.split_once('=').map_or((word, Value::Bool(true)), |(k, v)| (k, Value::str(v)));
         let value = match map.get(key) {
-            Some(Value::List(before)) if all => Value::list(before.iter().cloned().chain([value])),
-            Some(before) if all => Value::list([before.clone(), value]),
+            Some(Value::List(before)) if keep_repeats => Value::list(before.iter().cloned().chain([value])),
+            Some(before) if keep_repeats => Value::list([before.clone(), value]),
             _ => value,
         };
         map.insert(Value::str(key), value);

@@ -37,7 +37,7 @@ impl Host {
         };
         // Cache the probe's output: Python is slow to start, and the output changes only when the
         // interpreter does.
-        let known = ProbeCache {
+        let cache = ProbeCache {
             file: cache_file(),
             python: format!(
                 "{python} {} {} {}.{}",
@@ -47,13 +47,13 @@ impl Host {
                 metadata.ctime_nsec()
             ),
         };
-        let line = known.read().or_else(|| {
+        let line = cache.read().or_else(|| {
             let output = self
                 .query(&Command::new([python, "-I", "-S", "-c", PROBE_SCRIPT]))
                 .ok()
                 .filter(super::super::Output::success)?;
             let line = output.text().trim().to_string();
-            known.store(&line);
+            cache.store(&line);
             Some(line)
         });
         if let Some((version, python)) = line.and_then(|line| parse_probe_output(&line)) {

@@ -48,7 +48,7 @@ impl Choice {
             .filter(|name| *name != "all" && !super::GROUPS.contains(name))
             .map(str::to_owned)
             .collect();
-        let is_found = |name: &str| match (name, &parts) {
+        let is_selected = |name: &str| match (name, &parts) {
             ("hardware", _) => wanted.contains(&Subset::Hardware),
             ("network", _) => wanted.contains(&Subset::Network),
             (name, Some(parts)) => parts.iter().any(|part| part == name),
@@ -58,7 +58,7 @@ impl Choice {
         };
         let dependencies = DEPENDENCIES
             .iter()
-            .filter(|(name, _)| is_found(name))
+            .filter(|(name, _)| is_selected(name))
             .flat_map(|(_, required_parts)| required_parts.iter().copied())
             .collect();
         Ok(Choice { wanted, parts, excluded, dependencies })

@@ -43,10 +43,10 @@ impl Device {
     }
 
     /// Returns the sorted entry names of a subdirectory, or of this directory for `.`.
-    pub(super) fn names_in(&self, folder: &str) -> Vec<String> {
+    pub(super) fn names_in(&self, directory: &str) -> Vec<String> {
         let entries = self
-            .open(folder, OFlags::DIRECTORY)
-            .and_then(|folder| Dir::new(folder).ok())
+            .open(directory, OFlags::DIRECTORY)
+            .and_then(|directory| Dir::new(directory).ok())
             .into_iter()
             .flatten();
         let names = entries

@@ -101,10 +101,10 @@ impl Files<'_> {
         if stat.kind == FileKind::Link {
             return Ok(mode);
         }
-        let list = system::read_acl(&self.resolve(path, true)?);
+        let acl = system::read_acl(&self.resolve(path, true)?);
         // The ACL is a four-byte version followed by eight bytes per entry: tag, permissions and
         // ID.
-        let group = list
+        let group = acl
             .get(4..)
             .unwrap_or_default()
             .chunks_exact(8)
@@ -144,8 +144,8 @@ impl Files<'_> {
         let argv = words(validate).map_err(|why| {
             ModuleError::failed(format!("Invalid command syntax of `validate`: {why}: {validate}"))
         })?;
-        let folder = PrivateFolder::new()?;
-        let file = folder.path().join("validate");
+        let directory = PrivateFolder::new()?;
+        let file = directory.path().join("validate");
         let written = OpenOptions::new()
             .write(true)
             .create_new(true)

@@ -73,6 +73,7 @@ impl Files<'_> {
         Ok(differs)
     }
 
+    /// Fails if `path` still differs from `desired` after it was changed.
     fn require_converged(&mut self, path: &Path, desired: &Desired) -> Result<(), ModuleError> {
         let steps = self.steps(path, desired)?;
         // Some file systems store times with a resolution of one or two seconds.
@@ -86,12 +87,12 @@ impl Files<'_> {
             }
             _ => false,
         };
-        let Some(left) =
+        let Some(remaining_step) =
             steps.into_iter().find(|step| !step.change.fields.iter().all(is_within_tolerance))
         else {
             return Ok(());
         };
-        let fields: Vec<String> = left.change.fields.iter().map(|f| f.name.clone()).collect();
+        let fields: Vec<String> = remaining_step.change.fields.iter().map(|f| f.name.clone()).collect();
         Err(Failure::new(format!("{} did not converge: after the change, {} still differs", path.display(), fields.join(", ")))
             .hint("does something else on the host change it, or does its file system not keep owners and modes?")
             .into())

@@ -63,9 +63,9 @@ fn convert_with_iconv(
     };
     // Process arguments are visible to all users on the host, so pass the value only if it really
     // is an encoding name.
-    let known = iconv(&["-l"], b"")?.text().to_ascii_lowercase();
-    let other = if from == "utf-8" { to } else { from };
-    if !known.split_whitespace().any(|name| name.trim_matches(['/', ',']) == other) {
+    let supported = iconv(&["-l"], b"")?.text().to_ascii_lowercase();
+    let encoding = if from == "utf-8" { to } else { from };
+    if !supported.split_whitespace().any(|name| name.trim_matches(['/', ',']) == encoding) {
         return Err(EncodingError::Unknown);
     }
     let output = iconv(&["-f", from, "-t", to], text)?;

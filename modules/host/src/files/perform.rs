@@ -64,7 +64,7 @@ impl Files<'_> {
             }
             _ => PreparedContent::Bytes(LargeContent::default()),
         };
-        self.host.watch(&step.change);
+        self.host.back_up_if_lockout_risk(&step.change);
         let children = self.host.children();
         let _writing = children.write()?;
         self.host.persist_before_first_change();

@@ -69,18 +69,18 @@ pub(super) fn immutable_path_error(immutable_path: &Path) -> io::Error {
 /// Returns the first immutable or append-only path in a directory tree, the directory itself
 /// included.
 pub(super) fn first_immutable_path(directory: &Path) -> Option<PathBuf> {
-    let mut folders = vec![directory.to_path_buf()];
+    let mut directories = vec![directory.to_path_buf()];
     if is_immutable_or_append_only(directory) {
-        return folders.pop();
+        return directories.pop();
     }
-    while let Some(folder) = folders.pop() {
+    while let Some(folder) = directories.pop() {
         for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
             let path = entry.path();
             if is_immutable_or_append_only(&path) {
                 return Some(path);
             }
             if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-                folders.push(path);
+                directories.push(path);
             }
         }
     }
@@ -103,19 +103,19 @@ fn remove_tree(path: &Path) -> io::Result<()> {
 
 /// Recursively removes a subdirectory of an open directory.
 fn remove_subdirectory(parent: BorrowedFd<'_>, name: &CString) -> io::Result<()> {
-    let folder = open_subdirectory(parent, name)?;
+    let directory = open_subdirectory(parent, name)?;
     // Read all entries first, because removing entries during iteration may shift the rest.
     let mut entries = Vec::new();
-    for entry in Dir::read_from(&folder)? {
+    for entry in Dir::read_from(&directory)? {
         let entry = entry?;
         if !matches!(entry.file_name().to_bytes(), b"." | b"..") {
             entries.push((entry.file_name().to_owned(), entry.file_type()));
         }
     }
     for (name, kind) in entries {
-        let is_folder = match kind {
+        let is_directory = match kind {
             FileType::Unknown => {
-                match rustix::fs::statat(&folder, &name, AtFlags::SYMLINK_NOFOLLOW) {
+                match rustix::fs::statat(&directory, &name, AtFlags::SYMLINK_NOFOLLOW) {
                     Ok(stat) => FileType::from_raw_mode(stat.st_mode) == FileType::Directory,
                     Err(Errno::NOENT) => continue,
                     Err(e) => return Err(e.into()),
@@ -123,10 +123,10 @@ fn remove_subdirectory(parent: BorrowedFd<'_>, name: &CString) -> io::Result<()>
             }
             kind => kind == FileType::Directory,
         };
-        let removed = if is_folder {
-            remove_subdirectory(folder.as_fd(), &name)
+        let removed = if is_directory {
+            remove_subdirectory(directory.as_fd(), &name)
         } else {
-            rustix::fs::unlinkat(&folder, &name, AtFlags::empty()).map_err(io::Error::from)
+            rustix::fs::unlinkat(&directory, &name, AtFlags::empty()).map_err(io::Error::from)
         };
         match removed {
             Err(e) if e.kind() == io::ErrorKind::NotFound => {}

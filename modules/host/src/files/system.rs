@@ -366,10 +366,10 @@ const ACL_XATTR: &str = "system.posix_acl_access";
 
 /// Returns a path's ACL in the kernel's binary format, or an empty vector if it has none.
 pub(super) fn read_acl(path: &Path) -> Vec<u8> {
-    let mut list = vec![0; 4 << 10];
-    let length = rustix::fs::lgetxattr(path, ACL_XATTR, &mut list[..]).unwrap_or(0);
-    list.truncate(length);
-    list
+    let mut acl = vec![0; 4 << 10];
+    let length = rustix::fs::lgetxattr(path, ACL_XATTR, &mut acl[..]).unwrap_or(0);
+    acl.truncate(length);
+    acl
 }
 
 /// Returns a path's SELinux label, or `None` if it has none.
@@ -382,10 +382,10 @@ pub(super) fn read_selinux_label(path: &Path) -> Option<String> {
 /// Copies the ACL of `path` to the file that replaces or copies it, if there is an ACL and the file
 /// system supports it.
 fn copy_acl(path: &Path, file: &File) {
-    let list = read_acl(path);
-    if !list.is_empty() {
+    let acl = read_acl(path);
+    if !acl.is_empty() {
         // If the ACL cannot be set, the ordinary permissions still apply.
-        let _ = rustix::fs::fsetxattr(file, ACL_XATTR, &list, rustix::fs::XattrFlags::empty());
+        let _ = rustix::fs::fsetxattr(file, ACL_XATTR, &acl, rustix::fs::XattrFlags::empty());
     }
 }
 
@@ -393,12 +393,12 @@ fn copy_acl(path: &Path, file: &File) {
 /// that compare only timestamps, such as `make` or a backup program, would otherwise miss the
 /// change.
 fn ensure_newer(file: &File, new_metadata: &fs::Metadata, path: &Path) -> io::Result<()> {
-    let last = |file_metadata: &fs::Metadata| {
+    let times_of = |file_metadata: &fs::Metadata| {
         Ok::<_, io::Error>((file_metadata.accessed()?, file_metadata.modified()?))
     };
     let (now, before) =
-        (SystemTime::now(), fs::symlink_metadata(path).and_then(|before| last(&before)));
-    let (accessed, modified) = last(new_metadata)?;
+        (SystemTime::now(), fs::symlink_metadata(path).and_then(|before| times_of(&before)));
+    let (accessed, modified) = times_of(new_metadata)?;
     match before {
         Ok(before)
             if (accessed <= before.0 || modified <= before.1) && before.0.max(before.1) < now =>
@@ -506,7 +506,7 @@ pub(super) fn set_attributes(
     }
     let (accessed, modified) = attributes.times;
     if accessed.is_some() || modified.is_some() {
-        let spec = |at: Option<f64>| match at {
+        let to_timespec = |at: Option<f64>| match at {
             Some(seconds) => rustix::fs::Timespec {
                 tv_sec: seconds.floor() as i64,
                 tv_nsec: ((seconds - seconds.floor()) * 1e9) as _,
@@ -514,8 +514,8 @@ pub(super) fn set_attributes(
             None => rustix::fs::Timespec { tv_sec: 0, tv_nsec: rustix::fs::UTIME_OMIT as _ },
         };
         let times = rustix::fs::Timestamps {
-            last_access: spec(accessed),
-            last_modification: spec(modified),
+            last_access: to_timespec(accessed),
+            last_modification: to_timespec(modified),
         };
         let set = |times| {
             rustix::fs::utimensat(

@@ -207,7 +207,8 @@ impl Files<'_> {
         Ok(Some(self.host.overlay.names_in(&at, disk_names).into_iter().collect()))
     }
 
-    /// Like `look`, but in a plan a missing path is unknown if an earlier task may create it.
+    /// Like `stat_resolved`, but in a plan a missing path is unknown if an earlier task may create
+    /// it.
     pub(super) fn stat_resolved_or_unknown(
         &mut self,
         at: &Path,
@@ -233,19 +234,19 @@ impl Files<'_> {
             return Ok(None);
         };
         let plausible = overlay.plausible_creator_of(at);
-        let creates_it = self
+        let assumes_missing = self
             .host
             .guesses
             .as_ref()
             .is_some_and(|guesses| guesses.assumption == Assumption::Missing);
-        if creates_it
+        if assumes_missing
             && plausible.is_none()
             && at.parent().is_some_and(|parent| matches!(self.stat_resolved(parent), Ok(Some(_))))
         {
             return Ok(None);
         }
-        let what = plausible.unwrap_or(possible).to_owned();
-        self.assumed_stat(at, &what)
+        let creator = plausible.unwrap_or(possible).to_owned();
+        self.assumed_stat(at, &creator)
     }
 
     /// Returns true in a plan if a path does not exist and no earlier task plausibly creates it.
@@ -335,8 +336,8 @@ impl Files<'_> {
         followed_links: &mut Vec<(PathBuf, u32)>,
     ) -> Result<PathBuf, ModuleError> {
         let before = followed_links.len();
-        if let Some((folder, name)) = self.cached_parent(path) {
-            let at = folder.join(name);
+        if let Some((directory, name)) = self.cached_parent(path) {
+            let at = directory.join(name);
             if !follow || self.stat_resolved(&at)?.is_none_or(|stat| stat.target.is_none()) {
                 return Ok(at);
             }

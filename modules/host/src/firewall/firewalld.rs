@@ -23,25 +23,25 @@ impl Firewall<'_> {
         openings: &[OpenPorts],
         zone: Option<&str>,
     ) -> Result<Vec<State>, ModuleError> {
-        let now = self.configured_openings(openings, zone, false)?;
+        let runtime = self.configured_openings(openings, zone, false)?;
         let permanent = self.configured_openings(openings, zone, true)?;
-        Ok(now
+        Ok(runtime
             .into_iter()
             .zip(permanent)
             .map(|(open, permanent)| State { open, permanent })
             .collect())
     }
 
-    /// Returns, for each opening, whether it is in the runtime configuration, or in the permanent
-    /// one if `permanent` is true.
+    /// Returns, for each port range in `openings`, whether it is in the runtime configuration, or
+    /// in the permanent one if `permanent` is true.
     fn configured_openings(
         &mut self,
         openings: &[OpenPorts],
         zone: Option<&str>,
         permanent: bool,
     ) -> Result<Vec<bool>, ModuleError> {
-        let mut query = |what: String| {
-            let argv = command(zone, permanent).into_iter().chain([what]);
+        let mut query = |option: String| {
+            let argv = command(zone, permanent).into_iter().chain([option]);
             self.host.query(&Command {
                 environment: vec![("LC_ALL".into(), "C".into())],
                 ..Command::new(argv)

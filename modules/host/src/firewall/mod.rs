@@ -104,7 +104,7 @@ impl OpenPorts {
         self.source.as_ref().map(|s| s.contains(':'))
     }
 
-    /// Returns true if the rules together accept every port of this opening, for its protocol and
+    /// Returns true if the rules together accept every port of this range, for its protocol and
     /// source.
     fn is_accepted_by(&self, rules: &[Rule]) -> bool {
         let applies = |r: &&Rule| {
@@ -149,7 +149,7 @@ struct Rule {
     source: Option<String>,
 }
 
-/// The runtime and permanent state of an opening.
+/// The runtime and permanent state of a port range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct State {
     /// True if the ports are open now.
@@ -201,7 +201,7 @@ impl Firewall<'_> {
         }
     }
 
-    /// Opens or closes the given ports, and records one change for each opening that differs.
+    /// Opens or closes the given ports, and records one change for each port range that differs.
     pub fn converge(
         &mut self,
         backend: Backend,
@@ -273,7 +273,7 @@ impl Firewall<'_> {
         }
     }
 
-    /// Returns the runtime and permanent state of each opening, with the plan's earlier changes
+    /// Returns the runtime and permanent state of each port range, with the plan's earlier changes
     /// applied.
     fn observe(
         &mut self,
@@ -327,7 +327,7 @@ fn none_if_unknown(error: ModuleError) -> Result<Option<Vec<u8>>, ModuleError> {
     }
 }
 
-/// Returns the key under which the overlay stores an opening's planned state.
+/// Returns the key under which the overlay stores a port range's planned state.
 fn key(backend: Backend, opening: &OpenPorts, zone: Option<&str>) -> String {
     format!("{} {} {opening}", backend.name(), zone.unwrap_or_default())
 }
@@ -336,7 +336,7 @@ fn key(backend: Backend, opening: &OpenPorts, zone: Option<&str>) -> String {
 fn has_program(program: &str) -> bool {
     ["/usr/sbin", "/sbin", "/usr/bin", "/bin"]
         .iter()
-        .any(|folder| Path::new(folder).join(program).exists())
+        .any(|directory| Path::new(directory).join(program).exists())
 }
 
 #[cfg(test)]

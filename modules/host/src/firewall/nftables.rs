@@ -35,7 +35,7 @@ impl Chain {
         opening.is_accepted_by(&self.rules.iter().map(|(r, _)| r.clone()).collect::<Vec<_>>())
     }
 
-    /// Returns the arguments to `insert rule` that add this opening to the chain.
+    /// Returns the arguments to `insert rule` that open this port range in the chain.
     fn rule(&self, opening: &OpenPorts) -> Vec<String> {
         let mut words = vec![self.family.clone(), self.table.clone(), self.name.clone()];
         if let Some(source) = &opening.source {
@@ -133,8 +133,8 @@ impl Firewall<'_> {
         Ok(())
     }
 
-    /// Deletes the chain's rule that accepts exactly this opening. Fails if there is none, as when
-    /// a rule opens it together with other ports.
+    /// Deletes the chain's rule that accepts exactly this port range. Fails if there is none, as
+    /// when a rule opens it together with other ports.
     fn close(&mut self, chain: &Chain, opening: &OpenPorts) -> Result<(), ModuleError> {
         let is_exact_match = |r: &&(Rule, u64)| {
             (r.0.first, r.0.last, r.0.protocol.as_str(), &r.0.source)
@@ -167,8 +167,8 @@ impl Firewall<'_> {
         self.run_change(argv, &format!("nft cannot close {opening}"))
     }
 
-    /// Adds the openings to the file `PERSISTENT_RULES_FILE`, or removes them from it, and makes
-    /// the host's ruleset include that file, so that they survive a reboot.
+    /// Adds the rules for the `pending` port ranges to the file `PERSISTENT_RULES_FILE`, or removes
+    /// them from it, and makes the host's ruleset include that file, so that they survive a reboot.
     fn persist(
         &mut self,
         chains: &[Chain],
@@ -215,6 +215,7 @@ impl Firewall<'_> {
     }
 }
 
+/// Formats the arguments of a rule as a line of `PERSISTENT_RULES_FILE`.
 fn line(words: &[String]) -> String {
     format!("insert rule {}", words.join(" "))
 }

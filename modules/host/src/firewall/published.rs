@@ -17,14 +17,14 @@ const CONTAINER_NAT_CHAINS: [&str; 4] =
 pub const PUBLISHED_PORT_HINT: &str = "publish the port at 127.0.0.1 only, or block it in the chain that filters container traffic: for Docker that is the chain DOCKER-USER";
 
 impl Host {
-    /// Returns the first of these openings that a container publishes, bypassing the host's
+    /// Returns the first of these port ranges that a container publishes, bypassing the host's
     /// firewall.
     pub fn published(&mut self, openings: &[OpenPorts]) -> Result<Option<String>, ModuleError> {
-        let engines = has_program("docker")
+        let has_container_engine = has_program("docker")
             || has_program("dockerd")
             || has_program("podman")
             || Path::new("/run/docker.sock").exists();
-        if !engines || !has_program("iptables") {
+        if !has_container_engine || !has_program("iptables") {
             return Ok(None);
         }
         let output = self.query(&Command::new(["iptables", "-w", "-t", "nat", "-S"]))?;
@@ -57,20 +57,20 @@ fn parse(text: &str) -> Vec<Rule> {
     let mut rules = Vec::new();
     for line in text.lines().filter_map(|line| line.strip_prefix("-A ")) {
         let words: Vec<&str> = line.split_whitespace().collect();
-        let after = |names: &[&str]| {
+        let option_value = |names: &[&str]| {
             words
                 .iter()
                 .position(|word| names.contains(word))
                 .and_then(|at| words.get(at + 1))
                 .copied()
         };
-        let is_forwarding = matches!(after(&["-j"]), Some(target) if target == "DNAT" || CONTAINER_NAT_CHAINS.iter().any(|chain| target.starts_with(chain)));
+        let is_forwarding = matches!(option_value(&["-j"]), Some(target) if target == "DNAT" || CONTAINER_NAT_CHAINS.iter().any(|chain| target.starts_with(chain)));
         let is_container_chain = words.first().is_some_and(|chain| {
             CONTAINER_NAT_CHAINS.iter().any(|prefix| chain.starts_with(prefix))
         });
         // A port published on 127.0.0.1 is reachable only from this host.
-        let is_external = after(&["-d"]).is_none_or(|address| !address.starts_with("127."));
-        let (Some(protocol), Some(ports)) = (after(&["-p"]), after(&["--dport", "--dports"]))
+        let is_external = option_value(&["-d"]).is_none_or(|address| !address.starts_with("127."));
+        let (Some(protocol), Some(ports)) = (option_value(&["-p"]), option_value(&["--dport", "--dports"]))
         else {
             continue;
         };

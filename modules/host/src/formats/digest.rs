@@ -52,17 +52,17 @@ pub fn hex(algorithm: &str, bytes: &[u8]) -> Option<String> {
 /// # Errors
 /// Fails on a read error or an unknown algorithm.
 pub fn of(mut source: impl Read, algorithms: &[&str]) -> io::Result<Vec<String>> {
-    let mut sums = algorithms.iter().map(|name| hasher(name)).collect::<io::Result<Vec<_>>>()?;
+    let mut hashers = algorithms.iter().map(|name| hasher(name)).collect::<io::Result<Vec<_>>>()?;
     let mut buffer = vec![0; 64 << 10];
     loop {
         match source.read(&mut buffer) {
             Ok(0) => break,
-            Ok(n) => sums.iter_mut().try_for_each(|sum| sum.write_all(&buffer[..n]))?,
+            Ok(n) => hashers.iter_mut().try_for_each(|sum| sum.write_all(&buffer[..n]))?,
             Err(e) if e.kind() == io::ErrorKind::Interrupted => {}
             Err(e) => return Err(e),
         }
     }
-    Ok(sums.into_iter().map(IncrementalHasher::sum).collect())
+    Ok(hashers.into_iter().map(IncrementalHasher::sum).collect())
 }
 
 /// Like `of`, but uses one thread per algorithm if the input is large, because hashing is slower
@@ -76,9 +76,9 @@ pub fn side_by_side(mut source: impl Read, algorithms: &[&str]) -> io::Result<Ve
     if algorithms.len() < 2 || (head.len() as u64) < CHUNK_BYTES {
         return of(head.as_slice().chain(source), algorithms);
     }
-    let sums = algorithms.iter().map(|name| hasher(name)).collect::<io::Result<Vec<_>>>()?;
+    let hashers = algorithms.iter().map(|name| hasher(name)).collect::<io::Result<Vec<_>>>()?;
     std::thread::scope(|scope| {
-        let workers = sums.into_iter().map(|mut sum| {
+        let workers = hashers.into_iter().map(|mut sum| {
             let (sender, pieces) = sync_channel::<Arc<Vec<u8>>>(4);
             let worker = move || {
                 pieces.iter().try_for_each(|piece| sum.write_all(&piece)).map(|()| sum.sum())

@@ -137,6 +137,8 @@ impl Pattern {
             .map_err(|e| e.to_string())
     }
 
+    /// Returns the variant of this pattern that skips empty matches, compiling it on first use;
+    /// `None` if the pattern matches only the empty string.
     fn non_empty(&self) -> Result<Option<&Regex>, String> {
         let compiled = self.non_empty.get_or_init(|| {
             match builder(self.regex.as_str()).find_not_empty(true).build() {

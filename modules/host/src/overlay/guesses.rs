@@ -24,7 +24,7 @@ pub struct Guesses {
     /// Paths that are assumed to be directories, if they exist.
     pub(crate) directories: BTreeSet<PathBuf>,
     /// Partly known files, each with a description of what the rest depends on.
-    pub(crate) parts: BTreeMap<PathBuf, String>,
+    pub(crate) partly_known_files: BTreeMap<PathBuf, String>,
     /// The number of assumptions made.
     pub(crate) assumption_count: usize,
     /// The earlier action that must run first, if the program or server to query is not available
@@ -42,7 +42,7 @@ impl Guesses {
             paths: BTreeMap::new(),
             missing_lookups: BTreeSet::new(),
             directories: BTreeSet::new(),
-            parts: BTreeMap::new(),
+            partly_known_files: BTreeMap::new(),
             assumption_count: 0,
             prerequisite: None,
             edit_description: None,

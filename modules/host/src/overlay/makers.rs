@@ -75,7 +75,7 @@ impl Package {
         }
     }
 
-    /// Returns the package with the paths that it is known to hold on other hosts of the run.
+    /// Returns the package with the paths that it is known to contain on other hosts of the run.
     pub(crate) fn with_known_paths(self, paths_on_other_hosts: BTreeSet<PathBuf>) -> Package {
         Package { elsewhere: paths_on_other_hosts, ..self }
     }

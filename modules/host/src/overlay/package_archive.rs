@@ -4,12 +4,12 @@ use crate::command::{Children, Command, CommandContext, run};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-/// Returns the paths outside `/usr` in a `.deb`, or an empty set on failure. If `whole` is true,
-/// reads the full contents. Otherwise reads only `conffiles` and `md5sums`, which omit links and
-/// empty directories but are a hundred times faster.
-pub(crate) fn files_of_archive(archive: &Path, whole: bool) -> BTreeSet<PathBuf> {
+/// Returns the paths outside `/usr` in a `.deb`, or an empty set on failure. If `read_contents` is
+/// true, reads the full contents. Otherwise reads only `conffiles` and `md5sums`, which omit links
+/// and empty directories but are a hundred times faster.
+pub(crate) fn files_of_archive(archive: &Path, read_contents: bool) -> BTreeSet<PathBuf> {
     let archive = archive.to_string_lossy();
-    let argv = if whole {
+    let argv = if read_contents {
         vec!["dpkg-deb", "--contents", &*archive]
     } else {
         vec!["dpkg-deb", "--info", &*archive, "conffiles", "md5sums"]
@@ -20,7 +20,7 @@ pub(crate) fn files_of_archive(archive: &Path, whole: bool) -> BTreeSet<PathBuf>
         Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) };
     // Without a file list, callers fall back to the package's name.
     let listed = run(&command, &context).map(|output| output.text()).unwrap_or_default();
-    if whole { parse_contents(&listed) } else { parse_lists(&listed) }
+    if read_contents { parse_contents(&listed) } else { parse_lists(&listed) }
 }
 
 /// Parses lines such as `lrwxrwxrwx root/root 0 2026-01-31 12:00 ./etc/x -> y`. Skips `/usr`, where

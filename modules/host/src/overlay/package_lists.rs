@@ -55,16 +55,16 @@ impl FileLists {
 
     /// Returns the archives of these packages in the manager's cache.
     fn archives(&self) -> Vec<PathBuf> {
-        let (folders, extension): (&[&str], &str) = match self.manager.as_str() {
+        let (directories, extension): (&[&str], &str) = match self.manager.as_str() {
             "apk" => (&["/etc/apk/cache", "/var/cache/apk"], ".apk"),
             "pacman" => (&["/var/cache/pacman/pkg"], ".pkg.tar"),
             "zypper" => (&["/var/cache/zypp/packages"], ".rpm"),
             _ => return Vec::new(),
         };
-        let mut pending: Vec<PathBuf> = folders.iter().map(PathBuf::from).collect();
+        let mut pending: Vec<PathBuf> = directories.iter().map(PathBuf::from).collect();
         let mut found = Vec::new();
-        while let Some(folder) = pending.pop() {
-            for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
+        while let Some(directory) = pending.pop() {
+            for entry in std::fs::read_dir(directory).into_iter().flatten().flatten() {
                 let name = entry.file_name().to_string_lossy().into_owned();
                 let is_requested = |package: &String| is_archive_of(&name, package);
                 match entry.file_type() {
@@ -93,24 +93,24 @@ impl FileLists {
     }
 }
 
-/// Creates a private cache in `folder` with symlinks to dnf's own, and returns the options that
+/// Creates a private cache in `directory` with symlinks to dnf's own, and returns the options that
 /// make dnf use it and write only there.
-pub(crate) fn private_dnf_cache(folder: &Path) -> Result<[String; 2], ModuleError> {
-    let cache = folder.join("cache");
+pub(crate) fn private_dnf_cache(directory: &Path) -> Result<[String; 2], ModuleError> {
+    let cache = directory.join("cache");
     let link = |entry: std::fs::DirEntry| {
         std::os::unix::fs::symlink(entry.path(), cache.join(entry.file_name()))
     };
-    let lists = |entry: &std::fs::DirEntry| {
+    let is_package_list = |entry: &std::fs::DirEntry| {
         entry.path().extension().is_none_or(|extension| extension != "json")
     };
     let linked = std::fs::create_dir(&cache).and_then(|()| {
         std::fs::read_dir(dnf_cache_dir())
-            .map_or(Ok(()), |found| found.flatten().filter(lists).try_for_each(link))
+            .map_or(Ok(()), |found| found.flatten().filter(is_package_list).try_for_each(link))
     });
     linked.map_err(|e| ModuleError::failed(format!("cannot prepare {}: {e}", cache.display())))?;
     Ok([
         format!("--setopt=cachedir={}", cache.display()),
-        format!("--setopt=logdir={}", folder.display()),
+        format!("--setopt=logdir={}", directory.display()),
     ])
 }
 

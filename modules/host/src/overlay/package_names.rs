@@ -273,14 +273,14 @@ impl ProvidingPackage {
         if SHARED_DIRECTORIES
             .iter()
             .chain(INTEGRATION_DIRECTORIES)
-            .any(|folder| Path::new(folder).starts_with(path))
+            .any(|directory| Path::new(directory).starts_with(path))
         {
             return ProvidingPackage::Any;
         }
         let shared = SHARED_DIRECTORIES
             .iter()
-            .filter(|folder| path.starts_with(folder))
-            .max_by_key(|folder| folder.len());
+            .filter(|directory| path.starts_with(directory))
+            .max_by_key(|directory| directory.len());
         let depth = |prefix: &str| Path::new(prefix).iter().count();
         if ANY_PACKAGE_DIRECTORIES.iter().any(|prefix| {
             path.starts_with(prefix) && shared.is_none_or(|shared| depth(shared) < depth(prefix))

@@ -64,6 +64,8 @@ fn is_related(command: &str, path: &Path) -> bool {
 }
 
 impl PossibleCreator {
+    /// Returns true if this action is likely to create `path`. A command with unknown effects
+    /// qualifies only if its command line seems related to the path.
     fn plausibly_creates(&self, path: &Path, query: &CreatorQuery<'_>) -> bool {
         match (&self.makes, &self.command) {
             (PossibleEffects::Anything, Some(command)) => is_related(command, path),
@@ -78,16 +80,16 @@ impl Overlay {
         self.plausible_creator_since(self.creators_before(path), path)
     }
 
-    /// Like `plausible_creator_of`, but skips the first `before` actions.
-    pub(crate) fn plausible_creator_since(&self, before: usize, path: &Path) -> Option<&str> {
+    /// Like `plausible_creator_of`, but skips the actions before `first_index`.
+    pub(crate) fn plausible_creator_since(&self, first_index: usize, path: &Path) -> Option<&str> {
         let query = CreatorQuery::of(HostObject::Path(path));
         let first = self
             .makers
-            .get(before..)?
+            .get(first_index..)?
             .iter()
             .find(|creator| creator.plausibly_creates(path, &query))?;
         // An action with known effects is the better explanation.
-        let best = self.creator_since(before, HostObject::Path(path));
+        let best = self.creator_since(first_index, HostObject::Path(path));
         best.filter(|best| !self.programs().any(|program| program == *best)).or(Some(&first.what))
     }
 

@@ -14,8 +14,8 @@ const MAX_CACHED_SEARCHES: usize = 8;
 #[derive(Debug, Clone)]
 pub(crate) struct Search {
     cache_key: String,
-    /// The [`Overlay::extent`] at the time of the search.
-    extent: [usize; 3],
+    /// The [`Overlay::entry_counts`] at the time of the search.
+    entry_counts: [usize; 3],
     cached_at: Instant,
     outcome: Outcome,
     warnings: Vec<String>,
@@ -24,7 +24,7 @@ pub(crate) struct Search {
 impl Overlay {
     /// Returns the overlay's size, which detects modifications. A task that may or may not run
     /// grows the overlay without recording a change.
-    fn extent(&self) -> [usize; 3] {
+    fn entry_counts(&self) -> [usize; 3] {
         [self.nodes.len(), self.open.len(), self.makers.len()]
     }
 }
@@ -49,15 +49,15 @@ impl Host {
         if self.live || self.guesses.is_some() {
             return search(self);
         }
-        let extent = self.overlay.extent();
+        let entry_counts = self.overlay.entry_counts();
         self.overlay
             .searches
-            .retain(|known| known.extent == extent && known.cached_at.elapsed() < QUERY_CACHE_TTL);
-        if let Some(known) =
-            self.overlay.searches.iter().find(|known| known.cache_key == cache_key).cloned()
+            .retain(|cached| cached.entry_counts == entry_counts && cached.cached_at.elapsed() < QUERY_CACHE_TTL);
+        if let Some(cached) =
+            self.overlay.searches.iter().find(|cached| cached.cache_key == cache_key).cloned()
         {
-            known.warnings.into_iter().for_each(|warning| self.warn(warning));
-            return Ok(known.outcome);
+            cached.warnings.into_iter().for_each(|warning| self.warn(warning));
+            return Ok(cached.outcome);
         }
         let outcome = search(self)?;
         if self.overlay.searches.len() == MAX_CACHED_SEARCHES {
@@ -66,7 +66,7 @@ impl Host {
         let warnings = self.task.warnings.clone();
         self.overlay.searches.push(Search {
             cache_key,
-            extent,
+            entry_counts,
             cached_at: Instant::now(),
             outcome: outcome.clone(),
             warnings,

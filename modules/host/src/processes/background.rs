@@ -97,17 +97,17 @@ impl Job {
     /// Starts the job in a detached process that outlives this one, and returns its initial status
     /// (`ansible_job_id`, `results_file` …).
     pub fn start(&self) -> Result<Map, ModuleError> {
-        let folder = self.file.parent().unwrap_or(Path::new("/"));
-        let io_failure = |what: &str, path: &Path, e: &io::Error| {
+        let directory = self.file.parent().unwrap_or(Path::new("/"));
+        let io_failure = |action: &str, path: &Path, e: &io::Error| {
             ModuleError::failed(format!(
-                "cannot {what} {}: {}",
+                "cannot {action} {}: {}",
                 path.display(),
                 io_error_message(e)
             ))
         };
-        fs::create_dir_all(folder).map_err(|e| io_failure("create", folder, &e))?;
-        fs::set_permissions(folder, Permissions::from_mode(0o700))
-            .map_err(|e| io_failure("set the mode of", folder, &e))?;
+        fs::create_dir_all(directory).map_err(|e| io_failure("create", directory, &e))?;
+        fs::set_permissions(directory, Permissions::from_mode(0o700))
+            .map_err(|e| io_failure("set the mode of", directory, &e))?;
         self.write(&self.state(false)).map_err(|e| io_failure("write", &self.file, &e))?;
         scope::enter();
         let program = Path::new("/proc/self/exe");
@@ -223,12 +223,12 @@ pub struct Progress {
 }
 
 impl Host {
-    /// Reads the status and changes of the async job `id` from its results file in `folder`.
+    /// Reads the status and changes of the async job `id` from its results file in `directory`.
     ///
     /// # Errors
     /// Fails if the job does not exist or its file cannot be read.
-    pub fn job(&self, folder: &str, id: &str) -> Result<Progress, ModuleError> {
-        let file = self.job_file(folder, id)?;
+    pub fn job(&self, directory: &str, id: &str) -> Result<Progress, ModuleError> {
+        let file = self.job_file(directory, id)?;
         let text = match fs::read_to_string(&file) {
             Ok(text) => text,
             Err(e) if e.kind() == io::ErrorKind::NotFound => return Err(no_job(id)),
@@ -263,9 +263,9 @@ impl Host {
             .ok()
             .and_then(|text| serde_json::from_slice(&text).ok())
             .unwrap_or_default();
-        let is_held =
+        let is_locked =
             |file| rustix::fs::flock(file, FlockOperation::NonBlockingLockShared).is_err();
-        state["finished"] == true || File::open(file).is_ok_and(is_held)
+        state["finished"] == true || File::open(file).is_ok_and(is_locked)
     }
 
     /// Deletes the results file of an async job and returns its path. A plan only checks that it
@@ -273,8 +273,8 @@ impl Host {
     ///
     /// # Errors
     /// Fails if the job does not exist or its file cannot be removed.
-    pub fn forget_job(&mut self, folder: &str, id: &str) -> Result<PathBuf, ModuleError> {
-        let file = self.job_file(folder, id)?;
+    pub fn forget_job(&mut self, directory: &str, id: &str) -> Result<PathBuf, ModuleError> {
+        let file = self.job_file(directory, id)?;
         let removed =
             if self.live { fs::remove_file(&file) } else { fs::symlink_metadata(&file).map(drop) };
         match removed {
@@ -293,8 +293,8 @@ impl Host {
         changes.into_iter().for_each(|change| self.record_unchecked(change));
     }
 
-    fn job_file(&self, folder: &str, id: &str) -> Result<PathBuf, ModuleError> {
-        if is_name(id) { Ok(self.expand_home(folder).join(id)) } else { Err(no_job(id)) }
+    fn job_file(&self, directory: &str, id: &str) -> Result<PathBuf, ModuleError> {
+        if is_name(id) { Ok(self.expand_home(directory).join(id)) } else { Err(no_job(id)) }
     }
 }
 

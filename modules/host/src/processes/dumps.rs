@@ -24,12 +24,12 @@ impl Host {
         file: &Path,
         unpack: Option<&str>,
     ) -> Result<(), ModuleError> {
-        let (first, last) = match unpack {
+        let (head, tail) = match unpack {
             None => head_and_tail(file)
                 .map_err(|e| ModuleError::failed(format!("cannot read {}: {e}", file.display())))?,
             Some(unpack) => {
                 let file_path = file.display().to_string();
-                let first = self
+                let head = self
                     .query(&Command::new([
                         "sh",
                         "-c",
@@ -44,7 +44,7 @@ impl Host {
                 );
                 let output = self.query(&Command::new(["sh", "-c", &tail_script, &file_path]))?;
                 (
-                    first,
+                    head,
                     output
                         .require(&format!(
                             "{file_path} cannot be decompressed, so nothing was imported"
@@ -53,10 +53,10 @@ impl Host {
                 )
             }
         };
-        match missing_closing_line(&first, &last) {
+        match missing_closing_line(&head, &tail) {
             None => Ok(()),
-            Some(end) => Err(Failure::new(format!(
-                "{} is incomplete: its last line, `{end}`, is missing, so nothing was imported",
+            Some(closing_line) => Err(Failure::new(format!(
+                "{} is incomplete: its last line, `{closing_line}`, is missing, so nothing was imported",
                 file.display()
             ))
             .hint("the dump was interrupted, or the file was only partly copied")
@@ -65,33 +65,33 @@ impl Host {
     }
 }
 
-/// Returns the closing line that a dump's head `first` calls for, if its tail `last` lacks it.
+/// Returns the closing line that a dump that starts with `head` must have, if `tail` lacks it.
 /// Returns `None` for unknown formats.
-fn missing_closing_line(first: &str, last: &str) -> Option<&'static str> {
-    let (_, end) = DUMP_MARKERS
+fn missing_closing_line(head: &str, tail: &str) -> Option<&'static str> {
+    let (_, closing_line) = DUMP_MARKERS
         .iter()
-        .find(|(opening_line, _)| first.lines().any(|line| line.starts_with(opening_line)))?;
-    (!last.lines().any(|line| line.starts_with(end))).then_some(end)
+        .find(|(opening_line, _)| head.lines().any(|line| line.starts_with(opening_line)))?;
+    (!tail.lines().any(|line| line.starts_with(closing_line))).then_some(closing_line)
 }
 
 /// Returns the first and last `SAMPLE_BYTES` bytes of a file as text. Both are empty if it is not a
 /// regular file.
 fn head_and_tail(file: &Path) -> std::io::Result<(String, String)> {
-    let mut open = std::fs::File::open(file)?;
-    let read = |open: &mut std::fs::File| {
+    let mut dump = std::fs::File::open(file)?;
+    let read = |dump: &mut std::fs::File| {
         let mut part = Vec::new();
-        open.take(SAMPLE_BYTES)
+        dump.take(SAMPLE_BYTES)
             .read_to_end(&mut part)
             .map(|_| String::from_utf8_lossy(&part).into_owned())
     };
-    let first = read(&mut open)?;
-    let length = open.metadata()?.len();
+    let head = read(&mut dump)?;
+    let length = dump.metadata()?.len();
     // A pipe cannot be seeked to its end.
-    if !open.metadata()?.is_file() {
+    if !dump.metadata()?.is_file() {
         return Ok((String::new(), String::new()));
     }
-    open.seek(SeekFrom::Start(length.saturating_sub(SAMPLE_BYTES)))?;
-    Ok((first, read(&mut open)?))
+    dump.seek(SeekFrom::Start(length.saturating_sub(SAMPLE_BYTES)))?;
+    Ok((head, read(&mut dump)?))
 }
 
 #[cfg(test)]

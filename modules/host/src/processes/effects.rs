@@ -43,9 +43,9 @@ impl CommandEffects {
         self.paths.extend(other.paths);
     }
 
-    /// Records that the command writes to the path `name`, a shell word relative to `folder`. A
-    /// name with a variable or `~` could be anything.
-    fn write(&mut self, name: &str, folder: &Path) {
+    /// Records that the command writes to the path `name`, a shell word relative to `working_dir`.
+    /// A name with a variable or `~` could be anything.
+    fn write(&mut self, name: &str, working_dir: &Path) {
         match name {
             _ if name.contains('$') || name.starts_with('~') || name.contains(GAP) => {
                 self.anything = true
@@ -53,11 +53,11 @@ impl CommandEffects {
             "/dev/stdout" | "/dev/stderr" | "/dev/null" | "-" => {}
             _ => {
                 // Treat a glob as its parent directory.
-                let known = Path::new(name).components().take_while(|part| {
+                let literal_prefix = Path::new(name).components().take_while(|part| {
                     !part.as_os_str().to_string_lossy().contains(['*', '?', '[', '{'])
                 });
                 let mut path = PathBuf::new();
-                for part in folder.join(known.collect::<PathBuf>()).components() {
+                for part in working_dir.join(literal_prefix.collect::<PathBuf>()).components() {
                     if part == Component::ParentDir { _ = path.pop() } else { path.push(part) }
                 }
                 self.paths.insert(path);
@@ -230,27 +230,27 @@ pub fn predict_for_task(module: &str, args: &Map) -> CommandEffects {
             .map(|value| value.reveal().to_string())
             .filter(|text| !text.trim().is_empty())
     };
-    let written = || text("_raw_params").or_else(|| text("cmd")).unwrap_or_default();
-    let folder = PathBuf::from(text("chdir").unwrap_or_default());
+    let command_line = || text("_raw_params").or_else(|| text("cmd")).unwrap_or_default();
+    let working_dir = PathBuf::from(text("chdir").unwrap_or_default());
     match module {
-        "shell" | "raw" => line::predict_effects(&written(), &folder),
+        "shell" | "raw" => line::predict_effects(&command_line(), &working_dir),
         "command" => {
             let words = args
                 .get("argv")
                 .and_then(Value::as_list)
                 .map(|words| words.iter().map(|word| word.reveal().to_string()).collect());
             words
-                .or_else(|| crate::processes::shell_words::split(&written()).ok())
-                .map_or_else(CommandEffects::anything, |words| predict_for_command(&words, &folder))
+                .or_else(|| crate::processes::shell_words::split(&command_line()).ok())
+                .map_or_else(CommandEffects::anything, |words| predict_for_command(&words, &working_dir))
         }
         _ => CommandEffects::anything(),
     }
 }
 
-/// Predicts what the command with the argv `words` may create when it runs in `folder`.
-pub fn predict_for_command(words: &[String], folder: &Path) -> CommandEffects {
+/// Predicts what the command with the argv `words` may create when it runs in `working_dir`.
+pub fn predict_for_command(words: &[String], working_dir: &Path) -> CommandEffects {
     if let Some(line) = shell_script_of(words) {
-        return line::predict_effects(line, folder);
+        return line::predict_effects(line, working_dir);
     }
     if is_read_only(words) {
         return CommandEffects::default();
@@ -263,7 +263,7 @@ pub fn predict_for_command(words: &[String], folder: &Path) -> CommandEffects {
         "sudo" | "nice" | "ionice" | "nohup" | "time" | "env" => {
             let options_with_value =
                 if name == "sudo" { "-u, -g, --user, --group" } else { "-n, -c" };
-            predict_for_command(&wrapped_command(rest, options_with_value), folder)
+            predict_for_command(&wrapped_command(rest, options_with_value), working_dir)
         }
         "systemctl" | "service" => CommandEffects {
             starts: true,
@@ -276,7 +276,7 @@ pub fn predict_for_command(words: &[String], folder: &Path) -> CommandEffects {
                 ..CommandEffects::default()
             }
         }
-        "docker" | "podman" | "nerdctl" => containers::predict_effects(rest, folder),
+        "docker" | "podman" | "nerdctl" => containers::predict_effects(rest, working_dir),
         "kubectl" if !matches!(rest, ["cp", ..]) => {
             CommandEffects { others: true, ..CommandEffects::default() }
         }
@@ -291,17 +291,17 @@ pub fn predict_for_command(words: &[String], folder: &Path) -> CommandEffects {
         }
         "git" if !matches!(rest, ["clone" | "init" | "fetch", ..]) => CommandEffects::anything(),
         _ if WRITES_NAMED_PATHS.contains(&name) => {
-            let mut left = CommandEffects::default();
+            let mut effects = CommandEffects::default();
             if WRITES_WORKING_DIRECTORY.contains(&name)
                 && (name != "curl" || has_any(rest, "-O, --remote-name, --remote-name-all"))
             {
-                left.paths.insert(folder.to_path_buf());
+                effects.paths.insert(working_dir.to_path_buf());
             }
             // The last argument is the destination, unless an option specifies it.
-            let is_last =
+            let writes_last_argument =
                 matches!(name, "cp" | "ln" | "mv") && !has_any(rest, "-t, --target-directory");
             let written_paths =
-                if is_last { rest.last().map_or(&[][..], std::slice::from_ref) } else { rest };
+                if writes_last_argument { rest.last().map_or(&[][..], std::slice::from_ref) } else { rest };
             for word in written_paths.iter().filter(|word| !word.contains("://")) {
                 // Handles `-o/x`, `--output=/x`, `of=/x` and `-C /x`.
                 let value = word.split_once('=').map_or(*word, |(_, value)| value);
@@ -310,9 +310,9 @@ pub fn predict_for_command(words: &[String], folder: &Path) -> CommandEffects {
                 } else {
                     value
                 };
-                left.write(value, folder);
+                effects.write(value, working_dir);
             }
-            left
+            effects
         }
         _ => CommandEffects::anything(),
     }
@@ -359,15 +359,15 @@ fn is_read_only(words: &[String]) -> bool {
 /// Returns the command that a wrapper such as `sudo` runs, by skipping the wrapper's options.
 /// `options_with_value` lists those that take a value.
 fn wrapped_command(words: &[&str], options_with_value: &str) -> Vec<String> {
-    let mut left = words;
-    while let Some((word, after)) = left.split_first().filter(|(word, _)| word.starts_with('-')) {
-        left = if list_contains(options_with_value, word) {
+    let mut remaining = words;
+    while let Some((word, after)) = remaining.split_first().filter(|(word, _)| word.starts_with('-')) {
+        remaining = if list_contains(options_with_value, word) {
             after.get(1..).unwrap_or_default()
         } else {
             after
         };
     }
-    left.iter().map(ToString::to_string).collect()
+    remaining.iter().map(ToString::to_string).collect()
 }
 
 fn is_assignment(word: &str) -> bool {

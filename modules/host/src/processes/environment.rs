@@ -39,11 +39,11 @@ impl Host {
         let list = self.variable(name).filter(|list| !list.is_empty())?;
         let is_set_by_task =
             self.programs.environment.iter().any(|(variable_name, _)| variable_name == name);
-        let folder = if is_set_by_task { Path::new("") } else { &self.programs.initial_dir };
+        let directory = if is_set_by_task { Path::new("") } else { &self.programs.initial_dir };
         Some(
             list.split(':')
                 .filter(|path| !path.is_empty())
-                .map(|path| folder.join(self.expand_home(path)))
+                .map(|path| directory.join(self.expand_home(path)))
                 .collect(),
         )
     }
@@ -118,8 +118,8 @@ impl Host {
             return Ok(None);
         }
         let content = self.content(blob)?;
-        let folder = PrivateFolder::for_programs()?;
-        let file = folder.path().join(Path::new(name).file_name().unwrap_or("script".as_ref()));
+        let directory = PrivateFolder::for_programs()?;
+        let file = directory.path().join(Path::new(name).file_name().unwrap_or("script".as_ref()));
         write_program(&file, &content)?;
         let argv = interpreter
             .iter()
@@ -137,8 +137,8 @@ impl Host {
         content: &[u8],
         work: impl FnOnce(&mut Host, &Path) -> Result<T, ModuleError>,
     ) -> Result<T, ModuleError> {
-        let folder = PrivateFolder::new()?;
-        let file = folder.path().join(name);
+        let directory = PrivateFolder::new()?;
+        let file = directory.path().join(name);
         write_program(&file, content)?;
         work(self, &file)
     }

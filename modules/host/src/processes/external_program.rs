@@ -82,8 +82,8 @@ impl Host {
             return Ok(None);
         }
         self.require_approval()?;
-        let folder = PrivateFolder::for_programs()?;
-        let (file, arguments) = (folder.path().join("program"), folder.path().join("arguments"));
+        let directory = PrivateFolder::for_programs()?;
+        let (file, arguments) = (directory.path().join("program"), directory.path().join("arguments"));
         write_program(&file, program.source)?;
         write_program(&arguments, program.arguments)?;
         let shown = |path: &Path| path.to_string_lossy().into_owned();
@@ -92,22 +92,22 @@ impl Host {
             archives.push(shown(&self.cached_library(hash)?));
         }
         if !archives.is_empty()
-            && let Some(output) = self.run_forked(program, &archives, folder.path())?
+            && let Some(output) = self.run_forked(program, &archives, directory.path())?
         {
             return Ok(Some(output));
         }
         if let Some(support) = program.support {
-            let archive = folder.path().join("support.zip");
+            let archive = directory.path().join("support.zip");
             write_program(&archive, support)?;
             archives.push(shown(&archive));
         }
         let argv = if archives.is_empty() {
             [interpreter(program)?, vec![shown(&file), shown(&arguments)]].concat()
         } else {
-            let start = folder.path().join("start.py");
+            let start = directory.path().join("start.py");
             write_program(&start, LAUNCHER_SCRIPT.as_bytes())?;
             let (python, package) = (python(program)?, program.package.to_string());
-            [vec![python, shown(&start), shown(folder.path()), package], archives].concat()
+            [vec![python, shown(&start), shown(directory.path()), package], archives].concat()
         };
         self.query(&Command::new(argv)).map(Some)
     }

@@ -50,7 +50,7 @@ impl Host {
         };
         let is_affected = |word: &str| {
             let name = program_name(word);
-            let asks_system = |(programs, kinds): &(&[&str], &[&str])| {
+            let queries_changed_state = |(programs, kinds): &(&[&str], &[&str])| {
                 programs.contains(&name)
                     && kinds.iter().any(|kind| plan.states_of(kind).next().is_some())
             };
@@ -59,7 +59,7 @@ impl Host {
             } else {
                 directory.as_ref().map(|d| d.join(word))
             };
-            SYSTEM_QUERIES.iter().any(asks_system)
+            SYSTEM_QUERIES.iter().any(queries_changed_state)
                 || path.is_some_and(|path| {
                     is_affected_path(plan, &path, word != "/" || line.contains("find"))
                 })

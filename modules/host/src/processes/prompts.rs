@@ -137,10 +137,10 @@ fn answer_prompts(
     };
     let output_chunks = spawn_reader(master.try_clone().map_err(io_failure)?);
     let mut prompt_counts = vec![0; dialogue.questions.len()];
-    let (mut all, mut pending) = (Vec::new(), Vec::new());
-    let patience =
-        || dialogue.patience.and_then(|next_deadline| Instant::now().checked_add(next_deadline));
-    let (mut prompt_deadline, mut timed_out, mut ended) = (patience(), false, None);
+    let (mut transcript, mut pending) = (Vec::new(), Vec::new());
+    let next_deadline =
+        || dialogue.patience.and_then(|timeout| Instant::now().checked_add(timeout));
+    let (mut prompt_deadline, mut timed_out, mut exit_status) = (next_deadline(), false, None);
     loop {
         if let Some((number, end)) = find_prompt(dialogue, &pending) {
             pending = end;
@@ -152,7 +152,7 @@ fn answer_prompts(
             };
             prompt_counts[number] += 1;
             let Some(next) = next else {
-                let output = String::from_utf8_lossy(&all).into_owned();
+                let output = String::from_utf8_lossy(&transcript).into_owned();
                 return Err(ModuleError::failed(format!(
                     "No remaining responses for '{}', output was '{output}'",
                     question.shown
@@ -161,22 +161,22 @@ fn answer_prompts(
             master
                 .write_all(format!("{}\n", next.trim_end_matches('\n')).as_bytes())
                 .map_err(io_failure)?;
-            prompt_deadline = patience();
+            prompt_deadline = next_deadline();
             continue;
         }
         match output_chunks.recv_timeout(Duration::from_millis(50)) {
             Ok(bytes) => {
                 pending.extend_from_slice(&bytes);
-                let remaining_bytes = super::command::MAX_OUTPUT_BYTES.saturating_sub(all.len());
-                all.extend_from_slice(&bytes[..bytes.len().min(remaining_bytes)]);
+                let remaining_bytes = super::command::MAX_OUTPUT_BYTES.saturating_sub(transcript.len());
+                transcript.extend_from_slice(&bytes[..bytes.len().min(remaining_bytes)]);
                 let excess = pending.len().saturating_sub(4 * SEARCH_WINDOW_BYTES);
                 pending.drain(..excess);
                 continue;
             }
             Err(RecvTimeoutError::Disconnected) => break,
             // The program has exited, but a leftover daemon may keep the terminal open.
-            Err(RecvTimeoutError::Timeout) if ended.is_some() => break,
-            Err(RecvTimeoutError::Timeout) => ended = child.try_wait().map_err(io_failure)?,
+            Err(RecvTimeoutError::Timeout) if exit_status.is_some() => break,
+            Err(RecvTimeoutError::Timeout) => exit_status = child.try_wait().map_err(io_failure)?,
         }
         if [prompt_deadline, context.deadline]
             .into_iter()
@@ -192,7 +192,7 @@ fn answer_prompts(
         .map_err(io_failure)?;
     timed_out |= status.1;
     let code = status.0.code().unwrap_or_else(|| 128 + status.0.signal().unwrap_or(0));
-    Ok(Ended { output: Output { code, stdout: all, ..Output::default() }, late: timed_out })
+    Ok(Ended { output: Output { code, stdout: transcript, ..Output::default() }, late: timed_out })
 }
 
 /// Waits for the child to exit, killing it at `prompt_deadline` or the task's deadline. Returns its

@@ -27,16 +27,16 @@ impl Host {
     /// # Errors
     /// See [`Host::query`].
     pub fn query_once(&mut self, command: &Command) -> Result<Output, ModuleError> {
-        let remembers = !self.live;
-        self.memory.query_outputs.retain(|answer| answer.cached_at.elapsed() < QUERY_CACHE_TTL);
-        let is_same = |answer: &&CachedQuery| {
-            answer.command == *command && answer.environment == self.programs.environment
+        let uses_cache = !self.live;
+        self.memory.query_outputs.retain(|entry| entry.cached_at.elapsed() < QUERY_CACHE_TTL);
+        let is_same = |entry: &&CachedQuery| {
+            entry.command == *command && entry.environment == self.programs.environment
         };
-        if let Some(known) = self.memory.query_outputs.iter().find(is_same).filter(|_| remembers) {
-            return Ok(known.output.clone());
+        if let Some(cached) = self.memory.query_outputs.iter().find(is_same).filter(|_| uses_cache) {
+            return Ok(cached.output.clone());
         }
         let output = self.run(command)?;
-        if remembers {
+        if uses_cache {
             let (command, environment) = (command.clone(), self.programs.environment.clone());
             self.memory.query_outputs.push(CachedQuery {
                 command,
@@ -48,14 +48,16 @@ impl Host {
         Ok(output)
     }
 
+    /// Runs a command, and warns if its output was truncated. In a plan, the result is unknown if
+    /// an earlier task has yet to create the working directory.
     fn run(&mut self, command: &Command) -> Result<Output, ModuleError> {
         self.require_program(command)?;
-        if let Some(folder) = command.cwd.as_ref().filter(|folder| !self.live && !folder.is_dir())
-            && self.files().stat_followed(folder)?.is_some()
+        if let Some(directory) = command.cwd.as_ref().filter(|directory| !self.live && !directory.is_dir())
+            && self.files().stat_followed(directory)?.is_some()
         {
             return Err(ModuleError::Unknown(format!(
                 "the folder {} is still to be made",
-                folder.display()
+                directory.display()
             )));
         }
         let output = crate::command::run(command, &self.programs.command_context())?;
@@ -85,9 +87,9 @@ impl Host {
         if !self.live {
             self.note_possible_effects(command);
         }
-        let done = self.perform(command);
-        self.drop_change_if_not_started(&done);
-        done
+        let result = self.perform(command);
+        self.drop_change_if_not_started(&result);
+        result
     }
 
     /// In a plan, fails as the apply would if the program or its working directory is missing and
@@ -96,14 +98,14 @@ impl Host {
         let Some(program) = command.argv.first().filter(|_| !self.is_guessing()) else {
             return Ok(());
         };
-        let is_folder = |stat: Stat| stat.kind == FileKind::Directory;
-        let lacks_folder = match &command.cwd {
-            Some(folder) => {
-                self.files().stat_followed(folder).is_ok_and(|found| !found.is_some_and(is_folder))
+        let is_directory = |stat: Stat| stat.kind == FileKind::Directory;
+        let lacks_directory = match &command.cwd {
+            Some(directory) => {
+                self.files().stat_followed(directory).is_ok_and(|found| !found.is_some_and(is_directory))
             }
             None => false,
         };
-        if !lacks_folder && !self.lacks_program(program, command.cwd.as_deref()) {
+        if !lacks_directory && !self.lacks_program(program, command.cwd.as_deref()) {
             return Ok(());
         }
         Err(crate::command::start_error(
@@ -115,19 +117,19 @@ impl Host {
     }
 
     /// In a plan, returns true if a program is certain to be missing.
-    fn lacks_program(&mut self, program: &str, from: Option<&Path>) -> bool {
+    fn lacks_program(&mut self, program: &str, working_dir: Option<&Path>) -> bool {
         if program.contains('/') {
-            let path = from.unwrap_or(&self.programs.initial_dir.clone()).join(program);
+            let path = working_dir.unwrap_or(&self.programs.initial_dir.clone()).join(program);
             return matches!(self.files().stat_followed(&path), Ok(None));
         }
         // Also check the overlay, because programs that the plan installs are not on disk yet.
-        let folders: Vec<PathBuf> =
+        let directories: Vec<PathBuf> =
             self.variable("PATH").unwrap_or_default().split(':').map(PathBuf::from).collect();
         !self.has_program(program)
             && self.pending_creator(HostObject::Program(program)).is_none()
-            && folders
+            && directories
                 .iter()
-                .all(|folder| matches!(self.files().stat_followed(&folder.join(program)), Ok(None)))
+                .all(|directory| matches!(self.files().stat_followed(&directory.join(program)), Ok(None)))
     }
 
     /// Records in the overlay what a command that the plan does not run may create, so that later
@@ -178,9 +180,9 @@ impl Host {
         );
     }
 
-    /// Removes the last recorded change if `done` shows that its command could not be started.
-    pub(crate) fn drop_change_if_not_started<T>(&mut self, done: &Result<T, ModuleError>) {
-        if matches!(done, Err(ModuleError::Failed(failure)) if failure.before_anything) {
+    /// Removes the last recorded change if `result` shows that its command could not be started.
+    pub(crate) fn drop_change_if_not_started<T>(&mut self, result: &Result<T, ModuleError>) {
+        if matches!(result, Err(ModuleError::Failed(failure)) if failure.before_anything) {
             self.discard_last_change();
         }
     }

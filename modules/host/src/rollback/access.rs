@@ -81,7 +81,7 @@ impl Host {
 
     /// Backs up what a change is about to replace if it may lock users out; a failed backup is only
     /// a warning. A plan only records whether the change enables a firewall.
-    pub(crate) fn watch(&mut self, change: &Change) {
+    pub(crate) fn back_up_if_lockout_risk(&mut self, change: &Change) {
         if !self.is_live() {
             // A plan reports this at its end, once all rules are known.
             self.memory
@@ -121,6 +121,8 @@ impl Host {
             .for_each(|access| access.before = Some(before.clone()));
     }
 
+    /// Takes a snapshot of the login configuration, reusing the unchanged parts of the previous
+    /// one.
     fn login_state(&mut self, login: &Login) -> LoginState {
         let last = LAST_LOGIN_STATE
             .lock()
@@ -151,8 +153,8 @@ impl Host {
         if !before.differs(&now) {
             return access.changed;
         }
-        let saved = self.add_rollback_steps(&access.id, |_, folder, steps| {
-            before.add_restore_steps(&now, folder, steps)
+        let saved = self.add_rollback_steps(&access.id, |_, directory, steps| {
+            before.add_restore_steps(&now, directory, steps)
         });
         if let Err(ModuleError::Failed(failure)) = saved {
             self.warn(format!(
@@ -170,19 +172,19 @@ impl Host {
         id: &str,
         add: impl FnOnce(&mut Host, &Path, &mut Vec<RollbackStep>) -> Result<(), ModuleError>,
     ) -> Result<(), ModuleError> {
-        let folder = timer_directory(id).ok_or_else(|| {
+        let directory = timer_directory(id).ok_or_else(|| {
             ModuleError::failed("there is no home directory to store rollback data in")
         })?;
         let io_failure = |e: std::io::Error| {
-            ModuleError::failed(format!("{}: {}", folder.display(), super::io_error_message(&e)))
+            ModuleError::failed(format!("{}: {}", directory.display(), super::io_error_message(&e)))
         };
-        mark_changed(&folder).map_err(io_failure)?;
+        mark_changed(&directory).map_err(io_failure)?;
         let mut steps: Vec<RollbackStep> =
-            store::read(&folder.join("puts.json")).map_err(ModuleError::failed)?;
-        let known = steps.len();
-        add(self, &folder, &mut steps)?;
-        if steps.len() > known {
-            write_rollback(&folder, &steps, &folder).map_err(io_failure)?;
+            store::read(&directory.join("puts.json")).map_err(ModuleError::failed)?;
+        let previous_count = steps.len();
+        add(self, &directory, &mut steps)?;
+        if steps.len() > previous_count {
+            write_rollback(&directory, &steps, &directory).map_err(io_failure)?;
         }
         for lockout in Lockout::ALL {
             let causes: Vec<RollbackStep> =
@@ -191,7 +193,7 @@ impl Host {
                 super::timer_directory(&lockout.rollback_id(id)).filter(|_| !causes.is_empty())
             {
                 mark_changed(&partial)
-                    .and_then(|()| write_rollback(&partial, &causes, &folder))
+                    .and_then(|()| write_rollback(&partial, &causes, &directory))
                     .map_err(io_failure)?;
             }
         }
@@ -202,18 +204,18 @@ impl Host {
     /// Backs up what one change replaces, and adds its undo command to the lockout rollback of the
     /// run `id`.
     fn back_up_for_run(&mut self, id: &str, change: &Change) -> Result<(), ModuleError> {
-        self.add_rollback_steps(id, |host, folder, steps| {
-            host.back_up_change(change, folder, steps)
+        self.add_rollback_steps(id, |host, directory, steps| {
+            host.back_up_change(change, directory, steps)
         })
     }
 
-    /// Backs up what a change replaces in `folder`, and appends its undo command to `steps`. For a
-    /// command, only the firewall that it touches is saved. Also records any firewall that the
+    /// Backs up what a change replaces in `directory`, and appends its undo command to `steps`. For
+    /// a command, only the firewall that it touches is saved. Also records any firewall that the
     /// change enables.
     fn back_up_change(
         &mut self,
         change: &Change,
-        folder: &Path,
+        directory: &Path,
         steps: &mut Vec<RollbackStep>,
     ) -> Result<(), ModuleError> {
         let what = format!("{} {}", change.kind, change.name);
@@ -221,7 +223,7 @@ impl Host {
             // The command's other effects are unknown, and running it again would not undo them.
             "command" => {
                 if let Some(backend) = login_program(&change.name).flatten()
-                    && let Some(line) = self.back_up_firewall(backend, folder, steps)?
+                    && let Some(line) = self.back_up_firewall(backend, directory, steps)?
                 {
                     steps.push(RollbackStep { turn: RollbackPhase::Firewall, line, what });
                 }
@@ -233,10 +235,10 @@ impl Host {
                     what,
                 }))
             }
-            _ => self.back_up(change, folder, steps)?,
+            _ => self.back_up(change, directory, steps)?,
         }
         if let Some(backend) = enabled_firewall(change) {
-            let mark = folder.join("turned-on");
+            let mark = directory.join("turned-on");
             fs::write(&mark, backend.name()).map_err(|e| {
                 ModuleError::failed(format!("{}: {}", mark.display(), super::io_error_message(&e)))
             })?;
@@ -273,33 +275,33 @@ impl Host {
 }
 
 /// Creates a rollback's directory and records the time of its latest change.
-fn mark_changed(folder: &Path) -> std::io::Result<()> {
-    DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
-    fs::write(folder.join(LOCKOUT_BACKUP_MARKER), uptime_ticks().unwrap_or(u64::MAX).to_string())
+fn mark_changed(directory: &Path) -> std::io::Result<()> {
+    DirBuilder::new().recursive(true).mode(0o700).create(directory)?;
+    fs::write(directory.join(LOCKOUT_BACKUP_MARKER), uptime_ticks().unwrap_or(u64::MAX).to_string())
 }
 
 /// Writes a rollback's list of steps and its script, which restores from the copies in `backups`.
-fn write_rollback(folder: &Path, steps: &[RollbackStep], backups: &Path) -> std::io::Result<()> {
-    fs::write(folder.join("puts.json"), serde_json::to_vec(steps)?)?;
-    fs::write(folder.join("put-back"), restore_commands::script(steps, backups))
+fn write_rollback(directory: &Path, steps: &[RollbackStep], backups: &Path) -> std::io::Result<()> {
+    fs::write(directory.join("puts.json"), serde_json::to_vec(steps)?)?;
+    fs::write(directory.join("put-back"), restore_commands::script(steps, backups))
 }
 
 /// Queues a notice for each rollback that the host ran by itself and that no controller has been
 /// informed of. With `once`, the notice is not repeated.
 pub fn report_rollbacks(once: bool) {
-    let Some(all) = store::state_file_path("guards") else { return };
-    for folder in fs::read_dir(&all).into_iter().flatten().flatten().map(|entry| entry.path()) {
-        if folder.join(LOCKOUT_BACKUP_MARKER).exists()
-            && folder.join("over").exists()
-            && !folder.join(REPORTED).exists()
+    let Some(timers_directory) = store::state_file_path("guards") else { return };
+    for directory in fs::read_dir(&timers_directory).into_iter().flatten().flatten().map(|entry| entry.path()) {
+        if directory.join(LOCKOUT_BACKUP_MARKER).exists()
+            && directory.join("over").exists()
+            && !directory.join(REPORTED).exists()
         {
             store::queue_notice(format!(
                 "the host detected a lockout after an apply and rolled back: {}",
-                super::restored_resources(&folder).join(", ")
+                super::restored_resources(&directory).join(", ")
             ));
             if once {
                 // If this fails, the notice is repeated.
-                let _ = File::create(folder.join(REPORTED));
+                let _ = File::create(directory.join(REPORTED));
             }
         }
     }
@@ -325,31 +327,31 @@ fn uptime_ticks() -> Option<u64> {
     uptime.split_whitespace().next()?.replace('.', "").parse().ok()
 }
 
-/// Settles the lockout rollbacks that earlier runs left pending, once this run has exclusive use of
-/// the host. If this login started after their last change, access works and they are cancelled,
-/// even if their process is still waiting. An older connection proves nothing: in that case an
-/// abandoned rollback runs immediately, or one in progress is awaited, so that none happens during
-/// this run.
+/// Cancels or completes the lockout rollbacks that earlier runs left pending, once this run has
+/// exclusive use of the host. If this login started after their last change, access works and they
+/// are cancelled, even if their process is still waiting. An older connection proves nothing: in
+/// that case an abandoned rollback runs immediately, or one in progress is awaited, so that none
+/// happens during this run.
 pub fn settle_earlier_rollbacks() {
     let (login_ticks, Some(guards_directory)) =
         (login_start_ticks(), store::state_file_path("guards"))
     else {
         return;
     };
-    for folder in
+    for directory in
         fs::read_dir(&guards_directory).into_iter().flatten().flatten().map(|entry| entry.path())
     {
-        let changed_at = fs::read_to_string(folder.join(LOCKOUT_BACKUP_MARKER))
+        let changed_at = fs::read_to_string(directory.join(LOCKOUT_BACKUP_MARKER))
             .ok()
             .and_then(|changed| changed.parse::<u64>().ok());
         let Some(changed) = changed_at else { continue };
         // Whoever removes the token decides the outcome.
         if login_ticks.is_some_and(|login_ticks| changed < login_ticks)
-            && !folder.join("begun").exists()
+            && !directory.join("begun").exists()
         {
-            let _ = fs::remove_dir_all(&folder);
-        } else if fs::rename(folder.join("left"), folder.join("begun")).is_ok() {
-            run_rollback_script(&folder);
+            let _ = fs::remove_dir_all(&directory);
+        } else if fs::rename(directory.join("left"), directory.join("begun")).is_ok() {
+            run_rollback_script(&directory);
         } else {
             // Another process may be running the rollback.
             let is_recent = |metadata: fs::Metadata| {
@@ -360,11 +362,11 @@ pub fn settle_earlier_rollbacks() {
                     .ok()
                     .filter(|age| *age < super::ROLLBACK_WAIT_TIMEOUT)
             };
-            let mut remaining = fs::metadata(folder.join("begun"))
+            let mut remaining = fs::metadata(directory.join("begun"))
                 .ok()
                 .and_then(is_recent)
                 .map_or(Duration::ZERO, |age| super::ROLLBACK_WAIT_TIMEOUT - age);
-            while !remaining.is_zero() && !folder.join("over").exists() {
+            while !remaining.is_zero() && !directory.join("over").exists() {
                 std::thread::sleep(Duration::from_millis(100));
                 remaining = remaining.saturating_sub(Duration::from_millis(100));
             }
@@ -399,8 +401,8 @@ pub(crate) fn start_watchdog(id: &str) {
                 && may_have_cut_connection(&id)
                 && evidence::is_connection_cut().unwrap_or(true)
                 && is_silent();
-            if let Some(folder) = pending_rollback(&id).filter(|_| is_connection_lost) {
-                return run_once(&folder);
+            if let Some(directory) = pending_rollback(&id).filter(|_| is_connection_lost) {
+                return run_once(&directory);
             }
             if is_silent() {
                 std::thread::sleep(PROBE_INTERVAL);
@@ -411,17 +413,17 @@ pub(crate) fn start_watchdog(id: &str) {
 
 /// Returns the directory of the rollback `id` if it has anything to restore.
 fn pending_rollback(id: &str) -> Option<std::path::PathBuf> {
-    timer_directory(id).filter(|folder| folder.join("put-back").exists())
+    timer_directory(id).filter(|directory| directory.join("put-back").exists())
 }
 
 /// Returns true if the changes that the partial rollback `id` undoes may be why the controller is
 /// silent. Firewall rules take effect at once, so a later message from the controller clears them.
 /// Configuration files may be applied by any later command.
 fn may_have_cut_connection(id: &str) -> bool {
-    let Some(folder) = pending_rollback(id) else { return false };
+    let Some(directory) = pending_rollback(id) else { return false };
     let has_later_heartbeat =
         LAST_HEARTBEAT.load(Ordering::Relaxed) > LAST_CHANGE.load(Ordering::Relaxed) + SETTLE_SECS;
-    let only_rules = store::read::<Vec<RollbackStep>>(&folder.join("puts.json"))
+    let only_rules = store::read::<Vec<RollbackStep>>(&directory.join("puts.json"))
         .is_ok_and(|steps| steps.iter().all(|step| step.turn == RollbackPhase::Firewall));
     !(has_later_heartbeat && only_rules)
 }
@@ -438,7 +440,7 @@ pub fn handle_lost_session() {
     let Some(id) = GUARDED_RUN.get() else { return };
     for lockout in Lockout::ALL {
         let id = lockout.rollback_id(id);
-        let Some(folder) = pending_rollback(&id).filter(|folder| !folder.join("begun").exists())
+        let Some(directory) = pending_rollback(&id).filter(|directory| !directory.join("begun").exists())
         else {
             continue;
         };
@@ -453,11 +455,11 @@ pub fn handle_lost_session() {
         let Some(check) = check else { continue };
         // The token must not exist before there is evidence: a run over an older connection would
         // act on it at once.
-        let token = folder.join("left");
+        let token = directory.join("left");
         let arm = format!("{check}: >{} || exit 0; ", quoted(&token.display().to_string()));
         // There is no controller left to report a failure to.
         let _ = super::run_detached(
-            &(arm + &super::count_down_commands(&folder, &token, CANCEL_WITHIN_SECS)),
+            &(arm + &super::countdown_script(&directory, &token, CANCEL_WITHIN_SECS)),
         );
     }
 }
@@ -465,41 +467,41 @@ pub fn handle_lost_session() {
 /// Rolls back, at most once, the changes of the run `id` that affect logins, and returns what was
 /// restored.
 pub fn roll_back(id: &str) -> RollbackState {
-    let Some(folder) = pending_rollback(id) else { return RollbackState::PutBack(Vec::new()) };
-    run_once(&folder);
+    let Some(directory) = pending_rollback(id) else { return RollbackState::PutBack(Vec::new()) };
+    run_once(&directory);
     super::check_timer(id, true)
 }
 
 /// Runs a rollback unless another process has started it.
-fn run_once(folder: &Path) {
-    if File::create_new(folder.join("begun")).is_ok() {
+fn run_once(directory: &Path) {
+    if File::create_new(directory.join("begun")).is_ok() {
         tracing::debug!("rolling back changes to login access");
-        run_rollback_script(folder);
+        run_rollback_script(directory);
     }
 }
 
-/// Runs the script `put-back` in `folder` with its output in `log`, and marks the rollback as over
-/// even if it fails.
-fn run_rollback_script(folder: &Path) {
+/// Runs the script `put-back` in `directory` with its output in `log`, and marks the rollback as
+/// finished (the file `over`) even if it fails.
+fn run_rollback_script(directory: &Path) {
     // Makes a resumed run check its finished steps again.
     let _ = store::state_file_path(store::LAST_ROLLBACK_FILE).map(File::create);
     let log = || {
         File::options()
             .create(true)
             .append(true)
-            .open(folder.join("log"))
+            .open(directory.join("log"))
             .map_or_else(|_| Stdio::null(), Stdio::from)
     };
     let mut command = Command::new("/bin/sh");
     command
-        .arg(folder.join("put-back"))
+        .arg(directory.join("put-back"))
         .current_dir("/")
         .stdin(Stdio::null())
         .stdout(log())
         .stderr(log());
     // Failures are in the log. The login is tested again regardless.
     let _ = command.status();
-    let _ = File::create(folder.join("over"));
+    let _ = File::create(directory.join("over"));
 }
 
 /// Opens the SSH port in the firewall that the run `id` enabled. Returns a description of the port

@@ -45,16 +45,16 @@ impl Host {
         }
     }
 
-    /// Backs up all rules of a firewall in `folder`, since they depend on each other, and returns
-    /// the shell command that restores them. Returns `None` if `steps` already has that command, or
-    /// if no tool for saving the rules is installed.
+    /// Backs up all rules of a firewall in `directory`, since they depend on each other, and
+    /// returns the shell command that restores them. Returns `None` if `steps` already has that
+    /// command, or if no tool for saving the rules is installed.
     pub(super) fn back_up_firewall(
         &mut self,
         backend: Backend,
-        folder: &Path,
+        directory: &Path,
         steps: &[RollbackStep],
     ) -> Result<Option<String>, ModuleError> {
-        let file = |name: &str| folder.join(name).display().to_string();
+        let file = |name: &str| directory.join(name).display().to_string();
         let lines: Vec<(String, String)> = match backend {
             Backend::Iptables => ["iptables", "ip6tables"]
                 .iter()
@@ -67,7 +67,7 @@ impl Host {
                     (save, format!("{program}-restore <{{folder}}/{program}"))
                 })
                 .collect(),
-            Backend::Nftables => vec![(NFT_SAVE.replace("{folder}", &quoted(&folder.display().to_string())), NFT_RESTORE.into())],
+            Backend::Nftables => vec![(NFT_SAVE.replace("{folder}", &quoted(&directory.display().to_string())), NFT_RESTORE.into())],
             Backend::Ufw => {
                 let was_on = self.query(&Command::new(["ufw", "status"]))?.text().contains("Status: active");
                 let restore = if was_on { "ufw --force enable; ufw reload" } else { "ufw --force disable" };

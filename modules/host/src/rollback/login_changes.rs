@@ -217,9 +217,9 @@ fn path_affects_login(path: &str) -> bool {
     let name = Path::new(path);
     let real = name
         .parent()
-        .and_then(|folder| fs::canonicalize(folder).ok())
+        .and_then(|directory| fs::canonicalize(directory).ok())
         .zip(name.file_name())
-        .map(|(folder, name)| folder.join(name));
+        .map(|(directory, name)| directory.join(name));
     let is_home_or_ssh_directory =
         |path: &Path, home: &Path| path == home || path.starts_with(home.join(".ssh"));
     let is_guarded = |path: &Path| {
@@ -239,8 +239,8 @@ fn path_affects_login(path: &str) -> bool {
 
 /// Returns true if a directory contains, at any depth, a path that affects logins. Removing the
 /// directory or restricting its permissions affects that path too.
-fn contains_login_path(folder: &str) -> bool {
-    let is_below = |path: &str| Path::new(path).starts_with(folder);
+fn contains_login_path(directory: &str) -> bool {
+    let is_below = |path: &str| Path::new(path).starts_with(directory);
     guarded_paths().any(is_below)
         || login().is_some_and(|login| is_below(&login.home) || is_below(&login.shell))
 }
@@ -280,12 +280,12 @@ pub(super) fn login_program(line: &str) -> Option<Option<Backend>> {
     if words().any(is_read_only_argument) && !words().any(|word| MUTATING_ARGS.contains(&word)) {
         return None;
     }
-    let manager = words().any(|word| matches!(word, "systemctl" | "service"));
+    let runs_service_manager = words().any(|word| matches!(word, "systemctl" | "service"));
     words().find_map(|word| {
         let name = word.rsplit('/').next().unwrap_or(word);
         let known =
             PROGRAMS.iter().find(|(program, _)| *program == name).map(|(_, backend)| *backend);
-        known.or_else(|| (manager && unit_affects_login(name)).then_some(None))
+        known.or_else(|| (runs_service_manager && unit_affects_login(name)).then_some(None))
     })
 }
 

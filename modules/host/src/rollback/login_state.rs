@@ -110,8 +110,8 @@ impl LoginState {
                     || name == "moduli")
         };
         let ssh = target.home.join(".ssh");
-        let entries_of = |folder: &&str| {
-            fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path())
+        let entries_of = |directory: &&str| {
+            fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path())
         };
         let all = FILES.iter().chain(&DIRECTORIES).chain(&PROGRAMS).map(PathBuf::from);
         let all = all
@@ -154,20 +154,20 @@ impl LoginState {
             (Some(before), Some(after)) => before.same_as(after),
             (before, after) => before.is_none() && after.is_none(),
         };
-        let paths = self.paths.keys().chain(now.paths.keys()).all(is_same);
-        !paths
+        let are_paths_unchanged = self.paths.keys().chain(now.paths.keys()).all(is_same);
+        !are_paths_unchanged
             || self.accounts != now.accounts
             || self.is_listening && !now.is_listening
             || self.rules != now.rules
     }
 
     /// Appends to `steps` the commands that restore this snapshot where `now` differs, saving old
-    /// file content in `folder`. Firewall rules are left out, as only their generation number is
+    /// file content in `directory`. Firewall rules are left out, as only their generation number is
     /// known.
     pub(super) fn add_restore_steps(
         &self,
         now: &LoginState,
-        folder: &Path,
+        directory: &Path,
         steps: &mut Vec<RollbackStep>,
     ) -> Result<(), ModuleError> {
         let mut restarts = self.is_listening && !now.is_listening;
@@ -187,7 +187,7 @@ impl LoginState {
                     format!("rmdir -- {}", quoted(&name))
                 }
                 None => format!("rm -f -- {}", quoted(&name)),
-                Some(before) => before.restore_command(&name, folder, steps.len())?,
+                Some(before) => before.restore_command(&name, directory, steps.len())?,
             };
             let what = format!(
                 "{} {name}",
@@ -224,21 +224,21 @@ impl LoginState {
 
 impl Entry {
     /// Returns the shell command that restores the path `name` to this snapshot, after saving its
-    /// content as `folder/number`.
+    /// content as `directory/number`.
     fn restore_command(
         &self,
         name: &str,
-        folder: &Path,
+        directory: &Path,
         number: usize,
     ) -> Result<String, ModuleError> {
         let ([uid, gid, mode], name) = (self.owner, quoted(name));
-        let owned = |name: &str| format!("chown {uid}:{gid} -- {name}; chmod {mode:o} -- {name}");
+        let set_owner_and_mode = |name: &str| format!("chown {uid}:{gid} -- {name}; chmod {mode:o} -- {name}");
         let Some(content) = &self.content else {
             let mkdir =
                 if self.is_folder { format!("mkdir -p -- {name}; ") } else { String::new() };
-            return Ok(mkdir + &owned(&name));
+            return Ok(mkdir + &set_owner_and_mode(&name));
         };
-        let copy = folder.join(number.to_string());
+        let copy = directory.join(number.to_string());
         let write = || {
             fs::OpenOptions::new()
                 .write(true)
@@ -253,7 +253,7 @@ impl Entry {
         // Restore atomically, through a temporary copy next to the file. The path may be a link.
         Ok(format!(
             "at=$(readlink -f -- {name}) && cp -- {{folder}}/{number} \"$at.engine\" && {} && mv -f -- \"$at.engine\" \"$at\"",
-            owned("\"$at.engine\"").replace("; ", " && ")
+            set_owner_and_mode("\"$at.engine\"").replace("; ", " && ")
         ))
     }
 }
@@ -322,10 +322,10 @@ fn nftables_generation() -> Option<u32> {
     request.extend([0; 12]);
     let reply = crate::calls::netfilter_request(&request)?;
     // The headers are followed by the generation attribute: length 8, type 1.
-    let is_number = reply.len() >= 28
+    let has_generation = reply.len() >= 28
         && reply[4..6] == (10_u16 << 8 | 15).to_ne_bytes()
         && reply[20..24] == [8_u16.to_ne_bytes(), 1_u16.to_ne_bytes()].concat()[..];
-    is_number.then(|| reply.get(24..28)?.try_into().ok().map(u32::from_be_bytes)).flatten()
+    has_generation.then(|| reply.get(24..28)?.try_into().ok().map(u32::from_be_bytes)).flatten()
 }
 
 #[cfg(test)]

@@ -51,12 +51,12 @@ pub(super) fn can_roll_back(change: &Change, reruns_command: bool) -> bool {
 
 /// Builds the rollback shell script: paths, system settings, services, then firewalls. Each group
 /// is undone last change first, except services, which keep their order.
-pub(super) fn script(steps: &[RollbackStep], folder: &Path) -> String {
-    let folder = quoted(&folder.display().to_string());
+pub(super) fn script(steps: &[RollbackStep], directory: &Path) -> String {
+    let directory = quoted(&directory.display().to_string());
     // Only these phases use backups in the directory. The others may contain users' own commands.
     let line = |step: &RollbackStep| {
         if matches!(step.turn, RollbackPhase::Path | RollbackPhase::Firewall) {
-            substitute_directory(&step.line, &folder)
+            substitute_directory(&step.line, &directory)
         } else {
             step.line.clone()
         }
@@ -79,7 +79,7 @@ pub(super) fn script(steps: &[RollbackStep], folder: &Path) -> String {
 
 /// Replaces each `{folder}` in a shell command with a directory, except inside quotes, which
 /// contain users' file names.
-fn substitute_directory(line: &str, folder: &str) -> String {
+fn substitute_directory(line: &str, directory: &str) -> String {
     let (mut filled, mut quote, mut is_escaped) = (String::new(), None, false);
     for character in line.chars() {
         match (quote, character) {
@@ -91,24 +91,24 @@ fn substitute_directory(line: &str, folder: &str) -> String {
         }
         filled.push(character);
         if let Some(before) = filled.strip_suffix("{folder}").filter(|_| quote.is_none()) {
-            filled = format!("{before}{folder}");
+            filled = format!("{before}{directory}");
         }
     }
     filled
 }
 
 impl Host {
-    /// Backs up what a change replaces in `folder`, and appends its undo command to `steps` unless
-    /// it is already there.
+    /// Backs up what a change replaces in `directory`, and appends its undo command to `steps`
+    /// unless it is already there.
     pub(super) fn back_up(
         &mut self,
         change: &Change,
-        folder: &Path,
+        directory: &Path,
         steps: &mut Vec<RollbackStep>,
     ) -> Result<(), ModuleError> {
         let what = format!("{} {}", change.kind, change.name);
         if let Some(backend) = self.firewall_of(change)?
-            && let Some(line) = self.back_up_firewall(backend, folder, steps)?
+            && let Some(line) = self.back_up_firewall(backend, directory, steps)?
         {
             steps.push(RollbackStep { turn: RollbackPhase::Firewall, line, what: what.clone() });
         }
@@ -121,7 +121,7 @@ impl Host {
                 }) {
                     return Ok(());
                 }
-                let restore = self.back_up_path(change, folder, number)?;
+                let restore = self.back_up_path(change, directory, number)?;
                 // An immutable file cannot be replaced.
                 let clear_immutable =
                     format!("chattr -ia -- {} 2>/dev/null; ", quoted(&change.name));
@@ -146,12 +146,12 @@ impl Host {
         Ok(())
     }
 
-    /// Backs up the path of a change as `folder/number` where a copy is needed, and returns the
+    /// Backs up the path of a change as `directory/number` where a copy is needed, and returns the
     /// shell command that restores it, or removes it if it is new.
     fn back_up_path(
         &mut self,
         change: &Change,
-        folder: &Path,
+        directory: &Path,
         number: usize,
     ) -> Result<String, ModuleError> {
         let name = quoted(&change.name);
@@ -178,7 +178,7 @@ impl Host {
             || (change.name.clone(), name),
             |real| (real.display().to_string(), quoted(&real.display().to_string())),
         );
-        let copy = folder.join(number.to_string()).display().to_string();
+        let copy = directory.join(number.to_string()).display().to_string();
         self.query(&Command::new(["cp", "-a", "--", &from, &copy]))?
             .require(&format!("cannot back up {from}"))?;
         if stat.is_dir() {
@@ -219,13 +219,13 @@ fn undo_service_commands(change: &Change) -> Option<String> {
             .filter(|_| is_unit)
             .map(|f| service_command(if f.before.truthy() { on } else { off }))
     };
-    let runs = field(change, "state").map(|state| match state.after.as_str() {
+    let state_command = field(change, "state").map(|state| match state.after.as_str() {
         Some("started") => service_command("stop"),
         Some("stopped") => service_command("start"),
         _ => service_command("restart"),
     });
     let lines: Vec<String> =
-        [flag("masked", "mask", "unmask"), flag("enabled", "enable", "disable"), runs]
+        [flag("masked", "mask", "unmask"), flag("enabled", "enable", "disable"), state_command]
             .into_iter()
             .flatten()
             .collect();

@@ -80,7 +80,7 @@ impl Init {
 fn is_installed(name: &str) -> bool {
     ["/usr/sbin", "/sbin", "/usr/bin", "/bin"]
         .iter()
-        .any(|folder| Path::new(folder).join(name).exists())
+        .any(|directory| Path::new(directory).join(name).exists())
 }
 
 /// A service's state: whether it is running, and whether it starts at boot.
@@ -173,7 +173,7 @@ impl Host {
         Ok(())
     }
 
-    /// Runs a changing command, except in a plan, and fails with the message `error_context` if it
+    /// Runs a modifyingcommand, except in a plan, and fails with the message `error_context` if it
     /// does not succeed.
     fn run_service_command(
         &mut self,

@@ -37,7 +37,7 @@ pub fn claim_plan(plan: &str, run: &str, when: &str, by: &str) -> Result<Option<
     let file =
         store::state_file_path("plans.json").ok_or("there is no home directory to write to")?;
     let mut earlier = None;
-    let write = |all: &mut Vec<AppliedPlan>| match all.iter().find(|applied| applied.plan == plan) {
+    let write = |plans: &mut Vec<AppliedPlan>| match plans.iter().find(|applied| applied.plan == plan) {
         Some(applied) if applied.run == run => {}
         Some(applied) => {
             earlier = Some(if applied.by.is_empty() {
@@ -47,15 +47,15 @@ pub fn claim_plan(plan: &str, run: &str, when: &str, by: &str) -> Result<Option<
             })
         }
         None => {
-            all.push(AppliedPlan {
+            plans.push(AppliedPlan {
                 plan: plan.into(),
                 run: run.into(),
                 when: when.into(),
                 by: by.into(),
                 whole: false,
             });
-            let excess = all.len().saturating_sub(MAX_PLANS);
-            all.drain(..excess);
+            let excess = plans.len().saturating_sub(MAX_PLANS);
+            plans.drain(..excess);
         }
     };
     store::change(&file, write, Vec::is_empty)?;
@@ -69,8 +69,8 @@ pub fn claim_plan(plan: &str, run: &str, when: &str, by: &str) -> Result<Option<
 /// Returns the path and the reason if the file cannot be read.
 pub fn find(plan: &str) -> Result<Option<PlanUse>, String> {
     let Some(file) = store::state_file_path("plans.json") else { return Ok(None) };
-    let all: Vec<AppliedPlan> = store::read(&file)?;
-    let found = all.into_iter().find(|applied| applied.plan == plan);
+    let plans: Vec<AppliedPlan> = store::read(&file)?;
+    let found = plans.into_iter().find(|applied| applied.plan == plan);
     Ok(found.map(|AppliedPlan { when, by, whole, .. }| PlanUse { when, by, whole }))
 }
 
@@ -80,8 +80,8 @@ pub fn find(plan: &str) -> Result<Option<PlanUse>, String> {
 /// Returns the path and the reason if the file cannot be written.
 pub fn finish(plan: &str) -> Result<(), String> {
     let Some(file) = store::state_file_path("plans.json") else { return Ok(()) };
-    let write = |all: &mut Vec<AppliedPlan>| {
-        all.iter_mut()
+    let write = |plans: &mut Vec<AppliedPlan>| {
+        plans.iter_mut()
             .filter(|applied| applied.plan == plan)
             .for_each(|applied| applied.whole = true)
     };

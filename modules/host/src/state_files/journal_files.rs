@@ -23,7 +23,7 @@ impl Beginning {
 /// Returns true if this user has the journal of an interrupted run, of any project.
 pub(crate) fn any_interrupted() -> bool {
     let names = store::state_file_path("runs")
-        .and_then(|folder| fs::read_dir(folder).ok())
+        .and_then(|directory| fs::read_dir(directory).ok())
         .into_iter()
         .flatten()
         .flatten();

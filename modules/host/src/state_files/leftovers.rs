@@ -77,15 +77,15 @@ pub(crate) struct TempFileRegistration(Option<PathBuf>);
 /// Registers a temporary file before it is created, so that a later run removes it if this process
 /// is killed. Dropping the result unregisters it.
 pub(crate) fn register_temp_file(path: &Path) -> TempFileRegistration {
-    let Some(folder) = REGISTRY_DIRECTORY.get().and_then(Option::as_ref) else {
+    let Some(directory) = REGISTRY_DIRECTORY.get().and_then(Option::as_ref) else {
         return TempFileRegistration::default();
     };
     let Ok(path) = std::path::absolute(path) else { return TempFileRegistration::default() };
-    let link = folder.join(format!("{}-{}", process_tag(), COUNT.fetch_add(1, Ordering::Relaxed)));
+    let link = directory.join(format!("{}-{}", process_tag(), COUNT.fetch_add(1, Ordering::Relaxed)));
     let create_link = || std::os::unix::fs::symlink(&path, &link);
     // If the link cannot be created, the file is left behind only if this process is killed.
     let created =
-        create_link().or_else(|_| fs::create_dir_all(folder).and_then(|()| create_link()));
+        create_link().or_else(|_| fs::create_dir_all(directory).and_then(|()| create_link()));
     TempFileRegistration(created.ok().map(|()| link))
 }
 
@@ -106,8 +106,8 @@ pub(crate) fn name() -> String {
 /// directory if it is private to this user.
 pub(crate) fn temp_directories() -> Vec<PathBuf> {
     let user = rustix::process::geteuid().as_raw();
-    let is_private = |folder: &PathBuf| {
-        fs::metadata(folder).is_ok_and(|meta| meta.uid() == user && meta.mode() & 0o777 == 0o700)
+    let is_private = |directory: &PathBuf| {
+        fs::metadata(directory).is_ok_and(|meta| meta.uid() == user && meta.mode() & 0o777 == 0o700)
     };
     let agent_directory = std::env::current_exe()
         .ok()
@@ -118,12 +118,12 @@ pub(crate) fn temp_directories() -> Vec<PathBuf> {
 
 /// Removes the temporary files and directories that dead processes left behind.
 pub fn clear() {
-    if let Some(folder) = registry_directory() {
-        remove_leftovers_in(&folder);
+    if let Some(directory) = registry_directory() {
+        remove_leftovers_in(&directory);
     }
     let user = rustix::process::geteuid().as_raw();
     for entry in
-        temp_directories().iter().filter_map(|folder| fs::read_dir(folder).ok()).flatten().flatten()
+        temp_directories().iter().filter_map(|directory| fs::read_dir(directory).ok()).flatten().flatten()
     {
         let name = entry.file_name().to_string_lossy().into_owned();
         let Some(name) =
@@ -157,10 +157,10 @@ fn exists(id: &str) -> bool {
     Path::new("/proc").join(id).exists()
 }
 
-/// Removes the temporary files that dead processes registered as links in `folder`, and those
+/// Removes the temporary files that dead processes registered as links in `directory`, and those
 /// links.
-fn remove_leftovers_in(folder: &Path) {
-    for link in fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()) {
+fn remove_leftovers_in(directory: &Path) {
+    for link in fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path()) {
         let name =
             link.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
         let Some(path) = fs::read_link(&link).ok().filter(|_| has_process_ended(&name, &link))
@@ -177,13 +177,13 @@ fn remove_leftovers_in(folder: &Path) {
         }
     }
     // This fails if other processes still have links there.
-    let _ = fs::remove_dir(folder);
+    let _ = fs::remove_dir(directory);
 }
 
 /// Removes the tracking directory if it is empty. Call it when this process is done.
 pub fn leave() {
-    if let Some(Some(folder)) = REGISTRY_DIRECTORY.get() {
-        let _ = fs::remove_dir(folder);
+    if let Some(Some(directory)) = REGISTRY_DIRECTORY.get() {
+        let _ = fs::remove_dir(directory);
     }
 }
 

@@ -31,13 +31,13 @@ pub fn place() -> Option<PathBuf> {
 }
 
 /// Returns the handlers that earlier runs notified but did not run. An unreadable file yields none
-/// and a notice, and is set aside if the run `changes` the host.
-pub fn known(changes: bool) -> Vec<PendingHandler> {
+/// and a notice, and is renamed as damaged if `may_modify` is true.
+pub fn known(may_modify: bool) -> Vec<PendingHandler> {
     let Some(file) = place() else { return Vec::new() };
     read(&file).unwrap_or_else(|why| {
         let why = format!("the handlers left pending by earlier runs are unknown: {why}");
         // Report the problem even if the file cannot be moved.
-        if !changes || store::set_aside(&file, &why).is_err() {
+        if !may_modify || store::set_aside(&file, &why).is_err() {
             store::queue_notice(why);
         }
         Vec::new()
@@ -96,6 +96,7 @@ fn read_log(file: &Path) -> io::Result<Vec<Update>> {
     }
 }
 
+/// Applies additions and removals to `handlers`, keeping their order and dropping duplicates.
 fn apply(handlers: &mut Vec<PendingHandler>, updates: Vec<Update>) {
     let mut pending: HashSet<PendingHandler> = handlers.iter().cloned().collect();
     for update in updates {
@@ -111,6 +112,8 @@ fn apply(handlers: &mut Vec<PendingHandler>, updates: Vec<Update>) {
     handlers.retain(|handler| pending.remove(handler));
 }
 
+/// Stores an update under the directory's lock: rewrites a small file, or appends to the log of a
+/// large one.
 fn update(file: &Path, update: Update) -> Result<(), String> {
     store::locked(file, |directory| {
         let size = |path: &Path| fs::metadata(path).map_or(0, |metadata| metadata.len());
@@ -129,6 +132,8 @@ fn update(file: &Path, update: Update) -> Result<(), String> {
     })
 }
 
+/// Applies the logged updates and then `last` to the file, and removes the log. The caller must
+/// hold the lock of `directory`.
 fn merge(file: &Path, directory: &File, last: Option<Update>) -> io::Result<()> {
     let updates = read_log(file)?.into_iter().chain(last).collect();
     store::rewrite_locked(

@@ -28,19 +28,19 @@ impl PrivateFolder {
     /// The directory cannot be created.
     pub(crate) fn for_programs() -> Result<PrivateFolder, ModuleError> {
         let temp_dir = std::env::temp_dir();
-        let folders = super::leftovers::temp_directories();
+        let directories = super::leftovers::temp_directories();
         PrivateFolder::create_in(
-            folders.iter().find(|folder| allows_exec(folder)).unwrap_or(&temp_dir),
+            directories.iter().find(|directory| allows_exec(directory)).unwrap_or(&temp_dir),
         )
     }
 
     fn create_in(base: &Path) -> Result<PrivateFolder, ModuleError> {
         use std::os::unix::fs::DirBuilderExt;
-        let folder = base.join(super::leftovers::name());
-        std::fs::DirBuilder::new().mode(0o700).create(&folder).map_err(|e| {
-            ModuleError::failed(format!("cannot create the directory {}: {e}", folder.display()))
+        let directory = base.join(super::leftovers::name());
+        std::fs::DirBuilder::new().mode(0o700).create(&directory).map_err(|e| {
+            ModuleError::failed(format!("cannot create the directory {}: {e}", directory.display()))
         })?;
-        Ok(PrivateFolder(folder))
+        Ok(PrivateFolder(directory))
     }
 }
 

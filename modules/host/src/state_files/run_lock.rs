@@ -108,7 +108,7 @@ pub fn take(claim: &RunIdentity) -> LockAnswer {
 pub fn release() {
     if let Some(file) = lock_file_path().filter(|file| file.exists()) {
         // A leftover entry is recognised as belonging to a dead process.
-        let _ = change(&file, |all| all.retain(|held| held.process != std::process::id()));
+        let _ = change(&file, |all| all.retain(|holder| holder.process != std::process::id()));
     }
 }
 
@@ -120,12 +120,12 @@ fn update_if_exists(update: impl FnOnce(&mut Vec<LockHolder>)) {
     }
 }
 
-/// Refreshes this process's heartbeat in the lock file.
+/// Refreshes the time of this process's last heartbeat (`heard`) in the lock file.
 pub fn record_heartbeat() {
     update_if_exists(|all| {
         all.iter_mut()
-            .filter(|held| held.process == std::process::id())
-            .for_each(|held| held.heard = now())
+            .filter(|holder| holder.process == std::process::id())
+            .for_each(|holder| holder.heard = now())
     });
 }
 
@@ -136,10 +136,10 @@ pub fn finish() {
     update_if_exists(|all| {
         let running_program = all
             .iter()
-            .find(|held| held.process != own_pid && held.agent == own_pid)
-            .and_then(|held| held.doing.clone());
-        for held in all.iter_mut().filter(|held| held.process == own_pid) {
-            (held.heard, held.doing) = (never_expires(), running_program.clone());
+            .find(|holder| holder.process != own_pid && holder.agent == own_pid)
+            .and_then(|holder| holder.doing.clone());
+        for holder in all.iter_mut().filter(|holder| holder.process == own_pid) {
+            (holder.heard, holder.doing) = (never_expires(), running_program.clone());
         }
     });
 }
@@ -149,7 +149,7 @@ pub fn finish() {
 pub(crate) fn add_worker_process(id: u32, program: &str) {
     let own_pid = std::process::id();
     update_if_exists(|all| {
-        if let Some(held) = all.iter().find(|held| held.process == own_pid).cloned() {
+        if let Some(holder) = all.iter().find(|holder| holder.process == own_pid).cloned() {
             let start_time = process_start_time(id).unwrap_or_default();
             all.push(LockHolder {
                 process: id,
@@ -157,7 +157,7 @@ pub(crate) fn add_worker_process(id: u32, program: &str) {
                 heard: never_expires(),
                 doing: Some(program.to_owned()),
                 agent: own_pid,
-                ..held
+                ..holder
             });
         }
     });
@@ -165,7 +165,7 @@ pub(crate) fn add_worker_process(id: u32, program: &str) {
 
 /// Removes the child process `id`, which has exited, from the lock file.
 pub(crate) fn remove_worker_process(id: u32) {
-    update_if_exists(|all| all.retain(|held| held.process != id));
+    update_if_exists(|all| all.retain(|holder| holder.process != id));
 }
 
 /// Returns the heartbeat time that never expires.
@@ -181,13 +181,13 @@ pub(crate) fn now() -> u64 {
 /// Kills a lock holder that has had no heartbeat for `HEARTBEAT_TIMEOUT_SECS` seconds, and returns
 /// true if it did. A holder with a running child is spared, because its controller may only be
 /// suspended.
-fn kill_if_stale(held: &LockHolder, processes: Processes<'_>) -> bool {
-    let stale_pid = to_pid(held.process).filter(|_| {
-        held.process != std::process::id()
-            && now().saturating_sub(held.heard) > HEARTBEAT_TIMEOUT_SECS
+fn kill_if_stale(holder: &LockHolder, processes: Processes<'_>) -> bool {
+    let stale_pid = to_pid(holder.process).filter(|_| {
+        holder.process != std::process::id()
+            && now().saturating_sub(holder.heard) > HEARTBEAT_TIMEOUT_SECS
     });
     let stale_pid =
-        stale_pid.filter(|_| processes.is_readable() && !processes.has_live_child(held.process));
+        stale_pid.filter(|_| processes.is_readable() && !processes.has_live_child(holder.process));
     stale_pid
         .is_some_and(|id| rustix::process::kill_process(id, rustix::process::Signal::KILL).is_ok())
 }
@@ -205,19 +205,19 @@ fn acquire_in(
     show(&claim.run);
     change(file, |all| {
         // Either process may have been unable to read the boot ID.
-        all.retain(|held| {
-            (held.boot == boot || held.boot.is_empty() || boot.is_empty())
-                && processes.is_alive(held)
+        all.retain(|holder| {
+            (holder.boot == boot || holder.boot.is_empty() || boot.is_empty())
+                && processes.is_alive(holder)
         });
         // A task may apply playbooks itself. A nested run does not wait for the outer one.
         let ancestor_ids = processes.ancestors_of(own_pid);
-        let is_same = |held: &&LockHolder| {
-            (&held.claim.run, &held.claim.by) == (&claim.run, &claim.by)
-                || ancestor_ids.contains(&held.process)
+        let is_same_run = |holder: &&LockHolder| {
+            (&holder.claim.run, &holder.claim.by) == (&claim.run, &claim.by)
+                || ancestor_ids.contains(&holder.process)
         };
-        all.retain(|held| is_same(&held) || !kill_if_stale(held, processes));
-        blocker = all.iter().find(|held| !is_same(held)).cloned();
-        if blocker.is_none() && !all.iter().any(|held| held.process == own_pid) {
+        all.retain(|holder| is_same_run(&holder) || !kill_if_stale(holder, processes));
+        blocker = all.iter().find(|holder| !is_same_run(holder)).cloned();
+        if blocker.is_none() && !all.iter().any(|holder| holder.process == own_pid) {
             let start_time = processes.find(own_pid).map_or(0, |process| process.began);
             all.push(LockHolder {
                 claim: claim.clone(),
@@ -267,18 +267,19 @@ impl Processes<'_> {
         self.find(std::process::id()).is_some()
     }
 
-    /// Returns true if the process of a lock entry is still alive.
-    fn is_alive(self, held: &LockHolder) -> bool {
-        match self.find(held.process) {
-            Some(now) if held.began != 0 => !now.dead && now.began == held.began,
-            None if held.began != 0 && self.is_readable() => false,
+    /// Returns true if the process of a lock entry is still alive. Its start time (`began`) must
+    /// match, because PIDs are reused.
+    fn is_alive(self, holder: &LockHolder) -> bool {
+        match self.find(holder.process) {
+            Some(now) if holder.began != 0 => !now.dead && now.began == holder.began,
+            None if holder.began != 0 && self.is_readable() => false,
             // A program that must not be interrupted was started in its own session.
-            _ if held.agent != 0 => {
-                to_pid(held.process).is_some_and(|id| rustix::process::getsid(Some(id)) == Ok(id))
+            _ if holder.agent != 0 => {
+                to_pid(holder.process).is_some_and(|id| rustix::process::getsid(Some(id)) == Ok(id))
             }
             _ => {
                 let connect = |name| UnixDatagram::unbound()?.connect_addr(&name);
-                liveness_address(&held.claim.run, held.process).and_then(connect).is_ok()
+                liveness_address(&holder.claim.run, holder.process).and_then(connect).is_ok()
             }
         }
     }

@@ -25,7 +25,7 @@ pub(crate) fn state_file_path(name: &str) -> Option<PathBuf> {
 
 /// Returns the path of a state file that is meaningless after a reboot. Root's is under `/run`.
 /// Other users have no such directory that is shared by all of their logins, so theirs is the same
-/// as for `place`.
+/// as for `state_file_path`.
 pub(crate) fn volatile_state_file_path(name: &str) -> Option<PathBuf> {
     state_path("/run", name)
 }
@@ -41,8 +41,8 @@ fn state_path(root_directory: &str, name: &str) -> Option<PathBuf> {
             .filter(|home| owns_home(home))
             .map(|home| home.join(".local/state")),
     };
-    let folder = path_from_env("XDG_STATE_HOME").or_else(default_directory)?;
-    Some(folder.join("engine").join(name))
+    let directory = path_from_env("XDG_STATE_HOME").or_else(default_directory)?;
+    Some(directory.join("engine").join(name))
 }
 
 /// Returns true if the user owns this home directory. The homes of service accounts such as
@@ -107,7 +107,7 @@ pub(crate) fn set_aside(file: &Path, why: &str) -> io::Result<()> {
 }
 
 /// Edits a JSON state file atomically, under a lock, and syncs it to disk. The file is removed if
-/// the result `is_empty`; an unreadable one is set aside first.
+/// the result `is_empty`; an unreadable one is first renamed as damaged.
 ///
 /// # Errors
 /// Returns the path and the OS error.
@@ -206,12 +206,12 @@ where
             T::default()
         }
     };
-    let mut all = before.clone();
-    update(&mut all);
-    if all == before {
+    let mut state = before.clone();
+    update(&mut state);
+    if state == before {
         return Ok(());
     }
-    if is_empty(&all) {
+    if is_empty(&state) {
         return match fs::remove_file(file) {
             Err(e) if e.kind() != io::ErrorKind::NotFound => Err(e),
             _ => Ok(()),
@@ -220,7 +220,7 @@ where
     let new = file.with_extension("new");
     let mut out = File::create(&new)?;
     out.set_permissions(Permissions::from_mode(0o600))?;
-    out.write_all(&serde_json::to_vec(&all)?)?;
+    out.write_all(&serde_json::to_vec(&state)?)?;
     if sync {
         out.sync_all()?;
     }

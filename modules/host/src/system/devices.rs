@@ -149,8 +149,8 @@ impl Host {
     }
 
     /// Returns true if two names refer to the same device.
-    pub(crate) fn is_same_device(&mut self, one: &str, other: &str) -> bool {
-        one == other || self.device(one).is_some_and(|device| self.device(other) == Some(device))
+    pub(crate) fn is_same_device(&mut self, first: &str, second: &str) -> bool {
+        first == second || self.device(first).is_some_and(|device| self.device(second) == Some(device))
     }
 
     /// Returns the path with the kernel's name for a block device, if that path refers to the same
@@ -217,8 +217,8 @@ impl Host {
     /// # Errors
     /// The signatures cannot be read. The device must not be written to in that case.
     pub fn signatures(&mut self, device: &str) -> Result<Vec<String>, ModuleError> {
-        let known = Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
-        if let Some(planned) = self.planned_state(KIND, &known) {
+        let overlay_key = Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
+        if let Some(planned) = self.planned_state(KIND, &overlay_key) {
             return Ok(planned
                 .as_list()
                 .unwrap_or_default()
@@ -244,24 +244,24 @@ impl Host {
     /// Returns true if this plan has rewritten the device's signatures, as by making a new file
     /// system on it.
     pub(super) fn is_planned_empty(&mut self, device: &str) -> bool {
-        let known = Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
-        self.planned_state(KIND, &known).is_some()
+        let overlay_key = Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
+        self.planned_state(KIND, &overlay_key).is_some()
     }
 
     /// Returns true if this plan has made a device an LVM physical volume, so LVM does not list it
     /// yet.
     pub fn is_planned_physical(&mut self, device: &str) -> bool {
-        let known = Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
-        self.planned_state(KIND, &known)
+        let overlay_key = Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
+        self.planned_state(KIND, &overlay_key)
             .is_some_and(|planned| planned == Value::list([Value::str("LVM2_member")]))
     }
 
     /// Records in a plan's overlay the signatures that a device will have.
     pub fn plan_signatures(&mut self, device: &str, signatures: &[&str]) {
-        let known = Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
+        let overlay_key = Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
         self.set_planned_state(
             KIND,
-            &known,
+            &overlay_key,
             Value::list(signatures.iter().map(|name| Value::str(*name))),
         );
     }
@@ -363,44 +363,44 @@ impl Host {
         is_swap(&metadata).then(|| "used as swap".to_string())
     }
 
-    /// Describes how a block device or one of its partitions is in use. `whole` is false for a
-    /// partition of the original device.
+    /// Describes how a block device or one of its partitions is in use. `is_whole_device` is false
+    /// for a partition of the original device.
     fn describe_block_device_use(
         &mut self,
         number: u64,
         mounts: &[MountPoint],
-        whole: bool,
+        is_whole_device: bool,
     ) -> Option<String> {
-        let folder = sysfs_directory(number);
-        let path = fs::canonicalize(&folder).unwrap_or_else(|_| folder.clone());
+        let directory = sysfs_directory(number);
+        let path = fs::canonicalize(&directory).unwrap_or_else(|_| directory.clone());
         let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        let it = if whole { "it".to_string() } else { format!("its part {name}") };
+        let subject = if is_whole_device { "it".to_string() } else { format!("its part {name}") };
         if let Some(usage) = self.direct_use(number, mounts) {
-            return Some(format!("{it} is {usage}"));
+            return Some(format!("{subject} is {usage}"));
         }
         if let Some(holder) =
-            fs::read_dir(folder.join("holders")).into_iter().flatten().flatten().next()
+            fs::read_dir(directory.join("holders")).into_iter().flatten().flatten().next()
         {
             let holder = holder.file_name().to_string_lossy().into_owned();
             let mapper_name = fs::read_to_string(format!("/sys/class/block/{holder}/dm/name"));
             return Some(format!(
-                "{it} is part of {}",
+                "{subject} is part of {}",
                 mapper_name.map_or(holder, |name| name.trim_end().to_string())
             ));
         }
-        let parts = fs::read_dir(&folder).into_iter().flatten().flatten().map(|entry| entry.path());
-        let parts: Vec<u64> = parts
+        let partitions = fs::read_dir(&directory).into_iter().flatten().flatten().map(|entry| entry.path());
+        let partitions: Vec<u64> = partitions
             .filter(|path| path.join("partition").exists())
             .filter_map(|path| read_device_number(&path))
             .collect();
         if let Some(found) =
-            parts.into_iter().find_map(|part| self.describe_block_device_use(part, mounts, false))
+            partitions.into_iter().find_map(|part| self.describe_block_device_use(part, mounts, false))
         {
             return Some(found);
         }
-        let is_planned = |state: &Value| matches!(state, Value::Null);
+        let is_unmounted = |state: &Value| matches!(state, Value::Null);
         let unmounts = !self.is_live()
-            && self.overlay().states_of("mount").any(|(_, state)| is_planned(state));
+            && self.overlay().states_of("mount").any(|(_, state)| is_unmounted(state));
         // An exclusive open fails if the device is in use, which reveals mounts that this process
         // cannot see.
         let exclusive_open = fs::OpenOptions::new()
@@ -409,7 +409,7 @@ impl Host {
             .open(Path::new("/dev").join(&name));
         let busy =
             exclusive_open.is_err_and(|error| error.kind() == std::io::ErrorKind::ResourceBusy);
-        (whole && busy && !unmounts)
+        (is_whole_device && busy && !unmounts)
             .then(|| "the kernel has it in use, perhaps mounted in a container".to_string())
     }
 

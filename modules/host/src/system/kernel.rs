@@ -33,11 +33,11 @@ impl Host {
     pub fn converge_hostname(&mut self, name: &str) -> Result<(), ModuleError> {
         const KIND: &str = "hostname";
         let kernel = || rustix::system::uname().nodename().to_string_lossy().into_owned();
-        let now = self.planned_state(KIND, "").map_or_else(kernel, |v| v.to_string());
-        if now == name {
+        let current = self.planned_state(KIND, "").map_or_else(kernel, |v| v.to_string());
+        if current == name {
             return Ok(());
         }
-        self.record(Change::new(Action::Update, KIND, name).field("name", now, name));
+        self.record(Change::new(Action::Update, KIND, name).field("name", current, name));
         if !self.is_live() {
             self.overlay().set_state(KIND, "", Value::str(name));
             return Ok(());

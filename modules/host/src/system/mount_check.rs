@@ -12,34 +12,34 @@ use std::path::{Path, PathBuf};
 const NETWORK_FS_TYPES: [&str; 6] = ["nfs", "nfs4", "cifs", "smb3", "fuse.glusterfs", "fuse.sshfs"];
 
 impl Mounts<'_> {
-    /// Returns true if the mounted source differs from the one that the line declares. `renamed`
-    /// means that the line has just changed, so a missing source is not assumed to be the mounted
-    /// one.
+    /// Returns true if the mounted source differs from the one that the line declares.
+    /// `line_changed` means that the line has just changed, so a missing source is not assumed to
+    /// be the mounted one.
     pub(super) fn has_different_source(
         &mut self,
-        now: &Mounted,
+        mounted: &Mounted,
         line: &Line,
-        renamed: bool,
+        line_changed: bool,
     ) -> bool {
         let path = Path::new(&line.path);
         if self.host.planned_state(KIND, &line.path).is_some() {
-            return now.source != line.source
-                && !self.host.is_same_device(&now.source, &line.source);
+            return mounted.source != line.source
+                && !self.host.is_same_device(&mounted.source, &line.source);
         }
         let point = topmost_mount(path);
         if line.bind() {
             // Both sides of a bind mount are the same directory or file.
             return !is_one(path, Path::new(&line.source));
         }
-        if !matches_fs_type(&now.fstype, &line.fstype) {
+        if !matches_fs_type(&mounted.fstype, &line.fstype) {
             return true;
         }
         let normalize = |text: &str| text.replace(":/", ":").trim_end_matches('/').to_string();
-        if NETWORK_FS_TYPES.contains(&now.fstype.as_str()) {
-            return normalize(&now.source) != normalize(&line.source);
+        if NETWORK_FS_TYPES.contains(&mounted.fstype.as_str()) {
+            return normalize(&mounted.source) != normalize(&line.source);
         }
         let Some(point) = point
-            .filter(|point| device_parts(point.device).0 != 0 || now.source.starts_with("/dev/"))
+            .filter(|point| device_parts(point.device).0 != 0 || mounted.source.starts_with("/dev/"))
         else {
             return false;
         };
@@ -52,18 +52,18 @@ impl Mounts<'_> {
             // btrfs subvolumes.
             Some(wanted) => {
                 mounted_device.is_some_and(|mounted_device| mounted_device != wanted)
-                    || point.root != Path::new("/") && now.fstype != "btrfs"
+                    || point.root != Path::new("/") && mounted.fstype != "btrfs"
             }
-            None => renamed && now.source != line.source,
+            None => line_changed && mounted.source != line.source,
         }
     }
 
     /// Describes the source of a mount for messages; a bind mount of a subdirectory reads
     /// `DIRECTORY of SOURCE`.
-    pub(super) fn shown_source(&self, now: &Mounted) -> String {
-        match topmost_mount(Path::new(&now.path)).filter(|point| point.root != Path::new("/")) {
-            Some(point) => format!("{} of {}", point.root.display(), now.source),
-            None => now.source.clone(),
+    pub(super) fn shown_source(&self, mounted: &Mounted) -> String {
+        match topmost_mount(Path::new(&mounted.path)).filter(|point| point.root != Path::new("/")) {
+            Some(point) => format!("{} of {}", point.root.display(), mounted.source),
+            None => mounted.source.clone(),
         }
     }
 
@@ -105,8 +105,8 @@ impl Mounts<'_> {
         if !self.host.is_live() {
             return Ok(());
         }
-        let folder = TestMountPoint::new()?;
-        let mount_path = folder.0.display().to_string();
+        let directory = TestMountPoint::new()?;
+        let mount_path = directory.0.display().to_string();
         let mut source = line.source.clone();
         if line.bind() && Path::new(&source).is_file() {
             // A file can only be mounted on a file, so only its existence can be checked in
@@ -145,13 +145,13 @@ struct TestMountPoint(PathBuf);
 impl TestMountPoint {
     fn new() -> Result<TestMountPoint, ModuleError> {
         use std::os::unix::fs::DirBuilderExt;
-        let now = std::time::SystemTime::now()
+        let mounted = std::time::SystemTime::now()
             .duration_since(std::time::UNIX_EPOCH)
             .unwrap_or_default()
             .as_nanos();
         let base =
             ["/run", "/tmp"].into_iter().find(|base| Path::new(base).is_dir()).unwrap_or("/");
-        let path = Path::new(base).join(format!("engine-mount-{}-{now}", std::process::id()));
+        let path = Path::new(base).join(format!("engine-mount-{}-{mounted}", std::process::id()));
         let created = std::fs::DirBuilder::new().mode(0o700).create(&path);
         created.map_err(|e| {
             ModuleError::failed(format!("cannot create the directory {}: {e}", path.display()))

@@ -269,14 +269,14 @@ impl Mounts<'_> {
                 &format!("cannot unmount {}", line.path),
             )?;
         } else if current.is_some() {
-            let done = self.host.perform(&Command::new([
+            let remount_output = self.host.perform(&Command::new([
                 "mount",
                 "-o",
                 &format!("remount,{}", line.options),
                 "--",
                 &line.path,
             ]))?;
-            if !self.host.is_live() || done.is_some_and(|o| o.success()) {
+            if !self.host.is_live() || remount_output.is_some_and(|o| o.success()) {
                 self.store_prediction(line, true);
                 return Ok(());
             }
@@ -323,11 +323,11 @@ impl Mounts<'_> {
 
     /// Remounts a file system on which some of the line's options are not in force. It is never
     /// unmounted for that.
-    fn restore_options(&mut self, line: &Line, now: &Mounted) -> Result<(), ModuleError> {
-        let missing = mount_options::inactive_options(now, &line.options);
+    fn restore_options(&mut self, line: &Line, current: &Mounted) -> Result<(), ModuleError> {
+        let missing = mount_options::inactive_options(current, &line.options);
         // The helper of a FUSE file system decides which options reach the kernel, and cannot
         // remount.
-        if missing.is_empty() || now.fstype.starts_with("fuse") {
+        if missing.is_empty() || current.fstype.starts_with("fuse") {
             return Ok(());
         }
         let missing = missing.join(",");
@@ -356,8 +356,8 @@ impl Mounts<'_> {
     /// Mounts a line without an fstab entry, or remounts it if generic options such as `ro` differ.
     /// Fails if another source is mounted there.
     pub fn mount_without_fstab(&mut self, line: &Line) -> Result<(), ModuleError> {
-        let now = self.mounted(Path::new(&line.path))?;
-        if let Some(other) = &now
+        let current = self.mounted(Path::new(&line.path))?;
+        if let Some(other) = &current
             && self.has_different_source(other, line, false)
         {
             let message = format!(
@@ -371,7 +371,7 @@ impl Mounts<'_> {
                 .into());
         }
         let needs_remount =
-            now.is_some_and(|now| !mount_options::inactive_options(&now, &line.options).is_empty());
+            current.is_some_and(|current| !mount_options::inactive_options(&current, &line.options).is_empty());
         self.mount(line, None, needs_remount)
     }
 
@@ -466,7 +466,7 @@ impl Mounts<'_> {
         self.host.replace_directory(path, Some(cause.as_str()).filter(|_| !is_empty))
     }
 
-    /// Runs a changing command, except in a plan, and fails with the message `error_context` if it
+    /// Runs a modifyingcommand, except in a plan, and fails with the message `error_context` if it
     /// does not succeed.
     pub(super) fn run_mount_command(
         &mut self,

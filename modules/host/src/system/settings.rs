@@ -129,19 +129,19 @@ impl Host {
     }
 
     /// Records the changes of several resources and runs the one command that makes them all;
-    /// returns `None` in a plan. `of` is their kind and field, and each step is a name with its
+    /// returns `None` in a plan. Each step is a name with its
     /// value before and after.
     ///
     /// # Errors
     /// The command fails.
     pub fn converge_together(
         &mut self,
-        of: (&str, &str),
+        kind_and_field: (&str, &str),
         steps: &[(String, Value, Value)],
         command: &Command,
         error_context: &str,
     ) -> Result<Option<Output>, ModuleError> {
-        self.record_together(of, steps);
+        self.record_together(kind_and_field, steps);
         self.perform(&command.clone().whole())?
             .map(|output| output.require(error_context))
             .transpose()
@@ -210,7 +210,7 @@ impl Host {
         };
         path.split(':')
             .chain(standard_directories)
-            .any(|folder| is_program(Path::new(folder).join(program)))
+            .any(|directory| is_program(Path::new(directory).join(program)))
     }
 }
 

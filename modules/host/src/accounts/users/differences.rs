@@ -141,17 +141,17 @@ impl Accounts<'_> {
             if local { ChangeTool::Ageing } else { ChangeTool::Account },
             if local { "-I" } else { "-f" },
         );
-        for (name, now, wanted, (tool, flag)) in [
+        for (name, current, wanted, (tool, flag)) in [
             ("password_expire_min", shadow.least, desired.ageing.least, (ChangeTool::Ageing, "-m")),
             ("password_expire_max", shadow.most, desired.ageing.most, (ChangeTool::Ageing, "-M")),
             ("password_expire_warn", shadow.warn, desired.ageing.warn, (ChangeTool::Ageing, "-W")),
             ("password_expire_account_disable", shadow.inactive, desired.inactive, inactive),
         ] {
-            if let Some(days) = wanted.filter(|w| Some(*w).filter(|d| *d >= 0) != now) {
+            if let Some(days) = wanted.filter(|w| Some(*w).filter(|d| *d >= 0) != current) {
                 let options = vec![flag.to_string(), days.to_string()];
                 found.push(Difference {
                     name,
-                    before: now.into(),
+                    before: current.into(),
                     after: days.into(),
                     tool,
                     options,
@@ -223,12 +223,12 @@ impl Accounts<'_> {
 
 /// Turns a difference in groups into `+GROUP` and `-GROUP` steps for `lgroupmod`, since `lusermod`
 /// cannot set groups.
-fn use_lgroupmod(groups: &mut Difference, now: &[String]) {
+fn use_lgroupmod(groups: &mut Difference, current: &[String]) {
     let wanted: Vec<String> =
         groups.after.as_list().into_iter().flatten().map(Value::to_string).collect();
     groups.tool = ChangeTool::Groups;
-    groups.options = wanted.iter().filter(|g| !now.contains(g)).map(|g| format!("+{g}")).collect();
-    groups.options.extend(now.iter().filter(|g| !wanted.contains(g)).map(|g| format!("-{g}")));
+    groups.options = wanted.iter().filter(|g| !current.contains(g)).map(|g| format!("+{g}")).collect();
+    groups.options.extend(current.iter().filter(|g| !wanted.contains(g)).map(|g| format!("-{g}")));
 }
 
 /// Converts the `expires` timestamp from seconds to days since 1970. Returns `None` for a negative

@@ -13,17 +13,17 @@ impl Host {
     /// Fails if the directory or a file in it cannot be read.
     pub fn build_context(
         &mut self,
-        folder: &Path,
+        directory: &Path,
         dockerfile: &str,
     ) -> Result<Vec<u8>, ModuleError> {
-        if !folder.is_dir() {
+        if !directory.is_dir() {
             return Err(Failure::new(format!(
                 "Requested build path {} could not be found or you do not have access.",
-                folder.display()
+                directory.display()
             ))
             .into());
         }
-        let ignore_file = folder.join(".dockerignore");
+        let ignore_file = directory.join(".dockerignore");
         // Without the rules, the files that they exclude would end up in the image.
         let text = match fs::read(&ignore_file) {
             Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
@@ -36,9 +36,9 @@ impl Host {
         let rules = parse_ignore_rules(text.trim_start_matches('\u{feff}'));
         let mut archive = tar::Builder::new(Vec::new());
         archive.follow_symlinks(false);
-        add_directory(folder, "", &rules, dockerfile, &mut archive)
+        add_directory(directory, "", &rules, dockerfile, &mut archive)
             .and_then(|()| archive.into_inner())
-            .map_err(|e| Failure::new(format!("cannot pack {}: {e}", folder.display())).into())
+            .map_err(|e| Failure::new(format!("cannot pack {}: {e}", directory.display())).into())
     }
 
     /// Runs `work` in an apply and returns true. In a plan, skips it and returns false.
@@ -94,7 +94,7 @@ fn add_directory(
 /// Returns true if a path is excluded. The last rule that matches the path or one of its ancestors
 /// wins.
 fn is_ignored(path: &str, rules: &[(Regex, bool)]) -> bool {
-    let mut out = false;
+    let mut is_excluded = false;
     for (rule, ignore) in rules {
         let is_match = path
             .match_indices('/')
@@ -102,10 +102,10 @@ fn is_ignored(path: &str, rules: &[(Regex, bool)]) -> bool {
             .chain([path])
             .any(|part| rule.is_match(part));
         if is_match {
-            out = *ignore;
+            is_excluded = *ignore;
         }
     }
-    out
+    is_excluded
 }
 
 /// Parses a `.dockerignore` into regular expressions, each with true if it excludes and false if it

@@ -3,7 +3,7 @@
 use super::Engine;
 use crate::clients::http::{Request, secured};
 use rustls::{ClientConnection, StreamOwned};
-use std::io::{Error, Read, Result as Done, Write};
+use std::io::{self, Error, Read, Write};
 use std::net::{Shutdown, TcpStream, ToSocketAddrs};
 use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
@@ -13,23 +13,23 @@ use std::time::Duration;
 /// A connection to a Docker Engine, over any transport.
 pub(super) trait Connection: Read + Write {
     /// Closes the write half. The engine's response can still be read.
-    fn finish(&mut self) -> Done<()>;
+    fn finish(&mut self) -> io::Result<()>;
 }
 
 impl Connection for UnixStream {
-    fn finish(&mut self) -> Done<()> {
+    fn finish(&mut self) -> io::Result<()> {
         self.shutdown(Shutdown::Write)
     }
 }
 
 impl Connection for TcpStream {
-    fn finish(&mut self) -> Done<()> {
+    fn finish(&mut self) -> io::Result<()> {
         self.shutdown(Shutdown::Write)
     }
 }
 
 impl Connection for StreamOwned<ClientConnection, TcpStream> {
-    fn finish(&mut self) -> Done<()> {
+    fn finish(&mut self) -> io::Result<()> {
         self.conn.send_close_notify();
         self.flush()
     }
@@ -45,7 +45,7 @@ struct Tunnel {
 
 impl Tunnel {
     /// Starts `docker system dial-stdio` over ssh on `authority`, which is `[user@]host[:port]`.
-    fn open(authority: &str) -> Done<Tunnel> {
+    fn open(authority: &str) -> io::Result<Tunnel> {
         let authority = format!("ssh://{}", authority.trim_end_matches('/'));
         let (stream, child_end) = UnixStream::pair()?;
         let mut ssh = Command::new("ssh");
@@ -58,7 +58,7 @@ impl Tunnel {
 }
 
 impl Read for Tunnel {
-    fn read(&mut self, into: &mut [u8]) -> Done<usize> {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         let count = self.stream.read(into)?;
         if let (0, false, Some(errors)) = (count, self.has_responded, &mut self.ssh.stderr) {
             let mut stderr_text = String::new();
@@ -71,16 +71,16 @@ impl Read for Tunnel {
 }
 
 impl Write for Tunnel {
-    fn write(&mut self, bytes: &[u8]) -> Done<usize> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.stream.write(bytes)
     }
-    fn flush(&mut self) -> Done<()> {
+    fn flush(&mut self) -> io::Result<()> {
         self.stream.flush()
     }
 }
 
 impl Connection for Tunnel {
-    fn finish(&mut self) -> Done<()> {
+    fn finish(&mut self) -> io::Result<()> {
         self.stream.shutdown(Shutdown::Write)
     }
 }
@@ -100,13 +100,13 @@ pub(super) fn open(
     timeout: Option<Duration>,
 ) -> Result<Box<dyn Connection>, String> {
     let timeout = timeout.filter(|time| !time.is_zero());
-    let words = |error: std::io::Error| error.to_string();
+    let error_message = |error: Error| error.to_string();
     if let Some(socket) = engine.address.strip_prefix("unix://") {
-        let stream = UnixStream::connect(socket).map_err(words)?;
+        let stream = UnixStream::connect(socket).map_err(error_message)?;
         stream
             .set_read_timeout(timeout)
             .and_then(|()| stream.set_write_timeout(timeout))
-            .map_err(words)?;
+            .map_err(error_message)?;
         return Ok(Box::new(stream));
     }
     if let Some(authority) = engine.address.strip_prefix("ssh://") {
@@ -115,7 +115,7 @@ pub(super) fn open(
             .stream
             .set_read_timeout(timeout)
             .and_then(|()| tunnel.stream.set_write_timeout(timeout))
-            .map_err(words)?;
+            .map_err(error_message)?;
         return Ok(Box::new(tunnel));
     }
     let (scheme, rest) = engine.address.split_once("://").unwrap_or(("tcp", &engine.address));
@@ -130,7 +130,7 @@ pub(super) fn open(
     stream
         .set_read_timeout(timeout)
         .and_then(|()| stream.set_write_timeout(timeout))
-        .map_err(words)?;
+        .map_err(error_message)?;
     if !secure {
         return Ok(Box::new(stream));
     }

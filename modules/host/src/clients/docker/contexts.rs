@@ -16,15 +16,15 @@ impl Host {
     /// # Errors
     /// Fails if the context does not exist, because a fallback would target the wrong engine.
     pub fn engine_of_context(&self, default_engine: Engine) -> Result<Engine, ModuleError> {
-        let set = |name: &str| self.variable(name).filter(|value| !value.is_empty());
-        let Some(name) = set("DOCKER_CONTEXT").filter(|name| name != "default") else {
+        let non_empty_variable = |name: &str| self.variable(name).filter(|value| !value.is_empty());
+        let Some(name) = non_empty_variable("DOCKER_CONTEXT").filter(|name| name != "default") else {
             return Ok(default_engine);
         };
-        let folder = set("DOCKER_CONFIG")
+        let directory = non_empty_variable("DOCKER_CONFIG")
             .map_or_else(|| self.expand_home("~/.docker"), PathBuf::from)
             .join("contexts");
         let id = digest::hex("sha256", name.as_bytes()).unwrap_or_default();
-        let file = folder.join("meta").join(&id).join("meta.json");
+        let file = directory.join("meta").join(&id).join("meta.json");
         let metadata = std::fs::read(&file)
             .ok()
             .and_then(|bytes| serde_json::from_slice::<Json>(&bytes).ok())
@@ -39,14 +39,14 @@ impl Host {
                 .hint("`docker context ls` lists the available contexts; `docker_host` selects an engine by its address")
                 .into());
         };
-        let tls_directory = folder.join("tls").join(&id).join("docker");
+        let tls_directory = directory.join("tls").join(&id).join("docker");
         let file = |name: &str| Some(tls_directory.join(name)).filter(|path| Path::exists(path));
-        let unchecked = docker["SkipTLSVerify"] == true;
+        let skips_verification = docker["SkipTLSVerify"] == true;
         let uses_tls = file("ca.pem").or_else(|| file("cert.pem")).is_some();
         Ok(Engine {
             address: address.to_string(),
-            tls: default_engine.tls || unchecked || uses_tls,
-            validate_certs: default_engine.validate_certs || !unchecked && uses_tls,
+            tls: default_engine.tls || skips_verification || uses_tls,
+            validate_certs: default_engine.validate_certs || !skips_verification && uses_tls,
             ca_path: default_engine.ca_path.or_else(|| file("ca.pem")),
             client_certificate: default_engine
                 .client_certificate

@@ -40,8 +40,8 @@ impl Host {
         engine: &Engine,
         program: impl FnOnce(&str) -> Command,
     ) -> Result<(Output, Vec<InterceptedRequest>), ModuleError> {
-        let folder = PrivateFolder::new()?;
-        let socket = folder.path().join("docker.sock");
+        let directory = PrivateFolder::new()?;
+        let socket = directory.path().join("docker.sock");
         let listener = UnixListener::bind(&socket)
             .map_err(|e| ModuleError::failed(format!("cannot make {}: {e}", socket.display())))?;
         // TLS applies only between the proxy and the engine. The CLI puts the API version in its

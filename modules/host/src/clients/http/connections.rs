@@ -79,10 +79,10 @@ impl Connections {
     }
 
     /// Returns a connection to the pool for reuse, unless the pool is full.
-    pub(super) fn return_to_pool(&self, pool_key: PoolKey, line: PooledClient) {
+    pub(super) fn return_to_pool(&self, pool_key: PoolKey, client: PooledClient) {
         let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
         if idle.len() < MAX_IDLE_CONNECTIONS && self.socket.is_none() {
-            idle.push((pool_key, line));
+            idle.push((pool_key, client));
         }
     }
 }
@@ -131,18 +131,18 @@ impl PooledClient {
         http_request: HttpRequest<()>,
     ) -> Result<Response<Body>, ureq::Error> {
         self.phrase.clear();
-        let (all, connect) = (Some(request.timeout), Some(request.patience.min(request.timeout)));
+        let (total_timeout, connect_timeout) = (Some(request.timeout), Some(request.patience.min(request.timeout)));
         match &request.body {
             Some(body) => {
                 let http_request =
                     self.agent.configure_request(http_request.map(|()| body.as_slice()));
-                self.agent.run(http_request.timeout_global(all).timeout_connect(connect).build())
+                self.agent.run(http_request.timeout_global(total_timeout).timeout_connect(connect_timeout).build())
             }
             None => self.agent.run(
                 self.agent
                     .configure_request(http_request)
-                    .timeout_global(all)
-                    .timeout_connect(connect)
+                    .timeout_global(total_timeout)
+                    .timeout_connect(connect_timeout)
                     .build(),
             ),
         }
@@ -159,15 +159,15 @@ pub(super) fn send_pooled(
 ) -> Result<(PooledClient, Response<Body>), ureq::Error> {
     if let Some(client) = pool.and_then(|(pool, pool_key)| pool.take(pool_key)) {
         match client.send_once(request, http_request.clone()) {
-            Ok(answer) => return Ok((client, answer)),
+            Ok(response) => return Ok((client, response)),
             Err(timeout_error @ ureq::Error::Timeout(_)) => return Err(timeout_error),
             // The server may have closed the connection while it was idle.
             Err(_) => {}
         }
     }
     let client = new();
-    let answer = client.send_once(request, http_request.clone())?;
-    Ok((client, answer))
+    let response = client.send_once(request, http_request.clone())?;
+    Ok((client, response))
 }
 
 #[cfg(test)]

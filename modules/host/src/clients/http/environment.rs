@@ -55,7 +55,7 @@ fn proxy_from_environment(request: &Request, uri: &Uri) -> Result<Option<ureq::P
 pub fn matches_no_proxy(list: &str, host: &str, port: u16) -> bool {
     let normalize = |host: &str| host.trim_matches(['[', ']']).to_ascii_lowercase();
     let host = normalize(host);
-    let names = |entry: &str| {
+    let matches_entry = |entry: &str| {
         // `host:8080` and `[::1]:8080` match only that port. `::1` has no port.
         let parts =
             entry.rsplit_once(':').filter(|(name, _)| !name.contains(':') || name.ends_with(']'));
@@ -66,7 +66,7 @@ pub fn matches_no_proxy(list: &str, host: &str, port: u16) -> bool {
         entry_port.is_none_or(|entry_port| entry_port == port)
             && (name.is_empty() || host == name || host.ends_with(&format!(".{name}")))
     };
-    list.split(',').map(str::trim).filter(|entry| !entry.is_empty()).any(names)
+    list.split(',').map(str::trim).filter(|entry| !entry.is_empty()).any(matches_entry)
 }
 
 /// Returns the credentials for the URL's host from the file that `NETRC` names, or else `~/.netrc`.

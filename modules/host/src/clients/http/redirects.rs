@@ -41,8 +41,8 @@ pub(super) fn next_request(
 /// Returns true if a header only describes the requested content, and so may be forwarded to
 /// another host. Any other header may hold a token, since services choose their own header names.
 fn is_safe_to_forward(name: &str) -> bool {
-    let starts = ["accept", "content-", "if-"];
-    starts.iter().any(|start| name.starts_with(start))
+    let prefixes = ["accept", "content-", "if-"];
+    prefixes.iter().any(|start| name.starts_with(start))
         || matches!(name, "user-agent" | "range" | "cache-control" | "pragma")
 }
 
@@ -92,11 +92,11 @@ pub fn joined(base: &str, reference: &str) -> String {
             part => parts.push(part),
         }
     }
-    let open = matches!(merged_path.rsplit('/').next(), Some("." | "..")) && !parts.is_empty();
+    let needs_trailing_slash = matches!(merged_path.rsplit('/').next(), Some("." | "..")) && !parts.is_empty();
     format!(
         "{scheme}://{authority}/{}{}{query_and_fragment}",
         parts.join("/"),
-        if open { "/" } else { "" }
+        if needs_trailing_slash { "/" } else { "" }
     )
 }
 

@@ -15,20 +15,20 @@ const MAX_RETRY_DELAY: Duration = Duration::from_secs(60);
 
 /// Returns how long to wait before retrying after this response, from `Retry-After` or exponential
 /// backoff, or `None` if the response is final. `tries` is the number of previous retries.
-pub fn pause(method: &str, answer: &Response, tries: u32) -> Option<Duration> {
-    let wanted = answer
+pub fn pause(method: &str, response: &Response, tries: u32) -> Option<Duration> {
+    let retry_after = response
         .header("retry-after")
         .and_then(|seconds| seconds.trim().parse().ok())
         .map(Duration::from_secs);
     // A `POST` may already have taken effect, unless the service asks for a retry with
     // `Retry-After`.
-    let may_have_taken_effect = method == "POST" && wanted.is_none();
-    let max_retries = match answer.status? {
+    let may_have_taken_effect = method == "POST" && retry_after.is_none();
+    let max_retries = match response.status? {
         429 | 503 => MAX_RETRIES,
         500 if !may_have_taken_effect => MAX_RETRIES_AFTER_ERROR,
         502 | 504 if !may_have_taken_effect => MAX_RETRIES,
         _ => return None,
     };
-    let pause = wanted.unwrap_or_else(|| Duration::from_millis(200) * 2_u32.saturating_pow(tries));
+    let pause = retry_after.unwrap_or_else(|| Duration::from_millis(200) * 2_u32.saturating_pow(tries));
     (tries < max_retries && pause <= MAX_RETRY_DELAY).then_some(pause)
 }

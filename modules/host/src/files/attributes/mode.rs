@@ -10,7 +10,7 @@ impl FromValue for Mode {
     fn from_value(value: &Value) -> Result<Self, String> {
         let value = value.reveal();
         let bits = |n: i64| u32::try_from(n).ok().filter(|bits| *bits <= 0o7777).map(Mode::Bits);
-        let read = match value {
+        let mode = match value {
             Value::Int(n) => bits(*n),
             Value::Str(text) => {
                 let text = text.trim();
@@ -23,7 +23,7 @@ impl FromValue for Mode {
             }
             _ => None,
         };
-        read.ok_or_else(|| match value {
+        mode.ok_or_else(|| match value {
             Value::Str(text) => {
                 format!("must be a mode such as \"0644\" or \"u=rw,g=r,o=r\", not {text:?}")
             }
@@ -91,17 +91,17 @@ impl Clause<'_> {
         let (who, mask) =
             if self.who.is_empty() { ("a", 0o7777 & !umask) } else { (self.who, 0o7777) };
         let who = if who.contains('a') { "ugo" } else { who };
-        who.chars().fold(mode, |now, user| {
-            let (shift, special) = match user {
+        who.chars().fold(mode, |new_mode, class| {
+            let (shift, special) = match class {
                 'u' => (6, 0o4000),
                 'g' => (3, 0o2000),
                 _ => (0, 0o1000),
             };
             let bits = self.bits(mode, shift, special, is_directory) & mask;
             match self.operator {
-                '+' => now | bits,
-                '-' => now & !bits,
-                _ => (now & !(0o7 << shift | special)) | bits,
+                '+' => new_mode | bits,
+                '-' => new_mode & !bits,
+                _ => (new_mode & !(0o7 << shift | special)) | bits,
             }
         })
     }

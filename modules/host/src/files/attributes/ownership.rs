@@ -13,26 +13,26 @@ impl Files<'_> {
         let owner = desired.owner.as_ref().map(|owner| self.host.names().owner(owner));
         let group = desired.group.as_ref().map(|group| self.host.names().owning_group(group));
         if self.host.task.is_check_only {
-            for (word, number, name, found) in
+            for (account_kind, id_label, name, found) in
                 [("user", "uid", &desired.owner, &owner), ("group", "gid", &desired.group, &group)]
             {
                 let Some(name) = name else { continue };
                 let numeric = name.parse::<u32>().ok();
                 let missing = match numeric {
-                    Some(id) if word == "user" => {
+                    Some(id) if account_kind == "user" => {
                         self.host.user_name(id).is_ok_and(|name| name.is_none())
                     }
                     Some(id) => self.host.group_name(id).is_ok_and(|name| name.is_none()),
                     None => matches!(found, Some(Err(ModuleError::Failed(_)))),
                 };
                 let description = if numeric.is_some() {
-                    format!("{word} with {number}")
+                    format!("{account_kind} with {id_label}")
                 } else {
-                    word.to_string()
+                    account_kind.to_string()
                 };
                 if missing {
                     self.host.warn(format!(
-                        "failed to look up {description} {name}. Create {word} up to this point in real play"
+                        "failed to look up {description} {name}. Create {account_kind} up to this point in real play"
                     ));
                 }
             }

@@ -70,9 +70,9 @@ impl ReadCache {
     pub(crate) fn digests(&mut self, path: &Path, algorithms: &[&str]) -> io::Result<Vec<String>> {
         let file = open(path)?;
         let Some(stamp) = Stamp::of(&file)? else { return digest::side_by_side(file, algorithms) };
-        let found = |known: &mut CacheEntry| {
+        let found = |cached: &mut CacheEntry| {
             let digest = |name: &&str| {
-                known
+                cached
                     .digests
                     .iter()
                     .find(|(cached_algorithm, _)| cached_algorithm == name)
@@ -87,8 +87,8 @@ impl ReadCache {
             ..=MAX_CACHED_FILE_BYTES => digest::of(self.read(path)?.as_slice(), algorithms)?,
             _ => digest::side_by_side(file, algorithms)?,
         };
-        let known = self.entry(stamp);
-        known
+        let cached = self.entry(stamp);
+        cached
             .digests
             .extend(algorithms.iter().map(ToString::to_string).zip(digests.iter().cloned()));
         Ok(digests)
@@ -96,7 +96,7 @@ impl ReadCache {
 
     /// Returns the cache entry for a file, unless it is stale.
     fn fresh_entry(&mut self, stamp: Stamp) -> Option<&mut CacheEntry> {
-        self.files.get_mut(&stamp.place).filter(|known| known.stamp == stamp)
+        self.files.get_mut(&stamp.place).filter(|cached| cached.stamp == stamp)
     }
 
     /// Returns the cache entry for a file, replacing a stale one. Clears the cache if it is full.
@@ -123,7 +123,7 @@ impl ReadCache {
             return;
         }
         if self.cached_bytes + content.len() > MAX_CACHE_BYTES {
-            self.files.values_mut().for_each(|known| known.content = None);
+            self.files.values_mut().for_each(|cached| cached.content = None);
             self.cached_bytes = 0;
         }
         let before = self.entry(stamp).content.replace(content.to_vec());

@@ -39,18 +39,18 @@ impl Files<'_> {
     /// temporary directory where external programs can read them. Directories that the plan does
     /// not change are not staged.
     pub fn stage(&mut self, files: &[PathBuf]) -> Result<StagedFiles, ModuleError> {
-        let mut folders: Vec<PathBuf> = Vec::new();
+        let mut directories: Vec<PathBuf> = Vec::new();
         for file in files {
-            let folder = file.parent().unwrap_or(Path::new("/")).to_path_buf();
-            if !folders.contains(&folder) && self.is_planned(&folder)? {
-                folders.push(folder);
+            let directory = file.parent().unwrap_or(Path::new("/")).to_path_buf();
+            if !directories.contains(&directory) && self.is_planned(&directory)? {
+                directories.push(directory);
             }
         }
-        if folders.is_empty() {
+        if directories.is_empty() {
             return Ok(StagedFiles { _folder: None, staged_directories: Vec::new() });
         }
         let private = PrivateFolder::new()?;
-        let staged_directories = folders
+        let staged_directories = directories
             .into_iter()
             .enumerate()
             .map(|(index, real)| (real, private.path().join(index.to_string())));

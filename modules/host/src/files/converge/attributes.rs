@@ -24,7 +24,7 @@ impl Files<'_> {
         let umask = system::umask();
         let base =
             before.map_or(if is_directory { 0o777 } else { 0o666 } & !umask, |stat| stat.mode);
-        let (own_user, own_group) =
+        let (effective_uid, effective_gid) =
             (rustix::process::geteuid().as_raw(), rustix::process::getegid().as_raw());
         let (owner, group) = self.accounts(desired);
         let id_or_fallback = |found: Result<u32, ModuleError>, fallback| match found {
@@ -36,14 +36,14 @@ impl Files<'_> {
             found => found,
         };
         let uid = match (owner, before) {
-            (Some(owner), _) => id_or_fallback(owner, own_user)?,
+            (Some(owner), _) => id_or_fallback(owner, effective_uid)?,
             (None, Some(stat)) => stat.uid,
-            (None, None) => own_user,
+            (None, None) => effective_uid,
         };
         let gid = match (group, before) {
-            (Some(group), _) => id_or_fallback(group, own_group)?,
+            (Some(group), _) => id_or_fallback(group, effective_gid)?,
             (None, Some(stat)) => stat.gid,
-            (None, None) => own_group,
+            (None, None) => effective_gid,
         };
         let mode = desired.mode.as_ref().map_or(base, |mode| mode.apply(base, is_directory, umask));
         let flags = desired.flags.filter(|_| kind != FileKind::Link);

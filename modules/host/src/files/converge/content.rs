@@ -20,6 +20,8 @@ use std::path::Path;
 const COMPARE_CHUNK_BYTES: usize = 1 << 20;
 
 impl Files<'_> {
+    /// Returns the step that gives a regular file its desired content and attributes, or no step if
+    /// it already has them.
     pub(super) fn file_steps(
         &mut self,
         path: &Path,
@@ -69,29 +71,29 @@ impl Files<'_> {
                     }
                 }
             };
-            let is_named = self.host.task.is_replayed && matches!(content, Content::Blob(_));
-            let part = match (&written, old) {
-                _ if is_named => None,
+            let has_only_hash = self.host.task.is_replayed && matches!(content, Content::Blob(_));
+            let partial_diff = match (&written, old) {
+                _ if has_only_hash => None,
                 (Written::Here(bytes), Some(stat)) => {
                     self.partial_content_diff(&at, stat, bytes)?
                 }
                 _ => None,
             };
-            let (shown, lines) = match (part, old) {
-                (Some((before, lines)), _) => (before, lines),
-                (None, Some(_)) if is_named => (Value::str("(changed)"), None),
+            let (shown_before, edited_lines) = match (partial_diff, old) {
+                (Some((before, edited_lines)), _) => (before, edited_lines),
+                (None, Some(_)) if has_only_hash => (Value::str("(changed)"), None),
                 (None, Some(stat)) => {
                     (self.shown_content(&at, stat, secret, desired.brief.is_some())?, None)
                 }
                 (None, None) => (Value::Null, None),
             };
             let after = match &written {
-                _ if is_named => Value::str(AS_DECLARED),
-                Written::Here(bytes) if desired.brief.is_some() && lines.is_none() => {
+                _ if has_only_hash => Value::str(AS_DECLARED),
+                Written::Here(bytes) if desired.brief.is_some() && edited_lines.is_none() => {
                     describe_by_digest(bytes, secret)
                 }
-                Written::Here(_) if lines.is_some() => {
-                    shown_bytes(lines.as_deref().unwrap_or_default(), secret)
+                Written::Here(_) if edited_lines.is_some() => {
+                    shown_bytes(edited_lines.as_deref().unwrap_or_default(), secret)
                 }
                 Written::Here(bytes) if desired.packed && old.is_none() => {
                     describe_by_digest(bytes, secret)
@@ -99,15 +101,15 @@ impl Files<'_> {
                 Written::Here(bytes) => shown_bytes(bytes, secret),
                 Written::Sent { hash, size } => shown_digest(hash, *size, secret),
             };
-            let (shown, after) = self.with_redacted_texts(
+            let (shown_before, after) = self.with_redacted_texts(
                 &at,
                 old,
                 &written,
-                secret && lines.is_none() && !is_named,
-                (shown, after),
+                secret && edited_lines.is_none() && !has_only_hash,
+                (shown_before, after),
             )?;
-            change = change.field("content", shown, after);
-            if lines.is_some() {
+            change = change.field("content", shown_before, after);
+            if edited_lines.is_some() {
                 change.fields.iter_mut().for_each(|field| field.partial = Some(Partial::Lines));
             }
             operation = StepAction::Write(written);
@@ -194,6 +196,8 @@ impl Files<'_> {
         Ok(known.and_then(|known| self.partial_content_for_display(at, &known, after)))
     }
 
+    /// Returns an existing file's content for a diff: its text, or its digest if it is large,
+    /// binary or secret, or if `is_brief` is true.
     fn shown_content(
         &mut self,
         at: &Path,

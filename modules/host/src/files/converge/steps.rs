@@ -27,6 +27,7 @@ impl Files<'_> {
         }
     }
 
+    /// Returns the step that sets the attributes of an existing path, or no step if they match.
     fn attribute_steps(
         &mut self,
         path: &Path,
@@ -51,6 +52,8 @@ impl Files<'_> {
         })
     }
 
+    /// Returns the steps that create a directory and its missing parents, or that update the
+    /// attributes of an existing directory.
     fn directory_steps(
         &mut self,
         path: &Path,
@@ -118,6 +121,8 @@ impl Files<'_> {
         Ok(steps)
     }
 
+    /// Returns the steps that make `path` a symlink to `target`. With `desired.follow`, the
+    /// attributes apply to the target.
     fn link_steps(
         &mut self,
         path: &Path,
@@ -164,6 +169,7 @@ impl Files<'_> {
         Ok(steps)
     }
 
+    /// Returns the steps that make `path` a hard link to `source`.
     fn hard_link_steps(
         &mut self,
         path: &Path,
@@ -171,7 +177,7 @@ impl Files<'_> {
         desired: &Desired,
     ) -> Result<Vec<Step>, ModuleError> {
         let (at, from) = (self.resolve(path, false)?, self.resolve(source, true)?);
-        let Some(origin) = self.stat_resolved_or_unknown(&from)? else {
+        let Some(source_stat) = self.stat_resolved_or_unknown(&from)? else {
             return Err(ModuleError::failed(format!(
                 "cannot link {} to {}: that file does not exist",
                 path.display(),
@@ -180,14 +186,14 @@ impl Files<'_> {
         };
         let before = self.stat_resolved_or_unknown(&at)?;
         self.require_replaceable(path, &at, before.as_ref())?;
-        if before.as_ref().is_some_and(|stat| self.is_same_file(&at, stat, &from, &origin)) {
+        if before.as_ref().is_some_and(|stat| self.is_same_file(&at, stat, &from, &source_stat)) {
             return if has_attributes(desired) {
                 self.attribute_steps(path, desired)
             } else {
                 Ok(Vec::new())
             };
         }
-        let attributes = self.attributes(&from, desired, Some(&origin), FileKind::File)?;
+        let attributes = self.attributes(&from, desired, Some(&source_stat), FileKind::File)?;
         let action = if before.is_some() { Action::Update } else { Action::Create };
         let change = Change::new(action, "link", shown_path(path))
             .field("state", state_name(before.as_ref()), "hard")
@@ -196,7 +202,7 @@ impl Files<'_> {
             self.with_attributes(
                 change,
                 &from,
-                Some(&origin),
+                Some(&source_stat),
                 &attributes,
                 FileKind::File,
                 desired,
@@ -207,6 +213,8 @@ impl Files<'_> {
         Ok(vec![Step { at, change, operation: StepAction::MakeHardLink(from), attributes }])
     }
 
+    /// Returns the step that removes `path` if it exists. Refuses `/` and trees that contain
+    /// mounts.
     fn absent_steps(&mut self, path: &Path) -> Result<Vec<Step>, ModuleError> {
         let at = self.resolve(path, false)?;
         let Some(before) = self.stat_resolved_or_unknown(&at)? else { return Ok(Vec::new()) };
@@ -277,9 +285,9 @@ impl Files<'_> {
         }
     }
 
-    fn is_same_file(&mut self, at: &Path, stat: &Stat, from: &Path, origin: &Stat) -> bool {
+    fn is_same_file(&mut self, at: &Path, stat: &Stat, from: &Path, source_stat: &Stat) -> bool {
         let same_inode =
-            (stat.inode, stat.device) == (origin.inode, origin.device) && stat.inode != 0;
+            (stat.inode, stat.device) == (source_stat.inode, source_stat.device) && stat.inode != 0;
         // Entries that exist only in the plan have no inode, and the overlay models a hard link as
         // a copy.
         let planned = stat.inode == 0

@@ -83,8 +83,8 @@ impl Host {
                     true => Entry::Absent,
                     false => Entry::File(Content::of(encoding::restored(text))),
                 };
-                let new = self.files().stat_followed(path)?.is_none() && !text.trim().is_empty();
-                let mode = new.then_some(Mode::Bits(0o644));
+                let is_new = self.files().stat_followed(path)?.is_none() && !text.trim().is_empty();
+                let mode = is_new.then_some(Mode::Bits(0o644));
                 self.files().converge(
                     path,
                     &Desired { entry: Some(entry), mode, follow: true, ..Desired::default() },

@@ -155,8 +155,8 @@ pub fn bare(line: &str) -> &str {
     line.strip_suffix('\n').map_or(line, |text| text.strip_suffix('\r').unwrap_or(text))
 }
 
-/// Checks that a value is a single line, for a file or a program's input, and returns it without
-/// its final line break.
+/// Validates that a value is exactly one line, for a file or a program's input, and returns it
+/// without its final line break.
 ///
 /// # Errors
 /// Fails if it contains another line break or a NUL, which would inject a line.

@@ -63,9 +63,9 @@ impl Host {
     }
 }
 
-/// Returns a shell script that pipes the output of the program `"$@"` through the filter `pack`
-/// into the file `$0`. The file is replaced atomically, and keeps its owner and mode.
-pub fn into_file(pack: &str) -> String {
+/// Returns a shell script that pipes the output of the program `"$@"` through the filter
+/// `compressor` into the file `$0`. The file is replaced atomically, and keeps its owner and mode.
+pub fn into_file(compressor: &str) -> String {
     let copy_attributes = r#"[ ! -f "$0" ] || { chown "$(stat -c %u:%g -- "$0")" "$new"; chmod "$(stat -c %a -- "$0")" "$new"; } 2>/dev/null"#;
     // Write to a device directly instead of replacing it. Use `mktemp`, because a predictable name
     // could be replaced by a symlink.
@@ -74,7 +74,7 @@ pub fn into_file(pack: &str) -> String {
     // The first status is the program's. A second one means that its output could not be filtered
     // or written.
     let run = format!(
-        r#"s=$( {{ {{ "$@" 3>&-; echo $? >&3; }} | {{ {pack} >"$new" 3>&- || echo 1 >&3; }}; }} 3>&1 )"#
+        r#"s=$( {{ {{ "$@" 3>&-; echo $? >&3; }} | {{ {compressor} >"$new" 3>&- || echo 1 >&3; }}; }} 3>&1 )"#
     );
     let failed = r#"for s in $s; do [ "$s" = 0 ] || { [ "$new" = "$0" ] || rm -f -- "$new"; exit "$s"; }; done"#;
     format!(
@@ -84,11 +84,11 @@ pub fn into_file(pack: &str) -> String {
 
 /// Returns a shell script that has the program `"$@"` fill the directory `$0` through `--file`,
 /// either completely or not at all. An existing directory is replaced if it contains the file
-/// `mark`, which identifies earlier output.
-pub fn into_folder(mark: &str) -> String {
+/// `marker`, which identifies earlier output.
+pub fn into_folder(marker: &str) -> String {
     format!(
         r#"new=$(mktemp -d -- "$0.XXXXXX") || exit; "$@" --file="$new" || {{ s=$?; rm -rf -- "$new"; exit "$s"; }}
-old=; if [ -e "$0/{mark}" ]; then old=$new.old; mv -- "$0" "$old" || exit; elif [ -e "$0" ]; then rmdir -- "$0" || {{ rm -rf -- "$new"; exit 1; }}; fi
+old=; if [ -e "$0/{marker}" ]; then old=$new.old; mv -- "$0" "$old" || exit; elif [ -e "$0" ]; then rmdir -- "$0" || {{ rm -rf -- "$new"; exit 1; }}; fi
 mv -- "$new" "$0" || exit; [ -z "$old" ] || rm -rf -- "$old""#
     )
 }

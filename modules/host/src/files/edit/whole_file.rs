@@ -126,6 +126,7 @@ impl Host {
         }
     }
 
+    /// Returns true unless `path` is a regular file with this content.
     fn differs(&mut self, path: &Path, content: &Content) -> Result<bool, ModuleError> {
         if self.files().stat_followed(path)?.is_none_or(|stat| stat.kind != FileKind::File) {
             return Ok(true);

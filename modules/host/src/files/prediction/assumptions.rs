@@ -11,20 +11,20 @@ use protocol::value::{GAP, Value};
 use std::path::Path;
 
 impl Host {
-    /// Marks the content of `path` in a plan as unknown until apply, because it depends on `what`,
-    /// a noun phrase. If the path has a trailing `/`, `what` may also create anything below it.
+    /// Marks the content of `path` in a plan as unknown until apply, because it depends on `cause`,
+    /// a noun phrase. If the path has a trailing `/`, `cause` may also create anything below it.
     /// Without a path, it may create anything at all.
-    pub fn mark_content_unknown(&mut self, path: Option<&str>, what: &str) {
-        let Some(written) = path else {
-            return self.overlay.add_possible_creator(what, PossibleEffects::Anything);
+    pub fn mark_content_unknown(&mut self, path: Option<&str>, cause: &str) {
+        let Some(raw_path) = path else {
+            return self.overlay.add_possible_creator(cause, PossibleEffects::Anything);
         };
-        let path = self.expand_home(written);
+        let path = self.expand_home(raw_path);
         // Use the path as written if it cannot be resolved.
         let at = self.files().followed(&path).unwrap_or(path);
-        if written.ends_with('/') {
-            self.overlay.add_possible_creator(what, PossibleEffects::Within(at.clone()));
+        if raw_path.ends_with('/') {
+            self.overlay.add_possible_creator(cause, PossibleEffects::Within(at.clone()));
         }
-        self.overlay.open.insert(at, what.to_owned());
+        self.overlay.open.insert(at, cause.to_owned());
     }
 
     /// In a plan, creates a file whose content is unknown until apply, for the reason `why`.
@@ -37,7 +37,7 @@ impl Host {
         desired: Desired,
         why: &str,
     ) -> Result<(), ModuleError> {
-        let from = self.changes.pending.len();
+        let first_change = self.changes.pending.len();
         let entry = Some(Entry::File(Content::of(format!("{GAP}\n"))));
         self.files().converge(path, &Desired { entry, ..desired })?;
         let at = self.files().followed(path)?;
@@ -45,7 +45,7 @@ impl Host {
             .changes
             .pending
             .iter_mut()
-            .skip(from)
+            .skip(first_change)
             .flat_map(|change| &mut change.fields)
             .filter(|field| field.name == "content")
         {
@@ -55,12 +55,13 @@ impl Host {
         Ok(())
     }
 
-    /// In a plan, records that `what` is applied to the unknown contents of a directory, if an
-    /// earlier task may populate it and the module is running under `guess`.
+    /// In a plan, records that the change in `description` is applied to the unknown contents of a
+    /// directory, if an earlier task may populate it and the module is running on assumptions
+    /// ([`Host::guess`]).
     ///
     /// # Errors
     /// Fails on an I/O error.
-    pub fn plan_recursive_change(&mut self, path: &Path, what: &str) -> Result<(), ModuleError> {
+    pub fn plan_recursive_change(&mut self, path: &Path, description: &str) -> Result<(), ModuleError> {
         let at = self.files().followed(path)?;
         let Some(creator) = self
             .overlay
@@ -71,7 +72,7 @@ impl Host {
             return Ok(());
         };
         let change = Change::new(Action::Update, "directory", shown_path(path));
-        self.record(change.field(BELOW, Value::unknown(format!("what {creator} brings")), what));
+        self.record(change.field(BELOW, Value::unknown(format!("what {creator} brings")), description));
         Ok(())
     }
 
@@ -124,14 +125,14 @@ impl Host {
         let before = self.overlay.clone();
         self.drop_changes();
         self.guesses = Some(Guesses::new(assumption));
-        let done = work(self);
+        let result = work(self);
         let guesses = self.guesses.take();
-        match &done {
+        match &result {
             Ok(_) => {
                 self.overlay.presume_new_since(&before.certain);
                 // Partly known content may have been copied to another file.
                 if let Some(creator) =
-                    guesses.and_then(|guesses| guesses.parts.into_values().next())
+                    guesses.and_then(|guesses| guesses.partly_known_files.into_values().next())
                 {
                     let mut changes = std::mem::take(&mut self.changes.pending);
                     self.mark_partial_fields(&mut changes, &creator);
@@ -143,7 +144,7 @@ impl Host {
                 self.drop_changes();
             }
         }
-        done
+        result
     }
 
     /// Returns true if the module runs under `guess`, and so makes assumptions about what earlier
@@ -152,8 +153,9 @@ impl Host {
         self.guesses.is_some()
     }
 
-    /// Under `guess`, treats everything that the module queries from now on as missing. The program
-    /// or server that would answer is not installed yet, and may come with resources of its own.
+    /// While a plan runs the module on assumptions ([`Host::guess`]), treats everything that the
+    /// module queries from now on as missing. The program or server that would answer is not
+    /// installed yet, and may come with resources of its own.
     pub fn assume_nothing_exists(&mut self) {
         let creator = self.pending_prerequisite().unwrap_or_else(|| "what comes before".to_owned());
         if let Some(guesses) = &mut self.guesses {
@@ -178,7 +180,7 @@ impl Host {
     }
 
     /// Returns how many assumptions this module run has made about uncertain things, or `None` if
-    /// it does not run under `guess`.
+    /// it may not make any (see [`Host::guess`]).
     pub fn taken(&self) -> Option<usize> {
         self.guesses.as_ref().map(|guesses| guesses.assumption_count)
     }
@@ -192,15 +194,16 @@ impl Host {
             .filter(|_| !self.live)
     }
 
-    /// Under `guess`, switches to assuming that a path which earlier tasks may create is a file
-    /// with partly known content.
+    /// While a plan runs the module on assumptions ([`Host::guess`]), switches to assuming that a
+    /// path which earlier tasks may create is a file with partly known content.
     pub fn assume_file_exists(&mut self) {
         if let Some(guesses) = &mut self.guesses {
             guesses.assumption = Assumption::There;
         }
     }
 
-    /// Under `guess`, assumes that `path` is a directory if earlier tasks may create it.
+    /// While a plan runs the module on assumptions ([`Host::guess`]), assumes that `path` is a
+    /// directory if earlier tasks may create it.
     pub fn assume_directory(&mut self, path: &Path) {
         let at = self.files().followed(path).unwrap_or_else(|_| path.to_path_buf());
         if let Some(guesses) = &mut self.guesses {
@@ -208,11 +211,11 @@ impl Host {
         }
     }
 
-    /// Under `guess`, sets a description of the edit, which the plan shows if it does not know
-    /// enough of the file's content for a diff.
-    pub fn describe_edit(&mut self, what: impl FnOnce() -> String) {
+    /// While a plan runs the module on assumptions ([`Host::guess`]), sets a description of the
+    /// edit, which the plan shows if it does not know enough of the file's content for a diff.
+    pub fn describe_edit(&mut self, describe: impl FnOnce() -> String) {
         if let Some(guesses) = &mut self.guesses {
-            guesses.edit_description = Some(what());
+            guesses.edit_description = Some(describe());
         }
     }
 
@@ -230,9 +233,9 @@ impl Host {
         let presumed = &overlay.presumed;
         self.overlay.certain.retain(|path, _| !presumed.contains(path));
         self.overlay.includes_service_files = true;
-        let done = self.without_changes(work);
+        let result = self.without_changes(work);
         self.overlay = overlay;
-        match done {
+        match result {
             Err(ModuleError::Unknown(why)) => Some(why),
             _ => None,
         }
@@ -242,6 +245,6 @@ impl Host {
     /// else `None`.
     pub fn pending_creator(&mut self, object: HostObject<'_>) -> Option<String> {
         let creator = if self.live { None } else { self.overlay.provider_of(object) };
-        creator.map(|what| format!("{what} comes first"))
+        creator.map(|action| format!("{action} comes first"))
     }
 }

@@ -28,31 +28,32 @@ impl Host {
         if !self.live {
             self.memory.module_run.set(TraversalCache::default());
         }
-        let done = work(self);
+        let result = work(self);
         self.memory.module_run.take::<TraversalCache>();
-        done
+        result
     }
 
-    /// Clears the caches of `pass_through` after a change, unless it concerns a regular file other
+    /// Clears the traversal caches after a change, unless it concerns a regular file other
     /// than the account databases.
     pub(crate) fn invalidate_traversal_cache(&mut self, change: &Change) {
-        let is_plain = |change: &Change| {
+        let is_ordinary_file = |change: &Change| {
             let name = Path::new(&change.name).file_name().unwrap_or_default();
             change.kind == "file" && !ACCOUNT_DATABASE_FILES.iter().any(|other| name == *other)
         };
         if let Some(cache) =
-            self.memory.module_run.get_mut::<TraversalCache>().filter(|_| !is_plain(change))
+            self.memory.module_run.get_mut::<TraversalCache>().filter(|_| !is_ordinary_file(change))
         {
             *cache = TraversalCache::default();
         }
     }
 
-    /// Returns the name that `pass_through` has cached for a user or group ID, if any.
+    /// Returns the name that the current directory traversal has cached for a user or group ID, if
+    /// any.
     pub(crate) fn cached_account_name(&self, database: &'static str, id: u32) -> Option<String> {
         self.memory.module_run.get::<TraversalCache>()?.names.get(&(database, id)).cloned()
     }
 
-    /// Caches the name of a user or group ID while `pass_through` runs.
+    /// Caches the name of a user or group ID during a directory traversal (`pass_through`).
     pub(crate) fn cache_account_name(&mut self, database: &'static str, id: u32, name: &str) {
         if let Some(cache) = self.memory.module_run.get_mut::<TraversalCache>() {
             cache.names.insert((database, id), name.to_owned());
@@ -61,27 +62,27 @@ impl Host {
 }
 
 impl Files<'_> {
-    /// Returns the resolved parent directory and the file name of `path`, if `pass_through` has
-    /// cached that parent.
+    /// Returns the resolved parent directory and the file name of `path`, if the current directory
+    /// traversal has cached that parent.
     pub(in crate::files) fn cached_parent<'p>(
         &self,
         path: &'p Path,
     ) -> Option<(PathBuf, &'p std::ffi::OsStr)> {
-        let known = self.host.memory.module_run.get::<TraversalCache>()?.folder.borrow();
-        let (folder, at) = known.as_ref()?;
-        (path.parent()? == folder).then(|| Some((at.clone(), path.file_name()?)))?
+        let cached = self.host.memory.module_run.get::<TraversalCache>()?.folder.borrow();
+        let (directory, at) = cached.as_ref()?;
+        (path.parent()? == directory).then(|| Some((at.clone(), path.file_name()?)))?
     }
 
-    /// Caches the parent of `at` as the resolved parent of the absolute `path` while `pass_through`
-    /// runs.
+    /// Caches the parent of `at` as the resolved parent of the absolute `path` during a directory
+    /// traversal (`pass_through`).
     pub(in crate::files) fn cache_parent(&self, path: &Path, at: &Path) {
         let Some(cache) =
             self.host.memory.module_run.get::<TraversalCache>().filter(|_| path.is_absolute())
         else {
             return;
         };
-        if let (Some(folder), Some(at), Some(_)) = (path.parent(), at.parent(), path.file_name()) {
-            *cache.folder.borrow_mut() = Some((folder.to_owned(), at.to_owned()));
+        if let (Some(directory), Some(at), Some(_)) = (path.parent(), at.parent(), path.file_name()) {
+            *cache.folder.borrow_mut() = Some((directory.to_owned(), at.to_owned()));
         }
     }
 }

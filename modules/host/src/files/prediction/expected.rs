@@ -31,7 +31,7 @@ impl Files<'_> {
     /// or `None`, depending on this run's `Assumption`.
     ///
     /// # Errors
-    /// Returns `ModuleError::Unknown` if the module is not running under `Host::assumed_stat`.
+    /// Returns `ModuleError::Unknown` if the module is not running under `Host::guess`.
     pub(in crate::files) fn assumed_stat(
         &mut self,
         at: &Path,
@@ -120,7 +120,7 @@ impl Files<'_> {
     ///
     /// # Errors
     /// Returns `ModuleError::Unknown` if the content is uncertain and the module is not running
-    /// under `Host::assumed_stat`.
+    /// under `Host::guess`.
     pub(in crate::files) fn known_partial_content(
         &mut self,
         at: &Path,
@@ -149,7 +149,7 @@ impl Files<'_> {
             return Ok(None);
         };
         guesses.assumption_count += 1;
-        guesses.parts.insert(at.to_path_buf(), creator);
+        guesses.partly_known_files.insert(at.to_path_buf(), creator);
         Ok(Some(match self.host.overlay.lookup(at) {
             OverlayEntry::Present(node) => match &node.kind {
                 NodeKind::File(bytes) => bytes.clone(),
@@ -168,7 +168,7 @@ impl Files<'_> {
         after: &[u8],
     ) -> Option<PartialContentDiff> {
         let guesses = self.host.guesses.as_ref()?;
-        let creator = guesses.parts.get(at)?;
+        let creator = guesses.partly_known_files.get(at)?;
         let before = Value::unknown(format!("what {} holds depends on {creator}", at.display()));
         let shown = || match (new_lines(known, after), &guesses.edit_description) {
             (new, _) if !new.is_empty() => new,
@@ -212,7 +212,7 @@ impl Files<'_> {
         };
         if let Some(creator) = guesses
             .filter(|guesses| exists(guesses))
-            .and_then(|guesses| guesses.parts.get(&step.at))
+            .and_then(|guesses| guesses.partly_known_files.get(&step.at))
         {
             return Some(Origin { by: creator.clone(), is_partly_known: true });
         }
@@ -221,7 +221,7 @@ impl Files<'_> {
         let presumed = || {
             let overlay = &self.host.overlay;
             let is_new = step.change.action == Action::Create
-                && step.at.ancestors().any(|above| overlay.presumed.contains(above));
+                && step.at.ancestors().any(|ancestor| overlay.presumed.contains(ancestor));
             if is_new { overlay.plausible_creator_since(0, &step.at) } else { None }
         };
         guessed
@@ -229,9 +229,9 @@ impl Files<'_> {
             .map(|creator| Origin { by: creator.to_owned(), is_partly_known: false })
     }
 
-    /// Returns the step's change with its old values marked unknown if `creator` may have created
-    /// the path, and records in the overlay what stays uncertain. Must be called after the step is
-    /// stored there.
+    /// Returns the step's change with its old values marked unknown if the earlier task `by` may
+    /// have created the path, and records in the overlay what stays uncertain. Must be called after
+    /// the step is stored there.
     pub(in crate::files) fn with_unknown_old_values(
         &mut self,
         step: &Step,
@@ -306,7 +306,7 @@ impl Files<'_> {
             return Ok(None);
         };
         let (Some(creator), Some(Entry::File(_))) =
-            (guesses.parts.get(&at).cloned(), &desired.entry)
+            (guesses.partly_known_files.get(&at).cloned(), &desired.entry)
         else {
             return Ok(None);
         };
@@ -329,9 +329,9 @@ impl Files<'_> {
 
 impl Host {
     /// In a plan, marks the fields of `changes` that contain placeholders for unknown values as
-    /// partial, and marks the content of those files as unknown to later tasks. `what` names the
+    /// partial, and marks the content of those files as unknown to later tasks. `cause` names the
     /// source of the unknown values.
-    pub fn mark_partial_fields(&mut self, changes: &mut [Change], what: &str) {
+    pub fn mark_partial_fields(&mut self, changes: &mut [Change], cause: &str) {
         for change in changes {
             let (kind, name) = (change.kind.clone(), change.name.clone());
             for field in &mut change.fields {
@@ -356,7 +356,7 @@ impl Host {
                     field.after = text.into();
                 }
                 // Later tasks can see that the file exists, but not its content.
-                at.into_iter().for_each(|at| _ = self.overlay.open.insert(at, what.to_owned()));
+                at.into_iter().for_each(|at| _ = self.overlay.open.insert(at, cause.to_owned()));
             }
         }
     }
@@ -381,7 +381,7 @@ fn new_lines(known: &[u8], after: &[u8]) -> Vec<u8> {
     let mut new = Vec::new();
     for line in after.split_inclusive(|byte| *byte == b'\n') {
         match known_counts.get_mut(line) {
-            Some(left) if *left > 0 => *left -= 1,
+            Some(count) if *count > 0 => *count -= 1,
             _ => new.extend_from_slice(line),
         }
     }

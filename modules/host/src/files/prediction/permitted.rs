@@ -66,8 +66,8 @@ impl Files<'_> {
         // Only existing entries can block the step, although the plan may have changed their
         // attributes. Entries that the plan created are modifiable.
         let existing = before.filter(|stat| stat.inode != 0);
-        let mounts = self.host.overlay.states_of("mount").next().is_some();
-        if !mounts
+        let plan_changes_mounts = self.host.overlay.states_of("mount").next().is_some();
+        if !plan_changes_mounts
             && [parent, existing.map(|_| at.as_path())].into_iter().flatten().any(is_read_only)
         {
             return Some(Errno::ROFS);
@@ -81,9 +81,9 @@ impl Files<'_> {
         if existing.is_some_and(|stat| !only_flags && is_immutable(at, stat)) {
             return Some(Errno::PERM);
         }
-        let folder =
+        let directory =
             parent.and_then(|parent| Some((parent, self.stat_resolved(parent).ok().flatten()?)));
-        if folder.as_ref().is_some_and(|(parent, stat)| is_immutable(parent, stat)) {
+        if directory.as_ref().is_some_and(|(parent, stat)| is_immutable(parent, stat)) {
             return Some(Errno::PERM);
         }
         let replaces = matches!(
@@ -106,7 +106,7 @@ impl Files<'_> {
         if attributes.in_place {
             return None;
         }
-        if replaces && !mounts && existing.is_some() && is_mounted(at) {
+        if replaces && !plan_changes_mounts && existing.is_some() && is_mounted(at) {
             return Some(Errno::BUSY);
         }
         let is_write_denied = |parent: &Path| {
@@ -116,7 +116,7 @@ impl Files<'_> {
         // The plan may have changed the directory's owner or mode.
         let is_untouched =
             |parent: &Path| matches!(self.host.overlay.lookup(parent), OverlayEntry::Untracked);
-        folder
+        directory
             .filter(|(parent, _)| is_untouched(parent) && is_write_denied(parent))
             .map(|_| Errno::ACCESS)
     }

@@ -260,7 +260,7 @@ impl Editor<'_> {
                 self.tree.nodes[target].children.iter().copied().filter(is_markup).collect();
             let children = self.deep_copies(children, target);
             if old.len() == children.len()
-                && old.iter().zip(&children).all(|(one, other)| self.elements_equal(*one, *other))
+                && old.iter().zip(&children).all(|(first, second)| self.elements_equal(*first, *second))
             {
                 continue;
             }
@@ -272,7 +272,7 @@ impl Editor<'_> {
 
     /// Returns true if two elements have equal names, attributes, leading text and child elements.
     /// Content between child elements is ignored.
-    fn elements_equal(&self, one: Id, other: Id) -> bool {
+    fn elements_equal(&self, first: Id, second: Id) -> bool {
         let elements = |id: Id| -> Vec<Id> {
             self.tree.nodes[id]
                 .children
@@ -281,12 +281,12 @@ impl Editor<'_> {
                 .filter(|c| self.tree.name(*c).is_some())
                 .collect()
         };
-        let (Some(name), Some(wanted)) = (self.tree.name(one), self.tree.name(other)) else {
+        let (Some(name), Some(wanted)) = (self.tree.name(first), self.tree.name(second)) else {
             return false;
         };
         let (actual_attributes, wanted_attributes) =
-            (self.tree.attributes(one), self.tree.attributes(other));
-        let (actual_children, wanted_children) = (elements(one), elements(other));
+            (self.tree.attributes(first), self.tree.attributes(second));
+        let (actual_children, wanted_children) = (elements(first), elements(second));
         let text = |id: Id| self.tree.text(id).unwrap_or_default();
         name.same(wanted)
             && actual_attributes.len() == wanted_attributes.len()
@@ -295,13 +295,13 @@ impl Editor<'_> {
                     actual_name.same(name) && actual_value == value
                 })
             })
-            && (text(one) == text(other)
-                || !actual_children.is_empty() && text(one).trim() == text(other).trim())
+            && (text(first) == text(second)
+                || !actual_children.is_empty() && text(first).trim() == text(second).trim())
             && actual_children.len() == wanted_children.len()
             && actual_children
                 .iter()
                 .zip(&wanted_children)
-                .all(|(one, other)| self.elements_equal(*one, *other))
+                .all(|(first, second)| self.elements_equal(*first, *second))
     }
 
     /// Builds an unattached element from a task's value: a name, `{name: text}` or

@@ -5,8 +5,8 @@ use super::CommandEffects;
 use std::path::Path;
 
 /// Predicts what a `docker`, `podman` or `nerdctl` command may create on the host. `words` are its
-/// arguments, `folder` its working directory.
-pub(super) fn predict_effects(words: &[&str], folder: &Path) -> CommandEffects {
+/// arguments, `working_dir` its working directory.
+pub(super) fn predict_effects(words: &[&str], working_dir: &Path) -> CommandEffects {
     let mut effects = CommandEffects { others: true, ..CommandEffects::default() };
     let mut verbs = words.iter().copied().filter(|word| !word.starts_with('-'));
     let verb = match verbs.next() {
@@ -29,15 +29,15 @@ pub(super) fn predict_effects(words: &[&str], folder: &Path) -> CommandEffects {
             for (at, word) in words.iter().enumerate() {
                 let next = || words.get(at + 1).copied().unwrap_or_default();
                 match *word {
-                    "-v" | "--volume" => add_volume(next(), folder, &mut effects),
-                    "--mount" => add_mount(next(), folder, &mut effects),
+                    "-v" | "--volume" => add_volume(next(), working_dir, &mut effects),
+                    "--mount" => add_mount(next(), working_dir, &mut effects),
                     _ => {
                         word.strip_prefix("--volume=")
                             .into_iter()
-                            .for_each(|spec| add_volume(spec, folder, &mut effects));
+                            .for_each(|spec| add_volume(spec, working_dir, &mut effects));
                         word.strip_prefix("--mount=")
                             .into_iter()
-                            .for_each(|spec| add_mount(spec, folder, &mut effects));
+                            .for_each(|spec| add_mount(spec, working_dir, &mut effects));
                     }
                 }
             }
@@ -53,18 +53,18 @@ pub(super) fn predict_effects(words: &[&str], folder: &Path) -> CommandEffects {
 
 /// Adds the host path of a writable `-v SOURCE:TARGET[:OPTIONS]` to `effects`. A source
 /// without a `/` is a named volume and is ignored.
-fn add_volume(spec: &str, folder: &Path, effects: &mut CommandEffects) {
+fn add_volume(spec: &str, working_dir: &Path, effects: &mut CommandEffects) {
     let mut parts = spec.split(':');
     let (source, _, options) =
         (parts.next().unwrap_or_default(), parts.next(), parts.next().unwrap_or_default());
     if source.contains(['/', '$']) && !options.split(',').any(|option| option == "ro") {
-        effects.write(source, folder);
+        effects.write(source, working_dir);
     }
 }
 
 /// Adds the host path of a writable `--mount type=bind,source=/x,target=/y[,readonly]` to
 /// `effects`.
-fn add_mount(spec: &str, folder: &Path, effects: &mut CommandEffects) {
+fn add_mount(spec: &str, working_dir: &Path, effects: &mut CommandEffects) {
     let options: Vec<&str> = spec.split(',').collect();
     let source = options
         .iter()
@@ -73,7 +73,7 @@ fn add_mount(spec: &str, folder: &Path, effects: &mut CommandEffects) {
         .iter()
         .any(|option| matches!(*option, "ro" | "readonly" | "ro=true" | "readonly=true"));
     if let Some(source) = source.filter(|source| source.contains(['/', '$']) && !is_read_only) {
-        effects.write(source, folder);
+        effects.write(source, working_dir);
     }
 }
 

@@ -13,18 +13,18 @@ enum Token {
     End,
 }
 
-/// Predicts what a shell command line may create when it runs in `folder`. A line that cannot be
-/// parsed may create anything.
-pub(super) fn predict_effects(line: &str, folder: &Path) -> CommandEffects {
-    let (mut effects, mut folder) = (CommandEffects::default(), folder.to_path_buf());
-    let Some(parts) = tokenize(line, &folder, &mut effects) else {
+/// Predicts what a shell command line may create when it runs in `working_dir`. A line that cannot
+/// be parsed may create anything.
+pub(super) fn predict_effects(line: &str, working_dir: &Path) -> CommandEffects {
+    let (mut effects, mut working_dir) = (CommandEffects::default(), working_dir.to_path_buf());
+    let Some(parts) = tokenize(line, &working_dir, &mut effects) else {
         return CommandEffects::anything();
     };
     for command in parts.split(|part| matches!(part, Token::End)) {
         let (mut words, mut writes) = (Vec::new(), false);
         for part in command {
             match part {
-                Token::Word(file) if std::mem::take(&mut writes) => effects.write(file, &folder),
+                Token::Word(file) if std::mem::take(&mut writes) => effects.write(file, &working_dir),
                 Token::Word(word) => words.push(word.clone()),
                 Token::Write => writes = true,
                 Token::End => {}
@@ -38,10 +38,10 @@ pub(super) fn predict_effects(line: &str, folder: &Path) -> CommandEffects {
         match words.first().map(String::as_str) {
             None | Some("fi" | "done" | "}" | "set" | "exit" | ":" | "for" | "shopt") => {}
             Some("cd") => match words.get(1) {
-                Some(to) if !to.contains(['$', '~', '*']) && to != "-" => folder = folder.join(to),
+                Some(to) if !to.contains(['$', '~', '*']) && to != "-" => working_dir = working_dir.join(to),
                 _ => return CommandEffects::anything(),
             },
-            _ => effects.add(super::predict_for_command(&words, &folder)),
+            _ => effects.add(super::predict_for_command(&words, &working_dir)),
         }
     }
     effects
@@ -50,7 +50,7 @@ pub(super) fn predict_effects(line: &str, folder: &Path) -> CommandEffects {
 /// Tokenises a shell line into words, output redirections and command ends, and adds the effects of
 /// `$(…)` to `effects`. Returns `None` for background jobs, subshells, backticks, here-documents
 /// and unclosed quotes.
-fn tokenize(line: &str, folder: &Path, effects: &mut CommandEffects) -> Option<Vec<Token>> {
+fn tokenize(line: &str, working_dir: &Path, effects: &mut CommandEffects) -> Option<Vec<Token>> {
     let (mut parts, mut word) = (Vec::new(), None::<String>);
     let mut rest = line;
     while let Some(c) = rest.chars().next() {
@@ -78,14 +78,14 @@ fn tokenize(line: &str, folder: &Path, effects: &mut CommandEffects) -> Option<V
                 word.get_or_insert_default().push_str(quoted);
                 rest = tail;
             }
-            '"' => rest = double_quoted(after, word.get_or_insert_default(), folder, effects)?,
+            '"' => rest = double_quoted(after, word.get_or_insert_default(), working_dir, effects)?,
             '\\' => {
                 let next = after.chars().next()?;
                 word.get_or_insert_default().push(next);
                 rest = &after[next.len_utf8()..];
             }
             '$' if after.starts_with('(') => {
-                rest = command_substitution(after, folder, effects)?;
+                rest = command_substitution(after, working_dir, effects)?;
                 word.get_or_insert_default().push('$');
             }
             '`' | '(' | ')' => return None,
@@ -110,7 +110,7 @@ fn tokenize(line: &str, folder: &Path, effects: &mut CommandEffects) -> Option<V
 fn double_quoted<'a>(
     mut rest: &'a str,
     word: &mut String,
-    folder: &Path,
+    working_dir: &Path,
     effects: &mut CommandEffects,
 ) -> Option<&'a str> {
     loop {
@@ -120,7 +120,7 @@ fn double_quoted<'a>(
             '"' => return Some(rest),
             '`' => return None,
             '$' if rest.starts_with('(') => {
-                rest = command_substitution(rest, folder, effects)?;
+                rest = command_substitution(rest, working_dir, effects)?;
                 word.push('$');
             }
             '\\' => {
@@ -137,14 +137,14 @@ fn double_quoted<'a>(
 /// returns the text after it; `None` if it is unclosed.
 fn command_substitution<'a>(
     text: &'a str,
-    folder: &Path,
+    working_dir: &Path,
     effects: &mut CommandEffects,
 ) -> Option<&'a str> {
     let mut depth = 0;
     for (at, c) in text.char_indices() {
         depth += i32::from(c == '(') - i32::from(c == ')');
         if depth == 0 {
-            effects.add(predict_effects(&text[1..at], folder));
+            effects.add(predict_effects(&text[1..at], working_dir));
             return Some(&text[at + 1..]);
         }
     }

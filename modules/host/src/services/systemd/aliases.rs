@@ -8,12 +8,12 @@ impl Units<'_> {
     /// while that unit is disabled.
     pub(super) fn owner_of_alias(&mut self, name: &str) -> Option<String> {
         let kind = name.rsplit_once('.')?.1;
-        for folder in self.unit_directories() {
-            for file in self.host.files().list(&folder).ok().flatten().unwrap_or_default() {
+        for directory in self.unit_directories() {
+            for file in self.host.files().list(&directory).ok().flatten().unwrap_or_default() {
                 if file == name || file.rsplit_once('.').is_none_or(|(_, end)| end != kind) {
                     continue;
                 }
-                let Ok(Some(content)) = self.host.files().read(&folder.join(&file)) else {
+                let Ok(Some(content)) = self.host.files().read(&directory.join(&file)) else {
                     continue;
                 };
                 if is_alias(&String::from_utf8_lossy(&content), name) {
@@ -27,18 +27,18 @@ impl Units<'_> {
     /// Returns the links by which other units want or require this one. They may remain after its
     /// unit file is removed.
     pub(super) fn links(&mut self, name: &str) -> Vec<PathBuf> {
-        let folder = match self.scope {
+        let directory = match self.scope {
             Scope::System => PathBuf::from("/etc/systemd/system"),
             Scope::User => self.host.expand_home("~/.config/systemd/user"),
             Scope::Global => PathBuf::from("/etc/systemd/user"),
         };
         let mut files = self.host.files();
-        let Ok(Some(entries)) = files.list(&folder) else { return Vec::new() };
+        let Ok(Some(entries)) = files.list(&directory) else { return Vec::new() };
         let dependency_directories = entries
             .iter()
             .filter(|entry| entry.ends_with(".wants") || entry.ends_with(".requires"));
         dependency_directories
-            .map(|entry| folder.join(entry).join(name))
+            .map(|entry| directory.join(entry).join(name))
             .filter(|link| matches!(files.stat(link), Ok(Some(_))))
             .collect()
     }
@@ -48,9 +48,9 @@ impl Units<'_> {
         let template = name.split_once('@').map(|(stem, rest)| {
             format!("{stem}@.{}", rest.rsplit('.').next().unwrap_or("service"))
         });
-        for folder in self.unit_directories() {
+        for directory in self.unit_directories() {
             for file in std::iter::once(name).chain(template.as_deref()) {
-                if let Ok(Some(content)) = self.host.files().read(&folder.join(file)) {
+                if let Ok(Some(content)) = self.host.files().read(&directory.join(file)) {
                     return Some(String::from_utf8_lossy(&content).into_owned());
                 }
             }
@@ -60,7 +60,7 @@ impl Units<'_> {
 
     /// Returns the unit file directories, in order of precedence.
     fn unit_directories(&self) -> Vec<PathBuf> {
-        let folders: &[&str] = match self.scope {
+        let directories: &[&str] = match self.scope {
             Scope::System => &[
                 "/etc/systemd/system",
                 "/run/systemd/system",
@@ -73,7 +73,7 @@ impl Units<'_> {
         let home =
             (self.scope != Scope::System).then(|| self.host.expand_home("~/.config/systemd/user"));
         home.into_iter()
-            .chain(folders.iter().map(|folder| Path::new(folder).to_path_buf()))
+            .chain(directories.iter().map(|directory| Path::new(directory).to_path_buf()))
             .collect()
     }
 }

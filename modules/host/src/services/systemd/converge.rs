@@ -35,8 +35,8 @@ impl Units<'_> {
             }
         };
         let differs =
-            |now: Option<bool>, wanted: Option<bool>| wanted.filter(|wanted| now != Some(*wanted));
-        let flag = |now: Option<bool>| now.map_or_else(unknown, Value::Bool);
+            |current: Option<bool>, wanted: Option<bool>| wanted.filter(|wanted| current != Some(*wanted));
+        let flag = |current: Option<bool>| current.map_or_else(unknown, Value::Bool);
         let mut changes = Vec::new();
         if let Some(wanted) = differs(masked, desired.masked) {
             changes.push(("masked", flag(masked), Value::Bool(wanted)));
@@ -199,7 +199,7 @@ impl Units<'_> {
             {
                 Some(self.systemctl(&["is-enabled", name])?.success())
             }
-            ("indirect", _) => Some(self.companions_enabled(name)?),
+            ("indirect", _) => Some(self.are_also_units_enabled(name)?),
             _ => unit.enabled(),
         };
         if before.is_none_or(|b| b == enabled) {
@@ -221,7 +221,7 @@ impl Units<'_> {
             unit,
             &[("UnitFileState", if enabled { "enabled" } else { "disabled" })],
         )?;
-        if unit.property("UnitFileState") == "indirect" && self.companions_enabled(name)? != enabled
+        if unit.property("UnitFileState") == "indirect" && self.are_also_units_enabled(name)? != enabled
         {
             return Err(did_not_converge(name, "enabled", enabled));
         }
@@ -263,7 +263,7 @@ impl Units<'_> {
 
     /// For an indirect unit, returns true if the units in its `Also=` are enabled. If it lists
     /// none, it is enabled through a link of another name.
-    fn companions_enabled(&mut self, name: &str) -> Result<bool, ModuleError> {
+    fn are_also_units_enabled(&mut self, name: &str) -> Result<bool, ModuleError> {
         let text = self.unit_file(name).unwrap_or_default();
         let also: Vec<&str> = text
             .lines()
@@ -385,9 +385,9 @@ pub(super) fn predict_from_unit_file(content: &str, linked: bool) -> Unit {
     ))
 }
 
-fn did_not_converge(name: &str, what: &str, wanted: bool) -> ModuleError {
+fn did_not_converge(name: &str, attribute: &str, wanted: bool) -> ModuleError {
     ModuleError::failed(format!(
-        "{name} did not converge: `{what}` is still {}, though systemctl reported no error",
+        "{name} did not converge: `{attribute}` is still {}, though systemctl reported no error",
         !wanted
     ))
 }

@@ -175,7 +175,7 @@ impl Units<'_> {
 
     /// Reads only a unit's ID and its load, active and file state over D-Bus, which is much faster
     /// than reading all properties. Returns `None` unless this is an apply on a system unit whose
-    /// result is unused, or if the query fails.
+    /// result is unused (`unseen`), or if the query fails.
     fn read_basic_state(&mut self, name: &str) -> Result<Option<Unit>, ModuleError> {
         // A plan stores all of a unit's properties.
         if !self.host.unseen
@@ -374,6 +374,8 @@ impl Units<'_> {
         }
     }
 
+    /// Reads a unit's properties with `systemctl show`. The global scope has no manager, and so no
+    /// properties.
     fn show(&mut self, name: &str) -> Result<Unit, ModuleError> {
         if self.scope == Scope::Global {
             return Ok(Unit::default());
@@ -454,7 +456,7 @@ impl Units<'_> {
             .into()
     }
 
-    /// Runs a changing `systemctl` command, except in a plan, and fails with the message
+    /// Runs a modifying`systemctl` command, except in a plan, and fails with the message
     /// `error_context` if it does not succeed.
     fn run_change(&mut self, words: &[&str], error_context: &str) -> Result<(), ModuleError> {
         match self.systemctl_perform(words)? {
@@ -469,7 +471,7 @@ impl Units<'_> {
         self.host.query(&command)
     }
 
-    /// Runs a changing `systemctl` command and returns its output, whatever the exit code; `None`
+    /// Runs a modifying`systemctl` command and returns its output, whatever the exit code; `None`
     /// in a plan.
     fn systemctl_perform(&mut self, words: &[&str]) -> Result<Option<Output>, ModuleError> {
         if let Some(unit) =
@@ -500,8 +502,8 @@ impl Units<'_> {
         command.environment.push(("SYSTEMD_PAGER".into(), "cat".into()));
         command.environment.push(("LC_ALL".into(), "C".into()));
         if self.scope == Scope::User && self.host.variable("XDG_RUNTIME_DIR").is_none() {
-            let folder = format!("/run/user/{}", rustix::process::geteuid().as_raw());
-            command.environment.push(("XDG_RUNTIME_DIR".into(), folder));
+            let directory = format!("/run/user/{}", rustix::process::geteuid().as_raw());
+            command.environment.push(("XDG_RUNTIME_DIR".into(), directory));
         }
         command
     }

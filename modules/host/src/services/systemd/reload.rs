@@ -91,9 +91,9 @@ impl Units<'_> {
         }
         // The cached time is either still correct or errs towards a reload, so query again before
         // reloading.
-        let bus_reply =
+        let cached_manager =
             self.host.memory.agent.get::<Manager>().cloned().and_then(|Manager(manager)| manager);
-        Ok(bus_reply.is_some_and(|manager| is_unchanged_since_reload(&manager))
+        Ok(cached_manager.is_some_and(|manager| is_unchanged_since_reload(&manager))
             || self.query_manager()?.is_some_and(|manager| is_unchanged_since_reload(&manager)))
     }
 
@@ -104,11 +104,11 @@ impl Units<'_> {
         let manager = match bus::read_properties(bus::MANAGER, "Manager", &MANAGER_PROPERTIES) {
             Ok(mut manager) => {
                 // D-Bus returns microseconds; `systemctl` prints seconds.
-                let read =
+                let reload_time =
                     manager.property("UnitsLoadTimestamp").parse::<u64>().unwrap_or_default();
                 manager
                     .properties
-                    .insert("UnitsLoadTimestamp".into(), format!("@{}", read as f64 / 1e6));
+                    .insert("UnitsLoadTimestamp".into(), format!("@{}", reload_time as f64 / 1e6));
                 manager
             }
             Err(_) => self.query_with_systemctl()?,
@@ -131,32 +131,32 @@ impl Units<'_> {
 
 /// Returns true if nothing that a manager reads has changed since its last reload began.
 fn is_unchanged_since_reload(manager: &Unit) -> bool {
-    let Some(read) = last_reload_time(manager) else { return false };
+    let Some(reload_time) = last_reload_time(manager) else { return false };
     let input_paths = manager
         .property("UnitPath")
         .split_whitespace()
         .map(Path::new)
         .chain(INPUT_PATHS.iter().map(Path::new));
     // Many of these are identical or nested: `/lib/systemd` is `/usr/lib/systemd`.
-    let mut folders: Vec<PathBuf> = input_paths
-        .filter(|folder| !is_generated(folder))
-        .filter_map(|folder| folder.canonicalize().ok())
+    let mut directories: Vec<PathBuf> = input_paths
+        .filter(|directory| !is_generated(directory))
+        .filter_map(|directory| directory.canonicalize().ok())
         .collect();
-    folders.sort();
-    folders.dedup_by(|folder, before| folder.starts_with(before));
+    directories.sort();
+    directories.dedup_by(|directory, before| directory.starts_with(before));
     let proc_device = Path::new("/proc").metadata().map_or(0, |proc| proc.dev());
     let skipped_directories = IGNORED_PATHS
         .iter()
-        .filter_map(|folder| Path::new(folder).metadata().ok())
-        .map(|folder| (folder.dev(), folder.ino()))
+        .filter_map(|directory| Path::new(directory).metadata().ok())
+        .map(|directory| (directory.dev(), directory.ino()))
         .collect();
     let mut search = ChangeSearch {
-        time: read - TICK_SECS,
+        time: reload_time - TICK_SECS,
         proc_device,
         skipped_directories,
         left: MAX_ENTRIES,
     };
-    folders.iter().all(|folder| search.is_older(folder))
+    directories.iter().all(|directory| search.is_older(directory))
 }
 
 /// Returns true if the manager or its generators write to this path.
@@ -182,8 +182,8 @@ fn last_reload_time(manager: &Unit) -> Option<f64> {
         t.tv_sec as f64 + t.tv_nsec as f64 / 1e9
     };
     let age = clock(rustix::time::ClockId::Monotonic) - since_boot.as_secs_f64();
-    let read = clock(rustix::time::ClockId::Realtime) - age;
-    (reported_time - 0.1..reported_time + 1.1).contains(&read).then_some(read.min(reported_time))
+    let reload_time = clock(rustix::time::ClockId::Realtime) - age;
+    (reported_time - 0.1..reported_time + 1.1).contains(&reload_time).then_some(reload_time.min(reported_time))
 }
 
 /// A search for files that changed since a given time.
@@ -201,25 +201,25 @@ struct ChangeSearch {
 impl ChangeSearch {
     /// Returns true if a directory and everything below it was last changed before `self.time`.
     /// Links are followed.
-    fn is_older(&mut self, folder: &Path) -> bool {
-        let Ok(opened) = open(CWD, folder) else { return false };
+    fn is_older(&mut self, directory: &Path) -> bool {
+        let Ok(opened) = open(CWD, directory) else { return false };
         rustix::fs::fstat(&opened).is_ok_and(|stat| ctime(&stat) < self.time)
             && self.are_entries_older(opened, 0)
     }
 
     /// Returns true if everything in an open directory, recursively, was last changed before
     /// `self.time`.
-    fn are_entries_older(&mut self, folder: OwnedFd, depth: u32) -> bool {
-        let Ok(mut listing) = Dir::new(folder) else { return false };
+    fn are_entries_older(&mut self, directory: OwnedFd, depth: u32) -> bool {
+        let Ok(mut listing) = Dir::new(directory) else { return false };
         let entries = listing.by_ref().filter(|entry| {
             !entry.as_ref().is_ok_and(|entry| [c".", c".."].contains(&entry.file_name()))
         });
-        let (Ok(entries), Ok(folder)) =
+        let (Ok(entries), Ok(directory)) =
             (entries.take(self.left + 1).collect::<Result<Vec<_>, _>>(), listing.fd())
         else {
             return false;
         };
-        entries.iter().all(|entry| self.is_entry_older(folder, entry.file_name(), depth + 1))
+        entries.iter().all(|entry| self.is_entry_older(directory, entry.file_name(), depth + 1))
     }
 
     /// Returns true if a directory entry or its link target, and everything below it, was last
@@ -227,13 +227,13 @@ impl ChangeSearch {
     /// directory so that paths are not resolved from the root each time.
     ///
     /// A link's own time is ignored: a link can only be replaced, which changes its directory.
-    fn is_entry_older(&mut self, folder: BorrowedFd<'_>, name: &CStr, depth: u32) -> bool {
+    fn is_entry_older(&mut self, directory: BorrowedFd<'_>, name: &CStr, depth: u32) -> bool {
         if self.left == 0 || depth > 12 {
             return false;
         }
         self.left -= 1;
         // For a dangling link, or one to `/dev/null`, only the link itself matters.
-        let Ok(target) = statat(folder, name, AtFlags::empty()) else { return true };
+        let Ok(target) = statat(directory, name, AtFlags::empty()) else { return true };
         match FileType::from_raw_mode(target.st_mode) {
             _ if device_of(&target) == self.proc_device => true,
             FileType::Directory
@@ -245,7 +245,7 @@ impl ChangeSearch {
             FileType::RegularFile => ctime(&target) < self.time,
             FileType::Directory => {
                 ctime(&target) < self.time
-                    && open(folder, name).is_ok_and(|opened| self.are_entries_older(opened, depth))
+                    && open(directory, name).is_ok_and(|opened| self.are_entries_older(opened, depth))
             }
             _ => true,
         }
@@ -255,17 +255,17 @@ impl ChangeSearch {
 /// Returns true for a directory of links of which only the names are read, so that its own time is
 /// sufficient: the dependencies of a unit (systemd.unit(5)), and the scripts of a runlevel
 /// (systemd-sysv-generator(8)).
-fn only_names_matter(folder: &[u8]) -> bool {
-    let is_runlevel = matches!(folder, [b'r', b'c', b'0'..=b'6' | b'S', b'.', b'd']);
+fn only_names_matter(directory: &[u8]) -> bool {
+    let is_runlevel = matches!(directory, [b'r', b'c', b'0'..=b'6' | b'S', b'.', b'd']);
     is_runlevel
         || [".wants", ".requires", ".upholds"]
             .iter()
-            .any(|suffix| folder.ends_with(suffix.as_bytes()))
+            .any(|suffix| directory.ends_with(suffix.as_bytes()))
 }
 
-fn open(folder: impl AsFd, name: impl rustix::path::Arg) -> rustix::io::Result<OwnedFd> {
+fn open(directory: impl AsFd, name: impl rustix::path::Arg) -> rustix::io::Result<OwnedFd> {
     rustix::fs::openat(
-        folder,
+        directory,
         name,
         OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC,
         Mode::empty(),
