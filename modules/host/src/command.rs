@@ -271,14 +271,14 @@ fn into_output(
     }
     if context.children.ended.load(Ordering::SeqCst) {
         return Err(ModuleError::failed(format!(
-            "`{}` was ended because the connection to this host ended",
+            "`{}` was terminated because the connection to this host ended",
             command.line()
         )));
     }
     if timed_out {
         let elapsed_secs = started.elapsed().as_secs_f64();
         return Err(Failure::new(format!(
-            "`{}` was ended after {elapsed_secs:.0} s, its time limit",
+            "`{}` was terminated after {elapsed_secs:.0} s because it exceeded its time limit",
             command.line()
         ))
         .with("rc", output.code)

@@ -49,6 +49,6 @@ impl Host {
     /// run as root.
     pub fn take_missing_privilege(&mut self) -> Option<Failure> {
         let MissingPrivilege(action) = self.memory.module_run.take::<MissingPrivilege>()?;
-        Some(Failure::new(format!("cannot {action}: that needs root")).hint(HINT))
+        Some(Failure::new(format!("cannot {action}: root privileges are required")).hint(HINT))
     }
 }

@@ -240,7 +240,7 @@ impl Host {
         if let Some(cause) = self.guesses.as_ref().and_then(|guesses| guesses.prerequisite.as_ref())
         {
             for field in &mut change.fields {
-                field.before = protocol::value::Value::unknown(format!("{cause} comes first"));
+                field.before = protocol::value::Value::unknown(format!("{cause} is still pending"));
             }
             change.brought_by = Some(cause.clone());
         }

@@ -81,7 +81,7 @@ impl Accounts<'_> {
         file: &Path,
     ) -> Result<(), ModuleError> {
         let failed = |failed_path: &Path, e: std::io::Error| {
-            ModuleError::failed(format!("cannot make {}: {e}", failed_path.display()))
+            ModuleError::failed(format!("cannot create {}: {e}", failed_path.display()))
         };
         if let Some(directory) = file.parent().filter(|f| !f.exists()) {
             use std::os::unix::fs::DirBuilderExt;

@@ -138,7 +138,7 @@ impl<'a> Names<'a> {
                 Ok(placeholder_id(name))
             }
             Some(what) => {
-                Err(ModuleError::Unknown(format!("the {label} `{name}` may be made by {what}")))
+                Err(ModuleError::Unknown(format!("the {label} `{name}` may be created by {what}")))
             }
             None => Err(Names::account_not_found(label, name)),
         }
@@ -150,7 +150,7 @@ impl<'a> Names<'a> {
         let tool = if label == "user" { "chown" } else { "chgrp" };
         Failure::new(format!("there is no {label} `{name}` on this host"))
             .with("msg", format!("{tool} failed: failed to look up {label} {name}"))
-            .hint(format!("create it first with the module `{label}`, or give a number"))
+            .hint(format!("create it first with the module `{label}`, or use a numeric ID"))
             .into()
     }
 

@@ -117,7 +117,7 @@ fn has_program(program: &str) -> bool {
 }
 
 fn did_not_converge(kind: &str, name: &str, attributes: &[String]) -> ModuleError {
-    Failure::new(format!("{kind} {name} did not converge: {} still differ after the system's programs ran without error", attributes.join(", ")))
+    Failure::new(format!("{kind} {name} did not converge: {} still differ although the account tools reported no error", attributes.join(", ")))
         .into()
 }
 

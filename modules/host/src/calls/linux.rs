@@ -105,7 +105,7 @@ fn set_mode_without_proc(path: &Path, mode: u32) -> io::Result<()> {
     if !kind.is_file() && !kind.is_dir() {
         return Err(io::Error::new(
             io::ErrorKind::Unsupported,
-            "its mode can only be set where /proc is mounted",
+            "its mode can only be set if /proc is mounted",
         ));
     }
     let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;

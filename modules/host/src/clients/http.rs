@@ -190,7 +190,7 @@ impl Host {
         if !matches!(request.method.as_str(), "GET" | "HEAD" | "OPTIONS") {
             if !self.is_live() {
                 return Err(ModuleError::Unknown(format!(
-                    "the answer to {} {}",
+                    "the response to {} {}",
                     request.method,
                     without_password(&request.url)
                 )));
@@ -288,7 +288,7 @@ impl Host {
     /// failure itself.
     pub fn defer_failure(&self, failure: Failure) -> ModuleError {
         if self.earlier_tasks_may_fix() {
-            ModuleError::Unknown(format!("now: {}", failure.message))
+            ModuleError::Unknown(format!("currently fails: {}", failure.message))
         } else {
             failure.into()
         }
@@ -460,7 +460,7 @@ fn send(request: &Request, authorization: Option<String>) -> Result<Response, Ht
             }
         }
     }
-    Err(format!("more than {} redirections", redirects::MAX_REDIRECTS).into())
+    Err(format!("more than {} redirects", redirects::MAX_REDIRECTS).into())
 }
 
 /// Sends one request, through a proxy if one applies, and reads the whole response. Does not follow

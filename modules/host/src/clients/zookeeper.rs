@@ -212,7 +212,7 @@ impl Session {
         match self.create_one(path, data)? {
             true => Ok(()),
             false => Err(operation_error(
-                "make",
+                "create",
                 path,
                 &SessionError::Refused("its parent node no longer exists"),
             )),
@@ -225,7 +225,7 @@ impl Session {
         let result = self.send_request(1, path, |record| {
             record.buffer(data).int(1).int(31).text("world").text("anyone").int(0);
         });
-        result.map(|answer| answer.is_some()).map_err(|error| operation_error("make", path, &error))
+        result.map(|answer| answer.is_some()).map_err(|error| operation_error("create", path, &error))
     }
 
     /// Replaces a node's data.
@@ -371,7 +371,7 @@ fn describe_error_code(code: i32) -> &'static str {
         -111 => "it has child nodes (see `recursive`)",
         -112 => "the session has expired",
         -115 => "authentication failed",
-        -119 => "the server is read-only: it has no ensemble",
+        -119 => "the server is read-only: it is disconnected from the ensemble",
         -8 => "the path is not valid",
         _ => "the server rejected the request",
     }

@@ -57,7 +57,7 @@ fn request_scope() {
     ];
     let id = id.to_string();
     let properties =
-        ["2", "Description", "s", "What engine does on this host", "PIDs", "au", "1", &id];
+        ["2", "Description", "s", "engine agent and its tasks", "PIDs", "au", "1", &id];
     let mut command = Command::new("busctl");
     command
         .arg("call")

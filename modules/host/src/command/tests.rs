@@ -89,7 +89,7 @@ fn timeout_kills_the_process_group() {
     let command =
         Command { timeout: Some(Duration::from_millis(200)), ..sh("echo begun; sleep 60 & wait") };
     let message = failure(run_command(&command));
-    assert!(message.contains("was ended after") && message.contains("sleep 60"), "{message}");
+    assert!(message.contains("was terminated after") && message.contains("sleep 60"), "{message}");
     assert!(started.elapsed() < Duration::from_secs(20));
 }
 
@@ -99,7 +99,7 @@ fn kills_a_program_that_ignores_sigterm() {
         timeout: Some(Duration::from_millis(100)),
         ..sh("trap '' TERM; while :; do sleep 0.1; done")
     };
-    assert!(failure(run_command(&command)).contains("was ended"));
+    assert!(failure(run_command(&command)).contains("was terminated"));
 }
 
 #[test]

@@ -22,7 +22,7 @@ impl Host {
         if self.is_live() {
             copy.display().to_string().into()
         } else {
-            Value::unknown("the name of the copy")
+            Value::unknown("the name of the backup file")
         }
     }
 

@@ -94,7 +94,7 @@ impl Files<'_> {
         };
         let fields: Vec<String> = remaining_step.change.fields.iter().map(|f| f.name.clone()).collect();
         Err(Failure::new(format!("{} did not converge: after the change, {} still differs", path.display(), fields.join(", ")))
-            .hint("does something else on the host change it, or does its file system not keep owners and modes?")
+            .hint("does something else on the host change it, or does its file system not support owners and modes?")
             .into())
     }
 }

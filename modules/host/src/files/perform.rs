@@ -34,8 +34,8 @@ impl StepAction {
     pub(super) fn description(&self) -> &'static str {
         match self {
             StepAction::Write(_) => "write",
-            StepAction::MakeDirectory => "make the directory",
-            StepAction::MakeLink(_) | StepAction::MakeHardLink(_) => "make the link",
+            StepAction::MakeDirectory => "create the directory",
+            StepAction::MakeLink(_) | StepAction::MakeHardLink(_) => "create the link",
             StepAction::SetAttributes { .. } => "set owner, mode, times or attributes of",
             StepAction::Remove => "remove",
         }

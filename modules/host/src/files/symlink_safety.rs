@@ -101,7 +101,7 @@ impl Files<'_> {
         };
         let user = self.host.names().user_name(uid)?;
         let message = format!(
-            "will not follow {} to {}: it is a link of {user}'s, and its target belongs to another user",
+            "will not follow {} to {}: the link is owned by {user}, but its target belongs to another user",
             link.display(),
             target.display()
         );
@@ -142,11 +142,11 @@ impl Files<'_> {
         };
         let user = self.host.names().user_name(uid)?;
         let text = format!(
-            "{} is a link owned by {user} that points to {}, which is not theirs",
+            "{} is a link owned by {user} that points to {}, which that user does not own",
             link.display(),
             target.display()
         );
-        self.host.warn(format!("{text}: that user controls what this task changes"));
+        self.host.warn(format!("{text}: the link's owner controls what this task changes"));
         Ok(())
     }
 }

@@ -346,7 +346,7 @@ fn missing_paths_are_unknown_after_a_command() {
     assert_eq!(plan.files().stat(&missing).expect("known"), None);
     assert!(plan.execute(&Command::new(["make", "it"])).expect("planned").is_none());
     let Err(ModuleError::Unknown(why)) = plan.files().stat(&missing) else { panic!("known") };
-    assert!(why.contains("may be made by `make it`"), "{why}");
+    assert!(why.contains("may be created by `make it`"), "{why}");
     assert!(matches!(plan.files().converge(&missing, &file("x")), Err(ModuleError::Unknown(_))));
     assert!(plan.files().stat(&there).expect("known").is_some());
     plan.files().converge(&there, &entry(Entry::Absent)).expect("planned");

@@ -154,7 +154,7 @@ impl Files<'_> {
         let at = self.resolve(path, true)?;
         if self.known_partial_content(&at)?.is_some() {
             return Err(ModuleError::Unknown(format!(
-                "what {} holds is not known as a whole",
+                "the content of {} is only partly known",
                 at.display()
             )));
         }
@@ -225,7 +225,7 @@ impl Files<'_> {
             return match &self.host.guesses {
                 Some(_) => self.assumed_stat(at, &why),
                 None => Err(ModuleError::Unknown(format!(
-                    "what {} holds depends on {why}",
+                    "the content of {} depends on {why}",
                     at.display()
                 ))),
             };
@@ -277,7 +277,7 @@ impl Files<'_> {
     /// Returns the metadata of `at`, a path already resolved by `resolve`, with the plan's overlay
     /// applied. Returns `None` if it does not exist.
     pub(crate) fn stat_resolved(&self, at: &Path) -> Result<Option<Stat>, ModuleError> {
-        let real = || system::stat(at).map_err(|e| failed("look at", at, &e));
+        let real = || system::stat(at).map_err(|e| failed("stat", at, &e));
         if self.host.live {
             return real();
         }
@@ -372,7 +372,7 @@ impl Files<'_> {
             };
             if followed_links.len() == MAX_SYMLINKS {
                 return Err(ModuleError::failed(format!(
-                    "cannot follow {}: too many links, or a link that leads to itself",
+                    "cannot follow {}: too many links, or a symlink loop",
                     path.display()
                 )));
             }

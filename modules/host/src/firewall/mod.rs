@@ -80,7 +80,7 @@ impl OpenPorts {
         };
         let (first, last) = (port(first)?, port(last)?);
         if last < first {
-            return Err(format!("`{text}` ends before it starts"));
+            return Err(format!("the port range `{text}` ends before it starts"));
         }
         let source = source
             .map(str::trim)
@@ -195,7 +195,7 @@ impl Firewall<'_> {
         });
         match planned.map(|(name, _)| name.to_string()) {
             Some(name) if !self.host.is_live() => {
-                Err(ModuleError::Unknown(format!("the firewall ({name} is installed first)")))
+                Err(ModuleError::Unknown(format!("the firewall ({name} is not installed yet)")))
             }
             _ => Ok(None),
         }

@@ -137,10 +137,10 @@ fn hasher(algorithm: &str) -> io::Result<Box<dyn IncrementalHasher>> {
         "blake2s" => Box::new(blake2::Blake2s256::new()),
         CONTENT => Box::new(ContentHasher::default()),
         _ => {
-            let known = "md5, sha1, sha224, sha256, sha384, sha512, sha3_256, blake2b or the like";
+            let known = "md5, sha1, sha224, sha256, sha384, sha512, sha3_256, blake2b or similar";
             return Err(io::Error::new(
                 io::ErrorKind::InvalidInput,
-                format!("there is no digest `{algorithm}`: use {known}"),
+                format!("unknown digest algorithm `{algorithm}`: use {known}"),
             ));
         }
     })

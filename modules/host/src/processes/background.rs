@@ -127,7 +127,7 @@ impl Job {
         let mut child = process.spawn().map_err(|e| io_failure("start", program, &e))?;
         if let Some(mut stdin) = child.stdin.take() {
             messages::write_frame(&mut stdin, self)
-                .map_err(|e| io_failure("instruct", program, &e))?;
+                .map_err(|e| io_failure("send the job to", program, &e))?;
         }
         // Reap the child, or it would remain a zombie for as long as the agent runs.
         std::thread::spawn(move || child.wait());
@@ -300,6 +300,6 @@ impl Host {
 
 fn no_job(id: &str) -> ModuleError {
     let failure = Failure::new("could not find job")
-        .hint("is it another user's, or another host's? `mode: cleanup` removes it too");
+        .hint("was it started by another user or on another host, or removed with `mode: cleanup`?");
     failure.with("ansible_job_id", id).with("started", true).with("finished", true).into()
 }

@@ -147,7 +147,7 @@ impl Host {
         let output = output.transpose()?;
         if output.as_ref().is_some_and(|output| output.cut) {
             self.warn(format!(
-                "`{}` printed more than {} MiB: the rest is not returned",
+                "`{}` printed more than {} MiB: the output was truncated",
                 program.name,
                 crate::command::MAX_OUTPUT_BYTES >> 20
             ));

@@ -99,7 +99,7 @@ fn run_on_terminal(
     *context.children.running() = None;
     if context.children.are_ended() {
         return Err(ModuleError::failed(format!(
-            "`{}` was ended because the connection to this host ended",
+            "`{}` was terminated because the connection to this host ended",
             command.line()
         )));
     }

@@ -56,7 +56,7 @@ impl Host {
             && self.files().stat_followed(directory)?.is_some()
         {
             return Err(ModuleError::Unknown(format!(
-                "the folder {} is still to be made",
+                "the directory {} has not been created yet",
                 directory.display()
             )));
         }
@@ -64,7 +64,7 @@ impl Host {
         if output.cut {
             let program = command.argv.first().map_or("", String::as_str);
             self.warn(format!(
-                "`{program}` printed more than {} MiB: the rest is not returned",
+                "`{program}` printed more than {} MiB: the output was truncated",
                 crate::command::MAX_OUTPUT_BYTES >> 20
             ));
         }

@@ -10,8 +10,8 @@ use crate::formats::shell::{self, Dialect, SplitError};
 pub fn split(line: &str) -> Result<Vec<String>, String> {
     shell::split(line, Dialect::Shlex).map_err(|error| {
         String::from(match error {
-            SplitError::UnclosedSingleQuote => "a quotation (') is not closed",
-            SplitError::UnclosedDoubleQuote => "a quotation (\") is not closed",
+            SplitError::UnclosedSingleQuote => "a single quote is not closed",
+            SplitError::UnclosedDoubleQuote => "a double quote is not closed",
             SplitError::TrailingBackslash => "it ends with a backslash",
         })
     })

@@ -64,7 +64,7 @@ pub(super) fn script(steps: &[RollbackStep], directory: &Path) -> String {
     let lines_of_phase =
         |phase: RollbackPhase| steps.iter().filter(move |step| step.turn == phase).map(line);
     let mut lines =
-        ["#!/bin/sh", "# Puts back what was there before a change that shut engine out."]
+        ["#!/bin/sh", "# Restores the state from before a change that locked engine out."]
             .map(str::to_owned)
             .to_vec();
     lines.extend(lines_of_phase(RollbackPhase::Path).rev());

@@ -278,7 +278,7 @@ impl Host {
             return Ok(found);
         }
         let failure =
-            Failure::new(format!("{device} is not empty: it holds {}", described(&found)));
+            Failure::new(format!("{device} is not empty: it contains {}", described(&found)));
         Err(self.failure_or_unknown(
             failure.hint("is it the right device? `force: true` destroys its contents"),
         ))
@@ -338,7 +338,7 @@ impl Host {
             if let Some(usage) = self.direct_use(number, &mounts) {
                 let failure = Failure::new(format!("cannot remove {device}: it is {usage}"));
                 return Err(self.failure_or_unknown(
-                    failure.hint("stop using it first, if it is the right one"),
+                    failure.hint("stop using it first, if it is the right device"),
                 ));
             }
             let holders = fs::read_dir(sysfs_directory(number).join("holders"))
@@ -374,7 +374,7 @@ impl Host {
         let directory = sysfs_directory(number);
         let path = fs::canonicalize(&directory).unwrap_or_else(|_| directory.clone());
         let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        let subject = if is_whole_device { "it".to_string() } else { format!("its part {name}") };
+        let subject = if is_whole_device { "it".to_string() } else { format!("its partition {name}") };
         if let Some(usage) = self.direct_use(number, mounts) {
             return Some(format!("{subject} is {usage}"));
         }
@@ -410,14 +410,14 @@ impl Host {
         let busy =
             exclusive_open.is_err_and(|error| error.kind() == std::io::ErrorKind::ResourceBusy);
         (is_whole_device && busy && !unmounts)
-            .then(|| "the kernel has it in use, perhaps mounted in a container".to_string())
+            .then(|| "the kernel reports it as busy; it may be mounted in a container".to_string())
     }
 
     /// Returns the failure as an error, or as unknown in a plan where an earlier action with
     /// unknown effects may prevent it.
     pub fn failure_or_unknown(&mut self, failure: Failure) -> ModuleError {
         match self.pending_creator(HostObject::Other) {
-            Some(why) => ModuleError::Unknown(format!("now: {} ({why})", failure.message)),
+            Some(why) => ModuleError::Unknown(format!("currently fails: {} ({why})", failure.message)),
             None => failure.into(),
         }
     }

@@ -44,6 +44,6 @@ impl Host {
         }
         self.require_approval()?;
         rustix::system::sethostname(name.as_bytes())
-            .map_err(|e| ModuleError::failed(format!("cannot set the host's name to {name}: {e}")))
+            .map_err(|e| ModuleError::failed(format!("cannot set the hostname to {name}: {e}")))
     }
 }

@@ -413,7 +413,7 @@ impl Mounts<'_> {
         self.store_prediction(line, false);
         if !self.host.is_live() {
             // The directory underneath cannot be inspected until it is unmounted.
-            let cause = format!("the folder under the mount {}", line.path);
+            let cause = format!("the directory hidden by the mount {}", line.path);
             return self.host.replace_directory(path, Some(&cause));
         }
         if self.mounted(path)?.is_some() {

@@ -43,7 +43,7 @@ impl Host {
         let directory = PrivateFolder::new()?;
         let socket = directory.path().join("docker.sock");
         let listener = UnixListener::bind(&socket)
-            .map_err(|e| ModuleError::failed(format!("cannot make {}: {e}", socket.display())))?;
+            .map_err(|e| ModuleError::failed(format!("cannot create {}: {e}", socket.display())))?;
         // TLS applies only between the proxy and the engine. The CLI puts the API version in its
         // own request paths.
         let mut command = program(&format!("unix://{}", socket.display()));

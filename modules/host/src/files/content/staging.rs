@@ -76,7 +76,7 @@ impl Files<'_> {
     /// Recreates the directory `real` at `staged`. Planned files and directories are written out,
     /// and everything else is symlinked.
     fn stage_directory(&mut self, real: &Path, staged: &Path) -> Result<(), ModuleError> {
-        std::fs::create_dir(staged).map_err(|e| failed("make", staged, &e))?;
+        std::fs::create_dir(staged).map_err(|e| failed("create", staged, &e))?;
         for name in self.names(real)?.unwrap_or_default() {
             let (from, to) = (real.join(&name), staged.join(&name));
             let kind = self.stat(&from)?.map(|stat| stat.kind);
@@ -94,7 +94,7 @@ impl Files<'_> {
                 Some(_) => std::fs::write(&to, self.read(&from)?.unwrap_or_default()),
                 None => Ok(()),
             };
-            created.map_err(|e| failed("make", &to, &e))?;
+            created.map_err(|e| failed("create", &to, &e))?;
         }
         Ok(())
     }

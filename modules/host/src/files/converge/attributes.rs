@@ -119,7 +119,7 @@ impl Files<'_> {
         let assumed = before.and_then(|_| self.assumed_attributes(at)).unwrap_or_default();
         let old_value = |is_assumed: bool, value: Value| {
             if is_assumed {
-                Value::unknown(format!("{} may be made by {}", at.display(), assumed.by))
+                Value::unknown(format!("{} may be created by {}", at.display(), assumed.by))
             } else {
                 value
             }

@@ -75,7 +75,7 @@ impl Files<'_> {
             }
             Some(other) => {
                 return Err(ModuleError::failed(format!(
-                    "cannot make the directory {}: it exists as a {}",
+                    "cannot create the directory {}: it exists as a {}",
                     path.display(),
                     other.kind.word()
                 )));
@@ -94,7 +94,7 @@ impl Files<'_> {
                 Some(other) => {
                     let why = format!("{} is a {}", ancestor.display(), other.kind.word());
                     return Err(ModuleError::failed(format!(
-                        "cannot make the directory {}: {why}",
+                        "cannot create the directory {}: {why}",
                         path.display()
                     )));
                 }
@@ -219,7 +219,7 @@ impl Files<'_> {
         let at = self.resolve(path, false)?;
         let Some(before) = self.stat_resolved_or_unknown(&at)? else { return Ok(Vec::new()) };
         if at == Path::new("/") {
-            return Err(ModuleError::failed("will not remove /, the whole system"));
+            return Err(ModuleError::failed("will not remove /, the root directory"));
         }
         self.require_no_mounts(path)?;
         let change = Change::new(Action::Delete, change_kind(before.kind), shown_path(path)).field(

@@ -50,7 +50,7 @@ impl Host {
                 Err(e) if e.kind() == ErrorKind::AlreadyExists => {}
                 Err(e) => {
                     return Err(ModuleError::failed(format!(
-                        "cannot make {}: {e}",
+                        "cannot create {}: {e}",
                         path.display()
                     )));
                 }

@@ -72,7 +72,7 @@ impl Host {
             return Ok(());
         };
         let change = Change::new(Action::Update, "directory", shown_path(path));
-        self.record(change.field(BELOW, Value::unknown(format!("what {creator} brings")), description));
+        self.record(change.field(BELOW, Value::unknown(format!("the files that {creator} creates")), description));
         Ok(())
     }
 
@@ -157,7 +157,7 @@ impl Host {
     /// module queries from now on as missing. The program or server that would answer is not
     /// installed yet, and may come with resources of its own.
     pub fn assume_nothing_exists(&mut self) {
-        let creator = self.pending_prerequisite().unwrap_or_else(|| "what comes before".to_owned());
+        let creator = self.pending_prerequisite().unwrap_or_else(|| "an earlier task".to_owned());
         if let Some(guesses) = &mut self.guesses {
             guesses.prerequisite = Some(creator);
         }
@@ -172,7 +172,7 @@ impl Host {
     ) -> Change {
         if let Some(creator) = self.overlay.package_providing(object).filter(|_| !self.live) {
             for field in &mut change.fields {
-                field.before = Value::unknown(format!("{creator} comes first"));
+                field.before = Value::unknown(format!("{creator} is still pending"));
             }
             change.brought_by = Some(creator.to_owned());
         }
@@ -241,10 +241,10 @@ impl Host {
         }
     }
 
-    /// In a plan, returns `<task> comes first` if an earlier task may create the missing `object`,
-    /// else `None`.
+    /// In a plan, returns `<task> is still pending` if an earlier task may create the missing
+    /// `object`, else `None`.
     pub fn pending_creator(&mut self, object: HostObject<'_>) -> Option<String> {
         let creator = if self.live { None } else { self.overlay.provider_of(object) };
-        creator.map(|action| format!("{action} comes first"))
+        creator.map(|action| format!("{action} is still pending"))
     }
 }

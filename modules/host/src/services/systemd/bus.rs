@@ -98,7 +98,7 @@ impl Bus {
         if reply.starts_with(b"OK") {
             Ok(Bus { stream })
         } else {
-            Err(io::Error::other("systemd refuses the connection"))
+            Err(io::Error::other("systemd refused the connection"))
         }
     }
 

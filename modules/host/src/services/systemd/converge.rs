@@ -17,7 +17,7 @@ impl Units<'_> {
         desired: &DesiredUnit,
     ) -> Converged {
         let creator = unit.property(POSSIBLY_CREATED_BY).to_string();
-        let unknown = || Value::unknown(format!("the unit {name} may be brought by {creator}"));
+        let unknown = || Value::unknown(format!("the unit {name} may be installed by {creator}"));
         let known =
             |property: &str| Some(unit.property(property)).filter(|value| !value.is_empty());
         let masked = known("UnitFileState").map(|state| state.starts_with("masked"));
@@ -101,7 +101,7 @@ impl Units<'_> {
                 .is_some_and(|stat| stat.kind == FileKind::File)
             {
                 let failure = Failure::new(format!(
-                    "Failed to mask {name}: its own file {} is at the path that the mask needs",
+                    "Failed to mask {name}: its unit file {} is at the path that the mask needs",
                     override_path.display()
                 ));
                 return Err(failure
@@ -176,9 +176,9 @@ impl Units<'_> {
             return Ok(());
         }
         let failure = Failure::new(format!(
-            "Unable to {verb} service {name}: the unit is masked, so that nothing may start it"
+            "Unable to {verb} service {name}: the unit is masked, so it cannot be started"
         ));
-        Err(failure.hint("`masked: false` lets it be started again").into())
+        Err(failure.hint("unmask it with `masked: false`").into())
     }
 
     /// Enables or disables a unit as desired, and updates `unit`.

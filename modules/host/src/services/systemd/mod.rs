@@ -136,7 +136,7 @@ impl Units<'_> {
         match self.host.overlay().provider_of(HostObject::Unit(name)).map(str::to_owned) {
             Some(cause) if self.host.is_guessing() => Ok(placeholder_unit(cause)),
             Some(cause) => {
-                Err(ModuleError::Unknown(format!("the unit {name} ({cause} comes first)")))
+                Err(ModuleError::Unknown(format!("the unit {name} ({cause} is still pending)")))
             }
             None => Ok(unit),
         }
