@@ -52,7 +52,7 @@ type SavedRow<'p> = (&'p PlannedTask, &'p Row);
 
 /// Returns a host's results by task. Several tasks may share a key, for example the handlers of a
 /// role that is used twice.
-fn rows<'p>(plan: &'p Plan, host: &str, by_path: bool) -> IndexMap<Key<'p>, Vec<SavedRow<'p>>> {
+fn rows_by_task<'p>(plan: &'p Plan, host: &str, by_path: bool) -> IndexMap<Key<'p>, Vec<SavedRow<'p>>> {
     let mut rows: IndexMap<Key<'p>, Vec<SavedRow<'p>>> = IndexMap::new();
     for play in &plan.plays {
         for task in &play.tasks {
@@ -100,12 +100,12 @@ fn find_matching_row<'p>(
 }
 
 /// Returns the names of a host's plays, keyed by their position in the input.
-fn plays<'p>(plan: &'p Plan, host: &str) -> IndexMap<&'p str, &'p str> {
+fn play_names<'p>(plan: &'p Plan, host: &str) -> IndexMap<&'p str, &'p str> {
     let number = |play: &'p PlannedPlay| {
         play.tasks.iter().find_map(|task| task.path.split_once('/')).map(|(number, _)| number)
     };
-    let own = plan.plays.iter().filter(|play| play.hosts.iter().any(|own| own == host));
-    own.filter_map(|play| Some((number(play)?, play.name.as_str()))).collect()
+    let host_plays = plan.plays.iter().filter(|play| play.hosts.iter().any(|name| name == host));
+    host_plays.filter_map(|play| Some((number(play)?, play.name.as_str()))).collect()
 }
 
 /// The rules for comparing two results.
@@ -163,8 +163,8 @@ impl Comparison {
 fn compare_host(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Deviation> {
     let mut deviations = Vec::new();
     if rules.checks_displayed_text {
-        let current = plays(new, host);
-        let renamed = plays(saved, host)
+        let current = play_names(new, host);
+        let renamed = play_names(saved, host)
             .into_iter()
             .filter_map(|(number, old)| Some((old, *current.get(number)?)))
             .filter(|(old, current)| old != current);
@@ -240,7 +240,7 @@ struct Pair<'p> {
 /// has.
 fn pair_results<'p>(saved: &'p Plan, new: &'p Plan, host: &str) -> Vec<Pair<'p>> {
     let by_path = has_paths(saved);
-    let (saved, mut new) = (rows(saved, host, by_path), rows(new, host, by_path));
+    let (saved, mut new) = (rows_by_task(saved, host, by_path), rows_by_task(new, host, by_path));
     let mut pairs = Vec::new();
     for (key, mut planned) in saved {
         for found in new.get_mut(&key).map(std::mem::take).unwrap_or_default() {
@@ -334,26 +334,26 @@ fn differences(
             format!("{reason} (known after apply)"),
         )];
     }
-    let mut all = Vec::new();
+    let mut differences = Vec::new();
     // Use a queue, because the changes are usually in the same order.
     let mut unmatched: VecDeque<&PlannedChange> = found.changes.iter().collect();
     // A newer version may depend on other packages.
     let may_add_dependencies = planned.iter().any(has_unknown_version)
         && found.changes.iter().any(is_package_install_or_update);
-    let is_expected =
+    let is_allowed_dependency =
         |change: &PlannedChange| may_add_dependencies && is_package_install_or_update(change);
     for change in planned {
         match find_matching_change(change, &unmatched).and_then(|index| unmatched.remove(index)) {
-            Some(other) if other.action != change.action && !has_unknown_before_state(change) => {
-                all.push((resource_label(change), describe_change(change), describe_change(other)))
+            Some(found_change) if found_change.action != change.action && !has_unknown_before_state(change) => {
+                differences.push((resource_label(change), describe_change(change), describe_change(found_change)))
             }
-            Some(other) => all.extend(field_differences(change, other, rules)),
+            Some(found_change) => differences.extend(field_differences(change, found_change, rules)),
             // Something earlier may already have made this change.
             None if rules.requires_all_changes
                 && !has_unknown_before_state(change)
-                && !is_expected(change) =>
+                && !is_allowed_dependency(change) =>
             {
-                all.push((
+                differences.push((
                     resource_label(change),
                     describe_change(change),
                     "no such change is needed".into(),
@@ -363,7 +363,7 @@ fn differences(
         }
     }
     unmatched.retain(|found| {
-        !is_expected(found)
+        !is_allowed_dependency(found)
             && !planned.iter().any(|change| {
                 creates_planned_parent(change, found) || only_sets_attributes_below(change, found)
             })
@@ -378,13 +378,13 @@ fn differences(
         })
     });
     if !rules.is_partly_known {
-        all.extend(
+        differences.extend(
             unmatched.into_iter().map(|change| {
                 (resource_label(change), "no change".into(), describe_change(change))
             }),
         );
     }
-    all
+    differences
 }
 
 /// Returns the index of the found change that corresponds to a planned one.
@@ -393,23 +393,23 @@ fn find_matching_change(
     found: &VecDeque<&PlannedChange>,
 ) -> Option<usize> {
     let is_same_resource =
-        |other: &PlannedChange| (&planned.kind, &planned.name) == (&other.kind, &other.name);
+        |candidate: &PlannedChange| (&planned.kind, &planned.name) == (&candidate.kind, &candidate.name);
     if !has_unknown_before_state(planned) || planned.fields.is_empty() {
-        return found.iter().position(|other| is_same_resource(other));
+        return found.iter().position(|candidate| is_same_resource(candidate));
     }
     // Some of a unit's changes may not be needed. For a file to be removed, the old content was
     // unknown.
-    let shares_field = |other: &PlannedChange| {
-        other.fields.iter().any(|field| {
+    let shares_field = |candidate: &PlannedChange| {
+        candidate.fields.iter().any(|field| {
             planned.fields.iter().any(|planned_field| planned_field.name == field.name)
         })
     };
-    let is_matching_removal = |other: &PlannedChange| {
-        let both_delete = planned.action == Action::Delete && other.action == Action::Delete;
-        both_delete && is_path(&planned.kind) && is_path(&other.kind) && planned.name == other.name
+    let is_matching_removal = |candidate: &PlannedChange| {
+        let both_delete = planned.action == Action::Delete && candidate.action == Action::Delete;
+        both_delete && is_path(&planned.kind) && is_path(&candidate.kind) && planned.name == candidate.name
     };
-    found.iter().position(|other| {
-        is_same_resource(other) && shares_field(other) || is_matching_removal(other)
+    found.iter().position(|candidate| {
+        is_same_resource(candidate) && shares_field(candidate) || is_matching_removal(candidate)
     })
 }
 

@@ -140,10 +140,10 @@ impl TaskName {
         let Some(action) = self.task.as_ref().map(|task| &task.action) else {
             return String::new();
         };
-        let free = action.free_form.iter().map(|node| ("_raw_params", node));
-        let named = action.args.iter().map(|(name, node)| (name.as_str(), node));
-        named
-            .chain(free)
+        let free_form_args = action.free_form.iter().map(|node| ("_raw_params", node));
+        let named_args = action.args.iter().map(|(name, node)| (name.as_str(), node));
+        named_args
+            .chain(free_form_args)
             .map(|(name, node)| format!("{name}={}", node.raw().redacted()))
             .collect::<Vec<_>>()
             .join(", ")
@@ -406,6 +406,7 @@ impl Observer for Observers {
         self.0.iter().for_each(|o| o.notice(notice));
     }
 
+    /// Returns true if any observer needs the return values of tasks.
     fn is_curious(&self) -> bool {
         self.0.iter().any(|observer| observer.is_curious())
     }

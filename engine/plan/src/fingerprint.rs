@@ -22,7 +22,7 @@ const PBKDF2_ROUNDS: NonZeroU32 = NonZeroU32::new(100_000).expect("more than non
 
 impl Fingerprint {
     /// Returns true if both fingerprints have the same new value, apart from the path of the
-    /// repository's clone.
+    /// repository's clone. `anywhere` is the fingerprint without that path.
     pub(super) fn has_same_new_value(&self, other: &Fingerprint) -> bool {
         self.after == other.after || self.anywhere.is_some() && self.anywhere == other.anywhere
     }
@@ -85,7 +85,7 @@ impl Fingerprinter {
             value.first_unknown().is_none().then(|| self.fingerprint_value(value, hidden))
         };
         // A string that contains this clone's directory would differ in another clone.
-        let anywhere = |value: &Value| {
+        let portable_fingerprint = |value: &Value| {
             let (root, text) = (self.root.as_deref()?, value.revealed());
             let portable_text =
                 checkout::moved(text.as_str()?, root, checkout::CHECKOUT_PLACEHOLDER);
@@ -111,15 +111,15 @@ impl Fingerprinter {
                 .map(|field| Fingerprint {
                     before: fingerprint_if_known(&field.before),
                     after: after(field),
-                    anywhere: anywhere(&field.after),
+                    anywhere: portable_fingerprint(&field.after),
                 })
                 .collect()
         };
         changes.iter().map(fingerprint_fields).collect()
     }
 
-    /// Returns the fingerprint of a value: the slow PBKDF2 one if `hidden` or if it holds a secret,
-    /// else the HMAC.
+    /// Returns the fingerprint of a value: the slow PBKDF2 one if `hidden` or if it contains a
+    /// secret, else the HMAC.
     fn fingerprint_value(&self, value: &Value, hidden: bool) -> String {
         if self.is_stored && (hidden || value.has_secret()) {
             self.secret(value.revealed().to_json().to_string().into_bytes())

@@ -219,7 +219,7 @@ impl PlannedChange {
     /// Returns the attributes worth showing. Omits an obvious `state`, such as that a new file is a
     /// file.
     pub fn notable_fields(&self) -> impl Iterator<Item = &PlannedField> {
-        let describe = |field: &PlannedField| match self.action {
+        let is_obvious_state = |field: &PlannedField| match self.action {
             Action::Create => field.after.as_str() == Some(&self.kind),
             Action::Delete => {
                 field.before.as_str() == Some(&self.kind) || self.brought_by.is_some()
@@ -231,7 +231,7 @@ impl PlannedChange {
         self.fields.iter().filter(move |field| {
             field.name != compare::ARGUMENTS_FIELD
                 && !compare::is_file_count(self, field)
-                && (field.name != "state" || !describe(field))
+                && (field.name != "state" || !is_obvious_state(field))
         })
     }
 }
@@ -327,22 +327,22 @@ impl Plan {
     /// which they finished, but these are in the order of [`Plan::hosts`].
     pub fn results(&self) -> Vec<HostResult<'_>> {
         let order: indexmap::IndexSet<&str> = self.hosts().into_iter().collect();
-        let mut all: Vec<HostResult<'_>> = Vec::new();
+        let mut results: Vec<HostResult<'_>> = Vec::new();
         for (play_index, play) in self.plays.iter().enumerate() {
             for (task_index, task) in play.tasks.iter().enumerate() {
-                let first = all.len();
-                let rows = task.hosts.iter().filter(|(_, row)| row.says_anything());
-                all.extend(rows.map(|(host, row)| HostResult {
+                let first = results.len();
+                let rows = task.hosts.iter().filter(|(_, row)| row.is_worth_showing());
+                results.extend(rows.map(|(host, row)| HostResult {
                     play_index,
                     task_index,
                     task,
                     host,
                     row,
                 }));
-                all[first..].sort_by_cached_key(|result| order.get_index_of(result.host));
+                results[first..].sort_by_cached_key(|result| order.get_index_of(result.host));
             }
         }
-        all
+        results
     }
 
     /// Returns the plan's summary counts.

@@ -15,7 +15,7 @@ struct TextPattern<'t> {
 
 impl<'t> TextPattern<'t> {
     /// Splits a text that a plan shows at its placeholders for unknown and redacted values.
-    fn read(shown: &'t str) -> TextPattern<'t> {
+    fn parse(shown: &'t str) -> TextPattern<'t> {
         let mut parts = Vec::new();
         let mut remaining = shown;
         while let Some((at, placeholder)) = [GAP, REDACTED]
@@ -44,7 +44,7 @@ impl<'t> TextPattern<'t> {
 /// Returns true if `text` matches `shown`, in which each placeholder for an unknown or redacted
 /// value matches any text.
 pub(super) fn matches_pattern(shown: &str, text: &str) -> bool {
-    let TextPattern { first, rest } = TextPattern::read(shown);
+    let TextPattern { first, rest } = TextPattern::parse(shown);
     let Some((last, middle_parts)) = rest.split_last() else { return shown == text };
     let Some(mut remaining) = text.strip_prefix(first) else { return false };
     // A part that starts a line may be preceded only by whitespace.
@@ -76,7 +76,7 @@ pub(super) fn produces_planned_text(planned: &str, current: &str) -> bool {
             .all(|hunk| matches_consecutive_lines(&planned_lines, &hunk.new));
     }
     let (planned, mut changes) = (hunks(planned), changes(current));
-    let matches_old_text = planned.iter().all(|hunk| {
+    let all_hunks_match = planned.iter().all(|hunk| {
         let end = hunk.from + hunk.old.len();
         let is_in_hunk = |change: &LineChange<'_>| {
             change.from >= hunk.from && change.from + change.removed_count <= end
@@ -90,7 +90,7 @@ pub(super) fn produces_planned_text(planned: &str, current: &str) -> bool {
         text.extend(hunk.old[at - hunk.from..].iter().copied());
         matches_pattern(&hunk.new.concat(), &text)
     });
-    matches_old_text && changes.is_empty()
+    all_hunks_match && changes.is_empty()
 }
 
 /// Returns true if `lines` match a consecutive run of the lines `shown`, whose placeholders match
@@ -209,8 +209,8 @@ pub(super) fn adds_only_planned_lines(planned: &str, current: &str) -> bool {
     let lines: Vec<Option<&str>> = current.lines().map(|line| line.strip_prefix('+')).collect();
     lines.split(Option::is_none).all(|new| {
         let new: Vec<&str> = new.iter().copied().flatten().collect();
-        // `fits[n]` is true if all lines from `n` onwards match the plan. A value may span several
-        // lines.
+        // `suffix_matches[n]` is true if all lines from `n` onwards match the plan. A value may
+        // span several lines.
         let mut suffix_matches = vec![true; new.len() + 1];
         for at in (0..new.len()).rev() {
             let mut ends = (at + 1..=new.len()).filter(|end| suffix_matches[*end]);

@@ -196,6 +196,7 @@ impl Observer for Recorder {
 }
 
 impl PlannedTask {
+    /// Creates the plan entry for a task, without any host results.
     pub(crate) fn of(task: &TaskName) -> PlannedTask {
         let TaskName { name, module, place, path, handler, register, .. } = task;
         let (name, module, place, path, register) =

@@ -148,8 +148,8 @@ pub fn check_class(plan: &Plan, unreported: &[Unreported], class: ChangeClass) -
     }
     // These are not pending changes, but they do run.
     for Unreported { action, hosts } in unreported.iter().filter(|_| class == ChangeClass::Run) {
-        let what = format!("run {} {}", action.kind, shorten_name(&action.name));
-        violations.entry(what).or_default().extend(hosts.iter().map(String::as_str));
+        let violation = format!("run {} {}", action.kind, shorten_name(&action.name));
+        violations.entry(violation).or_default().extend(hosts.iter().map(String::as_str));
     }
     Verdict::from_violations(format!("--fail-on {}", class.name()), violations)
 }
@@ -181,8 +181,8 @@ pub fn check_protection<E>(
             let kind =
                 if row.is_unknown() && change.kind == "file" { "directory" } else { &change.kind };
             if let Some(pattern) = protection.pattern_for(kind, &change.name).or_else(home) {
-                let what = format!("{} (protected by `{pattern}`)", describe(row, change));
-                violations.entry(what).or_default().insert(host);
+                let violation = format!("{} (protected by `{pattern}`)", describe(row, change));
+                violations.entry(violation).or_default().insert(host);
             }
         }
     }

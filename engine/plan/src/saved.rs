@@ -435,7 +435,7 @@ impl Saved {
         let (Some(from), to) = (&self.command.root, checkout::root().display().to_string()) else {
             return unreported.to_vec();
         };
-        let mut all = unreported.to_vec();
+        let mut actions = unreported.to_vec();
         for entry in unreported {
             // The path may be a host path that only happens to share the clone's prefix, so keep
             // both forms.
@@ -443,10 +443,10 @@ impl Saved {
             if name != entry.action.name {
                 let mut relocated = entry.clone();
                 relocated.action.name = name.into_owned();
-                all.push(relocated);
+                actions.push(relocated);
             }
         }
-        all
+        actions
     }
 
     /// Returns a message for each input file that has changed or become unreadable since the plan

@@ -40,6 +40,8 @@ pub struct Unreported {
 pub(super) struct UnreportedLog(IndexMap<UnreportedAction, Vec<String>>);
 
 impl UnreportedLog {
+    /// Records that a task performs `change` on a host without reporting it. `unknown` is true if
+    /// that is known only after apply.
     pub(super) fn add(&mut self, task: &TaskName, host: &str, change: &Change, unknown: bool) {
         let action = UnreportedAction {
             task: task.name.clone(),
@@ -52,6 +54,7 @@ impl UnreportedLog {
         self.0.entry(action).or_default().push(host.to_owned());
     }
 
+    /// Drains the recorded actions, each with its sorted hosts.
     pub(super) fn take(&mut self) -> Vec<Unreported> {
         let entry = |(action, mut hosts): (UnreportedAction, Vec<String>)| {
             hosts.sort();

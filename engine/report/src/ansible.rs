@@ -174,7 +174,7 @@ impl AnsibleOutput {
     pub fn recap_with(&self, counts: &[(String, Counts)], stats: &IndexMap<Option<String>, Map>) {
         self.print_pending_includes();
         let mut out = format!("\n{}\n", banner("PLAY RECAP"));
-        let all = counts;
+        let all_counts = counts;
         let mut counts: Vec<_> = counts.iter().filter(|(_, c)| *c != Counts::default()).collect();
         counts.sort_by(|a, b| a.0.cmp(&b.0));
         for (host, c) in counts {
@@ -193,7 +193,7 @@ impl AnsibleOutput {
         let print_output = || self.print_unless_results_only(&out);
         match &self.events {
             Some(events) => events.emit_stats(
-                all,
+                all_counts,
                 &Value::from(stats.get(&None).cloned().unwrap_or_default()).redacted().to_json(),
                 print_output,
             ),
@@ -241,11 +241,11 @@ impl AnsibleOutput {
         lock(&self.state).last_heading_id = Some(task.id);
         let kind = if task.handler { "RUNNING HANDLER" } else { "TASK" };
         let arguments = if self.style.arguments { task.arguments() } else { String::new() };
-        let named = format!("{} {}", task.name, line(&arguments));
+        let title = format!("{} {}", task.name, line(&arguments));
         let print_output =
             || {
                 self.print_unless_results_only(&self.banner_with_check_marker(
-                    &format!("{kind} [{}]", named.trim_end()),
+                    &format!("{kind} [{}]", title.trim_end()),
                     task.checks,
                 ))
             };
@@ -263,6 +263,7 @@ impl AnsibleOutput {
         !self.style.ok || !self.style.skipped || lock(&self.state).free
     }
 
+    /// Prints the `included:` lines that were collected since the last heading.
     fn print_pending_includes(&self) {
         let files = lock(&self.state).included.take();
         for (file, text) in files {
@@ -312,6 +313,7 @@ impl AnsibleOutput {
         }
     }
 
+    /// Prints a result's line, such as `ok: [host]`, after its diffs, warnings and error block.
     fn print_status_line(&self, task: &TaskName, host: &str, result: &TaskResult) {
         if !self.should_show(result) {
             return;
@@ -319,7 +321,7 @@ impl AnsibleOutput {
         self.print_heading(task);
         let p = self.paint;
         let host = match &result.delegate {
-            Some(other) => format!("{host} -> {other}"),
+            Some(delegate) => format!("{host} -> {delegate}"),
             None => host.to_string(),
         };
         if !result.hidden && result.changed != Changed::No {
@@ -387,11 +389,11 @@ impl AnsibleOutput {
                 })),
             );
         }
-        let holds_error_text = |name: &&str| matches!(result.value.get(name), Some(Value::Str(_)));
+        let is_error_text = |name: &&str| matches!(result.value.get(name), Some(Value::Str(_)));
         let has_condition_error =
             ["changed_when_result", "failed_when_result", "break_when_result"]
                 .iter()
-                .any(holds_error_text);
+                .any(is_error_text);
         let error_text = match result.hidden {
             false if matches!(result.value.get("failed_when_result"), Some(Value::Bool(true))) => {
                 FAILED_WHEN.to_owned()
@@ -437,8 +439,8 @@ impl AnsibleOutput {
                 source_excerpt(place, true)
             );
         }
-        let new = lock(&self.state).printed_messages.insert(text.clone());
-        if new {
+        let is_first_occurrence = lock(&self.state).printed_messages.insert(text.clone());
+        if is_first_occurrence {
             self.print_status(true, &self.paint.red(&text));
         }
     }
@@ -461,6 +463,7 @@ fn banner(text: &str) -> String {
 }
 
 impl Observer for AnsibleOutput {
+    /// Returns true if the return values of tasks are needed: with `-v`, or for job events.
     fn is_curious(&self) -> bool {
         self.style.verbosity > 0 || self.events.is_some()
     }

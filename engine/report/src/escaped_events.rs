@@ -43,13 +43,13 @@ pub(crate) fn escape_event(event: &Event) -> Event {
     event
 }
 
-/// Applies the escaping function `shown` to `text` in place.
-fn escape_in_place(text: &mut String, shown: fn(&str) -> Cow<'_, str>) {
-    let new = match shown(text) {
-        Cow::Owned(new) => new,
+/// Applies `escape` to `text` in place.
+fn escape_in_place(text: &mut String, escape: fn(&str) -> Cow<'_, str>) {
+    let escaped = match escape(text) {
+        Cow::Owned(escaped) => escaped,
         Cow::Borrowed(_) => return,
     };
-    *text = new;
+    *text = escaped;
 }
 
 /// Escapes control characters in the host's name and in the task's name, module and location.

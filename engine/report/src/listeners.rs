@@ -53,8 +53,8 @@ fn qualified_task_name(data: &Map<String, Json>) -> String {
 }
 
 /// Warns on stderr that a callback or notification failed. Such failures never fail the run.
-fn warn_failure(what: &str, reason: &str) {
-    eprint(&format!("[WARNING]: {what}: {}\n", terminal::legible::line(reason)));
+fn warn_failure(summary: &str, reason: &str) {
+    eprint(&format!("[WARNING]: {summary}: {}\n", terminal::legible::line(reason)));
 }
 
 /// Posts JSON to a URL, with `agent` as the user agent.

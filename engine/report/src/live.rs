@@ -124,10 +124,10 @@ impl Live {
     /// play.
     fn begin_play(&self, hosts: &[String]) {
         let mut state = lock(&self.state);
-        let left = state.tally.begin(hosts);
+        let pending_lines = state.tally.begin(hosts);
         state.progress.set_host_count(hosts.len());
         drop(state);
-        self.print_lines(left);
+        self.print_lines(pending_lines);
     }
 
     /// Shows in the progress display that a host has started a task.
@@ -234,7 +234,7 @@ impl Live {
         let status_label = colour(p, &format!("{status_label:>11}"));
         Some(ResultLine {
             is_failure: failed,
-            mark: status_label,
+            status_label,
             task: format!("{}{delegate}", task.name),
             text: line,
             elapsed: result.elapsed,
@@ -292,10 +292,10 @@ impl Live {
     /// line.
     pub fn flush_pending_lines(&self) {
         let mut state = lock(&self.state);
-        let left = state.tally.end();
+        let pending_lines = state.tally.end();
         state.progress.finish();
         drop(state);
-        self.print_lines(left);
+        self.print_lines(pending_lines);
     }
 
     /// Prints pending result lines, then returns the report of all failures with their causes and
@@ -324,9 +324,9 @@ fn is_debug(task: &TaskName, result: &TaskResult) -> bool {
 /// Returns the output of `debug`: its return values, without those that the engine adds.
 fn debug_message(value: &Value) -> String {
     let map = value.as_map().cloned().unwrap_or_default();
-    let named = |key: &str| map.get(key).map(Value::to_string).unwrap_or_default();
-    let variables = [named("ansible_loop_var"), named("ansible_index_var")];
-    let mut skip = vec![
+    let field_text = |key: &str| map.get(key).map(Value::to_string).unwrap_or_default();
+    let variables = [field_text("ansible_loop_var"), field_text("ansible_index_var")];
+    let mut omitted_keys = vec![
         "changed",
         "break_when_result",
         "changed_when_result",
@@ -335,11 +335,11 @@ fn debug_message(value: &Value) -> String {
         "item",
         "attempts",
     ];
-    skip.extend(["ansible_loop_var", "ansible_index_var", "ansible_loop"]);
-    skip.extend(variables.iter().map(String::as_str));
+    omitted_keys.extend(["ansible_loop_var", "ansible_index_var", "ansible_loop"]);
+    omitted_keys.extend(variables.iter().map(String::as_str));
     let shown: Vec<String> = map
         .iter()
-        .filter(|(k, _)| !skip.contains(&k.as_str().unwrap_or_default()))
+        .filter(|(k, _)| !omitted_keys.contains(&k.as_str().unwrap_or_default()))
         .map(|(k, v)| {
             let text = match v {
                 Value::Str(s) => lines(s).into_owned(),
@@ -361,6 +361,7 @@ fn indent_lines(text: &str) -> String {
 }
 
 impl Observer for Live {
+    /// Returns true if the return values of tasks are needed, which is only with `-v`.
     fn is_curious(&self) -> bool {
         self.verbosity > 0
     }

@@ -39,7 +39,7 @@ struct State {
 #[derive(Debug, Clone)]
 struct Span {
     host: String,
-    what: String,
+    name: String,
     /// The task's `file:line`; `None` for connections.
     place: Option<String>,
     /// The module name as written; empty for connections.
@@ -64,8 +64,8 @@ impl Span {
     /// Formats the span's name, followed by its dimmed `file:line` if it has one.
     fn label(&self, paint: Paint) -> String {
         match &self.place {
-            Some(place) => format!("{}  {}", line(&self.what), paint.dim(&line(place))),
-            None => line(&self.what).into_owned(),
+            Some(place) => format!("{}  {}", line(&self.name), paint.dim(&line(place))),
+            None => line(&self.name).into_owned(),
         }
     }
 
@@ -94,7 +94,7 @@ impl Profiler {
         let offset_from_start = |at: Instant| at.saturating_duration_since(self.started);
         let connection = |timing: &Timing| Span {
             host: timing.host.clone(),
-            what: timing.step.word().to_owned(),
+            name: timing.step.word().to_owned(),
             place: None,
             module: String::new(),
             items: 0,
@@ -122,11 +122,11 @@ impl Profiler {
             || ended.saturating_sub(result.elapsed),
             |at| at.saturating_duration_since(self.started),
         );
-        let (what, place, module) =
+        let (name, place, module) =
             (task.name.clone(), Some(task.place.clone()), task.module.clone());
         let span = Span {
             host: host.to_owned(),
-            what,
+            name,
             place,
             module,
             items,
@@ -139,6 +139,7 @@ impl Profiler {
 }
 
 impl Observer for Profiler {
+    /// Returns false, because the return values of tasks are not needed.
     fn is_curious(&self) -> bool {
         false
     }
@@ -171,20 +172,20 @@ struct TimeBreakdown {
 impl Profile {
     /// Returns, for each host, the time spent connecting, executing and waiting between tasks.
     fn time_by_host(&self) -> IndexMap<&str, TimeBreakdown> {
-        let mut all: IndexMap<&str, (TimeBreakdown, Duration, Duration)> = IndexMap::new();
+        let mut by_host: IndexMap<&str, (TimeBreakdown, Duration, Duration)> = IndexMap::new();
         let connections = group_by_host(&self.connections);
         for task in &self.tasks {
             let host_connections = connections.get(&*task.host).into_iter().flatten();
             let connecting: Duration =
                 host_connections.map(|connection| connection.overlap(task)).sum();
             let (breakdown, first, last) =
-                all.entry(&task.host).or_insert((TimeBreakdown::default(), task.began, task.ended));
+                by_host.entry(&task.host).or_insert((TimeBreakdown::default(), task.began, task.ended));
             breakdown.connecting += connecting.min(task.duration());
             breakdown.executing += task.duration().saturating_sub(connecting);
             (*first, *last) = ((*first).min(task.began), (*last).max(task.ended));
         }
         for connection in self.standalone_connections() {
-            let entry = all.entry(&connection.host).or_insert((
+            let entry = by_host.entry(&connection.host).or_insert((
                 TimeBreakdown::default(),
                 connection.began,
                 connection.ended,
@@ -202,7 +203,7 @@ impl Profile {
                 },
             )
         };
-        all.into_iter().map(total).collect()
+        by_host.into_iter().map(total).collect()
     }
 
     /// Returns the connection spans that overlap no task of their host.
@@ -217,18 +218,18 @@ impl Profile {
     /// Returns for each task its longest span, the total time of its spans and their number, sorted
     /// by the longest span, descending.
     fn slowest_tasks(&self) -> Vec<(&Span, Duration, usize)> {
-        let mut all: IndexMap<(&str, Option<&str>), (&Span, Duration, usize)> = IndexMap::new();
+        let mut task_times: IndexMap<(&str, Option<&str>), (&Span, Duration, usize)> = IndexMap::new();
         for span in &self.tasks {
             let entry =
-                all.entry((&span.what, span.place.as_deref())).or_insert((span, Duration::ZERO, 0));
+                task_times.entry((&span.name, span.place.as_deref())).or_insert((span, Duration::ZERO, 0));
             if span.duration() > entry.0.duration() {
                 entry.0 = span;
             }
             (entry.1, entry.2) = (entry.1 + span.duration(), entry.2 + 1);
         }
-        let mut all: Vec<_> = all.into_values().collect();
-        all.sort_by_key(|(span, ..)| std::cmp::Reverse(span.duration()));
-        all
+        let mut task_times: Vec<_> = task_times.into_values().collect();
+        task_times.sort_by_key(|(span, ..)| std::cmp::Reverse(span.duration()));
+        task_times
     }
 
     /// Renders the profile as text: times by host and task, the critical path, and advice.
@@ -314,17 +315,18 @@ impl Profile {
 }
 
 fn group_by_host(spans: &[Span]) -> HashMap<&str, Vec<&Span>> {
-    let mut all: HashMap<&str, Vec<&Span>> = HashMap::new();
-    spans.iter().for_each(|span| all.entry(&span.host).or_default().push(span));
-    all
+    let mut by_host: HashMap<&str, Vec<&Span>> = HashMap::new();
+    spans.iter().for_each(|span| by_host.entry(&span.host).or_default().push(span));
+    by_host
 }
 
-/// Returns the heading `what`, with a remark if only the longest `MAX_ROWS` of `count` rows are shown.
-fn list_heading(what: &str, count: usize) -> String {
+/// Returns the heading `title`, with a remark if only the longest `MAX_ROWS` of `count` rows are
+/// shown.
+fn list_heading(title: &str, count: usize) -> String {
     if count > MAX_ROWS {
-        format!("{what} (the longest {MAX_ROWS} of {count})")
+        format!("{title} (the longest {MAX_ROWS} of {count})")
     } else {
-        what.to_owned()
+        title.to_owned()
     }
 }
 
@@ -338,12 +340,12 @@ fn format_seconds(time: Duration) -> String {
 mod tests {
     use super::*;
 
-    fn span(host: &str, what: &str, began: u64, ended: u64) -> Span {
+    fn span(host: &str, name: &str, began: u64, ended: u64) -> Span {
         let at = Duration::from_millis;
-        let place = Some(format!("site.yaml:{}", what.len()));
+        let place = Some(format!("site.yaml:{}", name.len()));
         Span {
             host: host.into(),
-            what: what.into(),
+            name: name.into(),
             place,
             module: "copy".into(),
             items: 0,
@@ -403,7 +405,7 @@ mod tests {
         let path: Vec<_> = profile
             .critical_path()
             .iter()
-            .map(|step| format!("{} {}", step.host, step.what))
+            .map(|step| format!("{} {}", step.host, step.name))
             .collect();
         assert_eq!(path, ["b connect", "b first", "a second", "a connect", "a third"]);
     }

@@ -10,8 +10,8 @@ use terminal::paint::Paint;
 /// handlers left. Returns an empty string if nothing is left.
 pub fn render(unfinished: &[UnfinishedHost], paint: Paint) -> String {
     let mut groups: IndexMap<String, Vec<&str>> = IndexMap::new();
-    for left in unfinished {
-        groups.entry(remaining_work(left)).or_default().push(&left.host);
+    for entry in unfinished {
+        groups.entry(remaining_work(entry)).or_default().push(&entry.host);
     }
     let mut out = String::new();
     if !groups.is_empty() {

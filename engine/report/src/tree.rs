@@ -58,6 +58,7 @@ fn without_failure_keys(value: &Value) -> Value {
 }
 
 impl Observer for Tree {
+    /// Returns true, because the files contain the return values of tasks.
     fn is_curious(&self) -> bool {
         true
     }
@@ -73,6 +74,7 @@ impl Observer for Tree {
 
 /// The `tree` callback for playbook runs.
 impl Listener for Tree {
+    /// Handles a job event: writes a task's result to its host's file.
     fn hear(&self, event: &JobEvent, print_output: &mut dyn FnMut()) {
         print_output();
         let host = event.data.get("host").and_then(Json::as_str).unwrap_or_default();

@@ -106,19 +106,21 @@ pub(super) fn covers_action(planned: &PlannedChange, found: &PlannedChange) -> b
             && found.action != Action::Delete
 }
 
-/// Returns true if the plan did not know the state before the change.
+/// Returns true if the plan did not know the state before the change: an old value is unknown, or
+/// the change has no attributes and an earlier one may create the resource (`brought_by`).
 pub(super) fn has_unknown_before_state(change: &PlannedChange) -> bool {
     change.fields.iter().any(has_unknown_old_value)
         || change.fields.is_empty() && change.brought_by.is_some()
 }
 
-/// Returns true if the plan did not know an attribute's value before the change.
+/// Returns true if the plan did not know an attribute's value before the change, so that its
+/// fingerprint (`seal`) has no old value.
 fn has_unknown_old_value(field: &PlannedField) -> bool {
     field.seal.as_ref().is_some_and(|fingerprint| fingerprint.before.is_none())
 }
 
 /// Compares the attributes of a planned and a found change. Returns each difference as (attribute,
-/// expected, found).
+/// expected, found). Values are compared by their fingerprints (`seal`).
 pub(super) fn field_differences(
     planned: &PlannedChange,
     found: &PlannedChange,
@@ -127,7 +129,7 @@ pub(super) fn field_differences(
     let name = |field: &str| format!("{}: {field}", resource_label(planned));
     let mut differences = Vec::new();
     for field in planned.fields.iter().filter(|field| !is_file_count(planned, field)) {
-        let Some(other) = found.fields.iter().find(|f| f.name == field.name) else {
+        let Some(found_field) = found.fields.iter().find(|f| f.name == field.name) else {
             if rules.requires_all_changes && !has_unknown_old_value(field) {
                 differences.push((
                     name(&field.name),
@@ -137,28 +139,28 @@ pub(super) fn field_differences(
             }
             continue;
         };
-        let is_now_unknown = other.partial.is_some()
-            || other.seal.as_ref().is_some_and(|fingerprint| {
+        let is_now_unknown = found_field.partial.is_some()
+            || found_field.seal.as_ref().is_some_and(|fingerprint| {
                 fingerprint.before.is_none() || fingerprint.after.is_none()
             });
         if rules.is_legacy
             && rules.checks_displayed_text
             && is_now_unknown
-            && field.seal != other.seal
+            && field.seal != found_field.seal
         {
             continue;
         }
         let old_value_differs = |(saved, current): (&Fingerprint, &Fingerprint)| {
             saved.before.is_some() && saved.before != current.before
         };
-        if field.seal.as_ref().zip(other.seal.as_ref()).is_some_and(old_value_differs) {
-            let found = staleness::describe_changed_lines(field, other, CommonSide::After)
-                .unwrap_or_else(|| format_value(other, &other.before));
+        if field.seal.as_ref().zip(found_field.seal.as_ref()).is_some_and(old_value_differs) {
+            let found = staleness::describe_changed_lines(field, found_field, CommonSide::After)
+                .unwrap_or_else(|| format_value(found_field, &found_field.before));
             differences.push((name(&field.name), format_value(field, &field.before), found));
             continue;
         }
-        if field.partial.is_some() && other.partial != field.partial {
-            if !matches_known_part(field, other) {
+        if field.partial.is_some() && found_field.partial != field.partial {
+            if !matches_known_part(field, found_field) {
                 differences.push((
                     format!("{} to be", name(&field.name)),
                     "the text that is shown".into(),
@@ -167,8 +169,8 @@ pub(super) fn field_differences(
             }
             continue;
         }
-        if planned.kind == "package" && is_planned_version_or_newer(field, other)
-            || starts_instead_of_restarting(field, other)
+        if planned.kind == "package" && is_planned_version_or_newer(field, found_field)
+            || starts_instead_of_restarting(field, found_field)
         {
             continue;
         }
@@ -178,10 +180,10 @@ pub(super) fn field_differences(
                 "not what would be applied: the plan file was edited".to_owned(),
             )
         };
-        let (Some(fingerprint), Some(current)) = (&field.seal, &other.seal) else {
+        let (Some(fingerprint), Some(current)) = (&field.seal, &found_field.seal) else {
             if rules.checks_displayed_text
-                && (field.seal.is_some() != other.seal.is_some()
-                    || !is_displayed_correctly(field, other))
+                && (field.seal.is_some() != found_field.seal.is_some()
+                    || !is_displayed_correctly(field, found_field))
             {
                 differences.push((
                     name(&field.name),
@@ -192,8 +194,8 @@ pub(super) fn field_differences(
             continue;
         };
         if fingerprint.after.is_some() && !fingerprint.has_same_new_value(current) {
-            let found = staleness::describe_changed_lines(field, other, CommonSide::Before)
-                .unwrap_or_else(|| format_value(other, &other.after));
+            let found = staleness::describe_changed_lines(field, found_field, CommonSide::Before)
+                .unwrap_or_else(|| format_value(found_field, &found_field.after));
             differences.push((
                 format!("{} to be", name(&field.name)),
                 format_value(field, &field.after),
@@ -201,7 +203,7 @@ pub(super) fn field_differences(
             ));
         } else if rules.checks_displayed_text
             && !is_minimum_version(&planned.kind, &field.name, &field.after)
-            && !is_displayed_correctly(field, other)
+            && !is_displayed_correctly(field, found_field)
         {
             differences.push((
                 name(&field.name),
@@ -216,13 +218,13 @@ pub(super) fn field_differences(
         is_created && matches!(f.name.as_str(), "state" | "mode" | "owner" | "group")
     };
     let was_not_recorded = |f: &&PlannedField| rules.is_legacy && f.name == ARGUMENTS_FIELD;
-    let new = found.fields.iter().filter(|f| {
+    let unplanned_fields = found.fields.iter().filter(|f| {
         planned.fields.iter().all(|p| p.name != f.name)
             && !is_implied_by_creation(f)
             && !was_not_recorded(f)
             && !is_file_count(found, f)
     });
-    differences.extend(new.map(|field| {
+    differences.extend(unplanned_fields.map(|field| {
         (name(&field.name), "as declared".into(), format_value(field, &field.before))
     }));
     differences
@@ -257,7 +259,8 @@ fn is_displayed_correctly(planned: &PlannedField, current: &PlannedField) -> boo
 }
 
 /// Returns true if the current text matches the part that the plan showed. Content that neither
-/// side shows is ignored.
+/// side shows is ignored. With `Partial::Gaps`, the plan showed the text with placeholders for
+/// unknown values.
 fn matches_known_part(planned: &PlannedField, current: &PlannedField) -> bool {
     match (&planned.diff, &current.diff, planned.partial) {
         (Some(planned), Some(current), Some(Partial::Gaps)) => {

@@ -101,9 +101,9 @@ impl Guard {
         unreported: Option<Vec<Unreported>>,
         confirm: Option<Confirm>,
     ) -> Guard {
-        let by_host_and_task = |all: Vec<Unreported>| {
+        let by_host_and_task = |entries: Vec<Unreported>| {
             let mut index: HashMap<(String, String), Vec<UnreportedAction>> = HashMap::new();
-            for Unreported { action, hosts } in all {
+            for Unreported { action, hosts } in entries {
                 hosts.into_iter().for_each(|host| {
                     index.entry((host, action.path.clone())).or_default().push(action.clone())
                 });
@@ -157,7 +157,7 @@ impl Guard {
                 let unreported = self
                     .unreported
                     .as_ref()
-                    .and_then(|all| all.get(&(host.to_owned(), task.path.to_string())));
+                    .and_then(|actions| actions.get(&(host.to_owned(), task.path.to_string())));
                 TaskReview::new(
                     rows,
                     unreported.map_or(&[], Vec::as_slice),
@@ -202,16 +202,17 @@ impl Guard {
     /// Removes the reviewed changes from `found`, and returns how the others differ from the plan.
     fn retain_unreviewed(&self, task: &TaskName, host: &str, found: &mut Row) -> Vec<Difference> {
         let review = self.review(task, host);
-        let mut all = Vec::new();
+        let mut all_differences = Vec::new();
         found.changes.retain(|change| {
             let differences = review.differences(change);
             let is_unreviewed = !differences.is_empty();
-            all.extend(differences);
+            all_differences.extend(differences);
             is_unreviewed
         });
-        all
+        all_differences
     }
 
+    /// Records a task's differences from the plan as deviations, and stops the host.
     fn stop(&self, task: &TaskName, host: &str, differences: Vec<Difference>) {
         let task = format!("{} ({})", task.name, task.place);
         let deviation = |(what, expected, found)| Deviation {
@@ -310,6 +311,7 @@ impl Guard {
 }
 
 impl Observer for Guard {
+    /// Returns false, because the return values of tasks are not needed.
     fn is_curious(&self) -> bool {
         false
     }

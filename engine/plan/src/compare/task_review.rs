@@ -101,7 +101,8 @@ impl TaskReview {
         })
     }
 
-    /// Returns true if the plan comes from a release that did not list unreported actions.
+    /// Returns true if the plan comes from a release that did not list unreported actions, such as
+    /// commands with `changed_when: false`.
     pub fn is_legacy(&self) -> bool {
         self.is_legacy
     }
@@ -220,7 +221,7 @@ impl TaskReview {
         let Some(subject) =
             subject.filter(|_| self.changes.len() + self.unreported.len() > MAX_SENT_PER_NAME)
         else {
-            let unreported = self.unreported.iter().map(|(kind, name)| run(kind, name));
+            let unreported = self.unreported.iter().map(|(kind, name)| reviewed_run(kind, name));
             return self.changes.iter().map(for_agent).chain(unreported).collect();
         };
         let ancestor_changes = Path::new(subject)
@@ -228,7 +229,7 @@ impl TaskReview {
             .filter_map(Path::to_str)
             .flat_map(|name| self.changes_named(name).iter().take(MAX_SENT_PER_NAME));
         let command = ("command".to_owned(), subject.to_owned());
-        let unreported = self.unreported.get(&command).map(|(kind, name)| run(kind, name));
+        let unreported = self.unreported.get(&command).map(|(kind, name)| reviewed_run(kind, name));
         ancestor_changes
             .chain(self.changes_below(subject))
             .map(for_agent)
@@ -237,7 +238,8 @@ impl TaskReview {
     }
 
     /// Returns the reviewed packages, which the agent uses to decide whether the task may join an
-    /// earlier task's transaction.
+    /// earlier task's transaction. `come` lists installs and updates, `go` lists removals, and
+    /// `open` is true if the dependencies are unknown.
     pub fn packages(&self) -> ReviewedPackages {
         let version = |change: &PlannedChange| {
             let field = change.fields.iter().find(|field| field.name == "version")?;
@@ -262,7 +264,8 @@ fn is_pattern(name: &str) -> bool {
     name.contains(GAP) || name.contains(REDACTED)
 }
 
-fn run(kind: &str, name: &str) -> ReviewedChange {
+/// Returns the entry that permits the agent to run a command or similar action.
+fn reviewed_run(kind: &str, name: &str) -> ReviewedChange {
     ReviewedChange::new(Some(Action::Run), kind.to_owned(), name.to_owned(), Vec::new())
 }
 

@@ -123,9 +123,9 @@ impl Style {
             layout.yaml_width,
             readable,
         );
-        let before = " ".repeat(layout.indentation);
+        let indent = " ".repeat(layout.indentation);
         text.lines()
-            .map(|line| if line.is_empty() { "\n".to_owned() } else { format!("\n{before}{line}") })
+            .map(|line| if line.is_empty() { "\n".to_owned() } else { format!("\n{indent}{line}") })
             .collect()
     }
 }

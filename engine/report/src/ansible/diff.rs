@@ -15,9 +15,9 @@ pub(crate) fn render_result_diffs(
     context_lines: usize,
 ) -> Vec<String> {
     let Some(diff) = result.value.get("diff") else { return Vec::new() };
-    let one = || std::slice::from_ref(diff);
+    let single_entry = || std::slice::from_ref(diff);
     diff.as_list()
-        .unwrap_or_else(one)
+        .unwrap_or_else(single_entry)
         .iter()
         .filter_map(|entry| render_diff_entry(entry, paint, context_lines))
         .collect()
@@ -44,13 +44,13 @@ fn render_diff_entry(entry: &Value, paint: Paint, context_lines: usize) -> Optio
     if before == after {
         return None;
     }
-    let file_header = |word: &str| match entry
-        .get(&format!("{word}_header"))
+    let file_header = |side: &str| match entry
+        .get(&format!("{side}_header"))
         .and_then(Value::as_str)
         .filter(|header| !header.is_empty())
     {
-        Some(header) => format!("{word}: {header}"),
-        None => word.to_owned(),
+        Some(header) => format!("{side}: {header}"),
+        None => side.to_owned(),
     };
     Some(colourise(&format!(
         "--- {}\n+++ {}\n{}",

@@ -86,9 +86,9 @@ impl JobEvents {
             state: Mutex::new(state),
             output_lock: Mutex::default(),
         };
-        let name = events.new_uuid();
-        lock(&events.state).playbook.clone_from(&name);
-        events.emit_event("playbook_on_start", json!({"uuid": name}), || {});
+        let playbook_uuid = events.new_uuid();
+        lock(&events.state).playbook.clone_from(&playbook_uuid);
+        events.emit_event("playbook_on_start", json!({"uuid": playbook_uuid}), || {});
         Some(events)
     }
 
@@ -113,8 +113,8 @@ impl JobEvents {
         format!("{}-{}-{}-{}-{}", &hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..])
     }
 
-    /// Emits an event to all listeners, adding the playbook's and play's fields and a UUID. `print_output`
-    /// prints the event's output and runs at most once.
+    /// Emits an event to all listeners, adding the playbook's and play's fields and a UUID.
+    /// `print_output` prints the event's output and runs at most once.
     fn emit_event(&self, event: &str, data: Json, print_output: impl FnOnce()) {
         let Json::Object(event_fields) = data else { return };
         let uuid = event_fields
@@ -146,8 +146,8 @@ impl JobEvents {
     /// Returns the event fields that describe a task (name, UUID, action, arguments, path, role),
     /// assigning its UUID on first use.
     fn task_fields(&self, task: &TaskName) -> Map<String, Json> {
-        let known = lock(&self.state).tasks.get(&task.id).cloned();
-        let uuid = known.unwrap_or_else(|| {
+        let existing_uuid = lock(&self.state).tasks.get(&task.id).cloned();
+        let uuid = existing_uuid.unwrap_or_else(|| {
             let uuid = self.new_uuid();
             lock(&self.state).tasks.insert(task.id, uuid.clone());
             uuid
@@ -214,8 +214,8 @@ impl JobEvents {
         );
     }
 
-    /// Translates an event of the run into job events and emits them around `print_output`, which prints its
-    /// output. `print_heading` prints the heading of its task, if that is still to come.
+    /// Translates an event of the run into job events and emits them around `print_output`, which
+    /// prints its output. `print_heading` prints the heading of its task, if that is still to come.
     pub(crate) fn emit_around(
         &self,
         event: &Event,
@@ -333,10 +333,10 @@ impl JobEvents {
         data: Map<String, Json>,
         print_output: impl FnOnce(),
     ) {
-        let mut all = self.task_fields(task);
-        all.insert("host".into(), json!(host));
-        all.extend(data);
-        self.emit_event(event, Json::Object(all), print_output);
+        let mut fields = self.task_fields(task);
+        fields.insert("host".into(), json!(host));
+        fields.extend(data);
+        self.emit_event(event, Json::Object(fields), print_output);
     }
 
     /// Emits `playbook_on_stats` with the counts per host; `artifacts` is the data of `set_stats`,
@@ -379,16 +379,16 @@ fn result_fields(result: &TaskResult) -> Map<String, Json> {
     Map::from_iter([("res".to_owned(), result.value.to_json())])
 }
 
-/// Passes an event to all listeners, nested so that the first wraps the others and `print_output` runs
-/// innermost.
+/// Passes an event to all listeners, nested so that the first wraps the others and `print_output`
+/// runs innermost.
 fn dispatch_nested(
     listeners: &[Box<dyn Listener>],
     event: &JobEvent,
     print_output: &mut dyn FnMut(),
 ) {
     match listeners.split_first() {
-        Some((first, others)) => {
-            first.hear(event, &mut || dispatch_nested(others, event, print_output))
+        Some((first, inner_listeners)) => {
+            first.hear(event, &mut || dispatch_nested(inner_listeners, event, print_output))
         }
         None => print_output(),
     }

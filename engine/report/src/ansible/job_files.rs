@@ -50,6 +50,7 @@ impl JobFiles {
 }
 
 impl Listener for JobFiles {
+    /// Handles a job event: writes its file, and prints its output between two markers.
     fn hear(&self, event: &JobEvent, print_output: &mut dyn FnMut()) {
         let mut data = event.data.clone();
         let uuid = data.get("uuid").cloned().unwrap_or_default();
@@ -57,17 +58,17 @@ impl Listener for JobFiles {
             .iter()
             .filter_map(|name| data.get(*name))
             .find(|parent| **parent != uuid);
-        let mut all = Map::from_iter([
+        let mut event_json = Map::from_iter([
             ("event".to_owned(), json!(event.name)),
             ("uuid".into(), uuid.clone()),
             ("created".into(), json!(now())),
             ("pid".into(), json!(std::process::id())),
         ]);
-        all.extend(parent.map(|parent| ("parent_uuid".to_owned(), parent.clone())));
+        event_json.extend(parent.map(|parent| ("parent_uuid".to_owned(), parent.clone())));
         for (name, variable_name) in
             [("job_id", "JOB_ID"), ("project_update_id", "PROJECT_UPDATE_ID")]
         {
-            all.extend(
+            event_json.extend(
                 env_var(variable_name)
                     .and_then(|id| id.parse::<i64>().ok())
                     .map(|id| (name.to_owned(), json!(id))),
@@ -82,8 +83,8 @@ impl Listener for JobFiles {
         if data.get("res").is_some_and(|result| result.to_string().len() > max_result_bytes) {
             data.insert("res".into(), json!({}));
         }
-        all.insert("event_data".into(), if omits_data { json!({}) } else { Json::Object(data) });
-        self.write(uuid.as_str().unwrap_or_default(), &Json::Object(all));
+        event_json.insert("event_data".into(), if omits_data { json!({}) } else { Json::Object(data) });
+        self.write(uuid.as_str().unwrap_or_default(), &Json::Object(event_json));
         print_bytes(encode_marker(&json!({"uuid": uuid})).as_bytes());
         print_output();
         print_bytes(encode_marker(&json!({})).as_bytes());

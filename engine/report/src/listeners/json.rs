@@ -52,10 +52,10 @@ fn build_document(plays: Vec<Json>, data: &Map<String, Json>) -> Json {
     };
     let host_stats = |host: &String| {
         let counter_names = ["ok", "changed", "failures", "skipped", "rescued", "ignored"];
-        let mut all: Map<String, Json> =
-            counter_names.iter().map(|word| ((*word).to_owned(), count(word, host))).collect();
-        all.insert("unreachable".into(), count("dark", host));
-        (host.clone(), Json::Object(all))
+        let mut counters: Map<String, Json> =
+            counter_names.iter().map(|counter| ((*counter).to_owned(), count(counter, host))).collect();
+        counters.insert("unreachable".into(), count("dark", host));
+        (host.clone(), Json::Object(counters))
     };
     let stats: Map<String, Json> = hosts.map(host_stats).collect();
     let custom_stats = data.get("artifact_data").cloned().unwrap_or_else(|| json!({}));
@@ -63,6 +63,7 @@ fn build_document(plays: Vec<Json>, data: &Map<String, Json>) -> Json {
 }
 
 impl Listener for JsonOutput {
+    /// Handles a job event: adds it to the document, which is printed when the run ends.
     fn hear(&self, event: &JobEvent, _: &mut dyn FnMut()) {
         let data = &event.data;
         match event.name.as_str() {
@@ -75,12 +76,12 @@ impl Listener for JsonOutput {
                 lock(&self.plays).push(json!({"play": play, "tasks": []}));
             }
             "playbook_on_task_start" => {
-                let new = json!({"task": started_entry(&qualified_task_name(data), string_field(data, "task_uuid"), string_field(data, "task_path")), "hosts": {}});
+                let new_task = json!({"task": started_entry(&qualified_task_name(data), string_field(data, "task_uuid"), string_field(data, "task_path")), "hosts": {}});
                 if let Some(tasks) =
                     lock(&self.plays).last_mut().and_then(|play| play["tasks"].as_array_mut())
-                    && !tasks.iter().any(|known| known["task"]["id"] == new["task"]["id"])
+                    && !tasks.iter().any(|task| task["task"]["id"] == new_task["task"]["id"])
                 {
-                    tasks.push(new);
+                    tasks.push(new_task);
                 }
             }
             "runner_on_ok" => self.record_result(data, &[]),

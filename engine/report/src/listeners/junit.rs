@@ -88,7 +88,7 @@ impl Junit {
         let common_depth = path
             .components()
             .zip(base.components())
-            .take_while(|(one, other)| one == other)
+            .take_while(|(path_part, base_part)| path_part == base_part)
             .count();
         let levels_up = base.components().count() - common_depth;
         let rest: PathBuf = path.components().skip(common_depth).collect();
@@ -106,10 +106,10 @@ impl Junit {
     /// `test_case_prefix`).
     fn add_case(&self, data: &Map<String, Json>, outcome: Outcome) {
         let options = &self.options;
-        let named = qualified_task_name(data);
+        let task_name = qualified_task_name(data);
         let module = string_field(data, "task_action").rsplit('.').next().unwrap_or_default();
         let is_setup = modules::registry::traits(module).gathers_standard_facts;
-        let is_case = outcome == Outcome::Error || named.starts_with(&options.test_case_prefix);
+        let is_case = outcome == Outcome::Error || task_name.starts_with(&options.test_case_prefix);
         if is_setup && !options.include_setup_tasks_in_report || !is_case {
             return;
         }
@@ -120,7 +120,7 @@ impl Junit {
         let arguments =
             if options.hide_task_arguments { "" } else { string_field(data, "task_args") };
         let name = format!(
-            "[{}] {}: {named} {arguments}",
+            "[{}] {}: {task_name} {arguments}",
             string_field(data, "host"),
             string_field(data, "play")
         );
@@ -191,6 +191,7 @@ fn render(name: &str, cases: &[TestCase]) -> String {
 }
 
 impl Listener for Junit {
+    /// Handles a job event: records a test case, or writes the report when the run ends.
     fn hear(&self, event: &JobEvent, print_output: &mut dyn FnMut()) {
         print_output();
         let data = &event.data;

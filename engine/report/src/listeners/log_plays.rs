@@ -49,6 +49,7 @@ fn format_log_line(event: &JobEvent, category: &str) -> String {
 }
 
 impl Listener for LogPlays {
+    /// Handles a job event: appends a task's result to its host's log.
     fn hear(&self, event: &JobEvent, print_output: &mut dyn FnMut()) {
         print_output();
         let category = match event.name.as_str() {

@@ -37,10 +37,10 @@ pub struct MailEnvelope {
 }
 
 /// Extracts the address from `Name <address>`.
-pub(super) fn extract_address(written: &str) -> &str {
-    written
+pub(super) fn extract_address(mailbox: &str) -> &str {
+    mailbox
         .rsplit_once('<')
-        .map_or(written, |(_, rest)| rest.trim_end().trim_end_matches('>'))
+        .map_or(mailbox, |(_, rest)| rest.trim_end().trim_end_matches('>'))
         .trim()
 }
 
@@ -87,14 +87,14 @@ fn format_date(time: Timestamp) -> String {
 
 /// Formats addresses for a `From`, `To` or `Cc` header, encoding display names (RFC 2047) apart
 /// from the addresses.
-fn format_addresses(all: &[String]) -> String {
-    let one = |written: &String| match written.rsplit_once('<') {
+fn format_addresses(mailboxes: &[String]) -> String {
+    let format_mailbox = |mailbox: &String| match mailbox.rsplit_once('<') {
         Some((name, _)) => {
-            format!("{} <{}>", encode_header(name.trim()), encode_header(extract_address(written)))
+            format!("{} <{}>", encode_header(name.trim()), encode_header(extract_address(mailbox)))
         }
-        None => encode_header(written.trim()),
+        None => encode_header(mailbox.trim()),
     };
-    all.iter().map(one).collect::<Vec<_>>().join(", ")
+    mailboxes.iter().map(format_mailbox).collect::<Vec<_>>().join(", ")
 }
 
 impl MailEnvelope {
@@ -137,27 +137,27 @@ impl MailEnvelope {
     /// # Errors
     /// An address is invalid, or delivery fails; the message is the server's or that of `sendmail`.
     pub(super) fn send(&self, subject: &str, body: &str) -> Result<(), String> {
-        let all: Vec<&str> = self
+        let recipients: Vec<&str> = self
             .to
             .iter()
             .chain(&self.cc)
             .chain(&self.bcc)
-            .map(|one| extract_address(one))
+            .map(|address| extract_address(address))
             .collect();
-        if let Some(invalid) = all
+        if let Some(invalid) = recipients
             .iter()
             .copied()
             .chain([extract_address(&self.from)])
-            .find(|one| is_unsafe_address(one))
+            .find(|address| is_unsafe_address(address))
         {
             return Err(format!("{invalid:?} is not a valid email address"));
         }
         let text = self.build_message(subject, body);
         match &self.way {
             MailDelivery::Server(server, port, login) => {
-                smtp::send(server, *port, login.as_ref(), extract_address(&self.from), &all, &text)
+                smtp::send(server, *port, login.as_ref(), extract_address(&self.from), &recipients, &text)
             }
-            MailDelivery::Sendmail => sendmail(extract_address(&self.from), &all, &text),
+            MailDelivery::Sendmail => sendmail(extract_address(&self.from), &recipients, &text),
         }
     }
 }
@@ -194,9 +194,10 @@ fn sendmail(from: &str, to: &[&str], text: &str) -> Result<(), String> {
 pub struct Mail(pub MailEnvelope);
 
 impl Listener for Mail {
+    /// Handles a job event: sends an email if a task failed or a host was unreachable.
     fn hear(&self, event: &JobEvent, print_output: &mut dyn FnMut()) {
         print_output();
-        let word = match event.name.as_str() {
+        let status_label = match event.name.as_str() {
             "runner_on_failed" if event.data.get("ignore_errors") != Some(&Json::Bool(true)) => {
                 "Failed"
             }
@@ -206,9 +207,9 @@ impl Listener for Mail {
         let data = &event.data;
         let result = data.get("res").cloned().unwrap_or_default();
         let message = result["msg"].as_str().unwrap_or_default();
-        let subject = format!("{word}: {}", message.lines().next().unwrap_or_default());
+        let subject = format!("{status_label}: {}", message.lines().next().unwrap_or_default());
         let body = format!(
-            "Playbook: {}\nTask: {}\nModule: {}\nHost: {}\n\n{message}\n\n{word}: {}\n",
+            "Playbook: {}\nTask: {}\nModule: {}\nHost: {}\n\n{message}\n\n{status_label}: {}\n",
             string_field(data, "playbook"),
             qualified_task_name(data),
             string_field(data, "task_action"),

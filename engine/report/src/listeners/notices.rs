@@ -145,6 +145,7 @@ impl Notices {
 }
 
 impl Listener for Notices {
+    /// Handles a job event: records a failure, or sends the notifications when the run ends.
     fn hear(&self, event: &JobEvent, print_output: &mut dyn FnMut()) {
         print_output();
         let data = &event.data;

@@ -30,8 +30,8 @@ struct TaskTiming {
 }
 
 impl ProfileTasks {
-    /// Creates the callback. `max_rows` limits the rows of the final table (`None`: all), and `order`
-    /// is `descending`, `ascending` or `none`.
+    /// Creates the callback. `max_rows` limits the rows of the final table (`None`: all), and
+    /// `order` is `descending`, `ascending` or `none`.
     pub fn new(max_rows: Option<usize>, order: String, summary_only: bool) -> ProfileTasks {
         ProfileTasks {
             max_rows,
@@ -92,6 +92,7 @@ fn format_duration(time: Duration) -> String {
 }
 
 impl Listener for ProfileTasks {
+    /// Handles a job event: starts timing a task, or prints the table when the run ends.
     fn hear(&self, event: &JobEvent, print_output: &mut dyn FnMut()) {
         print_output();
         match event.name.as_str() {

@@ -27,21 +27,21 @@ pub struct PythonCallbacks {
 }
 
 impl PythonCallbacks {
-    /// Starts the Python process for these callback plugins; `has_stdout_callback` means that the first is the
-    /// stdout callback. Returns `None` if there are no plugins, or, with a warning, if they cannot
-    /// be started.
+    /// Starts the Python process for these callback plugins; `has_stdout_callback` means that the
+    /// first is the stdout callback. Returns `None` if there are no plugins, or, with a warning, if
+    /// they cannot be started.
     pub fn start(
         callbacks: &[Callback],
         has_stdout_callback: bool,
         run_info: &Json,
     ) -> Option<PythonCallbacks> {
         let first_plugin_path = &callbacks.first()?.path;
-        let all: Vec<Json> = callbacks
+        let plugins: Vec<Json> = callbacks
             .iter()
             .map(|callback| json!({"name": callback.name, "path": callback.path, "options": callback.options}))
             .collect();
         let mut init_message = run_info.clone();
-        init_message["plugins"] = all.into();
+        init_message["plugins"] = plugins.into();
         match Callbacks::start(first_plugin_path, &init_message, &mut print_plugin_output) {
             Ok(process) => {
                 Some(PythonCallbacks { process: Mutex::new(Some(process)), has_stdout_callback })
@@ -67,6 +67,7 @@ fn print_plugin_output(output: CallbackOutput<'_>) {
 }
 
 impl Listener for PythonCallbacks {
+    /// Handles a job event: forwards it to the plugins, and disables them if that fails.
     fn hear(&self, event: &JobEvent, print_output: &mut dyn FnMut()) {
         if !self.has_stdout_callback {
             print_output();

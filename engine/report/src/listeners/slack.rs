@@ -129,6 +129,7 @@ impl Slack {
 }
 
 impl Listener for Slack {
+    /// Handles a job event: posts a message when the run or a play starts, or the run ends.
     fn hear(&self, event: &JobEvent, print_output: &mut dyn FnMut()) {
         print_output();
         let name = |name: &str| escape_for_slack(string_field(&event.data, name));
@@ -140,14 +141,14 @@ impl Listener for Slack {
                 self.send(&format!("*Starting play*\n\n*{}*", name("name")), "warning")
             }
             "playbook_on_stats" => {
-                let (word, colour) = if has_failed(&event.data) {
+                let (status_label, colour) = if has_failed(&event.data) {
                     ("Failed!", "danger")
                 } else {
                     ("Success!", "good")
                 };
                 self.send(
                     &format!(
-                        "*Playbook Complete*\n\n*{word}*\n{}",
+                        "*Playbook Complete*\n\n*{status_label}*\n{}",
                         code_block(&format_short_stats_table(&event.data))
                     ),
                     colour,

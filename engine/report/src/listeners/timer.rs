@@ -17,6 +17,7 @@ fn format_run_time(seconds: u64) -> String {
 }
 
 impl Listener for Timer {
+    /// Handles a job event: prints the elapsed time when the run ends.
     fn hear(&self, event: &JobEvent, print_output: &mut dyn FnMut()) {
         print_output();
         if event.name == "playbook_on_stats" {

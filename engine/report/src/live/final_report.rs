@@ -34,7 +34,7 @@ type RenderedFailure<'a> = (&'a str, &'a Failure, String);
 pub(super) fn failures(mut failures: Vec<Failure>, p: Paint) -> String {
     // Sort by task, since hosts finish in any order.
     failures
-        .sort_by(|(a, one, _), (b, other, _)| (one.id, a.len(), a).cmp(&(other.id, b.len(), b)));
+        .sort_by(|(a, first_task, _), (b, other, _)| (first_task.id, a.len(), a).cmp(&(other.id, b.len(), b)));
     let mut groups: IndexMap<(u32, String), Vec<RenderedFailure<'_>>> = IndexMap::new();
     for failure in &failures {
         let (host, task, result) = failure;
@@ -45,18 +45,18 @@ pub(super) fn failures(mut failures: Vec<Failure>, p: Paint) -> String {
             .push((host, failure, text));
     }
     let mut out = String::new();
-    for all in groups.values() {
-        let hosts: Vec<&str> = all.iter().map(|(host, ..)| *host).collect();
-        let (first, (_, task, result), text) = &all[0];
-        let what = if result.status == Status::Unreachable { "unreachable" } else { "failed" };
-        let example = if all.iter().all(|(.., other)| other == text) {
+    for group in groups.values() {
+        let hosts: Vec<&str> = group.iter().map(|(host, ..)| *host).collect();
+        let (first, (_, task, result), text) = &group[0];
+        let status_label = if result.status == Status::Unreachable { "unreachable" } else { "failed" };
+        let example = if group.iter().all(|(.., other)| other == text) {
             String::new()
         } else {
             format!(", for example on {first}")
         };
         let hosts = legible::line(&names(&hosts)).into_owned();
-        let text = with_all_addresses(text, all.iter().map(|(.., text)| text.as_str()));
-        let _ = write!(out, "\n{}: {hosts}: {}{example}\n{text}", p.red(what), p.bold(&task.name));
+        let text = with_all_addresses(text, group.iter().map(|(.., text)| text.as_str()));
+        let _ = write!(out, "\n{}: {hosts}: {}{example}\n{text}", p.red(status_label), p.bold(&task.name));
         out.extend(explain_hint(first, task, result));
     }
     out
@@ -78,18 +78,18 @@ fn explain_hint(host: &str, task: &TaskName, result: &TaskResult) -> Option<Stri
 
 /// Rewrites the `ssh-keyscan` hint in `text` to list the addresses from all the messages, so that
 /// one command fixes every host. Leaves `text` unchanged if a hint has a port option.
-fn with_all_addresses<'a>(text: &str, all: impl Iterator<Item = &'a str>) -> String {
+fn with_all_addresses<'a>(text: &str, messages: impl Iterator<Item = &'a str>) -> String {
     let scanned_address =
         |text: &'a str| Some(text.split_once(KEYSCAN_HINT_PREFIX)?.1.split_once(" >> ")?.0);
-    let addresses: IndexSet<&str> = all.filter_map(scanned_address).collect();
+    let addresses: IndexSet<&str> = messages.filter_map(scanned_address).collect();
     // Non-default ports would each need their own option.
     if addresses.len() < 2 || addresses.iter().any(|address| address.starts_with('-')) {
         return text.to_owned();
     }
-    let one = addresses[0];
+    let first_address = addresses[0];
     let address_list = addresses.into_iter().collect::<Vec<_>>().join(" ");
     text.replacen(
-        &format!("{KEYSCAN_HINT_PREFIX}{one} "),
+        &format!("{KEYSCAN_HINT_PREFIX}{first_address} "),
         &format!("{KEYSCAN_HINT_PREFIX}{address_list} "),
         1,
     )
@@ -131,7 +131,7 @@ pub(super) fn totals(counts: &[(String, Counts)], elapsed: Duration, p: Paint) -
     let have_no_failures =
         |hosts: &[(&str, &Counts)]| hosts.iter().all(|(_, c)| c.failed + c.unreachable == 0);
     if groups.len() > MAX_SUMMARY_LINES {
-        let (successful, others): (Vec<_>, Vec<_>) =
+        let (successful, failed_groups): (Vec<_>, Vec<_>) =
             groups.into_iter().partition(|(_, hosts)| have_no_failures(hosts));
         let successful: Vec<_> = successful.into_iter().flat_map(|(_, hosts)| hosts).collect();
         let changed = || successful.iter().map(|(_, c)| c.changed);
@@ -139,7 +139,7 @@ pub(super) fn totals(counts: &[(String, Counts)], elapsed: Duration, p: Paint) -
             .min()
             .zip(changed().max())
             .map(|(min, max)| format!("{min} to {max} changed"));
-        groups = range.map(|range| (range, successful)).into_iter().chain(others).collect();
+        groups = range.map(|range| (range, successful)).into_iter().chain(failed_groups).collect();
     }
     let label = |hosts: &[(&str, &Counts)]| {
         let names = names(&hosts.iter().map(|(host, _)| *host).collect::<Vec<_>>());
@@ -168,7 +168,7 @@ pub(super) fn totals(counts: &[(String, Counts)], elapsed: Duration, p: Paint) -
     let failure_counts: Vec<String> = failure_counts
         .iter()
         .filter(|(n, _)| *n > 0)
-        .map(|(n, what)| p.red(&format!("{n} {what}")))
+        .map(|(n, status_label)| p.red(&format!("{n} {status_label}")))
         .collect();
     let verdict = match (failure_counts.is_empty(), changed) {
         (true, 0) => p.green("no changes"),
@@ -192,8 +192,8 @@ fn format_counts(c: &Counts, p: Paint) -> String {
         (c.rescued, "rescued", false),
         (c.ignored, "ignored", false),
     ];
-    let labels = numbers.iter().filter(|(n, ..)| *n > 0).map(|(n, what, is_failure)| {
-        let text = format!("{n} {what}");
+    let labels = numbers.iter().filter(|(n, ..)| *n > 0).map(|(n, status_label, is_failure)| {
+        let text = format!("{n} {status_label}");
         if *is_failure { p.red(&text) } else { text }
     });
     let changed = if c.changed > 0 { format!(" ({} changed)", c.changed) } else { String::new() };
@@ -215,7 +215,7 @@ fn note_failed_items(out: &mut String, value: &Value) {
 }
 
 /// Appends, for each failed item or result, the last ten lines of stdout and of stderr that its
-/// message does not already hold.
+/// message does not already contain.
 fn append_last_output(out: &mut String, value: &Value) {
     for item in failed_items(value) {
         if let Some(label) = item.get("item") {
@@ -226,7 +226,7 @@ fn append_last_output(out: &mut String, value: &Value) {
                 item.get("msg").map(|m| brief(m, 200)).unwrap_or_default()
             );
         }
-        // Messages of programs are made of what they print.
+        // A failed command's message may already contain its output.
         let message =
             lines(item.get("msg").and_then(Value::as_str).unwrap_or_default()).into_owned();
         for stream in ["stdout", "stderr"] {

@@ -127,15 +127,15 @@ impl Progress {
         else {
             return;
         };
-        let left = hosts - finished_count;
+        let pending_count = hosts - finished_count;
         // Never throttle the update that names the last remaining hosts.
         if self.shared_bar.is_some()
-            && left > pending_hosts.len()
+            && pending_count > pending_hosts.len()
             && self.refreshed.elapsed() < REFRESH_INTERVAL
         {
             return;
         }
-        let ellipsis = if left > pending_hosts.len() { ", …" } else { "" };
+        let ellipsis = if pending_count > pending_hosts.len() { ", …" } else { "" };
         let waiting = if pending_hosts.is_empty() {
             String::new()
         } else {
@@ -164,9 +164,9 @@ impl Progress {
         self.silence_limit *= 2;
         let text = match tally.progress() {
             Some((task, finished_count, hosts, pending_hosts)) if finished_count > 0 => {
-                let left = hosts - finished_count;
-                let pending_hosts = if left > pending_hosts.len() {
-                    format!("{left} hosts")
+                let pending_count = hosts - finished_count;
+                let pending_hosts = if pending_count > pending_hosts.len() {
+                    format!("{pending_count} hosts")
                 } else {
                     pending_hosts.join(", ")
                 };

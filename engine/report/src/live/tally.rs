@@ -15,7 +15,7 @@ pub(super) struct ResultLine {
     /// True if the task failed. Failures are printed last.
     pub(super) is_failure: bool,
     /// The status label, coloured and aligned.
-    pub(super) mark: String,
+    pub(super) status_label: String,
     /// The task's name, and its delegate host if any.
     pub(super) task: String,
     /// Details to print below the line.
@@ -29,7 +29,7 @@ impl ResultLine {
     pub(super) fn line(&self, hosts: &str) -> String {
         let time =
             terminal::paint::Paint::stderr().dim(&format!("{:.1}s", self.elapsed.as_secs_f64()));
-        format!("{}  {hosts}  {}  {time}{}", self.mark, self.task, self.text)
+        format!("{}  {hosts}  {}  {time}{}", self.status_label, self.task, self.text)
     }
 }
 
@@ -61,12 +61,12 @@ impl Tally {
     /// Resets the tally for a play on these hosts, and returns the lines still pending from the
     /// previous play.
     pub(super) fn begin(&mut self, hosts: &[String]) -> Vec<String> {
-        let left = self.end();
+        let pending_lines = self.end();
         *self = Tally {
             hosts: hosts.iter().map(|host| (host.clone(), 0)).collect(),
             ..Tally::default()
         };
-        left
+        pending_lines
     }
 
     /// Drains and returns all pending result lines, without waiting for the remaining hosts.
@@ -76,8 +76,9 @@ impl Tally {
         self.unprinted_tasks.drain(..).flat_map(|(_, lines)| render_lines(lines)).collect()
     }
 
-    /// Records that a host has finished a task, with its result line if it has one; `host_leaves` means
-    /// that it takes no further part. Returns the lines of the tasks that all hosts have finished.
+    /// Records that a host has finished a task, with its result line if it has one; `host_leaves`
+    /// means that it takes no further part. Returns the lines of the tasks that all hosts have
+    /// finished.
     pub(super) fn record_task_done(
         &mut self,
         host: &str,
@@ -156,7 +157,7 @@ impl Tally {
 /// new line. A line keeps the longest duration.
 fn add_result(lines: &mut HostGroups, host: &str, result: ResultLine) {
     let key =
-        (result.mark.clone(), result.task.clone(), normalize_for_grouping(&result.text, host));
+        (result.status_label.clone(), result.task.clone(), normalize_for_grouping(&result.text, host));
     let line =
         lines.entry(key).or_insert_with(|| HostGroup { hosts: Vec::new(), result: result.clone() });
     let elapsed = line.result.elapsed.max(result.elapsed);
@@ -187,9 +188,9 @@ fn render_lines(lines: HostGroups) -> Vec<String> {
     let mut lines: Vec<HostGroup> = lines.into_values().collect();
     // Sort for stable output, since hosts finish in any order.
     lines.sort_by(|a, b| {
-        (a.result.is_failure, &a.result.mark, &a.result.text).cmp(&(
+        (a.result.is_failure, &a.result.status_label, &a.result.text).cmp(&(
             b.result.is_failure,
-            &b.result.mark,
+            &b.result.status_label,
             &b.result.text,
         ))
     });
@@ -200,10 +201,10 @@ fn render_lines(lines: HostGroups) -> Vec<String> {
 mod tests {
     use super::*;
 
-    fn result_line(mark: &str, text: &str) -> Option<ResultLine> {
+    fn result_line(status_label: &str, text: &str) -> Option<ResultLine> {
         Some(ResultLine {
-            is_failure: mark == "failed",
-            mark: mark.into(),
+            is_failure: status_label == "failed",
+            status_label: status_label.into(),
             task: "Copy".into(),
             text: text.into(),
             elapsed: Duration::ZERO,

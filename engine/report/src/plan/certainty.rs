@@ -35,7 +35,7 @@ impl<'a> Certainty<'a> {
             let mut earlier_effects = EarlierEffects::default();
             for (task, row) in plan.of_host(host) {
                 let task_label = TaskLabel::of(task, folder);
-                let source = if row.is_unknown() {
+                let cause = if row.is_unknown() {
                     row.reason
                         .as_deref()
                         .and_then(|reason| earlier_effects.cause_mentioned_in(reason))
@@ -44,10 +44,10 @@ impl<'a> Certainty<'a> {
                     task_label
                 };
                 if row.is_unknown() {
-                    *counts.entry(source).or_default() += 1;
-                    cause_by_row.insert(std::ptr::from_ref(row), source);
+                    *counts.entry(cause).or_default() += 1;
+                    cause_by_row.insert(std::ptr::from_ref(row), cause);
                 }
-                earlier_effects.add(task, row, source);
+                earlier_effects.add(task, row, cause);
             }
         }
         let mut causes: Vec<_> = counts.into_iter().collect();
@@ -63,19 +63,19 @@ impl<'a> Certainty<'a> {
     /// Returns the earlier task that makes this row unknown until apply, or `None` if the row is
     /// known or `task` itself is the cause.
     pub(crate) fn cause_of(&self, task: TaskLabel<'a>, row: &Row) -> Option<TaskLabel<'a>> {
-        self.cause_by_row.get(&std::ptr::from_ref(row)).copied().filter(|source| *source != task)
+        self.cause_by_row.get(&std::ptr::from_ref(row)).copied().filter(|cause| *cause != task)
     }
 
     /// Returns a sentence on the share of certain entries, and a line for each task that causes the
-    /// most unknowns, named by `source`. Returns `None` if the whole plan is certain.
+    /// most unknowns, named by `format_task`. Returns `None` if the whole plan is certain.
     pub(crate) fn summarize(
         &self,
-        source: impl Fn(TaskLabel<'a>) -> String,
+        format_task: impl Fn(TaskLabel<'a>) -> String,
     ) -> Option<(String, Vec<String>)> {
         let Certainty { known, unknown, tentative, causes, .. } = self;
-        let all = known + unknown + tentative;
+        let total = known + unknown + tentative;
         let line = |(task, count): &(TaskLabel<'a>, usize)| {
-            format!("{} decides {count} of {unknown}", source(*task))
+            format!("{} decides {count} of {unknown}", format_task(*task))
         };
         let mut lines: Vec<String> = causes.iter().take(MAX_LISTED_CAUSES).map(line).collect();
         let omitted_causes = causes.get(MAX_LISTED_CAUSES..).unwrap_or_default();
@@ -92,11 +92,11 @@ impl<'a> Certainty<'a> {
         } else {
             String::new()
         };
-        (*known < all).then(|| {
+        (*known < total).then(|| {
             (
                 format!(
-                    "{known} of {all} entries are certain ({} %){may_be_done}.",
-                    known * 100 / all
+                    "{known} of {total} entries are certain ({} %){may_be_done}.",
+                    known * 100 / total
                 ),
                 lines,
             )
@@ -125,11 +125,11 @@ struct EarlierEffects<'a> {
 }
 
 impl<'a> EarlierEffects<'a> {
-    /// Records `source` as the origin of the task's registered variable, installed packages and
+    /// Records `cause` as the origin of the task's registered variable, installed packages and
     /// commands.
-    fn add(&mut self, task: &'a PlannedTask, row: &'a Row, source: TaskLabel<'a>) {
+    fn add(&mut self, task: &'a PlannedTask, row: &'a Row, cause: TaskLabel<'a>) {
         if let Some(name) = &task.register {
-            self.results.insert(name, source);
+            self.results.insert(name, cause);
         }
         for change in &row.changes {
             let sources = match change.action {
@@ -137,11 +137,11 @@ impl<'a> EarlierEffects<'a> {
                 Action::Run => &mut self.commands,
                 _ => continue,
             };
-            sources.insert(&change.name, source);
+            sources.insert(&change.name, cause);
         }
     }
 
-    /// Returns the task behind the registered variable, package or command that the reason `reason`
+    /// Returns the task behind the registered variable, package or command that `reason`
     /// mentions, if any.
     fn cause_mentioned_in(&self, reason: &str) -> Option<TaskLabel<'a>> {
         let after = |word: &str| reason.rsplit_once(word).map(|(_, rest)| rest);

@@ -87,6 +87,7 @@ impl<'a> Resource<'a> {
         }
     }
 
+    /// Adds a host that destroys the resource, and updates the range of file counts.
     fn add(&mut self, host: &'a str, change: &PlannedChange) {
         let count = |name: &str| change.fields.iter().find(|f| f.name == name)?.before.as_int();
         let files = count(FILE_COUNT).or_else(|| count(MIN_FILE_COUNT)).unwrap_or(0);
@@ -114,7 +115,7 @@ pub(crate) fn collect<'a>(overview: &Overview<'a>, outline: &Outline<'a>) -> Vec
         for (number, change) in row.changes.iter().enumerate().filter(|_| !row.failed) {
             let Some(destruction) = change.destruction() else { continue };
             let action = Action {
-                task: outline.source(task),
+                task: outline.task_label(task),
                 kind: &change.kind,
                 is_drift: overview.annotations.is_drift(play_index, task_index, host, Some(number)),
                 destruction,

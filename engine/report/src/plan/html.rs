@@ -41,7 +41,7 @@ impl Page<'_> {
         self.render_overview(&Overview::of_plan(self.plan))
     }
 
-    /// Renders the page with everything else that is known about its plan.
+    /// Renders the page with the plan's origin, counts per group and rule verdicts.
     pub fn render_overview(&self, overview: &Overview<'_>) -> String {
         let summary = match self.timeline {
             None => overview.title(),
@@ -85,7 +85,7 @@ impl Page<'_> {
     }
 }
 
-/// Renders the waves of a play's rolling update as an HTML `<details>` block.
+/// Renders the waves (`serial` batches) of a play's rolling update as an HTML `<details>` block.
 fn render_rollout(rollout: &Rollout) -> String {
     let Rollout { waves, rule, .. } = rollout;
     let hosts: String = waves.iter().map(|hosts| format!("<li>{}</li>", html(hosts))).collect();

@@ -17,8 +17,8 @@ pub fn render(plan: &Plan) -> String {
     render_overview(&Overview::of_plan(plan))
 }
 
-/// Renders the plan as XML, with further suites for the verdicts of rules, and for the resources that
-/// a diff finds no longer declared.
+/// Renders the plan as XML, with further suites for the verdicts of rules, and for the resources
+/// that a diff finds no longer declared.
 pub fn render_overview(overview: &Overview<'_>) -> String {
     let (plan, verdicts) = (overview.plan, &overview.annotations.verdicts);
     let mut out = String::from(
@@ -57,14 +57,14 @@ pub fn render_overview(overview: &Overview<'_>) -> String {
     out
 }
 
-fn write_undeclared(out: &mut String, all: &[UndeclaredResources]) {
-    let (name, tests) = ("no longer declared", all.len());
+fn write_undeclared(out: &mut String, undeclared: &[UndeclaredResources]) {
+    let (name, tests) = ("no longer declared", undeclared.len());
     let _ = writeln!(
         out,
         "  <testsuite name=\"{name}\" tests=\"{tests}\" failures=\"0\" skipped=\"0\">"
     );
-    for left in all {
-        let (host, resources) = (xml(&left.host), xml(&left.resources.join("\n")));
+    for entry in undeclared {
+        let (host, resources) = (xml(&entry.host), xml(&entry.resources.join("\n")));
         let _ = writeln!(
             out,
             "    <testcase name=\"{name}\" classname=\"{host}\"><system-out>{resources}</system-out></testcase>"
@@ -74,7 +74,7 @@ fn write_undeclared(out: &mut String, all: &[UndeclaredResources]) {
 }
 
 fn write_verdicts(out: &mut String, verdicts: &[Verdict]) {
-    let (tests, failures) = (verdicts.len(), verdicts.iter().filter(|one| !one.passed).count());
+    let (tests, failures) = (verdicts.len(), verdicts.iter().filter(|verdict| !verdict.passed).count());
     let _ = writeln!(
         out,
         "  <testsuite name=\"rules\" tests=\"{tests}\" failures=\"{failures}\" skipped=\"0\">"

@@ -24,7 +24,7 @@ pub fn render(plan: &Plan, max_bytes: usize) -> String {
     render_overview(&Overview::of_plan(plan), max_bytes)
 }
 
-/// Renders a plan as `render` does, with everything else that is known about it.
+/// Renders a plan as `render` does, with its origin, counts per group and rule verdicts.
 pub fn render_overview(overview: &Overview<'_>, max_bytes: usize) -> String {
     let outline = Outline::of(overview.plan);
     let (parts, unchanged_hosts) = outline
@@ -53,20 +53,20 @@ pub fn render_overview(overview: &Overview<'_>, max_bytes: usize) -> String {
             tail.push_str(&block);
         }
     }
-    let left = max_bytes.saturating_sub(out.len() + tail.len());
-    out + &fit::sections(&sections, left) + &tail
+    let remaining_bytes = max_bytes.saturating_sub(out.len() + tail.len());
+    out + &fit::sections(&sections, remaining_bytes) + &tail
 }
 
 /// Renders one collapsed section for each set of hosts that shares changes.
-fn render_part((part, all): &RenderedPart<'_>) -> Vec<Section> {
+fn render_part((part, part_sections): &RenderedPart<'_>) -> Vec<Section> {
     let mut heading = part.heading.map(|text| format!("\n#### {text}\n")).unwrap_or_default();
-    if all.sections.is_empty() && part.heading.is_some() {
+    if part_sections.sections.is_empty() && part.heading.is_some() {
         heading.push_str("\nNone.\n");
         return vec![Section { heading, ..Section::default() }];
     }
     let mut sections = Vec::new();
-    for section in &all.sections {
-        let body: String = outline::group_by_heading(all.entries_in(section))
+    for section in &part_sections.sections {
+        let body: String = outline::group_by_heading(part_sections.entries_in(section))
             .iter()
             .enumerate()
             .map(|(at, (group, summaries))| render_group(at, *group, summaries))
@@ -122,10 +122,10 @@ fn render_group(at: usize, group: Group<'_>, summaries: &[&TaskSummary<'_>]) -> 
         }
     };
     if matches!(group, Group::KnownAfterApply(..)) {
-        return summaries.iter().fold(heading + "\n", |out, one| out + &one.rendered) + "\n";
+        return summaries.iter().fold(heading + "\n", |out, summary| out + &summary.rendered) + "\n";
     }
     let mut out = String::new();
-    for pieces in summaries.chunk_by(|one, next| one.task == next.task) {
+    for pieces in summaries.chunk_by(|summary, next| summary.task == next.task) {
         if !heading.is_empty() {
             // A hard line break keeps the heading in the same paragraph, so truncation cannot
             // separate it from its resource.
@@ -152,7 +152,7 @@ fn format_message(message: &str) -> String {
         }
         let rest = piece.strip_prefix(' ').filter(|_| at > 0);
         let escaped = words(rest.unwrap_or(piece));
-        // Text that a forge would link has become inline code itself.
+        // Text that GitHub or GitLab would autolink has become inline code itself.
         if escaped.contains('`') {
             return words(message);
         }
@@ -177,8 +177,8 @@ fn render_task(
     let (mut pieces, mut out) = (Vec::new(), String::new());
     let reason = row.reason.as_deref().unwrap_or_default();
     if row.failed || row.is_tolerated_failure() && !reason.is_empty() {
-        let what = if row.failed { "failed" } else { "failed, and the playbook continues" };
-        let _ = write!(out, "- **{what}** {}\n{}", words(&task.module), fenced("", reason));
+        let status_label = if row.failed { "failed" } else { "failed, and the playbook continues" };
+        let _ = write!(out, "- **{status_label}** {}\n{}", words(&task.module), fenced("", reason));
     }
     if row.failed {
         return vec![out];
@@ -236,8 +236,8 @@ fn action_verb(action: Action, row: &Row) -> &'static str {
     }
 }
 
-/// Appends one change as a Markdown list item with its attributes and diffs. `suffix` is text for the
-/// end of its first line.
+/// Appends one change as a Markdown list item with its attributes and diffs. `suffix` is text for
+/// the end of its first line.
 fn write_resource(
     out: &mut String,
     outline: &Outline<'_>,
@@ -245,10 +245,10 @@ fn write_resource(
     row: &Row,
     suffix: &str,
 ) {
-    let (mut short, mut long, mut texts) = (Vec::new(), String::new(), String::new());
+    let (mut short, mut long, mut diffs) = (Vec::new(), String::new(), String::new());
     for field in change.notable_fields() {
         if let Some(text) = outline::changed_lines(field) {
-            texts.push_str(&fenced("diff", &text));
+            diffs.push_str(&fenced("diff", &text));
             continue;
         }
         let (before, after) = outline::format_values(change.action, field);
@@ -276,7 +276,7 @@ fn write_resource(
         outline.footnote_mark(change).map(|note| format!(" {}", words(&note))).unwrap_or_default();
     let _ = write!(
         out,
-        "- {}{}{name}{caveat}{note}{short}{suffix}\n{script}{texts}{long}",
+        "- {}{}{name}{caveat}{note}{short}{suffix}\n{script}{diffs}{long}",
         action_verb(change.action, row),
         words(&change.kind)
     );
@@ -320,10 +320,10 @@ fn split_at_last_number(name: &str) -> Option<(&str, &str, &str)> {
     Some((&name[..start], &name[start..end], &name[end..]))
 }
 
-/// Returns `Some` if `next` is the name `one` with its last number increased by one and the same
-/// zero padding.
-fn is_successor(one: &str, next: &str) -> Option<()> {
-    let (a, b) = (split_at_last_number(one)?, split_at_last_number(next)?);
+/// Returns `Some` if `next` is the name `previous` with its last number increased by one and the
+/// same zero padding.
+fn is_successor(previous: &str, next: &str) -> Option<()> {
+    let (a, b) = (split_at_last_number(previous)?, split_at_last_number(next)?);
     let (x, y): (u64, u64) = (a.1.parse().ok()?, b.1.parse().ok()?);
     let padded = a.1.len() == b.1.len() || !a.1.starts_with('0') && !b.1.starts_with('0');
     (a.0 == b.0 && a.2 == b.2 && x.checked_add(1) == Some(y) && padded).then_some(())

@@ -90,14 +90,14 @@ impl<'a, T: Hash + Eq> Sections<'a, T> {
     pub(crate) fn of(hosts: impl IntoIterator<Item = (&'a str, Vec<T>)>) -> Sections<'a, T> {
         let (mut unique_entries, mut unchanged_hosts) = (IndexSet::new(), Vec::new());
         let mut hosts_by_entry: IndexMap<(usize, usize), Vec<&str>> = IndexMap::new();
-        for (host, all) in hosts {
-            if all.is_empty() {
+        for (host, entries) in hosts {
+            if entries.is_empty() {
                 unchanged_hosts.push(host);
             }
             // An entry that occurs twice on a host is listed twice.
             let mut occurrence_counts: HashMap<usize, usize> = HashMap::new();
-            for one in all {
-                let (number, _) = unique_entries.insert_full(one);
+            for entry in entries {
+                let (number, _) = unique_entries.insert_full(entry);
                 let occurrence = occurrence_counts.entry(number).or_default();
                 hosts_by_entry.entry((number, *occurrence)).or_default().push(host);
                 *occurrence += 1;
@@ -163,8 +163,8 @@ impl<'a> Outline<'a> {
         Outline { plan, folder, certainty: Certainty::of(plan, folder), footnote_sources }
     }
 
-    /// Returns the footnote mark, such as `[1]`, of a change that something else may make before
-    /// its task does.
+    /// Returns the footnote mark, such as `[1]`, of a change that an earlier change (`brought_by`),
+    /// such as a package installation, may already make.
     pub(crate) fn footnote_mark(&self, change: &PlannedChange) -> Option<String> {
         let number = self.footnote_sources.get_index_of(change.brought_by.as_deref()?)?;
         Some(format!("[{}]", number + 1))
@@ -182,14 +182,14 @@ impl<'a> Outline<'a> {
     }
 
     /// Returns a task's name and short `file:line`, for display.
-    pub(crate) fn source(&self, task: &'a PlannedTask) -> TaskLabel<'a> {
+    pub(crate) fn task_label(&self, task: &'a PlannedTask) -> TaskLabel<'a> {
         TaskLabel::of(task, self.folder)
     }
 
     /// Summarises each task that has something to report on each host, and groups the hosts that
     /// share summaries, separately for each part of the report. `render` renders the changes of one
-    /// task on one host, in pieces that hosts can share one by one. Also returns the hosts that have
-    /// nothing to report in any part.
+    /// task on one host, in pieces that hosts can share one by one. Also returns the hosts that
+    /// have nothing to report in any part.
     pub(crate) fn parts(
         &self,
         overview: &Overview<'_>,
@@ -206,6 +206,7 @@ impl<'a> Outline<'a> {
         (parts, unchanged)
     }
 
+    /// Renders a host's task results that belong in one part of the report, each with its heading.
     fn summarize_host(
         &self,
         host: &str,
@@ -225,7 +226,7 @@ impl<'a> Outline<'a> {
                 else {
                     continue;
                 };
-                let source = self.source(task);
+                let source = self.task_label(task);
                 let group = match (play.undeclared, split_role(task).0) {
                     _ if row.is_unknown() => Group::KnownAfterApply(
                         split_reason(row.reason.as_deref().unwrap_or_default()).1,
@@ -256,7 +257,7 @@ pub(crate) fn unchanged_in_all<'s, 'a: 's, T: 's>(
 ) -> Vec<&'a str> {
     let hosts =
         parts.map(|part| part.unchanged_hosts.iter().copied().collect::<IndexSet<&'a str>>());
-    hosts.reduce(|one, other| &one & &other).unwrap_or_default().into_iter().collect()
+    hosts.reduce(|common, part_hosts| &common & &part_hosts).unwrap_or_default().into_iter().collect()
 }
 
 /// The indices of a summary: unchanged, and with the host's name replaced if it occurs.
@@ -265,7 +266,7 @@ type SummaryIndices = (usize, Option<usize>);
 /// Replaces each host's name with `{{ inventory_hostname }}` if that lets more hosts share a
 /// summary.
 fn generalize_host_names<'a>(
-    all: impl Iterator<Item = (&'a str, Vec<TaskSummary<'a>>)>,
+    summaries_by_host: impl Iterator<Item = (&'a str, Vec<TaskSummary<'a>>)>,
 ) -> impl Iterator<Item = (&'a str, Vec<TaskSummary<'a>>)> {
     // Store each summary once with its host count, since there may be thousands of hosts.
     let mut summary_counts: IndexMap<TaskSummary<'a>, usize> = IndexMap::new();
@@ -285,7 +286,7 @@ fn generalize_host_names<'a>(
         let generalized = rendered.map(|rendered| intern(TaskSummary { rendered, ..summary }));
         (intern(summary), generalized)
     };
-    let hosts: Vec<(&str, Vec<SummaryIndices>)> = all
+    let hosts: Vec<(&str, Vec<SummaryIndices>)> = summaries_by_host
         .map(|(host, tasks)| {
             (host, tasks.into_iter().map(|summary| number(host, summary)).collect())
         })
@@ -317,14 +318,14 @@ pub(crate) fn group_by_heading<'t, 'a>(
         .into_iter()
         .partition(|summary| matches!(summary.group, Group::KnownAfterApply(..)));
     let mut groups: Vec<(Group<'a>, Vec<&TaskSummary<'a>>)> = Vec::new();
-    for one in known {
-        match groups.last_mut().filter(|(group, _)| *group == one.group) {
-            Some((_, all)) => all.push(one),
-            None => groups.push((one.group, vec![one])),
+    for summary in known {
+        match groups.last_mut().filter(|(group, _)| *group == summary.group) {
+            Some((_, members)) => members.push(summary),
+            None => groups.push((summary.group, vec![summary])),
         }
     }
     let mut reasons: IndexMap<Group<'a>, Vec<&TaskSummary<'a>>> = IndexMap::new();
-    unknown.into_iter().for_each(|one| reasons.entry(one.group).or_default().push(one));
+    unknown.into_iter().for_each(|summary| reasons.entry(summary.group).or_default().push(summary));
     groups.extend(reasons);
     groups
 }
@@ -332,11 +333,11 @@ pub(crate) fn group_by_heading<'t, 'a>(
 /// Splits a task's name into role and name. A name can itself contain a colon, so the prefix is
 /// only a role if it appears in the task's path.
 pub(crate) fn split_role(task: &PlannedTask) -> (Option<&str>, &str) {
-    let named = task.name.split_once(" : ").filter(|(role, _)| {
+    let role_and_name = task.name.split_once(" : ").filter(|(role, _)| {
         let last = role.rsplit(['/', '.']).next().unwrap_or(role);
         task.place.split('/').any(|part| part == last)
     });
-    named.map_or((None, &task.name), |(role, name)| (Some(role), name))
+    role_and_name.map_or((None, &task.name), |(role, name)| (Some(role), name))
 }
 
 /// Returns the directory common to all task locations, which is the project's, if they are
@@ -351,9 +352,9 @@ fn common_directory(plan: &Plan) -> &str {
         let place: &str = place;
         &place[..place.find("/roles/").or_else(|| place.rfind('/')).map_or(0, |at| at + 1)]
     };
-    let common = places().map(project_directory).reduce(|one, other| {
-        let common_len = one.bytes().zip(other.bytes()).take_while(|(a, b)| a == b).count();
-        &one[..one.as_bytes()[..common_len]
+    let common = places().map(project_directory).reduce(|prefix, directory| {
+        let common_len = prefix.bytes().zip(directory.bytes()).take_while(|(a, b)| a == b).count();
+        &prefix[..prefix.as_bytes()[..common_len]
             .iter()
             .rposition(|byte| *byte == b'/')
             .map_or(0, |at| at + 1)]

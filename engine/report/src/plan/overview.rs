@@ -68,14 +68,15 @@ impl<'a> Overview<'a> {
         Overview { plan, annotations: &NO_ANNOTATIONS, origin: None }
     }
 
-    /// Returns the one-line summary.
+    /// Returns the one-line summary. For `engine diff`, it also counts the resources that are no
+    /// longer declared (`plan.left`).
     pub(crate) fn title(&self) -> String {
         let title = summary(self.plan);
         if !self.annotations.is_diff {
             return title;
         }
         let title = title.replacen("Plan:", "Diff:", 1);
-        match self.plan.left.iter().map(|left| left.resources.len()).sum::<usize>() {
+        match self.plan.left.iter().map(|undeclared| undeclared.resources.len()).sum::<usize>() {
             0 => title,
             count => {
                 let start = title.trim_end_matches('.').trim_end_matches(", no changes");
@@ -136,7 +137,7 @@ impl<'a> Overview<'a> {
         self.origin.and_then(|(_, extras)| extras.unreported.as_deref()).unwrap_or_default()
     }
 
-    /// Returns the parts in which the changes are listed.
+    /// Returns the parts of the report: the commit's changes and the drift, or one part for all.
     pub(crate) fn parts(&self) -> Vec<Part> {
         if !self.annotations.separates_drift() {
             return vec![Part { heading: None, is_drift: false }];
@@ -185,7 +186,7 @@ impl<'a> Overview<'a> {
         let mut failures: IndexMap<(&str, String), Failure<'a>> = IndexMap::new();
         for HostResult { task, host, row, .. } in self.plan.results() {
             if row.failed {
-                let reason = row.reason.as_deref().and_then(|all| all.lines().next());
+                let reason = row.reason.as_deref().and_then(|text| text.lines().next());
                 let reason = reason.unwrap_or_default();
                 let key = (task.place.as_str(), normalize_for_grouping(reason, host));
                 let new = || Failure { task, reason, hosts: Vec::new() };
@@ -199,9 +200,9 @@ impl<'a> Overview<'a> {
     /// They are a part of what the commit changes, so they are listed in full.
     pub(crate) fn undeclared(&self) -> IndexMap<Vec<&'a str>, Vec<&'a str>> {
         let mut hosts_by_resource: IndexMap<&'a str, IndexSet<&'a str>> = IndexMap::new();
-        for left in self.plan.left.iter().filter(|_| self.annotations.is_diff) {
-            for resource in &left.resources {
-                hosts_by_resource.entry(resource).or_default().insert(&left.host);
+        for undeclared in self.plan.left.iter().filter(|_| self.annotations.is_diff) {
+            for resource in &undeclared.resources {
+                hosts_by_resource.entry(resource).or_default().insert(&undeclared.host);
             }
         }
         let mut grouped: IndexMap<Vec<&'a str>, Vec<&'a str>> = IndexMap::new();
@@ -226,21 +227,21 @@ type Counts = [usize; COLUMNS.len()];
 
 /// Returns the counts of each host that has anything to count.
 fn counts_by_host(plan: &Plan) -> HashMap<&str, Counts> {
-    let mut all: HashMap<&str, Counts> = HashMap::new();
+    let mut by_host: HashMap<&str, Counts> = HashMap::new();
     for (host, row) in plan.plays.iter().flat_map(|play| &play.tasks).flat_map(|task| &task.hosts) {
         let mut totals = Totals::default();
         totals.count(row);
-        // As in the title, packages that others need are not counted as created.
-        let is_needed = |change: &&PlannedChange| change.needed && change.action == Action::Create;
-        let create = totals.create.saturating_sub(row.changes.iter().filter(is_needed).count());
+        // As in the title, package dependencies are not counted as created.
+        let is_new_dependency = |change: &&PlannedChange| change.needed && change.action == Action::Create;
+        let create = totals.create.saturating_sub(row.changes.iter().filter(is_new_dependency).count());
         let Totals { update, delete, run, unknown, failed, unreachable, .. } = totals;
         let counts = [failed + unreachable, delete, create, update, run, unknown];
         if counts.iter().any(|count| *count > 0) {
-            let host_counts = all.entry(host).or_default();
+            let host_counts = by_host.entry(host).or_default();
             host_counts.iter_mut().zip(counts).for_each(|(sum, count)| *sum += count);
         }
     }
-    all
+    by_host
 }
 
 /// Formats an age in its largest whole unit, such as `3 hours`.

@@ -26,22 +26,22 @@ pub(super) struct Attributes {
     /// Attributes that need their own lines.
     pub(super) long: Vec<String>,
     /// Added and removed lines.
-    pub(super) texts: String,
+    pub(super) diff_lines: String,
 }
 
 impl Attributes {
-    /// Formats a change's fields as short attributes, long attributes and diff lines. `all` keeps
-    /// the context lines of diffs.
-    fn of(change: &PlannedChange, all: bool) -> Attributes {
+    /// Formats a change's fields as short attributes, long attributes and diff lines.
+    /// `shows_context` keeps the context lines of diffs.
+    fn of(change: &PlannedChange, shows_context: bool) -> Attributes {
         let mut attributes = Attributes::default();
         for field in change.notable_fields() {
             let name = legible::line(&field.name);
             if let Some(text) = outline::changed_lines(field) {
-                match if all { None } else { shorten_content_diff(field, change.action, &text) } {
-                    None => attributes.texts.push_str(&text),
+                match if shows_context { None } else { shorten_content_diff(field, change.action, &text) } {
+                    None => attributes.diff_lines.push_str(&text),
                     Some((place, lines)) => {
                         attributes.short.extend(place);
-                        attributes.texts.push_str(&lines);
+                        attributes.diff_lines.push_str(&lines);
                     }
                 }
                 continue;
@@ -72,7 +72,7 @@ impl Attributes {
     fn extend(&mut self, other: Attributes) {
         self.short.extend(other.short);
         self.long.extend(other.long);
-        self.texts.push_str(&other.texts);
+        self.diff_lines.push_str(&other.diff_lines);
     }
 }
 
@@ -82,9 +82,9 @@ pub(super) fn add_change<'a>(
     lines: &mut Vec<ResourceLine<'a>>,
     change: &'a PlannedChange,
     notes: Vec<String>,
-    all: bool,
+    shows_context: bool,
 ) {
-    let attributes = Attributes::of(change, all);
+    let attributes = Attributes::of(change, shows_context);
     let script = outline::multiline_script(change);
     if let Some(last) = lines.last_mut()
         && (last.action, last.kind, &last.notes) == (change.action, change.kind.as_str(), &notes)
@@ -96,7 +96,7 @@ pub(super) fn add_change<'a>(
             return last.attributes.extend(attributes);
         }
         if last.attributes == attributes
-            && attributes.texts.is_empty()
+            && attributes.diff_lines.is_empty()
             && attributes.long.is_empty()
         {
             return last.names.push(&change.name);
@@ -145,11 +145,11 @@ fn shorten_content_diff(
             _ => (place, lines().map(|line| format!("{line}\n")).collect()),
         });
     }
-    let one = |(number, lines): &(Option<usize>, Vec<&str>)| {
+    let format_hunk = |(number, lines): &(Option<usize>, Vec<&str>)| {
         let place = number.map(|number| format!("@@ line {number}\n")).unwrap_or_default();
         place + &lines.iter().map(|line| format!("{line}\n")).collect::<String>()
     };
-    Some((None, hunks.iter().map(one).collect()))
+    Some((None, hunks.iter().map(format_hunk).collect()))
 }
 
 /// Splits a unified diff into runs of changed lines, each with its first line number. Content that

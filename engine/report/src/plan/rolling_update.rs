@@ -26,9 +26,9 @@ impl Rollout {
     }
 }
 
-/// Returns the plays of a plan that run in waves.
+/// Returns the plays of a plan that run in waves (`serial` batches).
 pub(crate) fn find_rollouts(plan: &Plan) -> Vec<Rollout> {
-    let mut found = Vec::new();
+    let mut rollouts = Vec::new();
     let mut rest = plan.plays.as_slice();
     while let Some((first, remaining)) = rest.split_first() {
         let Some(wave) = &first.wave else {
@@ -36,22 +36,22 @@ pub(crate) fn find_rollouts(plan: &Plan) -> Vec<Rollout> {
             continue;
         };
         let count = wave.of.min(rest.len());
-        found.push(describe_rollout(&rest[..count]));
+        rollouts.push(describe_rollout(&rest[..count]));
         rest = &rest[count..];
     }
-    found
+    rollouts
 }
 
-/// Describes the waves of one play, given one `PlannedPlay` per wave: their hosts, the canary, the
-/// stop rule and the health checks.
+/// Describes the waves (`serial` batches) of one play, given one `PlannedPlay` per wave: their
+/// hosts, the canary, the stop rule and the health checks.
 fn describe_rollout(plays: &[PlannedPlay]) -> Rollout {
     let hosts = |play: &PlannedPlay| {
         let names: Vec<&str> = play.hosts.iter().map(String::as_str).collect();
         match (format_host_ranges(&names), names.as_slice()) {
-            (all, [first, .., last]) if all.len() > MAX_HOST_LIST_LEN => {
+            (ranges, [first, .., last]) if ranges.len() > MAX_HOST_LIST_LEN => {
                 format!("{first} … {last} ({} hosts)", names.len())
             }
-            (all, _) => all,
+            (ranges, _) => ranges,
         }
     };
     let mut waves: Vec<String> = plays.iter().map(hosts).collect();

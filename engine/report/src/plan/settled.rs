@@ -35,9 +35,9 @@ pub fn summary_line(planned: &Plan, applied: &Plan) -> Option<String> {
     let omitted_count = names.len().saturating_sub(MAX_LISTED_TASKS);
     let suffix =
         if omitted_count > 0 { format!(" and {omitted_count} more") } else { String::new() };
-    let named: Vec<&str> = names.iter().take(MAX_LISTED_TASKS).map(String::as_str).collect();
-    (!named.is_empty())
-        .then(|| format!("Already up to date when applied: {}{suffix}", named.join(", ")))
+    let listed_names: Vec<&str> = names.iter().take(MAX_LISTED_TASKS).map(String::as_str).collect();
+    (!listed_names.is_empty())
+        .then(|| format!("Already up to date when applied: {}{suffix}", listed_names.join(", ")))
 }
 
 #[cfg(test)]

@@ -52,7 +52,8 @@ pub fn render(plan: &Plan, paint: Paint) -> String {
     styled(plan, Style::of(paint))
 }
 
-/// Renders a plan as text in the given style: changes, waves, summary, leftovers and certainty.
+/// Renders a plan as text in the given style: changes, `serial` batches, summary, resources that
+/// are no longer declared, and the causes of unknown results.
 pub fn styled(plan: &Plan, style: Style) -> String {
     render_overview(&Overview::of_plan(plan), style)
 }
@@ -71,10 +72,10 @@ pub fn render_overview(overview: &Overview<'_>, style: Style) -> String {
         write_prose(&mut out, &format!("  {}\n", paint.dim(&legible::line(&rule))));
     }
     write_prose(&mut out, &overview.title());
-    if let Some(left) =
+    if let Some(message) =
         super::leftovers::undeclared_message(&plan.left).filter(|_| !overview.annotations.is_diff)
     {
-        write_prose(&mut out, &legible::line(&left));
+        write_prose(&mut out, &legible::line(&message));
     }
     if let Some((certainty_summary, causes)) =
         outline.certainty.summarize(|task| format!("`{}` ({})", task.name, task.place))
@@ -125,15 +126,15 @@ fn render_changes(overview: &Overview<'_>, outline: &Outline<'_>, style: Style) 
         vec![render_task(outline, task_summary, task, row, style)]
     });
     let mut out = String::new();
-    for (part, all) in &parts {
+    for (part, part_sections) in &parts {
         if let Some(heading) = part.heading {
-            let none_suffix = if all.sections.is_empty() { " none" } else { "" };
+            let none_suffix = if part_sections.sections.is_empty() { " none" } else { "" };
             let _ = writeln!(out, "{}{none_suffix}\n", style.paint.bold(&format!("{heading}:")));
         }
-        for section in &all.sections {
+        for section in &part_sections.sections {
             write_prose(&mut out, &style.paint.bold(&names(&section.hosts)));
             for (at, (group, summaries)) in
-                outline::group_by_heading(all.entries_in(section)).into_iter().enumerate()
+                outline::group_by_heading(part_sections.entries_in(section)).into_iter().enumerate()
             {
                 if at > 0 {
                     out.push('\n');
@@ -197,8 +198,8 @@ fn write_group(out: &mut String, group: Group<'_>, summaries: &[&TaskSummary<'_>
     if !heading.is_empty() {
         out.push_str(&line.end());
     }
-    for one in summaries {
-        out.push_str(&one.rendered);
+    for summary in summaries {
+        out.push_str(&summary.rendered);
     }
 }
 
@@ -270,7 +271,7 @@ pub fn summary(plan: &Plan) -> String {
         (totals.unreachable, "unreachable"),
     ];
     let parts: Vec<String> =
-        parts.iter().filter(|(n, _)| *n > 0).map(|(n, what)| format!("{n} {what}")).collect();
+        parts.iter().filter(|(n, _)| *n > 0).map(|(n, label)| format!("{n} {label}")).collect();
     match parts.is_empty() {
         true => format!("Plan: {hosts}, no changes."),
         false => format!("Plan: {hosts}, {}.", parts.join(", ")),
@@ -366,8 +367,8 @@ impl Writer<'_> {
     }
 
     /// Starts a line with the action's coloured sign (`+`, `~`, `-`, `!`, or `?` if unknown) and
-    /// `what`.
-    fn begin_line(&self, action: Action, what: &str) -> WrappedLine {
+    /// `subject`.
+    fn begin_line(&self, action: Action, subject: &str) -> WrappedLine {
         let paint = self.style.paint;
         let (sign, colour): (_, fn(Paint, &str) -> String) = match action {
             _ if self.row.is_unknown() => ("?", Paint::cyan),
@@ -383,7 +384,7 @@ impl Writer<'_> {
             self.margin + DETAIL_INDENT,
             self.style.width,
         );
-        line.add(" ", &legible::line(what.trim_end()));
+        line.add(" ", &legible::line(subject.trim_end()));
         line
     }
 
@@ -433,10 +434,10 @@ impl Writer<'_> {
     /// Writes a resource's line with names, notes and short attributes, and below it its script,
     /// long attributes and diff.
     fn write_resource(&mut self, resource_line: ResourceLine<'_>) {
-        let (first, others) = resource_line.names.split_first().unwrap_or((&"", &[]));
+        let (first, other_names) = resource_line.names.split_first().unwrap_or((&"", &[]));
         let mut line =
             self.begin_line(resource_line.action, &format!("{} {first}", resource_line.kind));
-        for name in others {
+        for name in other_names {
             line.add(", ", &legible::line(name.trim_end()));
         }
         for note in &resource_line.notes {
@@ -454,7 +455,7 @@ impl Writer<'_> {
             let _ = writeln!(self.out, "{:detail_indent$}{text}", "");
         }
         self.out.push_str(&painted_diff(
-            &resource_line.attributes.texts,
+            &resource_line.attributes.diff_lines,
             self.style.paint,
             detail_indent,
         ));

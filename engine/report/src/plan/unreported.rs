@@ -25,13 +25,13 @@ fn describe_entry(entry: &Unreported, host_count: usize) -> (&'static str, Strin
 }
 
 /// Renders the list as text. It is empty if there is nothing to list.
-pub fn text(all: &[Unreported], host_count: usize, paint: Paint) -> String {
-    let mut out = if all.is_empty() {
+pub fn text(entries: &[Unreported], host_count: usize, paint: Paint) -> String {
+    let mut out = if entries.is_empty() {
         String::new()
     } else {
         format!("\n{}\n", paint.bold(&format!("{HEADING}:")))
     };
-    for entry in all {
+    for entry in entries {
         let (sign, action, task) = describe_entry(entry, host_count);
         let action = legible::lines(action.trim_end());
         let mut lines = action.lines();
@@ -45,17 +45,17 @@ pub fn text(all: &[Unreported], host_count: usize, paint: Paint) -> String {
 
 /// Renders the list as a folded Markdown section of about `max_bytes` at most. Entries that do not
 /// fit are counted.
-pub fn markdown(all: &[Unreported], host_count: usize, max_bytes: usize) -> String {
-    if all.is_empty() {
+pub fn markdown(entries: &[Unreported], host_count: usize, max_bytes: usize) -> String {
+    if entries.is_empty() {
         return String::new();
     }
     let mut list = String::new();
-    for (listed, entry) in all.iter().enumerate() {
+    for (listed, entry) in entries.iter().enumerate() {
         let (sign, action, task) = describe_entry(entry, host_count);
         let line =
             format!("- {}: {}\n", code(&format!("{sign} {}", action.trim_end())), words(&task));
         if list.len() + line.len() > max_bytes {
-            let _ = writeln!(list, "- … and {} more", all.len() - listed);
+            let _ = writeln!(list, "- … and {} more", entries.len() - listed);
             break;
         }
         list.push_str(&line);
@@ -63,6 +63,6 @@ pub fn markdown(all: &[Unreported], host_count: usize, max_bytes: usize) -> Stri
     format!(
         "\n<details><summary>{}: {}</summary>\n\n{list}\n</details>\n",
         HEADING.replace('`', ""),
-        all.len()
+        entries.len()
     )
 }

@@ -24,11 +24,11 @@ pub(super) struct Advice {
 impl Profile {
     /// Returns the possible savings, largest first.
     pub(super) fn advice(&self) -> Vec<Advice> {
-        let mut all: IndexMap<String, Advice> = IndexMap::new();
+        let mut suggestions: IndexMap<String, Advice> = IndexMap::new();
         let mut add = |key: String, max_saving: Duration, suggestion: String| {
-            let previous_saving = all.get(&key).map_or(Duration::ZERO, |advice| advice.max_saving);
+            let previous_saving = suggestions.get(&key).map_or(Duration::ZERO, |advice| advice.max_saving);
             if max_saving >= MIN_SAVING && max_saving > previous_saving {
-                all.insert(key, Advice { max_saving, suggestion });
+                suggestions.insert(key, Advice { max_saving, suggestion });
             }
         };
         for spans in group_by_host(&self.tasks).values() {
@@ -92,21 +92,21 @@ impl Profile {
                 add(place.to_owned(), total_without_one_call(&[span], items), suggestion);
             }
         }
-        let mut all: Vec<Advice> = all.into_values().collect();
-        all.sort_by_key(|advice| std::cmp::Reverse(advice.max_saving));
-        all
+        let mut suggestions: Vec<Advice> = suggestions.into_values().collect();
+        suggestions.sort_by_key(|advice| std::cmp::Reverse(advice.max_saving));
+        suggestions
     }
 
     pub(super) fn write_advice(&self, out: &mut String, paint: Paint) {
-        let all = self.advice();
-        if !all.is_empty() {
+        let suggestions = self.advice();
+        if !suggestions.is_empty() {
             let _ = writeln!(
                 out,
                 "{}",
                 paint.dim("  at most  could be saved by changing the playbook")
             );
         }
-        for Advice { max_saving, suggestion } in all.iter().take(MAX_ROWS) {
+        for Advice { max_saving, suggestion } in suggestions.iter().take(MAX_ROWS) {
             let _ = writeln!(out, "  {:>7}  {}", format_seconds(*max_saving), line(suggestion));
         }
     }
@@ -134,7 +134,7 @@ mod tests {
         let at = Duration::from_millis;
         Span {
             host: host.into(),
-            what: String::new(),
+            name: String::new(),
             place: Some(format!("site.yaml:{from}")),
             module: module.into(),
             items,

@@ -30,7 +30,7 @@ impl Profile {
 
 fn trace_event(span: &Span, category: &str, thread: usize) -> Value {
     let mut event = json!({
-        "ph": "X", "name": span.what, "cat": category, "pid": 1, "tid": thread,
+        "ph": "X", "name": span.name, "cat": category, "pid": 1, "tid": thread,
         "ts": micros(span.began), "dur": micros(span.duration()),
     });
     if let Some(place) = &span.place {

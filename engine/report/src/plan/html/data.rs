@@ -160,7 +160,7 @@ fn build_data<'a>(
         let first = tasks.len();
         for task in &play.tasks {
             let number = tasks.len();
-            let TaskLabel { name, place } = outline.source(task);
+            let TaskLabel { name, place } = outline.task_label(task);
             let role = outline::split_role(task).0.map(legible::line);
             tasks.push(Task {
                 n: name,
@@ -192,17 +192,17 @@ fn build_data<'a>(
     }
     let (mut groups, mut sections_by_part) = (Vec::new(), Vec::new());
     for (number, part) in parts.iter().enumerate() {
-        let all =
+        let part_sections =
             Sections::of(hosts.iter().map(|host| {
                 (*host, rows_by_host.remove(&(*host, part.is_drift)).unwrap_or_default())
             }));
-        groups.extend(all.sections.iter().map(|section| Group {
+        groups.extend(part_sections.sections.iter().map(|section| Group {
             part: number,
             title: legible::line(&abbreviated_names(&section.hosts)).into_owned(),
-            rows: all.entries_in(section).into_iter().copied().collect(),
+            rows: part_sections.entries_in(section).into_iter().copied().collect(),
             hosts: section.hosts.iter().filter_map(|host| hosts.get_index_of(host)).collect(),
         }));
-        sections_by_part.push(all);
+        sections_by_part.push(part_sections);
     }
     let unchanged_hosts =
         overview.without_undeclared(outline::unchanged_in_all(sections_by_part.iter()));
@@ -240,7 +240,7 @@ fn build_rows<'a>(
     let cause = || {
         outline
             .certainty
-            .cause_of(outline.source(task), row)
+            .cause_of(outline.task_label(task), row)
             .map(|cause| legible::line(&format!("{} ({})", cause.name, cause.place)).into_owned())
     };
     let delegate = || row.delegate.as_deref().map(legible::line);

@@ -18,7 +18,7 @@ pub(super) fn render<'a>(overview: &Overview<'a>, outline: &Outline<'a>) -> Stri
         failures.push(format!(
             "<code>{}</code> {}",
             html(failure.reason),
-            source(&failure.hosts, outline.source(failure.task))
+            hosts_and_task_line(&failure.hosts, outline.task_label(failure.task))
         ));
     }
     let mut undeclared = Vec::new();
@@ -38,6 +38,7 @@ pub(super) fn render<'a>(overview: &Overview<'a>, outline: &Outline<'a>) -> Stri
     .concat()
 }
 
+/// Renders what was planned: the commit, inventory, playbooks, limits and tags.
 fn origin(overview: &Overview<'_>) -> String {
     let mut facts = String::new();
     for (label, value) in overview.origin() {
@@ -62,6 +63,7 @@ fn group_table(overview: &Overview<'_>) -> String {
     out + "</tr></table></div>\n"
 }
 
+/// Renders the results of rules such as `--fail-on`, with rejections first.
 fn verdicts(overview: &Overview<'_>) -> String {
     let mut verdicts: Vec<_> = overview.annotations.verdicts.iter().collect();
     verdicts.sort_by_key(|verdict| verdict.passed);
@@ -84,15 +86,15 @@ fn destructive_item(entry: &Destructive<'_>) -> String {
     let (directory, names) = entry.relative_names();
     let place =
         if directory.is_empty() { String::new() } else { format!(" in {}:", code(directory)) };
-    let named: Vec<String> = names.iter().take(MAX_LISTED).copied().map(code).collect();
+    let listed_names: Vec<String> = names.iter().take(MAX_LISTED).copied().map(code).collect();
     let mut out = format!(
         "<b class=\"delete\">{}</b> {}{place} {}",
         action.verb(),
         html(&entry.counted_kind()),
-        named.join(", ")
+        listed_names.join(", ")
     );
-    if names.len() > named.len() {
-        let _ = write!(out, " and {} more", names.len() - named.len());
+    if names.len() > listed_names.len() {
+        let _ = write!(out, " and {} more", names.len() - listed_names.len());
     }
     if let Some(home) = home {
         let _ = write!(out, " and home directory {}", code(home));
@@ -101,11 +103,11 @@ fn destructive_item(entry: &Destructive<'_>) -> String {
         let _ = write!(out, " <b>{size}</b>");
     }
     let drift = if action.is_drift { ", as drift" } else { "" };
-    format!("{out}{drift} {}", source(hosts, action.task))
+    format!("{out}{drift} {}", hosts_and_task_line(hosts, action.task))
 }
 
 /// Returns the line that names the hosts and the task of an entry.
-fn source(hosts: &[&str], task: TaskLabel<'_>) -> String {
+fn hosts_and_task_line(hosts: &[&str], task: TaskLabel<'_>) -> String {
     let text = format!("{} — {} ({})", abbreviated_names(hosts), task.name, task.place);
     format!("<div class=\"quiet\">{}</div>", html(&text))
 }

@@ -49,6 +49,7 @@ impl Timeline {
 }
 
 impl Observer for Timeline {
+    /// Returns false, because the return values of tasks are not needed.
     fn is_curious(&self) -> bool {
         false
     }
@@ -57,7 +58,7 @@ impl Observer for Timeline {
         let Event::TaskDone { task, host, result } = event else { return };
         let duration = result.elapsed.as_secs_f64();
         let start = (self.started.elapsed().as_secs_f64() - duration).max(0.0);
-        let what = match (result.is_failure(), result.changed) {
+        let outcome = match (result.is_failure(), result.changed) {
             (true, _) => "bad",
             (false, Changed::Yes) => "yes",
             _ => "",
@@ -66,7 +67,7 @@ impl Observer for Timeline {
             line(&task.name).into_owned(),
             start,
             duration,
-            what,
+            outcome,
         ));
     }
 }

@@ -23,7 +23,8 @@ pub(super) struct Section {
     pub(super) title: String,
     /// Empty if there is only a heading.
     pub(super) body: String,
-    /// The paragraph that names all hosts, if the title does not. It is dropped before any resource.
+    /// The paragraph that names all hosts, if the title does not. It is dropped before any
+    /// resource.
     pub(super) hosts: String,
 }
 
@@ -74,9 +75,9 @@ pub(super) fn sections(sections: &[Section], max_bytes: usize) -> String {
 
 /// Renders the sections without contents, and with as many resources as fit.
 fn without_some_resources(sections: &[Section], max_bytes: usize) -> String {
-    let bodies: Vec<String> = sections.iter().map(|one| shorten_contents(&one.body, 0)).collect();
+    let bodies: Vec<String> = sections.iter().map(|section| shorten_contents(&section.body, 0)).collect();
     let sizes: Vec<usize> =
-        sections.iter().zip(&bodies).map(|(one, body)| one.render(body).len()).collect();
+        sections.iter().zip(&bodies).map(|(section, body)| section.render(body).len()).collect();
     let mut out = String::new();
     for (index, (section, body)) in sections.iter().zip(&bodies).enumerate() {
         let remaining_bytes = max_bytes.saturating_sub(out.len() + MAX_OMISSION_NOTE_BYTES);
@@ -87,7 +88,7 @@ fn without_some_resources(sections: &[Section], max_bytes: usize) -> String {
             (remaining_bytes - reserved).max(MIN_SECTION_BYTES).min(remaining_bytes);
         let markup = section.render("").len();
         if sizes[index] > allowed_bytes && markup + MAX_OMISSION_NOTE_BYTES > allowed_bytes {
-            let count = sections[index..].iter().filter(|one| !one.body.is_empty()).count();
+            let count = sections[index..].iter().filter(|section| !section.body.is_empty()).count();
             let note = format!("\n… and {count} more sets of hosts, left out here\n");
             if out.len() + note.len() <= max_bytes {
                 out.push_str(&note);

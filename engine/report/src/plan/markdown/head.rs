@@ -41,6 +41,7 @@ pub(super) fn write<'a>(
     }
 }
 
+/// Renders what was planned: the commit, inventory, playbooks, limits and tags.
 fn origin(overview: &Overview<'_>) -> String {
     let format = |(label, value): &(&str, String)| format!("{label} {}", code(&clip(value)));
     let facts: Vec<String> = overview.origin().iter().map(format).collect();
@@ -64,6 +65,7 @@ fn group_table(overview: &Overview<'_>) -> String {
     out
 }
 
+/// Renders the results of rules such as `--fail-on`, with rejections first.
 fn verdicts(verdicts: &[Verdict], max_bytes: usize) -> String {
     if verdicts.is_empty() {
         return String::new();
@@ -88,7 +90,7 @@ fn failures<'a>(overview: &Overview<'a>, outline: &Outline<'a>, max_bytes: usize
     for failure in overview.failures() {
         items.push(format!(
             "- {} on {}: {}\n",
-            format_task_label(outline.source(failure.task)),
+            format_task_label(outline.task_label(failure.task)),
             words(&abbreviated_names(&failure.hosts)),
             code(&clip(failure.reason))
         ));
@@ -96,6 +98,7 @@ fn failures<'a>(overview: &Overview<'a>, outline: &Outline<'a>, max_bytes: usize
     titled_list("Failures", &items, max_bytes)
 }
 
+/// Lists removals and replacements, naming fewer resources per entry until the list fits.
 fn destructive_changes(entries: &[Destructive<'_>], max_bytes: usize) -> String {
     let mut max_names = entries.iter().map(|entry| entry.names.len()).max().unwrap_or(0);
     loop {
@@ -116,15 +119,15 @@ fn destructive_item(entry: &Destructive<'_>, max_names: usize) -> String {
     } else {
         format!(" in {}:", code(&clip(directory)))
     };
-    let named: Vec<String> = names.iter().take(max_names).map(|name| code(&clip(name))).collect();
+    let listed_names: Vec<String> = names.iter().take(max_names).map(|name| code(&clip(name))).collect();
     let mut out = format!(
         "- **{}** {}{place} {}",
         action.verb(),
         words(&entry.counted_kind()),
-        named.join(", ")
+        listed_names.join(", ")
     );
-    if names.len() > named.len() {
-        let _ = write!(out, " and {} more", names.len() - named.len());
+    if names.len() > listed_names.len() {
+        let _ = write!(out, " and {} more", names.len() - listed_names.len());
     }
     if let Some(home) = home {
         let _ = write!(out, " and home directory {}", code(home));
@@ -137,6 +140,7 @@ fn destructive_item(entry: &Destructive<'_>, max_names: usize) -> String {
     format!("{out}{drift}\\\n  on {hosts} — {}\n", format_task_label(action.task))
 }
 
+/// Lists the resources that the commit no longer declares, with their hosts.
 fn undeclared(overview: &Overview<'_>, max_bytes: usize) -> String {
     let mut items = Vec::new();
     for (hosts, resources) in overview.undeclared() {
@@ -146,7 +150,8 @@ fn undeclared(overview: &Overview<'_>, max_bytes: usize) -> String {
     titled_list(UNDECLARED_HEADING, &items, max_bytes)
 }
 
-/// Returns the paragraphs about warnings, leftovers, unknown results and rolling updates.
+/// Returns the paragraphs about warnings, resources that are no longer declared, unknown results
+/// and rolling updates.
 fn notes(overview: &Overview<'_>, outline: &Outline<'_>) -> Vec<String> {
     let plan = overview.plan;
     let mut notes = Vec::new();
@@ -156,10 +161,10 @@ fn notes(overview: &Overview<'_>, outline: &Outline<'_>) -> Vec<String> {
             super::format_message(warning.lines().next().unwrap_or_default())
         ));
     }
-    if let Some(left) =
+    if let Some(message) =
         leftovers::undeclared_message(&plan.left).filter(|_| !overview.annotations.is_diff)
     {
-        notes.push(format!("\n{}\n", words(&left)));
+        notes.push(format!("\n{}\n", words(&message)));
     }
     if let Some((certainty_summary, causes)) = outline.certainty.summarize(format_task_label) {
         let causes: Vec<String> = causes.iter().map(|line| format!("- {line}\n")).collect();
