@@ -54,7 +54,7 @@ impl InventoryBuilder {
     }
 
     /// Returns the group of this name, creating it if it does not exist.
-    pub(super) fn group(&mut self, name: &str) -> &mut Group {
+    pub(super) fn ensure_group(&mut self, name: &str) -> &mut Group {
         self.inventory.index.take();
         let name = self.group_name(name);
         self.inventory.groups.entry(name).or_default()
@@ -106,10 +106,10 @@ impl InventoryBuilder {
     }
 
     /// Adds a child group to a parent. A cycle is an error.
-    pub(super) fn child(&mut self, parent: &str, child: &str, place: &Place) {
+    pub(super) fn add_child(&mut self, parent: &str, child: &str, place: &Place) {
         let (parent, child) = (&*self.group_name(parent), &*self.group_name(child));
-        self.group(child);
-        self.group(parent);
+        self.ensure_group(child);
+        self.ensure_group(parent);
         if self.inventory.contains_group(child, parent) {
             let error =
                 Diagnostic::input(format!("group `{child}` would contain itself")).at(place);
@@ -121,7 +121,7 @@ impl InventoryBuilder {
 
     /// Adds a host to a group. The name must already be validated or come from
     /// [`host_names::expand`].
-    pub(super) fn host(&mut self, name: &str, group: &str) {
+    pub(super) fn add_host(&mut self, name: &str, group: &str) {
         let group = &*self.group_name(group);
         let source = &self.source;
         let host = self
@@ -132,38 +132,38 @@ impl InventoryBuilder {
         if group != "all" {
             host.groups.insert(group.to_owned());
         }
-        self.group(group).hosts.insert(name.to_owned());
+        self.ensure_group(group).hosts.insert(name.to_owned());
     }
 
     /// Adds the hosts in a range such as `web[1:3]`, with their port, and returns their names.
-    pub(super) fn hosts(&mut self, host_pattern: &str, group: &str, place: &Place) -> Vec<String> {
+    pub(super) fn add_host_range(&mut self, host_pattern: &str, group: &str, place: &Place) -> Vec<String> {
         let (names, port) = match host_names::expand(host_pattern) {
             Ok(expanded) => expanded,
-            Err(why) => {
+            Err(reason) => {
                 let error =
                     Diagnostic::input(format!("`{}` is not a host", host_pattern.escape_debug()))
                         .at(place)
-                        .label(why);
+                        .label(reason);
                 self.errors.push(error);
                 return Vec::new();
             }
         };
         for name in &names {
-            self.host(name, group);
+            self.add_host(name, group);
             if let Some(port) = port {
                 let node = language::yaml::Node::new(
                     place.clone(),
                     language::yaml::Data::Int(port.into()),
                 );
-                self.host_var(name, "ansible_port", Var::Source(node));
+                self.set_host_var(name, "ansible_port", Var::Source(node));
             }
         }
         names
     }
 
     /// Sets a host variable. Does nothing for an unknown host.
-    pub(super) fn host_var(&mut self, host: &str, name: &str, var: Var) {
-        self.check(name, &var);
+    pub(super) fn set_host_var(&mut self, host: &str, name: &str, var: Var) {
+        self.reject_ssh_option(name, &var);
         self.record_definition(|_| Owner::Host(host.to_owned()), name, &var);
         let merge = self.reading.merge;
         if let Some(host) = self.inventory.hosts.get_mut(host) {
@@ -173,16 +173,16 @@ impl InventoryBuilder {
 
     /// Sets a group variable, creating the group if needed. `ansible_group_priority` sets the
     /// group's priority instead.
-    pub(super) fn group_var(&mut self, group: &str, name: &str, var: Var) {
-        self.check(name, &var);
+    pub(super) fn set_group_var(&mut self, group: &str, name: &str, var: Var) {
+        self.reject_ssh_option(name, &var);
         if name != "ansible_group_priority" {
             let merge = self.reading.merge;
-            set_variable(Arc::make_mut(&mut self.group(group).vars), name, var.clone(), merge);
+            set_variable(Arc::make_mut(&mut self.ensure_group(group).vars), name, var.clone(), merge);
             self.record_definition(|builder| Owner::Group(builder.group_name(group)), name, &var);
             return;
         }
         match as_integer(&var) {
-            Some(priority) => self.group(group).priority = priority,
+            Some(priority) => self.ensure_group(group).priority = priority,
             None => {
                 let error = Diagnostic::input("`ansible_group_priority` must be a whole number");
                 self.errors.push(match variable_location(&var) {
@@ -205,7 +205,7 @@ impl InventoryBuilder {
     }
 
     /// Rejects an address or user name that `ssh` would parse as an option.
-    fn check(&mut self, name: &str, var: &Var) {
+    fn reject_ssh_option(&mut self, name: &str, var: &Var) {
         if !SSH_ARGUMENT_VARS.contains(&name) {
             return;
         }
@@ -265,7 +265,7 @@ impl InventoryBuilder {
     pub(super) fn read_vars_dirs(&mut self) {
         let folders: Vec<PathBuf> =
             self.inventory.sources.iter().map(|path| super::sources::vars_dir_of(path)).collect();
-        folders.iter().for_each(|folder| self.folder(folder));
+        folders.iter().for_each(|folder| self.read_vars_dirs_in(folder));
         // The caller builds groups from the variables of every host.
         self.errors.extend(
             self.inventory.require_variables(self.inventory.hosts.keys()).err().map(|error| *error),
@@ -276,7 +276,7 @@ impl InventoryBuilder {
     }
 
     /// Reads the `group_vars/` and `host_vars/` in a directory.
-    pub(super) fn folder(&mut self, folder: &Path) {
+    pub(super) fn read_vars_dirs_in(&mut self, folder: &Path) {
         let folders = match super::files::VarsDirs::scan(folder, &self.reading.vault) {
             Ok(folders) => folders,
             Err(error) => return self.errors.push(*error),
@@ -284,20 +284,20 @@ impl InventoryBuilder {
         let merge = self.reading.merge;
         let Inventory { hosts, groups, warnings, unreadable, .. } = &mut self.inventory;
         for (name, group) in groups.iter_mut() {
-            match folders.group(name, warnings) {
+            match folders.read_group_vars(name, warnings) {
                 Ok(vars) => set_variables(&mut group.files, vars, merge),
                 Err(error) => _ = unreadable.groups.entry(name.clone()).or_insert(*error),
             }
         }
         for (name, host) in hosts.iter_mut() {
-            match folders.host(name, warnings) {
+            match folders.read_host_vars(name, warnings) {
                 Ok(vars) => set_variables(&mut host.files, vars, merge),
                 Err(error) => _ = unreadable.hosts.entry(name.clone()).or_insert(*error),
             }
         }
         for name in super::LOCAL_NAMES.into_iter().filter(|name| !hosts.contains_key(*name)) {
             unreadable.hosts.extend(
-                folders.host(name, &mut Vec::new()).err().map(|error| (name.to_owned(), *error)),
+                folders.read_host_vars(name, &mut Vec::new()).err().map(|error| (name.to_owned(), *error)),
             );
         }
         self.inventory.folders.push(folders);

@@ -36,13 +36,13 @@ impl VarsDirs {
     }
 
     /// Reads a group's variables, appending any warnings to `warnings`.
-    pub(super) fn group(&self, name: &str, warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
-        self.groups.get(name).map_or(Ok(Vars::default()), |paths| self.read_all(paths, warnings))
+    pub(super) fn read_group_vars(&self, name: &str, warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
+        self.groups.get(name).map_or(Ok(Vars::default()), |paths| self.read_paths(paths, warnings))
     }
 
     /// Reads a host's variables, appending any warnings to `warnings`.
-    pub(super) fn host(&self, name: &str, warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
-        self.hosts.get(name).map_or(Ok(Vars::default()), |paths| self.read_all(paths, warnings))
+    pub(super) fn read_host_vars(&self, name: &str, warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
+        self.hosts.get(name).map_or(Ok(Vars::default()), |paths| self.read_paths(paths, warnings))
     }
 
     /// Returns the definitions of one variable in the files of a host or group, in reading order.
@@ -64,14 +64,14 @@ impl VarsDirs {
 
     /// Reads the variables of every group and host that has a file here, and returns the errors
     /// separately.
-    pub(super) fn all(&self) -> (PlaybookVars, UnreadableVars) {
+    pub(super) fn read_all(&self) -> (PlaybookVars, UnreadableVars) {
         let (mut vars, mut unreadable) = (PlaybookVars::default(), UnreadableVars::default());
         for (files, loaded, errors) in [
             (&self.groups, &mut vars.groups, &mut unreadable.groups),
             (&self.hosts, &mut vars.hosts, &mut unreadable.hosts),
         ] {
             for (name, paths) in files {
-                match self.read_all(paths, &mut vars.warnings) {
+                match self.read_paths(paths, &mut vars.warnings) {
                     Ok(found) => _ = loaded.insert(name.clone(), Arc::new(found)),
                     Err(error) => _ = errors.insert(name.clone(), *error),
                 }
@@ -81,7 +81,7 @@ impl VarsDirs {
     }
 
     /// Reads the variables in the files and directories of one group or host.
-    fn read_all(&self, paths: &[PathBuf], warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
+    fn read_paths(&self, paths: &[PathBuf], warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
         let mut vars = Vars::default();
         for file in self.files_in_order(paths, warnings)? {
             vars.extend(read_file(&file, &self.vault, warnings)?);
@@ -96,7 +96,7 @@ impl VarsDirs {
         paths: &[PathBuf],
         warnings: &mut Vec<Diagnostic>,
     ) -> Result<Vec<PathBuf>> {
-        let (mut plain, mut sops_beside, mut sops_inside) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut plain, mut top_level_sops_files, mut nested_sops_files) = (Vec::new(), Vec::new(), Vec::new());
         for path in paths {
             visit_files(path, &mut |file| {
                 let is_inside = file != path.as_path();
@@ -104,16 +104,16 @@ impl VarsDirs {
                 if self.sops.stem(&name).is_none() {
                     plain.push(file.to_owned());
                 } else if self.sops.includes(file, is_inside, warnings)? {
-                    let list = if is_inside { &mut sops_inside } else { &mut sops_beside };
+                    let list = if is_inside { &mut nested_sops_files } else { &mut top_level_sops_files };
                     list.push(file.to_owned());
                 }
                 Ok(())
             })?;
         }
         Ok(if self.sops.yields_to_plain_files() {
-            [sops_beside, sops_inside, plain].concat()
+            [top_level_sops_files, nested_sops_files, plain].concat()
         } else {
-            [plain, sops_beside, sops_inside].concat()
+            [plain, top_level_sops_files, nested_sops_files].concat()
         })
     }
 }

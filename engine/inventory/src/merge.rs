@@ -46,13 +46,13 @@ pub fn bindings(base: &Binding, overlay: Binding) -> Binding {
             Binding::Value(values(base_value, overlay_value))
         }
         (Binding::Source(base_value), Binding::Value(overlay_value)) => {
-            match node(overlay_value, base_value.place()) {
+            match value_to_node(overlay_value, base_value.place()) {
                 Some(overlay_value) => Binding::Source(nodes(base_value, &overlay_value)),
                 None => overlay,
             }
         }
         (Binding::Value(base_value), Binding::Source(overlay_value)) => {
-            match node(base_value, overlay_value.place()) {
+            match value_to_node(base_value, overlay_value.place()) {
                 Some(base_value) => Binding::Source(nodes(&base_value, overlay_value)),
                 None => overlay,
             }
@@ -71,11 +71,11 @@ pub(crate) fn insert(vars: &mut Vars, name: String, var: Var) {
             Some(Var::Data(values(base_value, overlay_value)))
         }
         (Some(Var::Source(base_value)), Var::Data(overlay_value)) => {
-            node(overlay_value, base_value.place())
+            value_to_node(overlay_value, base_value.place())
                 .map(|overlay_value| Var::Source(nodes(base_value, &overlay_value)))
         }
         (Some(Var::Data(base_value)), Var::Source(overlay_value)) => {
-            node(base_value, overlay_value.place())
+            value_to_node(base_value, overlay_value.place())
                 .map(|base_value| Var::Source(nodes(&base_value, overlay_value)))
         }
         (None, _) => None,
@@ -83,7 +83,8 @@ pub(crate) fn insert(vars: &mut Vars, name: String, var: Var) {
     vars.insert(name, merged.unwrap_or(var));
 }
 
-/// Returns true if this value is not a dictionary, so that lower levels cannot affect it.
+/// Returns true if merging ends at this binding: it is not a dictionary, so values of lower
+/// precedence cannot affect it.
 pub fn ends(binding: &Binding) -> bool {
     match binding {
         Binding::Source(node) => node.as_map().is_none(),
@@ -94,7 +95,7 @@ pub fn ends(binding: &Binding) -> bool {
 
 /// Converts a value to a node that is never rendered, or returns `None` if a node cannot represent
 /// it.
-fn node(value: &Value, place: &Place) -> Option<Node> {
+fn value_to_node(value: &Value, place: &Place) -> Option<Node> {
     let data = match value {
         Value::Null => Data::Null,
         Value::Bool(b) => Data::Bool(*b),
@@ -102,11 +103,11 @@ fn node(value: &Value, place: &Place) -> Option<Node> {
         Value::Float(f) => Data::Float(*f),
         Value::Str(s) => Data::Unsafe(Node::new(place.clone(), Data::Str(s.clone()))),
         Value::List(items) => {
-            Data::List(items.iter().map(|v| node(v, place)).collect::<Option<_>>()?)
+            Data::List(items.iter().map(|v| value_to_node(v, place)).collect::<Option<_>>()?)
         }
         Value::Map(pairs) => {
             // Keys are strings and are never rendered.
-            let pair = |(k, v): (&Value, &Value)| Some((key(k, place)?, node(v, place)?));
+            let pair = |(k, v): (&Value, &Value)| Some((key_to_node(k, place)?, value_to_node(v, place)?));
             Data::Map(pairs.iter().map(pair).collect::<Option<_>>()?)
         }
         Value::Unknown(_) | Value::Secret(_) => return None,
@@ -116,11 +117,11 @@ fn node(value: &Value, place: &Place) -> Option<Node> {
 
 /// Converts a dictionary key into a node that is never rendered: a plain string unless it contains
 /// `{`.
-fn key(value: &Value, place: &Place) -> Option<Node> {
+fn key_to_node(value: &Value, place: &Place) -> Option<Node> {
     match value {
         Value::Str(text) if !text.contains('{') => {
             Some(Node::new(place.clone(), Data::Str(text.clone())))
         }
-        other => node(other, place),
+        other => value_to_node(other, place),
     }
 }

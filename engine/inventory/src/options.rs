@@ -137,7 +137,7 @@ impl<'a> Options<'a> {
         Ok(self.value(&[name])?.or_else(|| self.reading.plugin_options.get(name).cloned()))
     }
 
-    /// Returns a boolean option, or the default `default` if it is unset.
+    /// Returns a boolean option, or `default` if it is unset.
     pub(super) fn flag(&self, name: &str, default: bool) -> Result<bool> {
         let Some(value) = self.setting(name)? else { return Ok(default) };
         bool::from_value(&value)
@@ -159,7 +159,7 @@ impl<'a> Options<'a> {
             .map_err(|_| self.invalid_option_error(name, "must be a boolean", &value))
     }
 
-    /// Returns the boolean `name` of the nested dictionary `part`, or the default `default` if it is
+    /// Returns the boolean `name` of the nested dictionary `part`, or `default` if it is
     /// unset.
     pub(super) fn nested_flag(&self, part: &Node, name: &str, default: bool) -> Result<bool> {
         let Some(node) = part.get(name).filter(|node| !node.is_null()) else { return Ok(default) };
@@ -168,7 +168,7 @@ impl<'a> Options<'a> {
             .map_err(|_| self.invalid_option_error(name, "must be a boolean", &value))
     }
 
-    /// Returns a non-negative integer option, or the default `default` if it is unset.
+    /// Returns a non-negative integer option, or `default` if it is unset.
     pub(super) fn number(&self, name: &str, default: u64) -> Result<u64> {
         let Some(value) = self.value(&[name])? else { return Ok(default) };
         value
@@ -303,8 +303,8 @@ impl<'a> Options<'a> {
         Ok(true)
     }
 
-    /// Picks the fields listed in the `attributes` option, or else in `default`, from the API object
-    /// `resource`, and prefixes their names.
+    /// Picks the fields listed in the `attributes` option, or else in `default`, from the API
+    /// object `resource`, and prefixes their names.
     pub(super) fn attributes(
         &self,
         resource: &Value,

@@ -72,7 +72,7 @@ struct Plugin {
     /// Settings that only Ansible's own plugin supports. Using one requires an installed
     /// ansible-core.
     unsupported_options: &'static [Unsupported],
-    /// What selects its hosts, apart from the inventory file.
+    /// The environment variables and files that select its account, for the cache key.
     selectors: Selectors,
     /// The group to which all of its hosts are added.
     group: Option<&'static str>,
@@ -227,15 +227,15 @@ fn run_plugin(
     }
     warnings.into_iter().for_each(|warning| builder.warn(warning));
     for FoundGroup { name, children, vars } in groups {
-        builder.group(&name);
-        children.iter().for_each(|child| builder.child(&name, child, config.place()));
+        builder.ensure_group(&name);
+        children.iter().for_each(|child| builder.add_child(&name, child, config.place()));
         vars.iter().for_each(|(variable, value)| {
-            builder.group_var(&name, &variable.to_string(), Var::Data(value.clone()))
+            builder.set_group_var(&name, &variable.to_string(), Var::Data(value.clone()))
         });
     }
     let mut hosts = IndexMap::new();
     if let Some(group) = plugin.group {
-        builder.group(group);
+        builder.ensure_group(group);
     }
     for FoundHost { names, vars, facts, groups } in found_hosts {
         let facts = Arc::new(facts);
@@ -247,10 +247,10 @@ fn run_plugin(
                 );
                 continue;
             }
-            builder.host(&name, plugin.group.unwrap_or("ungrouped"));
-            groups.iter().for_each(|group| builder.host(&name, group));
+            builder.add_host(&name, plugin.group.unwrap_or("ungrouped"));
+            groups.iter().for_each(|group| builder.add_host(&name, group));
             for (variable, value) in &vars {
-                builder.host_var(&name, &variable.to_string(), Var::Data(value.clone()));
+                builder.set_host_var(&name, &variable.to_string(), Var::Data(value.clone()));
             }
             hosts.insert(name, facts.clone());
         }

@@ -195,6 +195,7 @@ impl Inventory {
         out
     }
 
+    /// Appends a group with its descendants and hosts to the `--graph` tree.
     fn draw(&self, name: &str, depth: usize, vars: bool, view: &View, out: &mut String) {
         out.push_str(&format!("{}@{name}:\n", tree_prefix(depth)));
         let Some(group) = self.groups.get(name) else { return };

@@ -34,22 +34,22 @@ pub(super) fn read(
         ..InventoryBuilder::default()
     };
     builder.inventory.reading = read_options.clone();
-    let mut read = 0;
+    let mut parsed_count = 0;
     for source_name in sources {
         let before = builder.reading.lenient.then(|| builder.inventory.clone());
-        source(source_name, &mut builder);
+        read_source(source_name, &mut builder);
         match before {
             Some(before) if !builder.errors.is_empty() => {
                 skip_source(source_name, before, &mut builder)
             }
-            _ => read += 1,
+            _ => parsed_count += 1,
         }
     }
-    if read_options.needs_all && read < sources.len() {
+    if read_options.needs_all && parsed_count < sources.len() {
         let summary = "Completely failed to parse inventory source";
         return Err(unparsed_error(summary, &builder));
     }
-    if read == 0 && read_options.lenient {
+    if parsed_count == 0 && read_options.lenient {
         if read_options.needs_one && !sources.is_empty() {
             let summary = "No inventory was parsed, please check your configuration and options.";
             return Err(unparsed_error(summary, &builder));
@@ -60,7 +60,7 @@ pub(super) fn read(
     }
     builder.finalize();
     for source_name in sources.iter().filter(|s| !is_list(s)) {
-        builder.folder(&vars_dir_of(Path::new(source_name)));
+        builder.read_vars_dirs_in(&vars_dir_of(Path::new(source_name)));
     }
     if builder.errors.is_empty() { Ok(builder.inventory) } else { Err(builder.errors) }
 }
@@ -105,12 +105,12 @@ pub fn is_list(source_name: &str) -> bool {
 }
 
 /// Reads one `-i` argument into `builder`: a comma-separated list of hosts, a directory or a file.
-fn source(source_name: &str, builder: &mut InventoryBuilder) {
+fn read_source(source_name: &str, builder: &mut InventoryBuilder) {
     if is_list(source_name) {
         let place = Place { length: 0, ..Place::nowhere("--inventory") };
         builder.source = Some(PathBuf::from(source_name));
         for host in source_name.split(',').map(str::trim).filter(|h| !h.is_empty()) {
-            builder.hosts(host, "ungrouped", &place);
+            builder.add_host_range(host, "ungrouped", &place);
         }
         builder.source = None;
         return;
@@ -119,8 +119,8 @@ fn source(source_name: &str, builder: &mut InventoryBuilder) {
     builder.source = Some(path.clone());
     builder.inventory.sources.push(path.clone());
     if path.is_dir() {
-        folder(&path, builder, 0);
-    } else if let Err(error) = file(&path, builder) {
+        read_directory(&path, builder, 0);
+    } else if let Err(error) = read_file(&path, builder) {
         let looks_like_host_name = !path.exists()
             && !source_name.contains('/')
             && !matches!(lowercase_extension(&path).as_str(), "yml" | "yaml" | "json" | "ini");
@@ -135,7 +135,7 @@ fn source(source_name: &str, builder: &mut InventoryBuilder) {
 
 /// Reads all inventory files below a directory into `builder`, or only its Vagrantfile if it has
 /// one.
-fn folder(path: &Path, builder: &mut InventoryBuilder, depth: usize) {
+fn read_directory(path: &Path, builder: &mut InventoryBuilder, depth: usize) {
     // The other files in a Vagrant project are not inventories.
     let vagrantfile = path.join(VAGRANTFILE);
     if vagrantfile.is_file() {
@@ -161,12 +161,12 @@ fn folder(path: &Path, builder: &mut InventoryBuilder, depth: usize) {
         }
         let inner = path.join(&name);
         if inner.is_dir() {
-            folder(&inner, builder, depth + 1);
+            read_directory(&inner, builder, depth + 1);
             continue;
         }
         let errors = builder.errors.len();
         let outer_source = builder.source.replace(inner.clone());
-        if let Err(error) = file(&inner, builder) {
+        if let Err(error) = read_file(&inner, builder) {
             builder.errors.push(*error);
         }
         builder.source = outer_source;
@@ -201,7 +201,7 @@ fn lowercase_extension(path: &Path) -> String {
 }
 
 /// Reads one inventory file into `builder`, as a Vagrantfile, a script, TOML, YAML or INI.
-fn file(path: &Path, builder: &mut InventoryBuilder) -> Result<()> {
+fn read_file(path: &Path, builder: &mut InventoryBuilder) -> Result<()> {
     if path.file_name().is_some_and(|name| name == VAGRANTFILE) {
         return vagrant::read(path, builder);
     }
@@ -232,12 +232,12 @@ fn file(path: &Path, builder: &mut InventoryBuilder) -> Result<()> {
         ini::read(&source, builder);
         return Ok(());
     }
-    text(&source, builder)
+    read_yaml_or_ini(&source, builder)
 }
 
 /// Reads a source as YAML if it is a dictionary, or else as INI. If both fail, returns the error
 /// for the more likely format.
-fn text(source: &Source, builder: &mut InventoryBuilder) -> Result<()> {
+fn read_yaml_or_ini(source: &Source, builder: &mut InventoryBuilder) -> Result<()> {
     let yaml_error = match language::yaml::parse(source) {
         Ok(documents) => match documents.nodes.first() {
             None => return Ok(()),

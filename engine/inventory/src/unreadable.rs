@@ -47,7 +47,7 @@ impl PlaybookVars {
         playbook_dir: &Path,
         vault: &Arc<Vault>,
     ) -> Result<(PlaybookVars, UnreadableVars)> {
-        let (vars, mut unreadable) = VarsDirs::scan(playbook_dir, vault)?.all();
+        let (vars, mut unreadable) = VarsDirs::scan(playbook_dir, vault)?.read_all();
         unreadable
             .groups
             .shift_remove("all")

@@ -7,8 +7,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 /// Services limit the number of concurrent requests per client.
 const MAX_CONCURRENT_REQUESTS: usize = 16;
 
-/// Calls `send_request` for each item on several threads, and returns the results in the order of the items.
-/// After a failure no more calls start.
+/// Calls `send_request` for each item on several threads, and returns the results in the order of
+/// the items. After a failure no more calls start.
 ///
 /// # Errors
 /// The first failure in that order.

@@ -66,7 +66,7 @@ impl<'a> Api<'a> {
     }
 
     /// Sends a request with retries; `body` is a media type and content. Credentials are sent only
-    /// to URLs below the service's own base URL.
+    /// to URLs below the service's own base URL. The statuses in `self.settled` are not retried.
     ///
     /// # Errors
     /// There is no response, or its status is 300 or more.

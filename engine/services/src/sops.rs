@@ -56,7 +56,7 @@ pub fn decrypt_documents(documents: &[Value], environment: &Environment) -> Resu
     for document in documents {
         let mut data = document.as_map().cloned().unwrap_or_default();
         data.shift_remove("sops");
-        decrypted.push(decryptor.value(&data.into(), &mut Vec::new())?);
+        decrypted.push(decryptor.decrypt_tree(&data.into(), &mut Vec::new())?);
     }
     let actual_mac: String =
         decryptor.mac.finish().as_ref().iter().map(|byte| format!("{byte:02X}")).collect();
@@ -129,15 +129,14 @@ struct Decryptor<'a> {
 }
 
 impl Decryptor<'_> {
-    /// Decrypts a value recursively, adding its leaves to the MAC; `path` holds the keys that lead
-    /// to it.
-    fn value(&mut self, value: &Value, path: &mut Vec<String>) -> Result<Value> {
+    /// Decrypts a value recursively, adding its leaves to the MAC; `path` is the value's key path.
+    fn decrypt_tree(&mut self, value: &Value, path: &mut Vec<String>) -> Result<Value> {
         match value {
             Value::Map(pairs) => {
                 let mut data = Map::default();
                 for (name, value) in pairs.iter() {
                     path.push(name.to_string());
-                    data.insert(name.clone(), self.value(value, path)?);
+                    data.insert(name.clone(), self.decrypt_tree(value, path)?);
                     path.pop();
                 }
                 Ok(data.into())
@@ -147,17 +146,17 @@ impl Decryptor<'_> {
             Value::List(items) => items
                 .iter()
                 .filter(|item| !item.as_str().is_some_and(is_encrypted_comment))
-                .map(|item| self.value(item, path))
+                .map(|item| self.decrypt_tree(item, path))
                 .collect::<Result<Vec<_>>>()
                 .map(Value::list),
             Value::Null => Ok(Value::Null),
-            leaf => self.leaf(leaf, path),
+            leaf => self.decrypt_leaf(leaf, path),
         }
     }
 
     /// Decrypts a scalar if it is encrypted, and adds it to the MAC. With `mac_only_encrypted`,
     /// plain values are not added, and one that should be encrypted is an error.
-    fn leaf(&mut self, value: &Value, path: &[String]) -> Result<Value> {
+    fn decrypt_leaf(&mut self, value: &Value, path: &[String]) -> Result<Value> {
         let text = value.as_str().unwrap_or_default();
         let is_encrypted = text.starts_with("ENC[AES256_GCM,");
         // The rules only need checking if the MAC omits plain values. Otherwise the MAC detects any

@@ -98,8 +98,8 @@ pub(crate) struct Rules {
     pub(crate) strict_compose: bool,
     /// If true, group names are not sanitised.
     pub(crate) raw_group_names: bool,
-    /// If true, `groups` and `keyed_groups` see the plugin's data even if the host has a variable of
-    /// the same name.
+    /// If true, `groups` and `keyed_groups` see the plugin's data even if the host has a variable
+    /// of the same name.
     pub(crate) data_hides_variables: bool,
     /// Hosts to which only `compose` applies.
     pub(crate) compose_only: HashSet<String>,
@@ -135,7 +135,7 @@ pub(crate) fn construct_for_hosts(
     // groups.
     let composed = constructor.evaluate_compose(hosts, builder)?;
     for (host, name, value) in composed {
-        builder.host_var(&host, &name, Var::Data(value));
+        builder.set_host_var(&host, &name, Var::Data(value));
     }
     // Unlike `compose`, groups see a host's own variables in preference to the plugin's data.
     let visible_data = |(host, facts): &KnownHost| {
@@ -151,9 +151,9 @@ pub(crate) fn construct_for_hosts(
     let hosts: Vec<KnownHost> = hosts.iter().map(visible_data).collect();
     let groups = constructor.groups(&hosts, builder)?;
     for (host, group, parent) in groups {
-        builder.host(&host, &group);
+        builder.add_host(&host, &group);
         if let Some(parent) = parent.filter(|parent| *parent != group) {
-            builder.child(&parent, &group, options.file.place());
+            builder.add_child(&parent, &group, options.file.place());
         }
     }
     Ok(())
@@ -162,6 +162,7 @@ pub(crate) fn construct_for_hosts(
 /// A host, a group to add it to, and that group's parent.
 type GroupAssignment = (String, String, Option<String>);
 
+/// Evaluates the `compose`, `groups` and `keyed_groups` of one inventory file.
 struct Constructor<'a> {
     options: &'a Options<'a>,
     rules: &'a Rules,
@@ -326,8 +327,8 @@ impl Constructor<'_> {
 }
 
 /// Returns the unsanitised group names for the value of a `keyed_groups` key: a string, the items
-/// of a list, or a dictionary's keys with their values. `default_value` replaces empty values. Returns
-/// `None` for other types.
+/// of a list, or a dictionary's keys with their values. `default_value` replaces empty values.
+/// Returns `None` for other types.
 fn raw_names(
     value: &Value,
     separator: &str,
@@ -403,9 +404,9 @@ pub(crate) fn generator(config: &Node, builder: &mut InventoryBuilder) -> Result
         let host_generator = Generator { templates: &templates, scope };
         let groups = host_generator.parents(hosts, &host, builder)?;
         if groups.is_empty() {
-            builder.host(&host, "ungrouped");
+            builder.add_host(&host, "ungrouped");
         }
-        groups.iter().for_each(|group| builder.host(&host, group));
+        groups.iter().for_each(|group| builder.add_host(&host, group));
     }
     Ok(())
 }
@@ -431,9 +432,9 @@ impl Generator<'_> {
                 return Err(Box::new(error.at(parent.place())));
             };
             let group = self.templates.value(name_node, &self.scope)?.to_string();
-            builder.group(&group);
+            builder.ensure_group(&group);
             for ancestor in self.parents(parent, &group, builder)? {
-                builder.child(&ancestor, &group, name_node.place());
+                builder.add_child(&ancestor, &group, name_node.place());
             }
             for (name, value) in parent.get("vars").and_then(Node::as_map).unwrap_or_default() {
                 // Nested templates are rendered when they are used.
@@ -441,7 +442,7 @@ impl Generator<'_> {
                     Some(_) => Var::Data(self.templates.value(value, &self.scope)?),
                     None => Var::Source(value.clone()),
                 };
-                builder.group_var(&group, &name.raw().to_string(), var);
+                builder.set_group_var(&group, &name.raw().to_string(), var);
             }
             groups.push(group);
         }

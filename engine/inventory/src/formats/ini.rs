@@ -40,13 +40,13 @@ pub(crate) fn read(source: &Source, builder: &mut InventoryBuilder) {
             continue;
         }
         match &section {
-            Section::Hosts(group) => host(text, group, &place, builder),
+            Section::Hosts(group) => parse_host_line(text, group, &place, builder),
             Section::Vars(group) => parse_variable_line(text, group, &place, builder),
-            Section::Children(parent) => child(text, parent, &place, builder, &mut declared),
+            Section::Children(parent) => parse_child_line(text, parent, &place, builder, &mut declared),
         }
     }
     let known_groups: Vec<String> =
-        builder.inventory.groups.keys().filter(|g| !is_pending(g, &declared)).cloned().collect();
+        builder.inventory.groups.keys().filter(|g| !is_undeclared(g, &declared)).cloned().collect();
     for (name, place, usage) in &declared.used {
         if !declared.groups.contains(name) && !known_groups.contains(name) {
             let error =
@@ -62,7 +62,7 @@ pub(crate) fn read(source: &Source, builder: &mut InventoryBuilder) {
 }
 
 /// Returns true for a group that this file mentions but does not declare.
-fn is_pending(name: &str, declared: &GroupDeclarations) -> bool {
+fn is_undeclared(name: &str, declared: &GroupDeclarations) -> bool {
     !declared.groups.contains(name) && declared.used.iter().any(|(used, _, _)| used == name)
 }
 
@@ -92,7 +92,7 @@ fn parse_header(
     Some(match kind {
         "hosts" | "children" => {
             declared.groups.insert(name.clone());
-            builder.group(&name);
+            builder.ensure_group(&name);
             if kind == "hosts" { Section::Hosts(name) } else { Section::Children(name) }
         }
         "vars" => {
@@ -110,7 +110,7 @@ fn parse_header(
 }
 
 /// Parses a line of a `[parent:children]` section and adds that group to `parent`.
-fn child(
+fn parse_child_line(
     text: &str,
     parent: &str,
     place: &Place,
@@ -125,7 +125,7 @@ fn child(
     if !builder.inventory.groups.contains_key(name) {
         declared.used.push((name.to_owned(), place.clone(), "children:"));
     }
-    builder.child(parent, name, place);
+    builder.add_child(parent, name, place);
 }
 
 /// Parses a `name=value` line of a `[group:vars]` section and sets the group's variable.
@@ -133,14 +133,14 @@ fn parse_variable_line(text: &str, group: &str, place: &Place, builder: &mut Inv
     match text.split_once('=') {
         Some((name, value)) => {
             let value = python_literal::value(value.trim(), place);
-            builder.group_var(group, name.trim(), Var::Source(value));
+            builder.set_group_var(group, name.trim(), Var::Source(value));
         }
         None => builder.record_error(place, "expected `name=value`"),
     }
 }
 
 /// Parses a host line, and adds its hosts to `group` with their `name=value` variables.
-fn host(text: &str, group: &str, place: &Place, builder: &mut InventoryBuilder) {
+fn parse_host_line(text: &str, group: &str, place: &Place, builder: &mut InventoryBuilder) {
     let words = match split_shell_words(text) {
         Ok(words) => words,
         Err(why) => {
@@ -150,7 +150,7 @@ fn host(text: &str, group: &str, place: &Place, builder: &mut InventoryBuilder) 
         }
     };
     let Some((name, assignments)) = words.split_first() else { return };
-    let names = builder.hosts(&name.text, group, &name.at(place));
+    let names = builder.add_host_range(&name.text, group, &name.at(place));
     for word in assignments {
         let place = word.at(place);
         let Some((key, value)) = word.text.split_once('=') else {
@@ -162,7 +162,7 @@ fn host(text: &str, group: &str, place: &Place, builder: &mut InventoryBuilder) 
         };
         let value = python_literal::value(value, &place);
         for name in &names {
-            builder.host_var(name, key, Var::Source(value.clone()));
+            builder.set_host_var(name, key, Var::Source(value.clone()));
         }
     }
 }

@@ -25,8 +25,8 @@ pub(crate) fn read(root: &Node, builder: &mut InventoryBuilder) -> Result<()> {
                 format!("another inventory also declares the machine `{name}`"),
             );
         }
-        builder.host(name, "ungrouped");
-        machine.groups.iter().for_each(|group| builder.host(name, group));
+        builder.add_host(name, "ungrouped");
+        machine.groups.iter().for_each(|group| builder.add_host(name, group));
         let ssh_config = cluster.store.ssh_config(name);
         for (variable, value) in [
             ("ansible_connection", "ssh".to_owned()),
@@ -34,10 +34,10 @@ pub(crate) fn read(root: &Node, builder: &mut InventoryBuilder) -> Result<()> {
             ("ansible_ssh_common_args", format!("-F {}", quoted(&ssh_config.to_string_lossy()))),
             ("private_ip", machine.private_ip().to_string()),
         ] {
-            builder.host_var(name, variable, Var::Data(Value::from(value)));
+            builder.set_host_var(name, variable, Var::Data(Value::from(value)));
         }
         for (variable, value) in &machine.vars {
-            builder.host_var(name, variable, Var::Source(value.clone()));
+            builder.set_host_var(name, variable, Var::Source(value.clone()));
         }
     }
     // A file can be named twice, such as directly and through its directory.

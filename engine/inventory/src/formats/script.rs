@@ -61,7 +61,7 @@ fn load_script_output(
     for (name, body) in groups {
         let name = name.to_string();
         if name != "_meta" {
-            group(&name, body, &place, builder)?;
+            add_group(&name, body, &place, builder)?;
         }
     }
     match output.get("_meta").and_then(|m| m.get("hostvars")) {
@@ -102,16 +102,16 @@ fn distinct_hosts(groups: &Map) -> IndexSet<String> {
 /// Sets the entries of the dictionary `vars` as host variables that are never rendered.
 fn set_host_variables(host: &str, vars: &Value, builder: &mut InventoryBuilder) {
     for (key, value) in vars.as_map().into_iter().flatten() {
-        builder.host_var(host, &key.to_string(), Var::Data(value.clone()));
+        builder.set_host_var(host, &key.to_string(), Var::Data(value.clone()));
     }
 }
 
 /// Adds one group of a script's JSON output, with its hosts, children and variables.
-fn group(name: &str, body: &Value, place: &Place, builder: &mut InventoryBuilder) -> Result<()> {
-    builder.group(name);
-    let malformed_error = |what: &str| {
+fn add_group(name: &str, body: &Value, place: &Place, builder: &mut InventoryBuilder) -> Result<()> {
+    builder.ensure_group(name);
+    let malformed_error = |problem: &str| {
         Box::new(
-            Diagnostic::input(format!("{what} of group `{name}` in the script's output")).at(place),
+            Diagnostic::input(format!("{problem} of group `{name}` in the script's output")).at(place),
         )
     };
     if let Some(hosts) = body.as_list() {
@@ -131,10 +131,10 @@ fn group(name: &str, body: &Value, place: &Place, builder: &mut InventoryBuilder
         add_host(host, name, place, builder)?;
     }
     for child in list(map, "children").ok_or_else(|| malformed_error("`children` is not a list"))? {
-        builder.child(name, &child.to_string(), place);
+        builder.add_child(name, &child.to_string(), place);
     }
     for (key, value) in map.get("vars").and_then(Value::as_map).into_iter().flatten() {
-        builder.group_var(name, &key.to_string(), Var::Data(value.clone()));
+        builder.set_group_var(name, &key.to_string(), Var::Data(value.clone()));
     }
     Ok(())
 }
@@ -162,7 +162,7 @@ fn add_host(
                 .label(why),
         ));
     }
-    builder.host(&name, group);
+    builder.add_host(&name, group);
     Ok(())
 }
 

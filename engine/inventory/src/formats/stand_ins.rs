@@ -1,4 +1,4 @@
-//! Stand-ins for the hosts of dynamic inventories, which a confined process cannot query.
+//! Substitute hosts for dynamic inventories, which the sandboxed `engine diff` cannot query.
 
 use crate::Var;
 use crate::builder::InventoryBuilder;
@@ -27,8 +27,8 @@ impl StandIns {
     }
 }
 
-/// Adds the stand-ins for the dynamic source that the file at `path` defines. The variables that the
-/// source would provide are unknown.
+/// Adds recorded or placeholder hosts instead of querying the dynamic source that the file at
+/// `path` defines. The variables that the source would provide are unknown.
 pub(crate) fn read(path: &Path, builder: &mut InventoryBuilder) -> Result<()> {
     let content = inputs::read(path).map_err(|e| unreadable(path, &e))?;
     let description = format!("the dynamic inventory {}", path.display());
@@ -47,9 +47,9 @@ pub(crate) fn read(path: &Path, builder: &mut InventoryBuilder) -> Result<()> {
         hosts.extend(groups.iter().map(placeholder));
     }
     for (name, groups) in hosts {
-        builder.host(&name, "ungrouped");
-        groups.iter().for_each(|group| builder.host(&name, group));
-        builder.host_var(&name, &marker, Var::Data(label.as_str().into()));
+        builder.add_host(&name, "ungrouped");
+        groups.iter().for_each(|group| builder.add_host(&name, group));
+        builder.set_host_var(&name, &marker, Var::Data(label.as_str().into()));
     }
     Ok(())
 }

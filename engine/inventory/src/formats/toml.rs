@@ -19,13 +19,13 @@ pub(crate) fn parse(source: &Source) -> Result<Node> {
             Diagnostic::input(format!("this is not valid TOML: {}", error.message())).at(&place),
         )
     })?;
-    let groups = pairs(source, document.get_ref());
-    let groups = groups.into_iter().map(|(name, body)| (name, group(&body)));
+    let groups = table_to_pairs(source, document.get_ref());
+    let groups = groups.into_iter().map(|(name, body)| (name, convert_group(&body)));
     Ok(Node::new(place(source, &(0..0)), Data::Map(groups.collect())))
 }
 
 /// Converts a group's `children` list to the dictionary that YAML inventories use.
-fn group(body: &Node) -> Node {
+fn convert_group(body: &Node) -> Node {
     let Some(pairs) = body.as_map() else { return body.clone() };
     let child = |name: &Node| (name.clone(), Node::new(name.place().clone(), Data::Null));
     let sections = pairs.iter().map(|(key, value)| match (key.as_str(), value.as_list()) {
@@ -39,17 +39,17 @@ fn group(body: &Node) -> Node {
 }
 
 /// Converts a TOML table into key and value nodes with their source positions.
-fn pairs(source: &Source, table: &DeTable<'_>) -> Vec<(Node, Node)> {
+fn table_to_pairs(source: &Source, table: &DeTable<'_>) -> Vec<(Node, Node)> {
     let pair = |(key, value): (&toml::Spanned<_>, &toml::Spanned<DeValue<'_>>)| {
         let key: &toml::Spanned<std::borrow::Cow<'_, str>> = key;
         let name = Node::new(place(source, &key.span()), Data::Str(key.get_ref().as_ref().into()));
-        (name, node(source, value))
+        (name, value_to_node(source, value))
     };
     table.iter().map(pair).collect()
 }
 
 /// Converts a TOML value into a YAML node with its source position.
-fn node(source: &Source, value: &toml::Spanned<DeValue<'_>>) -> Node {
+fn value_to_node(source: &Source, value: &toml::Spanned<DeValue<'_>>) -> Node {
     let data = match value.get_ref() {
         DeValue::String(text) => Data::Str(text.as_ref().into()),
         DeValue::Integer(number) => match i64::from_str_radix(number.as_str(), number.radix()) {
@@ -61,8 +61,8 @@ fn node(source: &Source, value: &toml::Spanned<DeValue<'_>>) -> Node {
         }
         DeValue::Boolean(flag) => Data::Bool(*flag),
         DeValue::Datetime(time) => Data::Str(time.to_string().into()),
-        DeValue::Array(items) => Data::List(items.iter().map(|item| node(source, item)).collect()),
-        DeValue::Table(table) => Data::Map(pairs(source, table)),
+        DeValue::Array(items) => Data::List(items.iter().map(|item| value_to_node(source, item)).collect()),
+        DeValue::Table(table) => Data::Map(table_to_pairs(source, table)),
     };
     Node::new(place(source, &value.span()), data)
 }
@@ -72,7 +72,7 @@ fn place(source: &Source, range: &Range<usize>) -> Place {
     let before = source.text().get(..range.start).unwrap_or_default();
     let line = before.bytes().filter(|byte| *byte == b'\n').count() + 1;
     let column = before.rsplit('\n').next().unwrap_or_default().chars().count() + 1;
-    let spanned_text = source
+    let span_chars = source
         .text()
         .get(range.clone())
         .unwrap_or_default()
@@ -86,6 +86,6 @@ fn place(source: &Source, range: &Range<usize>) -> Place {
         source: source.clone(),
         line: number(line),
         column: number(column),
-        length: number(spanned_text),
+        length: number(span_chars),
     }
 }

@@ -74,13 +74,13 @@ pub(crate) fn read(vagrantfile: &Path, builder: &mut InventoryBuilder) -> Result
     for (machine, address) in machines.iter().zip(addresses) {
         let group = name_without_number(&machine.name)
             .filter(|group| machines.iter().all(|other| other.name != *group));
-        builder.host(&machine.name, group.unwrap_or("ungrouped"));
+        builder.add_host(&machine.name, group.unwrap_or("ungrouped"));
         for (name, value) in variables(machine) {
-            builder.host_var(&machine.name, name, Var::Data(value));
+            builder.set_host_var(&machine.name, name, Var::Data(value));
         }
         match address {
             Ok(Some(address)) => {
-                builder.host_var(&machine.name, "private_ip", Var::Data(Value::from(address)))
+                builder.set_host_var(&machine.name, "private_ip", Var::Data(Value::from(address)))
             }
             Ok(None) => {}
             Err(error_lines) => {
@@ -257,8 +257,8 @@ fn word_after<'a>(row: &[&'a str], word: &str) -> Option<&'a str> {
     row.iter().position(|w| *w == word).and_then(|index| row.get(index + 1).copied())
 }
 
-/// Returns the first address in the output of [`NETWORK_PROBE_SCRIPT`] that belongs to neither the default
-/// route's interface nor a bridge.
+/// Returns the first address in the output of [`NETWORK_PROBE_SCRIPT`] that belongs to neither the
+/// default route's interface nor a bridge.
 fn private_address(probe_output: &str) -> Option<&str> {
     let rows: Vec<Vec<&str>> =
         probe_output.lines().map(|line| line.split_whitespace().collect()).collect();

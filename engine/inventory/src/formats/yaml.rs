@@ -37,7 +37,7 @@ pub(crate) fn read(root: &Node, builder: &mut InventoryBuilder) {
         return;
     }
     for (key, value) in pairs {
-        group(key, value, builder);
+        add_group(key, value, builder);
     }
 }
 
@@ -49,7 +49,7 @@ fn unknown_plugin(name: &protocol::value::Value, place: &language::source::Place
 
 /// Adds a group with its hosts, variables and children, and returns its name. Warns and returns
 /// `None` if its body is not a dictionary.
-fn group(key: &Node, body: &Node, builder: &mut InventoryBuilder) -> Option<String> {
+fn add_group(key: &Node, body: &Node, builder: &mut InventoryBuilder) -> Option<String> {
     let name = key.raw().to_string();
     let Some(pairs) = body.as_map().or_else(|| body.is_null().then_some(&[])) else {
         let warning = Diagnostic::input(format!("skipping `{name}`: a group must be a dictionary"))
@@ -61,7 +61,7 @@ fn group(key: &Node, body: &Node, builder: &mut InventoryBuilder) -> Option<Stri
         );
         return None;
     };
-    builder.group(&name);
+    builder.ensure_group(&name);
     for (key, value) in pairs {
         let section = key.raw().to_string();
         if !KEYS.contains(&section.as_str()) {
@@ -98,27 +98,27 @@ fn group(key: &Node, body: &Node, builder: &mut InventoryBuilder) -> Option<Stri
             }
         };
         for (key, value) in entries {
-            entry(&section, &name, key, value, builder);
+            add_entry(&section, &name, key, value, builder);
         }
     }
     Some(name)
 }
 
 /// Adds one entry of the section `vars`, `children` or `hosts` to the group `owner`.
-fn entry(section: &str, owner: &str, key: &Node, value: &Node, builder: &mut InventoryBuilder) {
+fn add_entry(section: &str, owner: &str, key: &Node, value: &Node, builder: &mut InventoryBuilder) {
     match section {
-        "vars" => builder.group_var(owner, &key.raw().to_string(), Var::Source(value.clone())),
+        "vars" => builder.set_group_var(owner, &key.raw().to_string(), Var::Source(value.clone())),
         "children" => {
-            if let Some(child) = group(key, value, builder) {
-                builder.child(owner, &child, key.place());
+            if let Some(child) = add_group(key, value, builder) {
+                builder.add_child(owner, &child, key.place());
             }
         }
-        _ => host(owner, key, value, builder),
+        _ => add_hosts(owner, key, value, builder),
     }
 }
 
 /// Adds the hosts that `key` expands to, with the variables in `value`, to the group `owner`.
-fn host(owner: &str, key: &Node, value: &Node, builder: &mut InventoryBuilder) {
+fn add_hosts(owner: &str, key: &Node, value: &Node, builder: &mut InventoryBuilder) {
     let Some(vars) = value.as_map().or_else(|| value.is_null().then_some(&[])) else {
         let error = Diagnostic::input("variables of a host must be a dictionary").at(value.place());
         return builder.errors.push(
@@ -135,9 +135,9 @@ fn host(owner: &str, key: &Node, value: &Node, builder: &mut InventoryBuilder) {
         );
         return builder.errors.push(Diagnostic::input(text).at(key.place()));
     }
-    for name in builder.hosts(&key.raw().to_string(), owner, key.place()) {
+    for name in builder.add_host_range(&key.raw().to_string(), owner, key.place()) {
         for (key, value) in vars {
-            builder.host_var(&name, &key.raw().to_string(), Var::Source(value.clone()));
+            builder.set_host_var(&name, &key.raw().to_string(), Var::Source(value.clone()));
         }
     }
 }

@@ -49,12 +49,12 @@ pub(super) fn cached_or_fetch(plugin: &Plugin, options: &Options<'_>) -> Result<
         }
         return Ok(response.clone());
     }
-    let answer = (plugin.query_service)(options)?;
+    let response = (plugin.query_service)(options)?;
     // Store the response unredacted: it is service data, and only the owner can read the file.
     let entry = Value::map([
         ("version", Value::Int(VERSION)),
         ("warnings", Value::from(options.warnings())),
-        ("response", answer.revealed()),
+        ("response", response.revealed()),
     ]);
     let text = entry.to_json().to_string();
     cache.write(&text).map_err(|e| {
@@ -62,7 +62,7 @@ pub(super) fn cached_or_fetch(plugin: &Plugin, options: &Options<'_>) -> Result<
             .note(e.to_string());
         Box::new(error.hint("set `cache_connection` to another directory, or disable `cache`"))
     })?;
-    Ok(answer)
+    Ok(response)
 }
 
 /// Returns the cache file and timeout for this inventory file, or `None` unless `cache` is on and
@@ -110,7 +110,7 @@ fn cache_file(plugin: &Plugin, options: &Options<'_>) -> Result<Option<CacheFile
 }
 
 /// Returns a digest of everything that the response depends on: the inventory file, the variables
-/// that its templates may read, and the plugin's selectors.
+/// that its templates may read, and the environment variables and files in `selectors`.
 fn cache_key(selectors: &Selectors, options: &Options<'_>) -> Result<String> {
     let source = &options.file.place().source;
     let text: &str = source.text();

@@ -36,6 +36,7 @@ const RELATED_LISTS: [(&str, &str); 5] = [
     ("clusters", "/virtualization/clusters/"),
 ];
 
+/// Returns a NetBox client with the configured TLS settings, headers and token.
 fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
     let root = options.required_text("NetBox", &["api_endpoint"], &["NETBOX_API"])?;
     let path = |name: &str| {

@@ -5,7 +5,7 @@
 //! options, <https://developer.hashicorp.com/terraform/language/backend> for the backends.
 
 use super::hostnames;
-use super::terraform_backend::{SELECTORS, project, state};
+use super::terraform_backend::{SELECTORS, fetch_project_states, fetch_state};
 use super::{DiscoveredInventory, FoundGroup, FoundHost, Plugin};
 use crate::options::Options;
 use indexmap::{IndexMap, IndexSet};
@@ -21,7 +21,7 @@ pub(super) const STATE: Plugin = Plugin {
     unsupported_options: &[],
     selectors: SELECTORS,
     group: None,
-    query_service: state,
+    query_service: fetch_state,
     hosts: machines,
 };
 
@@ -33,7 +33,7 @@ pub(super) const PROVIDER: Plugin = Plugin {
     unsupported_options: &[],
     selectors: SELECTORS,
     group: None,
-    query_service: project,
+    query_service: fetch_project_states,
     hosts: declared_hosts,
 };
 
@@ -228,7 +228,8 @@ fn names_from_attribute(values: &Value, name: &str) -> Vec<String> {
 /// Turns the `ansible_host` and `ansible_group` resources of Terraform states into inventory hosts
 /// and groups.
 fn declared_hosts(states: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
-    // The original's documentation gives `false` as the default, but its behaviour is `true`.
+    // The documentation of Ansible's plugin gives `false` as the default, but its behaviour is
+    // `true`.
     let search_child_modules = options.flag("search_child_modules", true)?;
     let mut host_names = IndexSet::new();
     let mut found = DiscoveredInventory {

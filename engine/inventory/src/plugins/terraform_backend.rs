@@ -1,5 +1,6 @@
 //! Fetches Terraform and OpenTofu state. The `local`, `http` and `s3` backends are read directly;
-//! others, and settings that only those programs support, are read by running Terraform or OpenTofu.
+//! others, and settings that only those programs support, are read by running Terraform or
+//! OpenTofu.
 //!
 //! Source: <https://developer.hashicorp.com/terraform/language/backend>.
 
@@ -34,7 +35,8 @@ pub(super) const SELECTORS: Selectors = Selectors {
     },
 };
 
-/// The backends that are read directly, with the settings that are honoured or do not affect reading.
+/// The backends that are read directly, with the settings that are honoured or do not affect
+/// reading.
 const DIRECT_BACKENDS: [(&str, &str); 3] = [
     ("local", "path workspace_dir"),
     (
@@ -64,7 +66,7 @@ fn reason_for_cli(kind: &str, config: &Config) -> Option<String> {
 }
 
 /// Fetches the state specified by `backend_type` and `backend_config`.
-pub(super) fn state(options: &Options<'_>) -> Result<Value> {
+pub(super) fn fetch_state(options: &Options<'_>) -> Result<Value> {
     let kind =
         options
             .text(&["backend_type"])?
@@ -163,7 +165,7 @@ fn data_directory(project: &Path, options: &Options<'_>) -> PathBuf {
 }
 
 /// Fetches the states of the projects in `project_path`, or reads `state_file` if it is set.
-pub(super) fn project(options: &Options<'_>) -> Result<Value> {
+pub(super) fn fetch_project_states(options: &Options<'_>) -> Result<Value> {
     let file = options.text(&["state_file"])?;
     let mut states = Vec::new();
     for project in projects(options)? {

@@ -41,7 +41,8 @@ pub(super) fn pull_from_backend(
             Failure::new("cannot create a temporary Terraform project").note(e.to_string()),
         )
     };
-    // The settings may be secret, so they are passed in a private directory instead of as arguments.
+    // The settings may be secret, so they are passed in a private directory instead of as
+    // arguments.
     let project = tempfile::Builder::new()
         .permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700))
         .tempdir()

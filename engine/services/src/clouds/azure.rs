@@ -37,7 +37,7 @@ pub const FIELDS: [(&str, &[&str]); 13] = [
     ("cert_validation_mode", &["AZURE_CERT_VALIDATION_MODE", "AZURE_CERT_VALIDATION"]),
 ];
 
-/// Authentication options from the user's own files.
+/// The authentication options that the user has set, such as in an inventory file.
 #[derive(Clone, Default)]
 pub struct Chosen {
     /// `auto`, `cli`, `credential_file`, `env` or `msi`.
@@ -352,11 +352,11 @@ impl<'a> Account<'a> {
         if let Some(id) = self.field("subscription_id").or(self.active_subscription.as_deref()) {
             return Ok(id.to_owned());
         }
-        let all = manager.pages("/subscriptions?api-version=2022-12-01", "value", |page| {
+        let subscriptions = manager.pages("/subscriptions?api-version=2022-12-01", "value", |page| {
             page["nextLink"].as_str().filter(|link| !link.is_empty()).map(str::to_owned)
         })?;
         let ids: Vec<&str> =
-            all.iter().filter_map(|entry| entry["subscriptionId"].as_str()).collect();
+            subscriptions.iter().filter_map(|entry| entry["subscriptionId"].as_str()).collect();
         let failure = match ids[..] {
             [id] => return Ok(id.to_owned()),
             [] => Failure::new("this account has access to no Azure subscription"),
@@ -440,7 +440,7 @@ fn cloud(name: &str, environment: &Environment) -> Result<Cloud> {
             let metadata_json = Api::new("the cloud", root, environment)
                 .get("/metadata/endpoints?api-version=2022-09-01")?;
             let metadata_json =
-                metadata_json.as_array().and_then(|all| all.first()).unwrap_or(&metadata_json);
+                metadata_json.as_array().and_then(|clouds| clouds.first()).unwrap_or(&metadata_json);
             let text = |json_pointer: &str| {
                 metadata_json
                     .pointer(json_pointer)

@@ -20,7 +20,7 @@ const DEFAULT_TOKEN_URL: &str = "https://oauth2.googleapis.com/token";
 /// The scope that covers all Google Cloud APIs.
 const CLOUD_PLATFORM_SCOPE: &str = "https://www.googleapis.com/auth/cloud-platform";
 
-/// Authentication options from the user's own files.
+/// The authentication options that the user has set, such as in an inventory file.
 #[derive(Clone, Default)]
 pub struct Chosen {
     /// `application`, `serviceaccount`, `machineaccount` or `accesstoken`.

@@ -116,12 +116,12 @@ impl<'a> Session<'a> {
         let service_instance =
             ManagedObject { kind: "ServiceInstance".into(), id: "ServiceInstance".into() };
         let (response, _) = call(&api, "RetrieveServiceContent", &service_instance, "")?;
-        let location = response.at(&["Body", "RetrieveServiceContentResponse", "returnval"]);
-        let location = location.ok_or_else(|| {
+        let service_content = response.at(&["Body", "RetrieveServiceContentResponse", "returnval"]);
+        let service_content = service_content.ok_or_else(|| {
             Box::new(Failure::new(format!("{} is neither a vCenter nor an ESXi host", api.root)))
         })?;
         let content = response
-            .children(location)
+            .children(service_content)
             .map(|(name, id)| (name.to_owned(), parse_reference(&response, id)))
             .collect();
         let mut session = Session { api, content };
@@ -251,22 +251,22 @@ impl<'a> Session<'a> {
             escape_xml(kind)
         );
         let (mut method, mut arguments) = ("RetrievePropertiesEx", query_spec);
-        let mut all = Vec::new();
+        let mut retrieved = Vec::new();
         loop {
             let (response, _) = call(&self.api, method, collector, &arguments)?;
             let Some(page) = response.at(&["Body", &format!("{method}Response"), "returnval"])
             else {
-                return Ok(all);
+                return Ok(retrieved);
             };
             let mut token = None;
             for (name, id) in response.children(page) {
                 match name {
                     "token" => token = Some(response.content(id)),
-                    "objects" => all.extend(parse_object(&response, id)),
+                    "objects" => retrieved.extend(parse_object(&response, id)),
                     _ => {}
                 }
             }
-            let Some(token) = token else { return Ok(all) };
+            let Some(token) = token else { return Ok(retrieved) };
             (method, arguments) =
                 ("ContinueRetrievePropertiesEx", format!("<token>{}</token>", escape_xml(&token)));
         }
@@ -322,18 +322,18 @@ impl<'a> Session<'a> {
         let fetch_details =
             |kind: &str, ids: HashSet<&String>| -> Result<HashMap<String, serde_json::Value>> {
                 let ids: Vec<&String> = ids.into_iter().collect();
-                let all = crate::side_by_side(&ids, |id| {
+                let responses = crate::side_by_side(&ids, |id| {
                     api.get(&format!("/tagging/{kind}/id:{}", crate::encoded(id)))
                 })?;
                 Ok(ids
                     .into_iter()
                     .cloned()
-                    .zip(all.into_iter().map(|mut response| response["value"].take()))
+                    .zip(responses.into_iter().map(|mut response| response["value"].take()))
                     .collect())
             };
         let tags = fetch_details("tag", tags_by_object.values().flatten().collect())?;
-        let text = |of: &serde_json::Value, name: &str| {
-            of.get(name).and_then(|value| value.as_str()).unwrap_or_default().to_owned()
+        let text = |details: &serde_json::Value, name: &str| {
+            details.get(name).and_then(|value| value.as_str()).unwrap_or_default().to_owned()
         };
         let category_ids: HashMap<&String, String> =
             tags.iter().map(|(id, tag)| (id, text(tag, "category_id"))).collect();

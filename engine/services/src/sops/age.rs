@@ -9,7 +9,7 @@ pub(super) struct Identity(age::x25519::Identity);
 
 impl Identity {
     /// Parses the secret keys in `age-keygen` output, one per line. Other lines are ignored.
-    pub(super) fn all(text: &str) -> Vec<Identity> {
+    pub(super) fn parse_all(text: &str) -> Vec<Identity> {
         let keys = text.lines().map(str::trim).filter(|line| line.starts_with("AGE-SECRET-KEY-1"));
         keys.filter_map(|line| line.to_ascii_uppercase().parse().ok().map(Identity)).collect()
     }
@@ -41,24 +41,24 @@ ZPy5S3OyRsnzCvJGjeHNkPcqiwXK5dHuVkKTX+0=
 
     #[test]
     fn decrypts_age_output() {
-        let plain = decrypt_age_message(MESSAGE, &Identity::all(KEY)).unwrap();
+        let plain = decrypt_age_message(MESSAGE, &Identity::parse_all(KEY)).unwrap();
         assert_eq!(plain, b"the text of a message");
         let other = "AGE-SECRET-KEY-1PWK4SCZNUUFAWVGVX6MFL0FU5DWHQTF46PXVV0DDGX5MJFJC4L0Q000000";
         assert_eq!(
-            decrypt_age_message(&MESSAGE.replace("+VUX7", "+VUX8"), &Identity::all(KEY)),
+            decrypt_age_message(&MESSAGE.replace("+VUX7", "+VUX8"), &Identity::parse_all(KEY)),
             None,
             "a changed message"
         );
         assert_eq!(
-            decrypt_age_message(MESSAGE, &Identity::all(&other.replace("PWK4", "PWK5"))),
+            decrypt_age_message(MESSAGE, &Identity::parse_all(&other.replace("PWK4", "PWK5"))),
             None,
             "another key"
         );
-        let valid = Identity::all(
+        let valid = Identity::parse_all(
             "AGE-SECRET-KEY-1QQQSYQCYQ5RQWZQFPG9SCRGWPUGPZYSNZS23V9CCRYDPK8QARC0SWRYDWG",
         );
         assert_eq!(valid.len(), 1);
         assert_eq!(decrypt_age_message(MESSAGE, &valid), None, "another key with a valid checksum");
-        assert_eq!(decrypt_age_message("no message", &Identity::all(KEY)), None);
+        assert_eq!(decrypt_age_message("no message", &Identity::parse_all(KEY)), None);
     }
 }

@@ -108,7 +108,7 @@ fn decrypt_with_kms(entry: &Value, environment: &Environment) -> Result<Vec<u8>>
 /// Collects the private age keys from where SOPS looks for them: the `SOPS_AGE_KEY…` variables and
 /// the default `keys.txt`.
 fn identities(environment: &Environment) -> Result<Vec<Identity>> {
-    let mut identities = Identity::all(environment.get("SOPS_AGE_KEY").unwrap_or_default());
+    let mut identities = Identity::parse_all(environment.get("SOPS_AGE_KEY").unwrap_or_default());
     if let Some(line) = environment.get("SOPS_AGE_KEY_CMD") {
         let command_error = |why: String| {
             Box::new(Failure::new("the command in SOPS_AGE_KEY_CMD returned no key").note(why))
@@ -120,7 +120,7 @@ fn identities(environment: &Environment) -> Result<Vec<Identity>> {
         if !output.status.success() {
             return Err(command_error(String::from_utf8_lossy(&output.stderr).trim().to_owned()));
         }
-        identities.extend(Identity::all(&String::from_utf8_lossy(&output.stdout)));
+        identities.extend(Identity::parse_all(&String::from_utf8_lossy(&output.stdout)));
     }
     if let Some(path) = environment.get("SOPS_AGE_KEY_FILE") {
         let path = environment.path(path);
@@ -130,7 +130,7 @@ fn identities(environment: &Environment) -> Result<Vec<Identity>> {
                     .note(e.to_string()),
             )
         })?;
-        identities.extend(Identity::all(&text));
+        identities.extend(Identity::parse_all(&text));
     }
     let folder = environment.get("XDG_CONFIG_HOME").unwrap_or(if cfg!(target_os = "macos") {
         "~/Library/Application Support"
@@ -139,7 +139,7 @@ fn identities(environment: &Environment) -> Result<Vec<Identity>> {
     });
     let default_keys = std::fs::read_to_string(environment.path(folder).join("sops/age/keys.txt"))
         .unwrap_or_default();
-    identities.extend(Identity::all(&default_keys));
+    identities.extend(Identity::parse_all(&default_keys));
     Ok(identities)
 }
 

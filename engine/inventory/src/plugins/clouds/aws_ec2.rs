@@ -42,7 +42,7 @@ const DEFAULT_STATES: [&str; 4] = ["running", "pending", "stopping", "stopped"];
 /// One filter with its values.
 type Filter = (String, Vec<String>);
 
-/// Reads the AWS connection options. Returns the choice of credentials, the region for STS and for
+/// Reads the AWS connection options. Returns the credential options, the region for STS and for
 /// listing regions, and the endpoint URL if it is set.
 pub(in crate::plugins) fn connection(
     options: &Options<'_>,

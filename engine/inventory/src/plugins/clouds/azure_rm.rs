@@ -98,9 +98,9 @@ fn fetch_missing(
     Ok(())
 }
 
-/// Returns the strings at the JSON pointer `way` in each item of the array at the pointer `list`,
-/// such as the IDs in a machine's `/properties/networkProfile/networkInterfaces`.
-fn ids(resource: &Json, list: &str, field_path: &str) -> Vec<String> {
+/// Returns the strings at the JSON pointer `field_path` in each item of the array at the pointer
+/// `list`, such as the IDs in a machine's `/properties/networkProfile/networkInterfaces`.
+fn strings_at(resource: &Json, list: &str, field_path: &str) -> Vec<String> {
     let items = resource.pointer(list).and_then(Json::as_array).into_iter().flatten();
     items.filter_map(|item| item.pointer(field_path)?.as_str()).map(str::to_owned).collect()
 }
@@ -139,7 +139,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
 
 /// Fetches the virtual machines in the resource groups `groups` and those of the scale sets in the
 /// resource groups `scale_set_groups`, each with its state, network interfaces and public
-/// addresses.
+/// addresses, under the keys `state`, `cards` and `addresses`.
 fn fetch_machines(
     credential_options: &Chosen,
     groups: &[String],
@@ -226,15 +226,15 @@ fn fetch_machines(
             machines.push(machine);
         }
     }
-    let machine_resources: Vec<String> =
+    let machine_ids: Vec<String> =
         machines.iter().filter_map(|machine| machine["id"].as_str()).map(str::to_owned).collect();
-    fetch_missing(&api, &machine_resources, "/instanceView", COMPUTE, &mut states, options)?;
+    fetch_missing(&api, &machine_ids, "/instanceView", COMPUTE, &mut states, options)?;
     let referenced_ids: Vec<String> =
-        machines.iter().flat_map(|machine| ids(machine, INTERFACES_POINTER, "/id")).collect();
+        machines.iter().flat_map(|machine| strings_at(machine, INTERFACES_POINTER, "/id")).collect();
     fetch_missing(&api, &referenced_ids, "", NETWORK, &mut nics, options)?;
     let referenced_ids: Vec<String> = nics
         .values()
-        .flat_map(|nic| ids(nic, IP_CONFIGURATIONS_POINTER, "/properties/publicIPAddress/id"))
+        .flat_map(|nic| strings_at(nic, IP_CONFIGURATIONS_POINTER, "/properties/publicIPAddress/id"))
         .collect();
     fetch_missing(&api, &referenced_ids, "", NETWORK, &mut addresses, options)?;
     for machine in &mut machines {
@@ -245,19 +245,19 @@ fn fetch_machines(
                 .cloned()
                 .collect()
         };
-        let machine_resources = look_up(ids(machine, INTERFACES_POINTER, "/id"), &nics);
-        let public_addresses: Vec<Json> = machine_resources
+        let machine_nics = look_up(strings_at(machine, INTERFACES_POINTER, "/id"), &nics);
+        let public_addresses: Vec<Json> = machine_nics
             .iter()
             .flat_map(|nic| {
                 look_up(
-                    ids(nic, IP_CONFIGURATIONS_POINTER, "/properties/publicIPAddress/id"),
+                    strings_at(nic, IP_CONFIGURATIONS_POINTER, "/properties/publicIPAddress/id"),
                     &addresses,
                 )
             })
             .collect();
         let state = states.get(&lowercase_id(machine)).cloned().unwrap_or_default();
         (machine["state"], machine["cards"], machine["addresses"]) =
-            (state, machine_resources.into(), public_addresses.into());
+            (state, machine_nics.into(), public_addresses.into());
     }
     Ok(machines)
 }
@@ -270,7 +270,8 @@ fn default_host_name(machine: &Value, plain: bool) -> String {
     if plain { text("name") } else { format!("{}_{}", text("name"), &digest[..4]) }
 }
 
-/// Returns a machine's host variables.
+/// Returns the host variables of a machine from `fetch_machines`, whose `cards` are its network
+/// interfaces. `name` is its default host name.
 fn variables(machine: &Value, name: &str) -> Map {
     let text = |field_path: &str| at(machine, field_path).map(|value| value.to_string());
     let list = |field_path: &str| {
@@ -292,7 +293,7 @@ fn variables(machine: &Value, name: &str) -> Map {
     nics.sort_by_key(|nic| (id_at(nic, "id") != primary, !is_primary(nic)));
     let from_nics =
         |field_path: &str| Value::list(nics.iter().filter_map(|nic| at(nic, field_path)));
-    let last = |id: &Value| Value::str(id.to_string().rsplit('/').next().unwrap_or_default());
+    let last_id_segment = |id: &Value| Value::str(id.to_string().rsplit('/').next().unwrap_or_default());
     let ip_configurations: Vec<Value> = nics
         .iter()
         .filter_map(|nic| at(nic, "properties.ipConfigurations"))
@@ -336,7 +337,7 @@ fn variables(machine: &Value, name: &str) -> Map {
                 }))
             })
         };
-    let system = text("properties.storageProfile.osDisk.osType")
+    let os_type = text("properties.storageProfile.osDisk.osType")
         .unwrap_or_else(|| "unknown".into())
         .to_lowercase();
     let disk = pick_fields(
@@ -345,11 +346,11 @@ fn variables(machine: &Value, name: &str) -> Map {
     )
     .map(|disk| {
         let mut disk = disk.as_map().cloned().unwrap_or_default();
-        disk.insert(Value::str("operating_system_type"), Value::str(&system));
+        disk.insert(Value::str("operating_system_type"), Value::str(&os_type));
         disk.into()
     });
-    let data = list("properties.storageProfile.dataDisks");
-    let data = data.iter().map(|disk| {
+    let data_disks = list("properties.storageProfile.dataDisks");
+    let data_disks = data_disks.iter().map(|disk| {
         Value::map(
             [("name", "name"), ("lun", "lun"), ("id", "managedDisk.id")]
                 .map(|(name, field_path)| (name, at(disk, field_path).unwrap_or_default())),
@@ -389,7 +390,7 @@ fn variables(machine: &Value, name: &str) -> Map {
                 .unwrap_or_default(),
         ),
         ("creation_time", at(machine, "properties.timeCreated").unwrap_or_default()),
-        ("data_disks", Value::list(data)),
+        ("data_disks", Value::list(data_disks)),
         ("default_inventory_hostname", Value::str(name)),
         ("id", at(machine, "id").unwrap_or_default()),
         (
@@ -404,11 +405,11 @@ fn variables(machine: &Value, name: &str) -> Map {
         ("location", at(machine, "location").unwrap_or_default()),
         ("mac_address", from_nics("properties.macAddress")),
         ("name", at(machine, "name").unwrap_or_default()),
-        ("network_interface", Value::list(ids.as_list().unwrap_or_default().iter().map(last))),
+        ("network_interface", Value::list(ids.as_list().unwrap_or_default().iter().map(last_id_segment))),
         ("network_interface_id", ids),
         ("network_interface_properties", Value::list(nics.iter().cloned())),
         ("os_disk", disk.unwrap_or_else(empty)),
-        ("os_profile", Value::map([("system", Value::str(&system))])),
+        ("os_profile", Value::map([("system", Value::str(&os_type))])),
         ("plan", at(machine, "plan.name").unwrap_or_default()),
         ("powerstate", status("PowerState/").unwrap_or_else(|| Value::str("unknown"))),
         ("private_ipv4_addresses", Value::list(private)),
@@ -424,7 +425,7 @@ fn variables(machine: &Value, name: &str) -> Map {
         ("resource_type", at(machine, "type").unwrap_or_default()),
         (
             "security_group",
-            Value::list(security_group_ids.as_list().unwrap_or_default().iter().map(last)),
+            Value::list(security_group_ids.as_list().unwrap_or_default().iter().map(last_id_segment)),
         ),
         ("security_group_id", security_group_ids),
         ("subnet", Value::list(from_ip_configurations("properties.subnet"))),
@@ -476,7 +477,7 @@ impl Expressions<'_> {
     }
 
     /// Returns whether any condition in a list option holds, or `None` if the option is not set.
-    fn any(&self, name: &str, facts: &Map) -> Result<Option<bool>> {
+    fn any_condition_holds(&self, name: &str, facts: &Map) -> Result<Option<bool>> {
         if self.options.node(name).is_none() {
             return Ok(None);
         }
@@ -488,8 +489,8 @@ impl Expressions<'_> {
         Ok(Some(false))
     }
 
-    /// Returns a machine's host name: the first truthy expression in `hostnames`, or else the
-    /// default `default`.
+    /// Returns a machine's host name: the first truthy expression in `hostnames`, or else
+    /// `default`.
     fn name(&self, default: &str, facts: &Map) -> Result<String> {
         for expression in self.options.conditions("hostnames") {
             if expression.as_str() == Some("default") {
@@ -522,10 +523,10 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
         let is_ready =
             || var_equals("powerstate", "running") && var_equals("provisioning_state", "succeeded");
         let is_excluded =
-            expressions.any("default_host_filters", &vars)?.unwrap_or_else(|| !is_ready());
+            expressions.any_condition_holds("default_host_filters", &vars)?.unwrap_or_else(|| !is_ready());
         if is_excluded
-            || expressions.any("exclude_host_filters", &vars)? == Some(true)
-            || expressions.any("include_host_filters", &vars)? == Some(false)
+            || expressions.any_condition_holds("exclude_host_filters", &vars)? == Some(true)
+            || expressions.any_condition_holds("include_host_filters", &vars)? == Some(false)
         {
             continue;
         }

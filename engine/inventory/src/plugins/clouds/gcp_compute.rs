@@ -316,7 +316,7 @@ fn facts(instance: &Value, project: Option<&Value>, disks: &[Value]) -> Map {
     }
     let items = instance
         .get("metadata")
-        .and_then(|all| all.get("items"))
+        .and_then(|metadata| metadata.get("items"))
         .and_then(Value::as_list)
         .unwrap_or_default();
     let pairs = items.iter().filter_map(|item| {

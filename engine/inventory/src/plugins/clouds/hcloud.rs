@@ -168,7 +168,7 @@ fn variables(
             ("ip", attachment.get("ip").cloned().unwrap_or_default()),
         ])
     });
-    let all = [
+    let fields = [
         ("id", at(server, "id")),
         ("name", at(server, "name")),
         ("status", at(server, "status")),
@@ -189,5 +189,5 @@ fn variables(
         ("image_os_flavor", at(server, "image.os_flavor")),
         ("labels", at(server, "labels")),
     ];
-    all.into_iter().filter_map(|(name, value)| Some((Value::str(name), value?))).collect()
+    fields.into_iter().filter_map(|(name, value)| Some((Value::str(name), value?))).collect()
 }

@@ -278,14 +278,14 @@ fn openstack_variable(server: &Value, cloud: &Value, expand_hostvars: bool) -> M
 /// Returns a server's floating IP address, or else its fixed one. `private` excludes
 /// floating addresses, and `only_ipv4` excludes IPv6.
 fn address(server: &Value, private: bool, only_ipv4: bool) -> Option<Value> {
-    let all = server
+    let addresses = server
         .get("addresses")
         .and_then(Value::as_map)
         .into_iter()
         .flatten()
         .filter_map(|(_, list)| list.as_list())
         .flatten();
-    let usable: Vec<&Value> = all
+    let usable: Vec<&Value> = addresses
         .filter(|entry| !only_ipv4 || entry.get("version").and_then(Value::as_int) == Some(4))
         .collect();
     let find_by_type = |kind: &str| {
@@ -309,10 +309,10 @@ fn groups(server_vars: &Map) -> Vec<String> {
     };
     let (cloud, region, zone) =
         (text("cloud.name").unwrap_or_default(), text("cloud.region"), text("availability_zone"));
-    let mut all = vec![cloud.clone()];
-    all.extend(region.iter().flat_map(|region| [region.clone(), format!("{cloud}_{region}")]));
-    all.extend(text("metadata.group"));
-    all.extend(
+    let mut group_names = vec![cloud.clone()];
+    group_names.extend(region.iter().flat_map(|region| [region.clone(), format!("{cloud}_{region}")]));
+    group_names.extend(text("metadata.group"));
+    group_names.extend(
         text("metadata.groups")
             .iter()
             .flat_map(|names| names.split(','))
@@ -320,20 +320,20 @@ fn groups(server_vars: &Map) -> Vec<String> {
             .filter(|name| !name.is_empty()),
     );
     for (name, value) in server_vars.get("metadata").and_then(Value::as_map).into_iter().flatten() {
-        all.push(format!("meta-{name}_{value}"));
+        group_names.push(format!("meta-{name}_{value}"));
     }
-    all.push(format!("instance-{}", text("id").unwrap_or_default()));
-    all.extend(text("flavor.name").map(|name| format!("flavor-{name}")));
-    all.push(format!("image-{}", text("image.name").unwrap_or_else(|| "None".into())));
+    group_names.push(format!("instance-{}", text("id").unwrap_or_default()));
+    group_names.extend(text("flavor.name").map(|name| format!("flavor-{name}")));
+    group_names.push(format!("image-{}", text("image.name").unwrap_or_else(|| "None".into())));
     if let Some(zone) = zone {
-        all.push(zone.clone());
-        all.extend(
+        group_names.push(zone.clone());
+        group_names.extend(
             region.iter().flat_map(|region| {
                 [format!("{region}_{zone}"), format!("{cloud}_{region}_{zone}")]
             }),
         );
     }
-    all
+    group_names
 }
 
 /// Turns the fetched servers into inventory hosts. A host is named by its UUID if that is

@@ -97,7 +97,7 @@ impl Connection {
     /// plugin reads.
     fn variables(&self) -> Map {
         let text = |text: &Option<String>| text.as_ref().map(Value::str);
-        let all = [
+        let settings = [
             ("docker_host", Some(Value::str(&self.address))),
             ("api_version", Some(Value::str(&self.version))),
             ("timeout", Some(Value::from(self.timeout))),
@@ -109,7 +109,7 @@ impl Connection {
             ("client_cert", text(&self.client_cert)),
             ("client_key", text(&self.client_key)),
         ];
-        all.into_iter()
+        settings.into_iter()
             .filter_map(|(name, value)| {
                 Some((Value::from(format!("ansible_docker_{name}")), value?))
             })
@@ -219,7 +219,7 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
             .map(|(key, value)| (key.clone(), value.clone()))
             .chain(names)
             .collect();
-        if is_wanted(&filter_vars, options)? {
+        if passes_filters(&filter_vars, options)? {
             found.push(FoundHost { names: vec![name], vars, facts, groups });
         }
     }
@@ -278,7 +278,7 @@ fn connection_variables(
 
 /// Returns true if the first matching entry of `filters` includes the container, or if no entry
 /// matches.
-fn is_wanted(filter_vars: &Map, options: &Options<'_>) -> Result<bool> {
+fn passes_filters(filter_vars: &Map, options: &Options<'_>) -> Result<bool> {
     for filter in options.items("filters")? {
         if filter.get("include").is_some() == filter.get("exclude").is_some() {
             let expected = "needs either `include` or `exclude` in each entry";

@@ -22,9 +22,9 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
         variables: &["K8S_AUTH_", "KUBECONFIG", "KUBERNETES_"],
         files: |options| {
             let connections = options.list("connections")?;
-            let named =
+            let kubeconfigs =
                 connections.iter().filter_map(|connection| connection.get("kubeconfig")?.as_str());
-            Ok(named.chain(["~/.kube/config"]).map(|path| options.environment.path(path)).collect())
+            Ok(kubeconfigs.chain(["~/.kube/config"]).map(|path| options.environment.path(path)).collect())
         },
     },
     group: None,
@@ -54,8 +54,8 @@ fn fetch_objects(
 /// Fetches the pods and services of each configured cluster, by namespace.
 fn query_service(options: &Options<'_>) -> Result<Value> {
     let connections = match options.list("connections")? {
-        all if all.is_empty() => vec![Value::from(Map::default())],
-        all => all,
+        configured if configured.is_empty() => vec![Value::from(Map::default())],
+        configured => configured,
     };
     let mut clusters = Vec::new();
     for entry in &connections {

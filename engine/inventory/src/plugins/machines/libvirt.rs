@@ -77,7 +77,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
     let found = services::side_by_side(&ids, |id| {
         let (info, xml) = (virsh(&["dominfo", id])?, virsh(&["dumpxml", id])?);
         // A stopped domain has no addresses, and not every domain type provides guest info.
-        let (interfaces, system) = (
+        let (interfaces, guest_info) = (
             virsh(&["domifaddr", "--full", "--source", "agent", id])
                 .or_else(|_| virsh(&["domifaddr", "--full", id]))
                 .unwrap_or_default(),
@@ -88,7 +88,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
             ("info", info),
             ("xml", xml),
             ("cards", interfaces),
-            ("system", system),
+            ("system", guest_info),
         ];
         Ok(Value::map(parts.map(|(name, text)| (name, Value::from(text)))))
     });
@@ -100,11 +100,11 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
     let use_uuid = match options.text(&["inventory_hostname"])?.as_deref() {
         None | Some("name") => false,
         Some("uuid") => true,
-        Some(alternate_id) => {
+        Some(invalid) => {
             return Err(options.invalid_option_error(
                 "inventory_hostname",
                 "is `name` or `uuid`",
-                &Value::str(alternate_id),
+                &Value::str(invalid),
             ));
         }
     };
@@ -129,7 +129,7 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
         if name_filter.found(&host_name) {
             let groups = if alternate_id_groups { vec![alternate_id] } else { Vec::new() };
             let mut vars = variables(machine);
-            // The original also selects a libvirt connection. `engine` has none, and uses SSH.
+            // Ansible's plugin also selects a libvirt connection. `engine` has none, and uses SSH.
             vars.insert(Value::str("ansible_libvirt_uri"), Value::str(&uri));
             found.push(FoundHost { names: vec![host_name], vars, groups, ..FoundHost::default() });
         }
@@ -146,6 +146,8 @@ fn field(lines: &str, name: &str) -> Option<String> {
         .map(|(_, value)| value.trim().to_owned())
 }
 
+/// Parses a domain's `virsh` output into host variables. `cards` is the output of `domifaddr`, and
+/// `system` that of `guestinfo`.
 fn variables(machine: &Value) -> Map {
     let text = |name: &str| machine.get(name).map(ToString::to_string).unwrap_or_default();
     let info = text("info");
@@ -170,8 +172,8 @@ fn variables(machine: &Value) -> Map {
         ("nrVirtCpu", number("CPU(s)")),
         ("cpuTime_ns", time.map_or(Value::Int(0), |time| Value::Int((time * 1e9).round() as i64))),
     ]);
-    let system = text("system");
-    let system = system.lines().filter_map(|line| line.split_once(':')).map(|(name, value)| {
+    let guest_info = text("system");
+    let guest_info = guest_info.lines().filter_map(|line| line.split_once(':')).map(|(name, value)| {
         let value = value.trim();
         (
             name.trim().to_owned(),
@@ -182,7 +184,7 @@ fn variables(machine: &Value) -> Map {
         (Value::str("xml_desc"), Value::from(text("xml"))),
         (Value::str("info"), info),
         (Value::str("interface_addresses"), addresses(&text("cards"))),
-        (Value::str("guest_info"), Value::map(system)),
+        (Value::str("guest_info"), Value::map(guest_info)),
     ])
 }
 

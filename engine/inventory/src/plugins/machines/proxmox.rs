@@ -32,8 +32,8 @@ fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
         .text_or_env(&["url"], &["PROXMOX_URL"])?
         .unwrap_or_else(|| "http://localhost:8006".into());
     let root = format!("{}/api2/json", root.trim_end_matches('/'));
-    // Do not retry status 500: Proxmox uses it for permanent conditions, such as a guest without an
-    // agent.
+    // `settled` lists the statuses not to retry. That includes 500: Proxmox uses it for permanent
+    // conditions, such as a guest without an agent.
     let validate_certs = options.flag("validate_certs", true)?;
     let mut api =
         Api { validate_certs, settled: &[500], ..Api::new("Proxmox", root, &options.environment) };
@@ -250,7 +250,7 @@ fn facts(guest: &Value, options: &Options<'_>) -> Result<Map> {
     add("lxc_interfaces", list("interfaces").map(Value::list));
     let snapshot =
         |entry: &Value| entry.get("name").filter(|name| name.as_str() != Some("current")).cloned();
-    add("snapshots", list("snapshots").map(|all| Value::list(all.iter().filter_map(snapshot))));
+    add("snapshots", list("snapshots").map(|snapshots| Value::list(snapshots.iter().filter_map(snapshot))));
     let address = |entry: &Value| {
         Some(Value::from(format!("{}/{}", entry.get("ip-address")?, entry.get("prefix")?)))
     };

@@ -29,7 +29,7 @@ pub(in crate::plugins) const MACHINES: Plugin = Plugin {
     selectors: Selectors::variables(&["VMWARE_"]),
     group: None,
     query_service: |options| query_service(options, &PluginProfile::MACHINES),
-    hosts: |answer, options| hosts(answer, options, &PluginProfile::MACHINES),
+    hosts: |response, options| hosts(response, options, &PluginProfile::MACHINES),
 };
 
 pub(in crate::plugins) const HOSTS: Plugin = Plugin {
@@ -43,7 +43,7 @@ pub(in crate::plugins) const HOSTS: Plugin = Plugin {
     selectors: Selectors::variables(&["VMWARE_"]),
     group: None,
     query_service: |options| query_service(options, &PluginProfile::HOSTS),
-    hosts: |answer, options| hosts(answer, options, &PluginProfile::HOSTS),
+    hosts: |response, options| hosts(response, options, &PluginProfile::HOSTS),
 };
 
 /// The older plugin for virtual machines, which uses different option names.
@@ -61,7 +61,7 @@ pub(in crate::plugins) const LEGACY: Plugin = Plugin {
     selectors: Selectors::variables(&["VMWARE_"]),
     group: None,
     query_service: |options| query_service(options, &PluginProfile::LEGACY),
-    hosts: |answer, options| hosts(answer, options, &PluginProfile::LEGACY),
+    hosts: |response, options| hosts(response, options, &PluginProfile::LEGACY),
 };
 
 /// The object type and defaults of one of the plugins.
@@ -158,9 +158,9 @@ impl PluginProfile {
             paths.push(RUNTIME_HOST_PROPERTY.to_owned());
         }
         // vSphere rejects overlapping paths, so drop those that are inside another.
-        let all: HashSet<String> = paths.iter().cloned().collect();
+        let requested_paths: HashSet<String> = paths.iter().cloned().collect();
         let is_nested =
-            |path: &str| path.match_indices('.').any(|(index, _)| all.contains(&path[..index]));
+            |path: &str| path.match_indices('.').any(|(index, _)| requested_paths.contains(&path[..index]));
         let mut seen = HashSet::new();
         Ok(paths.into_iter().filter(|path| !is_nested(path) && seen.insert(path.clone())).collect())
     }

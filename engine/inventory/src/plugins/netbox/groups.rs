@@ -153,10 +153,10 @@ impl Grouping {
                     continue;
                 }
                 "services" => {
-                    let all =
+                    let services =
                         host_vars.get("services").and_then(Value::as_list).unwrap_or_default();
                     groups.extend(
-                        all.iter()
+                        services.iter()
                             .filter_map(|service| text(service, "name"))
                             .map(|name| self.format_group_name("service", &name)),
                     );

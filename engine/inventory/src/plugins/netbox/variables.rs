@@ -18,8 +18,8 @@ pub(super) struct VariableBuilder<'a> {
     flat_local: bool,
     use_dns_name: bool,
     use_oob_ip: bool,
-    /// For each rule: the pattern anchored at the start, which selects names, the pattern itself, and
-    /// the replacement.
+    /// For each rule: the pattern anchored at the start, which selects names, the pattern itself,
+    /// and the replacement.
     rename_rules: Vec<(Pattern, Pattern, String)>,
     /// The `group_by` option. Some variables are only set if they are used for grouping.
     group_by: Vec<String>,
@@ -37,7 +37,7 @@ const SLUGS: [(&str, &str, &str); 6] = [
 
 /// Returns the slugs of the object in `entries` with the ID `first` and of all its ancestors,
 /// innermost first.
-pub(super) fn chain(entries: &[Value], first: Option<String>) -> Vec<String> {
+pub(super) fn slugs_with_ancestors(entries: &[Value], first: Option<String>) -> Vec<String> {
     let mut slugs = Vec::new();
     let mut current_id = first;
     while let Some(entry) = current_id
@@ -163,7 +163,7 @@ impl<'a> VariableBuilder<'a> {
                 ),
             );
         }
-        self.addresses(machine, &mut add);
+        self.add_address_variables(machine, &mut add);
         let fields = machine.get("custom_fields").and_then(Value::as_map).into_iter().flatten();
         let fields: Map = fields
             .filter(|(_, value)| !matches!(value, Value::Null))
@@ -194,7 +194,7 @@ impl<'a> VariableBuilder<'a> {
     /// Passes the variables for a machine's site, regions, site groups, locations, rack role and
     /// cluster to `add`.
     fn add_location_variables(&self, machine: &Value, add: &mut dyn FnMut(&str, Value)) {
-        let texts = |all: Vec<String>| Value::list(all.into_iter().map(Value::from));
+        let texts = |items: Vec<String>| Value::list(items.into_iter().map(Value::from));
         let find = |name: &str, id: Option<String>| {
             self.list(name)?.iter().find(|entry| id.is_some() && text(entry, "id") == id)
         };
@@ -227,11 +227,11 @@ impl<'a> VariableBuilder<'a> {
             add(if self.plurals { "sites" } else { "site" }, self.wrap_if_plural(site_value));
             add(
                 "regions",
-                texts(chain(self.list("regions").unwrap_or_default(), text(site, "region.id"))),
+                texts(slugs_with_ancestors(self.list("regions").unwrap_or_default(), text(site, "region.id"))),
             );
             add(
                 "site_groups",
-                texts(chain(self.list("site_groups").unwrap_or_default(), text(site, "group.id"))),
+                texts(slugs_with_ancestors(self.list("site_groups").unwrap_or_default(), text(site, "group.id"))),
             );
             for name in ["facility", "time_zone"] {
                 if let Some(value) = text(site, name)
@@ -244,7 +244,7 @@ impl<'a> VariableBuilder<'a> {
         if self.list("racks").is_some() {
             add(
                 "locations",
-                texts(chain(
+                texts(slugs_with_ancestors(
                     self.list("locations").unwrap_or_default(),
                     text(machine, "location.id"),
                 )),
@@ -289,7 +289,7 @@ impl<'a> VariableBuilder<'a> {
 
     /// Passes a machine's primary and out-of-band IP addresses, its DNS name and `ansible_host` to
     /// `add`.
-    fn addresses(&self, machine: &Value, add: &mut dyn FnMut(&str, Value)) {
+    fn add_address_variables(&self, machine: &Value, add: &mut dyn FnMut(&str, Value)) {
         let without_prefix_length = |name: &str| {
             text(machine, &format!("{name}.address"))
                 .map(|address| address.split('/').next().unwrap_or_default().to_owned())
@@ -321,8 +321,8 @@ impl<'a> VariableBuilder<'a> {
     /// Renames the variables by the patterns of `rename_variables`.
     pub(super) fn rename_variables(&self, host_vars: Map) -> Result<Map> {
         let name = |name: &str| {
-            let apply_rule = |(at_start, pattern, new): &(Pattern, Pattern, String)| {
-                pattern.replace_all(name, new).ok().filter(|_| at_start.found(name))
+            let apply_rule = |(at_start, pattern, replacement): &(Pattern, Pattern, String)| {
+                pattern.replace_all(name, replacement).ok().filter(|_| at_start.found(name))
             };
             self.rename_rules
                 .iter()
@@ -354,5 +354,5 @@ pub(super) fn texts(host_vars: &Map, names: &[&str]) -> Vec<String> {
         |value: &Value| at(value, "slug").unwrap_or_else(|| value.clone()).to_string();
     value
         .as_list()
-        .map_or_else(|| vec![slug_or_text(value)], |all| all.iter().map(slug_or_text).collect())
+        .map_or_else(|| vec![slug_or_text(value)], |items| items.iter().map(slug_or_text).collect())
 }

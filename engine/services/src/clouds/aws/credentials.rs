@@ -31,7 +31,7 @@ impl std::fmt::Debug for Credentials {
     }
 }
 
-/// Authentication options from the user's own files.
+/// The authentication options that the user has set, such as in an inventory file.
 #[derive(Clone, Default)]
 pub struct Chosen {
     /// The access key ID, secret access key and session token.
@@ -298,8 +298,8 @@ impl<'a> Chain<'a> {
         }
     }
 
-    /// Calls STS `AssumeRole` with the credentials `source_credentials` and the extra parameters
-    /// `extra`, and returns the role's credentials.
+    /// Calls STS `AssumeRole` with `source_credentials` and the parameters in `extra`, and returns
+    /// the role's credentials.
     fn assume_role(
         &self,
         source_credentials: Credentials,

@@ -32,7 +32,7 @@ pub fn encoded(text: &str) -> String {
     host::formats::percent::encode(text)
 }
 
-/// Signs a request with AWS Signature Version 4 at the Unix time `unix_time`; without an access key it
+/// Signs a request with AWS Signature Version 4 at `unix_time`; without an access key it
 /// stays unsigned. Its URL must be encoded already, with the parameters in any order.
 pub(super) fn sign_request(
     mut request: Request,

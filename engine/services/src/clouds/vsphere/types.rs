@@ -32,9 +32,9 @@ static TYPES: LazyLock<HashMap<&'static str, Members>> = LazyLock::new(|| {
 /// Returns a type's members, inherited members first.
 fn members(type_name: &str) -> Vec<(&'static str, &'static str)> {
     let Some((base, own_members)) = TYPES.get(type_name) else { return Vec::new() };
-    let mut all = base.map(members).unwrap_or_default();
-    all.extend(own_members);
-    all
+    let mut all_members = base.map(members).unwrap_or_default();
+    all_members.extend(own_members);
+    all_members
 }
 
 /// Reads a property's value, using the type stated on its element.
@@ -42,14 +42,14 @@ pub(super) fn property(response: &Answer, element: Id) -> Value {
     let kind = response.stated_type(element).unwrap_or("string");
     match kind.strip_prefix("ArrayOf") {
         Some(kind) => {
-            Value::list(response.children(element).map(|(_, item)| value(response, item, kind)))
+            Value::list(response.children(element).map(|(_, item)| parse_value(response, item, kind)))
         }
-        None => value(response, element, kind),
+        None => parse_value(response, element, kind),
     }
 }
 
 /// Reads a value of the `declared_type` type, unless its element states a subtype.
-fn value(response: &Answer, element: Id, declared_type: &str) -> Value {
+fn parse_value(response: &Answer, element: Id, declared_type: &str) -> Value {
     let kind = response.stated_type(element).unwrap_or(declared_type);
     let text = || response.content(element);
     match kind {
@@ -66,12 +66,12 @@ fn value(response: &Answer, element: Id, declared_type: &str) -> Value {
             response.attribute(element, "type").unwrap_or("ManagedObject"),
             text()
         )),
-        kind if TYPES.contains_key(kind) => Value::from(structure(response, element, kind)),
+        kind if TYPES.contains_key(kind) => Value::from(parse_data_object(response, element, kind)),
         // A type from a newer API version: read its members as strings.
         _ if response.children(element).next().is_some() => Value::map(
             response
                 .children(element)
-                .map(|(name, id)| (name.to_owned(), value(response, id, "text"))),
+                .map(|(name, id)| (name.to_owned(), parse_value(response, id, "text"))),
         ),
         _ => Value::from(text()),
     }
@@ -79,7 +79,7 @@ fn value(response: &Answer, element: Id, declared_type: &str) -> Value {
 
 /// Converts a data object to a dictionary with every member of its type; absent ones are null or an
 /// empty list.
-fn structure(response: &Answer, element: Id, kind: &str) -> Map {
+fn parse_data_object(response: &Answer, element: Id, kind: &str) -> Map {
     let mut data = Map::default();
     let mut kinds = HashMap::new();
     for (name, kind) in members(kind) {
@@ -93,9 +93,9 @@ fn structure(response: &Answer, element: Id, kind: &str) -> Map {
     let mut lists: HashMap<&str, Vec<Value>> = HashMap::new();
     for (name, id) in response.children(element) {
         match kinds.get(name) {
-            Some((kind, true)) => lists.entry(name).or_default().push(value(response, id, kind)),
-            Some((kind, false)) => drop(data.insert(Value::str(name), value(response, id, kind))),
-            None => drop(data.insert(Value::str(name), value(response, id, "text"))),
+            Some((kind, true)) => lists.entry(name).or_default().push(parse_value(response, id, kind)),
+            Some((kind, false)) => drop(data.insert(Value::str(name), parse_value(response, id, kind))),
+            None => drop(data.insert(Value::str(name), parse_value(response, id, "text"))),
         }
     }
     data.extend(lists.into_iter().map(|(name, items)| (Value::str(name), Value::list(items))));
