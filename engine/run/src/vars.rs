@@ -57,9 +57,10 @@ pub struct Fleet {
     loader: Arc<Loader>,
     /// Cached strings that were found in the user's files.
     user_strings: Mutex<HashSet<String>>,
-    /// Change counters: `changes` for changes to any variable, and `set` for names set by tasks.
+    /// Counts the changes that may affect any variable.
     changes: AtomicU64,
-    set: Mutex<HashMap<String, u64>>,
+    /// How often `set_fact` or `register` has assigned each name.
+    assignment_counts: Mutex<HashMap<String, u64>>,
     /// If true, templates that read `vars` produce a warning.
     warns_about_vars: AtomicBool,
     /// The variable files next to the current playbook that could not be read.
@@ -212,7 +213,7 @@ impl Fleet {
             loader,
             user_strings: Mutex::default(),
             changes: AtomicU64::new(0),
-            set: Mutex::default(),
+            assignment_counts: Mutex::default(),
             has_unreadable: AtomicBool::new(!inventory.unreadable().is_empty()),
             unreadable_beside_playbook: RwLock::default(),
             inventory: RwLock::new(inventory),
@@ -382,7 +383,7 @@ impl Fleet {
     /// may have changed on any host.
     pub fn age(&self, name: &str) -> u64 {
         self.changes.load(Ordering::Acquire)
-            + lock(&self.set).get(name).copied().unwrap_or_default()
+            + lock(&self.assignment_counts).get(name).copied().unwrap_or_default()
     }
 
     /// Records that variables have changed.
@@ -473,7 +474,7 @@ impl Fleet {
         let memory = self.memory(host);
         write(&memory.set).insert(Value::str(name), value);
         write(&memory.open).mark_set(name);
-        *lock(&self.set).entry(name.to_owned()).or_default() += 1;
+        *lock(&self.assignment_counts).entry(name.to_owned()).or_default() += 1;
     }
 }
 

@@ -173,7 +173,7 @@ pub(crate) async fn on_host(
     let requested_packages = packages::names(&args);
     let mut response = send(ctx, scope, &target, &name, args)
         .await
-        .map_err(|error| not_in_inventory(ctx, &target, error))?;
+        .map_err(|error| explain_unknown_delegate(ctx, &target, error))?;
     packages::mark_dependencies(&mut response.changes, &requested_packages);
     // If the owner is unknown, there is no way to tell whether an existing file has a different
     // one.
@@ -255,7 +255,7 @@ pub(crate) async fn on_target(
 
 /// Adds a spelling suggestion to an unreachable error if the `delegate_to` host is not in the
 /// inventory. Other errors pass unchanged.
-fn not_in_inventory(
+fn explain_unknown_delegate(
     ctx: &TaskContext<'_>,
     target: &Target,
     error: Box<Diagnostic>,

@@ -39,14 +39,15 @@ pub(crate) struct TaskOutcome {
     pub(crate) value: Value,
     pub(crate) facts: Option<Map>,
     pub(crate) fact_owner: FactOwner,
-    pub(crate) set: Vec<(String, Value)>,
+    /// The variables that `set_fact` assigns.
+    pub(crate) assignments: Vec<(String, Value)>,
     /// Variables that the task may have set, each with its origin as a clause: `which … may set`.
     pub(crate) may_set: Vec<(UncertainNames, String)>,
     pub(crate) changes: Vec<Change>,
     /// Actions that the task performs without reporting a change.
     pub(crate) unreported: Vec<Unreported>,
     /// False if it is unknown at plan time whether the task runs.
-    pub(crate) runs: bool,
+    pub(crate) is_certain_to_run: bool,
     pub(crate) warnings: Vec<String>,
     pub(crate) message: Option<String>,
     pub(crate) hint: Option<String>,
@@ -59,7 +60,7 @@ pub(crate) struct TaskOutcome {
     /// True if the result is hidden, by `no_log` or by the action itself.
     pub(crate) hidden: bool,
     /// True if the task was not run again because the interrupted run had already completed it.
-    pub(crate) earlier: bool,
+    pub(crate) is_replayed: bool,
 }
 
 /// An action that a task does not report as a change.
@@ -89,11 +90,11 @@ impl TaskOutcome {
             value,
             facts: None,
             fact_owner: FactOwner::Own,
-            set: Vec::new(),
+            assignments: Vec::new(),
             may_set: Vec::new(),
             changes: Vec::new(),
             unreported: Vec::new(),
-            runs: true,
+            is_certain_to_run: true,
             warnings: Vec::new(),
             message: None,
             hint: None,
@@ -102,7 +103,7 @@ impl TaskOutcome {
             notifies: None,
             quiet: false,
             hidden: false,
-            earlier: false,
+            is_replayed: false,
         }
     }
 
@@ -234,7 +235,7 @@ impl TaskOutcome {
             message,
             hint,
             fact_owner,
-            set,
+            assignments,
             delegate,
             is_task_error,
             problem,
@@ -313,11 +314,11 @@ impl TaskOutcome {
             value: returns.into(),
             facts,
             fact_owner,
-            set,
+            assignments,
             may_set: Vec::new(),
             changes,
             unreported: Vec::new(),
-            runs: true,
+            is_certain_to_run: true,
             warnings,
             message,
             hint,
@@ -326,7 +327,7 @@ impl TaskOutcome {
             notifies: None,
             quiet,
             hidden,
-            earlier: earlier.is_some_and(|earlier| earlier.finished) && changes_nothing,
+            is_replayed: earlier.is_some_and(|earlier| earlier.finished) && changes_nothing,
             ignored: false,
             cannot_be_ignored: false,
             looped: false,
@@ -501,7 +502,7 @@ impl TaskOutcome {
         };
         TaskResult {
             status: self.status,
-            changed: if self.earlier { Changed::No } else { self.changed },
+            changed: if self.is_replayed { Changed::No } else { self.changed },
             ignored: self.ignored,
             rescued: false,
             changes: if hidden {
@@ -525,7 +526,7 @@ impl TaskOutcome {
             hidden,
             quiet: self.quiet,
             looped: self.looped,
-            earlier: self.earlier,
+            earlier: self.is_replayed,
         }
     }
 }

@@ -14,7 +14,7 @@ pub(crate) mod unknown;
 
 use crate::apply::action;
 use crate::apply::context::{RolledBack, TaskContext, pipelining, step_scope};
-use crate::apply::module::target::empty_delegate;
+use crate::apply::module::target::empty_delegate_error;
 use crate::apply::outcome::action_result::{ActionResult, FactOwner};
 use crate::apply::outcome::{TaskOutcome, Unreported};
 use crate::apply::run::Run;
@@ -67,7 +67,7 @@ pub(crate) async fn perform(
     let executed_before = run.fleet.executed_lookups();
     let result = prediction::track(
         depends_on_check_mode,
-        perform_tracked(run, batch, step, host, slot, snapshot),
+        run_and_commit(run, batch, step, host, slot, snapshot),
     )
     .await;
     if run.live
@@ -79,7 +79,7 @@ pub(crate) async fn perform(
     result
 }
 
-async fn perform_tracked(
+async fn run_and_commit(
     run: &Arc<Run>,
     batch: &Arc<Batch>,
     step: &Arc<Step>,
@@ -236,7 +236,7 @@ fn apply_outcome(
             _ => host,
         };
         inspect::record_assignments(ctx, (host, registered.as_slice()), (owner, &outcome));
-        for (name, fact) in &outcome.set {
+        for (name, fact) in &outcome.assignments {
             run.fleet.remember(owner, name, fact.clone());
         }
         for (names, origin) in &outcome.may_set {
@@ -313,7 +313,7 @@ fn store_facts(run: &Run, host: &str, outcome: &TaskOutcome) {
     match &outcome.fact_owner {
         FactOwner::Own => run.fleet.store_reported_facts(host, facts),
         // `set_fact`: values set by the user, which also become variables.
-        FactOwner::Delegate(other) if !outcome.set.is_empty() => run.fleet.add_facts(other, facts),
+        FactOwner::Delegate(other) if !outcome.assignments.is_empty() => run.fleet.add_facts(other, facts),
         FactOwner::Delegate(other) => run.fleet.store_reported_facts(other, facts),
         FactOwner::Nobody => {}
     }
@@ -335,7 +335,7 @@ impl TaskContext<'_> {
             return outcome;
         }
         if let Some(error) = crate::graph::check::invalid_boolean_keyword(self.task)
-            .or_else(|| empty_delegate(self, scope))
+            .or_else(|| empty_delegate_error(self, scope))
         {
             return TaskOutcome::task_error(&error);
         }

@@ -24,7 +24,7 @@ pub struct Collector {
 struct State {
     out: BufWriter<Box<dyn Write + Send>>,
     /// The first error from writing.
-    written: io::Result<()>,
+    write_result: io::Result<()>,
     index: Index,
     /// The line numbers of the written declarations, by their digest and a hash of their origin.
     lines: HashMap<(u128, u64), u32>,
@@ -51,7 +51,7 @@ impl Collector {
     pub fn new(out: Box<dyn Write + Send>, snapshot: Option<Snapshot>) -> Collector {
         let state = State {
             out: BufWriter::new(out),
-            written: Ok(()),
+            write_result: Ok(()),
             index: Index::default(),
             lines: HashMap::new(),
             running_handlers: HashMap::new(),
@@ -69,7 +69,7 @@ impl Collector {
     /// Fails if any of the output could not be written.
     pub fn finish(&self) -> io::Result<()> {
         let state = &mut *lock(&self.state);
-        std::mem::replace(&mut state.written, Ok(()))?;
+        std::mem::replace(&mut state.write_result, Ok(()))?;
         spool::write_index(&mut state.out, &state.index)
     }
 
@@ -113,8 +113,8 @@ impl Collector {
         let line_key = (digest, spool::hash_of(shown));
         let next = u32::try_from(state.lines.len()).unwrap_or(u32::MAX);
         let number = *state.lines.entry(line_key).or_insert(next);
-        if number == next && state.written.is_ok() {
-            state.written = spool::write_declaration(&mut state.out, &declaration, digest);
+        if number == next && state.write_result.is_ok() {
+            state.write_result = spool::write_declaration(&mut state.out, &declaration, digest);
         }
         match state.index.hosts.get_mut(host) {
             Some(numbers) => numbers.push(number),

@@ -126,8 +126,8 @@ fn empty_task(name: &str, module: &str, place: &str) -> PlannedTask {
 fn empty_row(verdict: &Verdict) -> Row {
     let (status, changed, reason) = match verdict {
         Verdict::Known => (Status::Ok, Changed::Yes, None),
-        Verdict::Unknown(why) => (Status::Unknown, Changed::Unknown, Some(why.clone())),
-        Verdict::Failed(why) => (Status::Failed, Changed::No, Some(why.clone())),
+        Verdict::Unknown(reason) => (Status::Unknown, Changed::Unknown, Some(reason.clone())),
+        Verdict::Failed(reason) => (Status::Failed, Changed::No, Some(reason.clone())),
     };
     let failed = status == Status::Failed;
     Row { status, changed, failed, reason, delegate: None, changes: Vec::new() }

@@ -14,7 +14,7 @@ struct HostDifferences<'a> {
     /// The changes of each task, by `file:line`.
     tasks: HashMap<&'a str, Vec<&'a PlannedChange>>,
     /// What is no longer declared, as kind and name.
-    left: &'a [String],
+    undeclared: &'a [String],
 }
 
 impl Comparison {
@@ -38,8 +38,8 @@ impl Comparison {
         for (host, place) in &self.idle_handlers {
             hosts.entry(host.as_str()).or_default().tasks.entry(place.as_str()).or_default();
         }
-        for left in &self.plan.left {
-            hosts.entry(left.host.as_str()).or_default().left = &left.resources;
+        for undeclared in &self.plan.left {
+            hosts.entry(undeclared.host.as_str()).or_default().undeclared = &undeclared.resources;
         }
         hosts.retain(|host, _| !self.uncertain_hosts.contains(*host));
         for (play_index, play) in live.plays.iter().enumerate() {
@@ -72,7 +72,7 @@ impl Comparison {
 
 impl HostDifferences<'_> {
     fn is_undeclared(&self, change: &PlannedChange) -> bool {
-        let names = self.left.iter().filter_map(|resource| resource.split_once(' '));
+        let names = self.undeclared.iter().filter_map(|resource| resource.split_once(' '));
         names.map(|(_, name)| name).any(|name| is_related(name, &change.name))
     }
 
@@ -95,6 +95,6 @@ impl HostDifferences<'_> {
 }
 
 /// Returns true if two names are equal, or are paths of which one contains the other.
-fn is_related(one: &str, other: &str) -> bool {
-    Path::new(one).starts_with(other) || Path::new(other).starts_with(one)
+fn is_related(first: &str, second: &str) -> bool {
+    Path::new(first).starts_with(second) || Path::new(second).starts_with(first)
 }

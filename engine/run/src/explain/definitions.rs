@@ -123,18 +123,18 @@ impl Explainer<'_> {
         select_path(candidates, reference, scope.lookup(&reference.name).as_ref())
     }
 
-    fn is_same_definition(&self, one: &Candidate, other: &Candidate) -> bool {
-        let is_same_node = |(one, other): (&Node, &Node)| {
+    fn is_same_definition(&self, first: &Candidate, second: &Candidate) -> bool {
+        let is_same_node = |(first, second): (&Node, &Node)| {
             // All `-e` options have the same source name.
-            one.is(other)
-                || self.is_same_place(one.place(), other.place()) && one.raw() == other.raw()
+            first.is(second)
+                || self.is_same_place(first.place(), second.place()) && first.raw() == second.raw()
         };
-        one.node().zip(other.node()).is_some_and(is_same_node)
+        first.node().zip(second.node()).is_some_and(is_same_node)
     }
 
-    fn is_same_place(&self, one: &Place, other: &Place) -> bool {
-        (one.line, one.column) == (other.line, other.column)
-            && self.locations.file(one.source.path()) == self.locations.file(other.source.path())
+    fn is_same_place(&self, first: &Place, second: &Place) -> bool {
+        (first.line, first.column) == (second.line, second.column)
+            && self.locations.file(first.source.path()) == self.locations.file(second.source.path())
     }
 
     /// Determines the precedence level of a value that the scope has found.
@@ -451,9 +451,9 @@ fn is_part(part: &Node, whole: &Node) -> bool {
             entries.iter().any(|(other, whole)| other.raw() == key && is_part(part, whole))
         }),
         _ => {
-            let (one, other) = (part.place(), whole.place());
-            (one.line, one.column, one.source.path())
-                == (other.line, other.column, other.source.path())
+            let (first, second) = (part.place(), whole.place());
+            (first.line, first.column, first.source.path())
+                == (second.line, second.column, second.source.path())
                 && part.raw() == whole.raw()
         }
     }

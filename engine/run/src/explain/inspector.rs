@@ -168,12 +168,12 @@ impl Inspector {
     pub(crate) fn selects(&self, task: &Task, name: &str) -> bool {
         let Some(selector) = &self.question.task else { return true };
         let raw_name = task.name.as_ref().and_then(Node::as_str);
-        let without_role = name.split_once(" : ").map(|(_, own)| own);
+        let without_role = name.split_once(" : ").map(|(_, task_name)| task_name);
         let mut names = [Some(name), without_role, raw_name].into_iter().flatten();
         let is_at_location = |(file, line): (&str, &str)| {
-            let (selected_file, own) = (Path::new(file), task.place.source.path());
+            let (selected_file, task_file) = (Path::new(file), task.place.source.path());
             line.parse() == Ok(task.place.line)
-                && Path::new(&self.locations.file(own))
+                && Path::new(&self.locations.file(task_file))
                     .ends_with(self.locations.file(selected_file))
         };
         names.any(|name| name == selector || inventory::is_like(name, selector))

@@ -18,7 +18,7 @@ const ALLOWED_UNDERSCORE_ARGUMENTS: [&str; 2] = [FREE, "_diff_peek"];
 pub fn static_errors(task: &Task, templates: &Templates, has_defaults: bool) -> Vec<Diagnostic> {
     let mut errors: Vec<Diagnostic> = syntax_error(task, templates).into_iter().collect();
     errors.extend(invalid_boolean_keyword(task));
-    errors.extend(arguments(task, has_defaults).map(|error| located_error(task, error)));
+    errors.extend(argument_error(task, has_defaults).map(|error| located_error(task, error)));
     errors
 }
 
@@ -101,7 +101,7 @@ pub fn readable_variables(vars: &Vars, templates: &Templates) -> Option<Diagnost
 /// Returns the first error in a task's arguments. Also returns `None` if they cannot be checked
 /// before rendering. With `has_defaults`, required arguments may be missing, because
 /// `module_defaults` may supply them.
-fn arguments(task: &Task, has_defaults: bool) -> Option<ArgumentError> {
+fn argument_error(task: &Task, has_defaults: bool) -> Option<ArgumentError> {
     let name = short_name(&task.action.module);
     if !task.action.templates.is_empty() || task.action.stray {
         return None;
@@ -274,12 +274,12 @@ fn module_argument_error(
 /// Returns true if any of these `module_defaults` may apply to a task's module.
 pub fn may_have_defaults<'a>(
     task: &Task,
-    mut has_defaults: impl Iterator<Item = &'a Node>,
+    mut module_defaults: impl Iterator<Item = &'a Node>,
 ) -> bool {
     let short = short_name(&task.action.module);
     let applies_to_module =
         |name: &str| name.starts_with("group/") || short_name(name) == short || !known_module(name);
-    has_defaults.any(|node| {
+    module_defaults.any(|node| {
         let dictionaries = node.as_list().unwrap_or(std::slice::from_ref(node));
         dictionaries.iter().any(|dictionary| {
             dictionary.as_map().is_none_or(|map| {

@@ -48,7 +48,7 @@ pub struct Compiler {
     /// `facts_modules`: the modules that gather facts at the start of a play. If empty, `setup` is
     /// used.
     pub facts_modules: Vec<String>,
-    numbers: AtomicU32,
+    next_id: AtomicU32,
     /// Collects tags until `unknown_tags` is called. `None` if the selection names no tag.
     tag_survey: Mutex<Option<TagSurvey>>,
 }
@@ -96,13 +96,13 @@ impl Compiler {
             left_out: Mutex::default(),
             private_roles: None,
             facts_modules: Vec::new(),
-            numbers: AtomicU32::new(1),
+            next_id: AtomicU32::new(1),
         }
     }
 
     /// Allocates an id that no other step or block of the run has.
     pub fn number(&self) -> u32 {
-        self.numbers.fetch_add(1, Ordering::Relaxed)
+        self.next_id.fetch_add(1, Ordering::Relaxed)
     }
 
     /// Expands a whole play: fact gathering, `pre_tasks`, roles, tasks and `post_tasks`, with
@@ -219,7 +219,7 @@ impl Compiler {
                 ..context.clone()
             };
             // A handler runs regardless of its tags, because a selected task notified it.
-            expander.each_item(std::slice::from_ref(item), context, false)?;
+            expander.expand_items(std::slice::from_ref(item), context, false)?;
             for step in expander.out.steps {
                 let StepKind::Task(task) = &step.kind else { continue };
                 let kind = StepKind::Handler(task.clone(), first + handlers.len());
@@ -366,15 +366,15 @@ impl<'a> PlayExpander<'a> {
 
     /// Expands tasks and blocks into steps, omitting those excluded by tags.
     fn items(&mut self, items: &[Item], context: &Context) -> Result<()> {
-        self.each_item(items, context, true)
+        self.expand_items(items, context, true)
     }
 
-    /// Expands tasks and blocks into steps. If `select` is true, omits those excluded by tags.
-    fn each_item(&mut self, items: &[Item], context: &Context, select: bool) -> Result<()> {
+    /// Expands tasks and blocks into steps. If `filter_by_tags` is true, omits those excluded by tags.
+    fn expand_items(&mut self, items: &[Item], context: &Context, filter_by_tags: bool) -> Result<()> {
         for item in items {
             match item {
-                Item::Task(task) => self.task(task, context, select)?,
-                Item::Block(block) => self.block(block, context, select)?,
+                Item::Task(task) => self.task(task, context, filter_by_tags)?,
+                Item::Block(block) => self.block(block, context, filter_by_tags)?,
             }
         }
         Ok(())
@@ -382,7 +382,7 @@ impl<'a> PlayExpander<'a> {
 
     /// Expands a block into steps, as `expand_sections` does. Fails for a block within a block of
     /// handlers.
-    fn block(&mut self, block: &Arc<Block>, outer: &Context, select: bool) -> Result<()> {
+    fn block(&mut self, block: &Arc<Block>, outer: &Context, filter_by_tags: bool) -> Result<()> {
         if outer.handler && std::mem::replace(&mut self.in_handler_block, true) {
             let error =
                 Diagnostic::input("a handler cannot be a block within a block").at(&block.place);
@@ -390,14 +390,14 @@ impl<'a> PlayExpander<'a> {
                 error.with_ansible_message("Using a block as a handler is not supported."),
             ));
         }
-        let result = self.expand_sections(block, outer, select);
+        let result = self.expand_sections(block, outer, filter_by_tags);
         self.in_handler_block = false;
         result
     }
 
     /// Expands the `block`, `rescue` and `always` sections of a block, and adds an end step if it
     /// has either of the last two.
-    fn expand_sections(&mut self, block: &Arc<Block>, outer: &Context, select: bool) -> Result<()> {
+    fn expand_sections(&mut self, block: &Arc<Block>, outer: &Context, filter_by_tags: bool) -> Result<()> {
         let mut context = self.inherit(outer, &block.keywords)?;
         context.notify.extend(block.notify.iter().cloned());
         let section = Section {
@@ -416,7 +416,7 @@ impl<'a> PlayExpander<'a> {
             let mut inner = context.clone();
             inner.sections.push(Section { part, ..section });
             let before = self.out.steps.len();
-            self.each_item(items, &inner, select)?;
+            self.expand_items(items, &inner, filter_by_tags)?;
             rescues &= part != Part::Rescue
                 || self.out.steps[before..].iter().any(|step| step.task().is_some());
         }
@@ -433,8 +433,8 @@ impl<'a> PlayExpander<'a> {
     }
 
     /// Adds the step for a task and records its errors, or expands the task if it is a static
-    /// import. If `select` is true, omits a task excluded by tags.
-    fn task(&mut self, task: &Arc<Task>, outer: &Context, select: bool) -> Result<()> {
+    /// import. If `filter_by_tags` is true, omits a task excluded by tags.
+    fn task(&mut self, task: &Arc<Task>, outer: &Context, filter_by_tags: bool) -> Result<()> {
         let context = self.inherit(outer, &task.keywords)?;
         if let Some(survey) = &mut *language::locks::lock(&self.compiler.tag_survey) {
             survey.add(task, &context, self.play);
@@ -488,7 +488,7 @@ impl<'a> PlayExpander<'a> {
             _ => {}
         }
         // Handlers run regardless of their tags, and so do the tasks that they import.
-        if select && !context.handler && !self.compiler.selection.takes(&context.tags) {
+        if filter_by_tags && !context.handler && !self.compiler.selection.takes(&context.tags) {
             language::locks::lock(&self.compiler.left_out).push(task.clone());
             return Ok(());
         }

@@ -130,7 +130,7 @@ impl Waiting {
             return Vec::new();
         }
         if let Some(edit_graph) = edit {
-            self.grow(dag, node, edit_graph);
+            self.apply_edit(dag, node, edit_graph);
         }
         self.release_successors(dag, node)
     }
@@ -155,7 +155,7 @@ impl Waiting {
     }
 
     /// Lets a node change the graph, and updates the counts.
-    fn grow<N, E>(
+    fn apply_edit<N, E>(
         &mut self,
         dag: &mut StableDiGraph<N, E>,
         node: NodeIndex,

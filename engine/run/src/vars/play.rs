@@ -140,7 +140,7 @@ pub struct PlayInstance {
 #[derive(Clone)]
 pub struct VisibleHosts {
     /// The number of hosts that had left when these lists were computed.
-    gone: usize,
+    departed_count: usize,
     /// All hosts that the play selects.
     pub all: Value,
     /// The hosts that are still in the play.
@@ -156,7 +156,7 @@ impl PlayInstance {
         let departed = read(&self.gone);
         let mut shown = lock(&self.shown);
         match &*shown {
-            Some(cached) if cached.gone == departed.len() => cached.clone(),
+            Some(cached) if cached.departed_count == departed.len() => cached.clone(),
             _ => {
                 let all = Value::list(self.all_hosts.iter().map(Value::str));
                 let remaining = |hosts: &[String]| {
@@ -166,7 +166,7 @@ impl PlayInstance {
                 };
                 shown
                     .insert(VisibleHosts {
-                        gone: departed.len(),
+                        departed_count: departed.len(),
                         all,
                         active: remaining(&self.all_hosts),
                         batch: remaining(&self.batch),

@@ -177,55 +177,55 @@ impl Levels {
         })
     }
 
-    /// Calls `take` for the task's role and its parents, then for the play's roles, last first,
+    /// Calls `visit` for the task's role and its parents, then for the play's roles, last first,
     /// until it breaks.
-    fn each_role(&self, take: &mut dyn FnMut(&RoleInstance) -> ControlFlow<()>) -> ControlFlow<()> {
-        self.roles().try_for_each(|role| take(role))?;
+    fn visit_roles(&self, visit: &mut dyn FnMut(&RoleInstance) -> ControlFlow<()>) -> ControlFlow<()> {
+        self.roles().try_for_each(|role| visit(role))?;
         self.play
             .iter()
-            .try_for_each(|play| read(&play.roles).iter().rev().try_for_each(|role| take(role)))
+            .try_for_each(|play| read(&play.roles).iter().rev().try_for_each(|role| visit(role)))
     }
 
-    /// Passes to `take` the value from each level that defines `name`, highest precedence first,
+    /// Passes to `visit` the value from each level that defines `name`, highest precedence first,
     /// until it breaks.
-    pub(super) fn visit_levels(&self, name: &str, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
-        self.visit_task_levels(name, take)?;
-        self.visit_uncertain_override(name, UncertainVariables::may_be_set, take, |take| {
-            self.visit_below_set_fact(name, take)
+    pub(super) fn visit_levels(&self, name: &str, visit: &mut LevelVisitor<'_>) -> ControlFlow<()> {
+        self.visit_task_levels(name, visit)?;
+        self.visit_uncertain_override(name, UncertainVariables::may_be_set, visit, |visit| {
+            self.visit_below_set_fact(name, visit)
         })?;
-        self.visit_below_set_fact(name, take)
+        self.visit_below_set_fact(name, visit)
     }
 
-    /// Passes to `take` the values of `name` in the precedence levels below `register` and
+    /// Passes to `visit` the values of `name` in the precedence levels below `register` and
     /// `set_fact`, highest first.
-    fn visit_below_set_fact(&self, name: &str, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
-        let visit_lower_levels = |take: &mut LevelVisitor<'_>| {
-            self.visit_included_levels(name, take)?;
-            self.visit_play_levels(name, take)?;
-            self.visit_host_and_defaults(name, take)
+    fn visit_below_set_fact(&self, name: &str, visit: &mut LevelVisitor<'_>) -> ControlFlow<()> {
+        let visit_lower_levels = |visit: &mut LevelVisitor<'_>| {
+            self.visit_included_levels(name, visit)?;
+            self.visit_play_levels(name, visit)?;
+            self.visit_host_and_defaults(name, visit)
         };
         self.visit_uncertain_override(
             name,
             UncertainVariables::may_be_included,
-            take,
+            visit,
             visit_lower_levels,
         )?;
-        visit_lower_levels(take)
+        visit_lower_levels(visit)
     }
 
-    /// In a plan, passes an unknown value to `take` if the lower levels define `name` and a task
+    /// In a plan, passes an unknown value to `visit` if the lower levels define `name` and a task
     /// that may run would override it. `origin` looks up such a task.
     fn visit_uncertain_override(
         &self,
         name: &str,
         origin: for<'a> fn(&'a UncertainVariables, &str) -> Option<&'a String>,
-        take: &mut LevelVisitor<'_>,
+        visit: &mut LevelVisitor<'_>,
         visit_lower_levels: impl FnOnce(&mut LevelVisitor<'_>) -> ControlFlow<()>,
     ) -> ControlFlow<()> {
         let origin = self.host.as_ref().and_then(|host| origin(&read(&host.open), name).cloned());
         match origin.filter(|_| first_value(visit_lower_levels).is_some()) {
             Some(origin) => {
-                take(Origin::Uncertain, Binding::Value(Value::unknown(format!("{name}, {origin}"))))
+                visit(Origin::Uncertain, Binding::Value(Value::unknown(format!("{name}, {origin}"))))
             }
             None => ControlFlow::Continue(()),
         }
@@ -233,129 +233,129 @@ impl Levels {
 
     /// Returns the value of `name` from the precedence levels above facts.
     pub(super) fn lookup_above_facts(&self, name: &str) -> Option<Binding> {
-        first_value(|take| {
-            self.visit_task_levels(name, take)?;
-            self.visit_included_levels(name, take)?;
-            self.visit_play_levels(name, take)
+        first_value(|visit| {
+            self.visit_task_levels(name, visit)?;
+            self.visit_included_levels(name, visit)?;
+            self.visit_play_levels(name, visit)
         })
     }
 
-    /// Passes to `take` the values of `name` in precedence levels 22 to 19: extra variables, loop
+    /// Passes to `visit` the values of `name` in precedence levels 22 to 19: extra variables, loop
     /// variables, include and role parameters, `set_fact` and `register`.
-    fn visit_task_levels(&self, name: &str, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
+    fn visit_task_levels(&self, name: &str, visit: &mut LevelVisitor<'_>) -> ControlFlow<()> {
         if let Some(binding) = self.fleet.extra.get(name) {
-            take(Origin::ExtraVars, binding.clone())?;
+            visit(Origin::ExtraVars, binding.clone())?;
         }
         if let Some(value) = self.locals.get(name) {
-            take(Origin::Local, Binding::Value(value.clone()))?;
+            visit(Origin::Local, Binding::Value(value.clone()))?;
         }
         if let Some(binding) = self.results.as_ref().and_then(|results| results.binding(name)) {
-            take(Origin::Local, binding)?;
+            visit(Origin::Local, binding)?;
         }
         if let Some(context) = &self.context {
             if let Some(value) = context.locals.get(name) {
-                take(Origin::Local, Binding::Value(value.clone()))?;
+                visit(Origin::Local, Binding::Value(value.clone()))?;
             }
             visit_lists(
                 context.params.iter().rev().map(AsRef::as_ref),
                 name,
                 Origin::IncludeParams,
-                take,
+                visit,
             )?;
         }
         for role in self.roles() {
-            visit_lists([&role.params], name, Origin::RoleParams, take)?;
+            visit_lists([&role.params], name, Origin::RoleParams, visit)?;
         }
         if let Some(host) = &self.host {
             if let Some(pending_value) =
                 self.pending.as_ref().and_then(|pending| pending.variable(name))
             {
-                take(Origin::SetFact, pending_value)?;
+                visit(Origin::SetFact, pending_value)?;
             }
             if let Some(value) = read(&host.set).get(name) {
-                take(Origin::SetFact, Binding::Value(value.clone()))?;
+                visit(Origin::SetFact, Binding::Value(value.clone()))?;
             }
         }
         ControlFlow::Continue(())
     }
 
-    /// Passes to `take` the values of `name` in precedence levels 18 to 15: `include_vars`, then
+    /// Passes to `visit` the values of `name` in precedence levels 18 to 15: `include_vars`, then
     /// the `vars` of tasks, blocks and roles.
-    fn visit_included_levels(&self, name: &str, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
+    fn visit_included_levels(&self, name: &str, visit: &mut LevelVisitor<'_>) -> ControlFlow<()> {
         if let Some(host) = &self.host
             && let Some(node) = read(&host.included).get(name)
         {
-            take(Origin::IncludeVars, Binding::Source(node.clone()))?;
+            visit(Origin::IncludeVars, Binding::Source(node.clone()))?;
         }
         if let Some(context) = &self.context {
             visit_lists(
                 context.vars.iter().rev().map(AsRef::as_ref),
                 name,
                 Origin::TaskVars,
-                take,
+                visit,
             )?;
         }
         let mut is_first_role = true;
-        self.each_role(&mut |role| {
-            visit_node(role.vars.get(name), Origin::RoleVars, take)?;
+        self.visit_roles(&mut |role| {
+            visit_node(role.vars.get(name), Origin::RoleVars, visit)?;
             match std::mem::take(&mut is_first_role) {
                 true => read(&role.dependencies)
                     .iter()
                     .rev()
-                    .try_for_each(|role| visit_node(role.vars.get(name), Origin::RoleVars, take)),
+                    .try_for_each(|role| visit_node(role.vars.get(name), Origin::RoleVars, visit)),
                 false => ControlFlow::Continue(()),
             }
         })
     }
 
-    /// Passes to `take` the values of `name` in precedence levels 14 to 12: the play's
+    /// Passes to `visit` the values of `name` in precedence levels 14 to 12: the play's
     /// `vars_files`, `vars_prompt` and `vars`.
-    fn visit_play_levels(&self, name: &str, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
+    fn visit_play_levels(&self, name: &str, visit: &mut LevelVisitor<'_>) -> ControlFlow<()> {
         let Some(play) = &self.play else { return ControlFlow::Continue(()) };
         let files = read(&play.files);
         let host_files = self.host_name().and_then(|host| files.get(host));
-        visit_lists(host_files.into_iter().chain(files.get("")), name, Origin::VarsFiles, take)?;
+        visit_lists(host_files.into_iter().chain(files.get("")), name, Origin::VarsFiles, visit)?;
         if let Some(value) = play.prompted.get(name) {
-            take(Origin::VarsPrompt, Binding::Value(value.clone()))?;
+            visit(Origin::VarsPrompt, Binding::Value(value.clone()))?;
         }
-        visit_lists([&play.vars], name, Origin::PlayVars, take)
+        visit_lists([&play.vars], name, Origin::PlayVars, visit)
     }
 
-    /// Passes to `take` the values of `name` in precedence levels 11 to 2: facts, inventory, role
+    /// Passes to `visit` the values of `name` in precedence levels 11 to 2: facts, inventory, role
     /// defaults. With `for_connection`, facts come last.
-    fn visit_host_and_defaults(&self, name: &str, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
+    fn visit_host_and_defaults(&self, name: &str, visit: &mut LevelVisitor<'_>) -> ControlFlow<()> {
         if !self.as_told {
-            self.visit_facts(name, take)?;
+            self.visit_facts(name, visit)?;
         }
         if let Some(host) = &self.host {
             for (index, layer) in self.fleet.layers(host).iter().enumerate().rev() {
                 if let Some(var) = layer.get(name) {
-                    take(Origin::Inventory(index), var.binding())?;
+                    visit(Origin::Inventory(index), var.binding())?;
                 }
             }
         }
-        self.each_role(&mut |role| {
-            visit_node(role.defaults.get(name), Origin::RoleDefaults, take)
+        self.visit_roles(&mut |role| {
+            visit_node(role.defaults.get(name), Origin::RoleDefaults, visit)
         })?;
-        if self.as_told { self.visit_facts(name, take) } else { ControlFlow::Continue(()) }
+        if self.as_told { self.visit_facts(name, visit) } else { ControlFlow::Continue(()) }
     }
 
-    /// Passes to `take` the host's fact of this name (precedence level 11), after an unknown value
+    /// Passes to `visit` the host's fact of this name (precedence level 11), after an unknown value
     /// if a pending step may report it.
-    fn visit_facts(&self, name: &str, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
+    fn visit_facts(&self, name: &str, visit: &mut LevelVisitor<'_>) -> ControlFlow<()> {
         let Some(host) = &self.host else { return ControlFlow::Continue(()) };
         if let Some(pending_value) = self.pending.as_ref().and_then(|pending| pending.fact(name)) {
-            take(Origin::Facts, pending_value)?;
+            visit(Origin::Facts, pending_value)?;
         }
         let fact = if self.fleet.options.hides_facts { None } else { host.fact(name) };
-        fact.map_or(ControlFlow::Continue(()), |value| take(Origin::Facts, Binding::Value(value)))
+        fact.map_or(ControlFlow::Continue(()), |value| visit(Origin::Facts, Binding::Value(value)))
     }
 
     /// Returns the value of `name` from the highest level that defines it, or the merged
     /// dictionaries.
     pub(super) fn lookup_by_precedence(&self, name: &str) -> Option<Binding> {
         if !self.fleet.options.merge {
-            return first_value(|take| self.visit_levels(name, take));
+            return first_value(|visit| self.visit_levels(name, visit));
         }
         let mut bindings: Vec<Binding> = Vec::new();
         let _ = self.visit_levels(name, &mut |_, binding| {
@@ -365,9 +365,9 @@ impl Levels {
             }
             if ends_merge { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         });
-        let mut strongest_last = bindings.into_iter().rev();
-        let weakest = strongest_last.next()?;
-        Some(strongest_last.fold(weakest, |weak, strong| merge::bindings(&weak, strong)))
+        let mut ascending = bindings.into_iter().rev();
+        let lowest = ascending.next()?;
+        Some(ascending.fold(lowest, |lower, higher| merge::bindings(&lower, higher)))
     }
 }
 
@@ -384,19 +384,19 @@ fn first_value(search: impl FnOnce(&mut LevelVisitor<'_>) -> ControlFlow<()>) ->
     result
 }
 
-/// Passes to `take` the value of `name` in each of the variable lists that defines it.
+/// Passes to `visit` the value of `name` in each of the variable lists that defines it.
 fn visit_lists<'a>(
     vars: impl IntoIterator<Item = &'a playbook::Vars>,
     name: &str,
     origin: Origin,
-    take: &mut LevelVisitor<'_>,
+    visit: &mut LevelVisitor<'_>,
 ) -> ControlFlow<()> {
-    vars.into_iter().try_for_each(|vars| visit_node(last(vars, name), origin, take))
+    vars.into_iter().try_for_each(|vars| visit_node(last(vars, name), origin, visit))
 }
 
-/// Passes `node` to `take` if it is `Some`, else continues the search.
-fn visit_node(node: Option<&Node>, origin: Origin, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
-    node.map_or(ControlFlow::Continue(()), |node| take(origin, Binding::Source(node.clone())))
+/// Passes `node` to `visit` if it is `Some`, else continues the search.
+fn visit_node(node: Option<&Node>, origin: Origin, visit: &mut LevelVisitor<'_>) -> ControlFlow<()> {
+    node.map_or(ControlFlow::Continue(()), |node| visit(origin, Binding::Source(node.clone())))
 }
 
 impl Scope for Levels {
@@ -419,7 +419,7 @@ impl Scope for Levels {
         if let Some(context) = &self.context {
             context.params.iter().chain(&context.vars).for_each(|v| vars(v));
         }
-        let _ = self.each_role(&mut |role| {
+        let _ = self.visit_roles(&mut |role| {
             [&role.params, &role.vars, &role.defaults].into_iter().for_each(&mut vars);
             ControlFlow::Continue(())
         });

@@ -171,7 +171,7 @@ impl Level<'_> {
         errors: &mut Vec<String>,
         unsupported: &mut BTreeSet<String>,
     ) {
-        self.rename_aliases(values);
+        self.resolve_aliases(values);
         for name in values.keys().map(Value::to_string) {
             let is_supported = self
                 .options
@@ -204,7 +204,7 @@ impl Level<'_> {
     }
 
     /// Copies each value given under an alias to the option's own name. The alias entry stays.
-    fn rename_aliases(&self, values: &mut Map) {
+    fn resolve_aliases(&self, values: &mut Map) {
         for (name, option) in self.options {
             for alias in aliases(option) {
                 if let Some(value) = values.get(alias.as_str()).cloned() {

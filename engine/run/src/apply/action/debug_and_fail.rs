@@ -59,7 +59,7 @@ pub(crate) fn debug(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Res
                 return Err(Box::new(error.hint("use `msg` to show a computed value")));
             }
             let mut errors = Vec::new();
-            let value = variable(ctx, scope, &name, &mut errors)?;
+            let value = evaluate_var_expression(ctx, scope, &name, &mut errors)?;
             if value.as_str() == Some(OMIT) {
                 returns.insert(Value::str(&name), "<<Omit>>".into());
                 let warning = format!("`{name}` is `omit`, which could not be omitted here");
@@ -112,7 +112,7 @@ fn untrusted_reason(
 
 /// Evaluates the expression of `debug: var=…`. An undefined part is replaced by its error text,
 /// which is also added to `errors`.
-fn variable(
+fn evaluate_var_expression(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     expression: &str,

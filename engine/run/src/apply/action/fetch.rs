@@ -3,7 +3,7 @@
 use crate::apply::context::TaskContext;
 use crate::apply::module::arguments::content::flag;
 use crate::apply::module::check_mode::changes_host;
-use crate::apply::module::request::send_as;
+use crate::apply::module::request::send_with_journal_step;
 use crate::apply::module::target::target;
 use crate::apply::outcome::action_result::{ActionResult, result_from_response};
 use crate::vars::HostScope;
@@ -68,7 +68,7 @@ pub(crate) async fn fetch(
         let slurp_args = [("src", Value::str(&source))].into_iter().chain(chunk_args);
         let slurp_args = slurp_args.map(|(name, value)| (name.into(), value)).collect();
         // Not journaled: a resumed run checks the file again.
-        let response = send_as(ctx, scope, &target, "slurp", slurp_args, None).await?;
+        let response = send_with_journal_step(ctx, scope, &target, "slurp", slurp_args, None).await?;
         Ok::<_, Box<Diagnostic>>(result_from_response(response, target.delegate.clone()))
     };
     let first_response =

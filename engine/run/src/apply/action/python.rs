@@ -46,7 +46,7 @@ pub(crate) async fn run(
     {
         return Err(Box::new(crate::graph::check::stray_text(ctx.task)));
     }
-    let _place = ctx.run.limits.python_actions.acquire().await;
+    let _permit = ctx.run.limits.python_actions.acquire().await;
     run_plugin(ctx, scope, plugin, args).await
 }
 

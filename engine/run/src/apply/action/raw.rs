@@ -62,7 +62,7 @@ pub(crate) async fn raw(
         }
         None => line,
     };
-    let _slot = ctx.run.limits.forks.acquire().await;
+    let _permit = ctx.run.limits.forks.acquire().await;
     let result = ctx.run.remotes.raw(&target.connection, target.user.as_ref(), &line).await;
     let output = result.inspect_err(|error| {
         ctx.run.check_login_if_connection_lost(&target.connection.host, error)

@@ -42,7 +42,7 @@ pub(crate) fn snapshot_query<'m>(
     builder.text(&delegate(ctx, scope).ok()?.unwrap_or_default());
     let mut args: Vec<(String, &Value)> =
         args.iter().map(|(name, value)| (name.to_string(), value)).collect();
-    args.sort_by(|one, other| one.0.cmp(&other.0));
+    args.sort_by(|a, b| a.0.cmp(&b.0));
     for (name, value) in args {
         builder.text(&name);
         builder.value(value);

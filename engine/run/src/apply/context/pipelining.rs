@@ -229,7 +229,7 @@ impl TaskContext<'_> {
             .iter()
             .map(|name| (name.clone(), outcome.map(|outcome| self.registered(outcome, name))));
         let facts_set = outcome.into_iter().flat_map(|outcome| {
-            outcome.set.iter().map(|(name, value)| (name.clone(), Some(value.clone())))
+            outcome.assignments.iter().map(|(name, value)| (name.clone(), Some(value.clone())))
         });
         ExpectedEffects {
             variables: registered.chain(facts_set).collect(),

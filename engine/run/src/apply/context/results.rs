@@ -34,13 +34,13 @@ impl TaskContext<'_> {
         if let Some(register) = &self.task.register {
             locals.insert(Value::str(register), outcome.value.clone());
         }
-        scope.with_locals(locals).with_results(self.own_results(Some(outcome.value.clone()), None))
+        scope.with_locals(locals).with_results(self.results_for_expressions(Some(outcome.value.clone()), None))
     }
 
     /// Returns the scope for a loop item's condition, which includes the results of earlier items.
     pub(crate) fn scope_with_earlier_items(&self, scope: &HostScope) -> HostScope {
         if self.task.looped.is_some() {
-            scope.with_results(self.own_results(None, None))
+            scope.with_results(self.results_for_expressions(None, None))
         } else {
             scope.clone()
         }
@@ -48,7 +48,7 @@ impl TaskContext<'_> {
 
     /// Returns the task's results so far as `_task` exposes them, or `None` if none of its
     /// expressions read them.
-    fn own_results(
+    fn results_for_expressions(
         &self,
         latest: Option<Value>,
         loop_result: Option<Value>,
@@ -87,7 +87,7 @@ impl TaskContext<'_> {
         }
         let value = self.registered(outcome, self.register_name());
         let is_loop = self.task.looped.is_some();
-        let results = self.own_results((!is_loop).then(|| value.clone()), is_loop.then_some(value));
+        let results = self.results_for_expressions((!is_loop).then(|| value.clone()), is_loop.then_some(value));
         let scope = lock(&self.last_item)
             .clone()
             .unwrap_or_else(|| self.scope.clone())

@@ -191,12 +191,12 @@ impl HostPrune<'_> {
             if let Some(pattern) =
                 pattern_for(orphan).or_else(task_pattern).filter(|_| orphan.retention.is_none())
             {
-                self.keep(&ledger.redactor, orphan, &format!("`{PROTECT}` lists `{pattern}`"));
+                self.record_kept(&ledger.redactor, orphan, &format!("`{PROTECT}` lists `{pattern}`"));
                 continue;
             }
             match &orphan.retention {
                 Some(retention) if !retention.is_final => {
-                    self.keep(&ledger.redactor, orphan, &retention.reason)
+                    self.record_kept(&ledger.redactor, orphan, &retention.reason)
                 }
                 None if reviewed.as_ref().is_some_and(|names| {
                     !names.contains(&ledger.redactor.text(&orphan.change_name))
@@ -292,7 +292,7 @@ impl HostPrune<'_> {
                 .args
                 .extend([("name".into(), account.into()), ("state".into(), "absent".into())]);
         }
-        let _slot = run.limits.forks.acquire().await;
+        let _permit = run.limits.forks.acquire().await;
         let Some(mut reviewer) = run.reviewer(name, self.host) else {
             return run.remotes.run(connection, user.as_ref(), request).await;
         };
@@ -314,7 +314,7 @@ impl HostPrune<'_> {
         // If the request failed, the response reports the failure instead.
         let retained: Vec<KeptResource> = Query::answer(&response).unwrap_or_default();
         retained.iter().for_each(|retained| {
-            self.keep(&ledger.redactor, &orphans[retained.index], &retained.reason)
+            self.record_kept(&ledger.redactor, &orphans[retained.index], &retained.reason)
         });
         if response.access {
             self.run.access_changes.note(&ledger.login.0, ledger.login.1.as_ref());
@@ -345,7 +345,7 @@ impl HostPrune<'_> {
         }
     }
 
-    fn keep(&mut self, redactor: &Redactor, orphan: &Orphan, reason: &str) {
+    fn record_kept(&mut self, redactor: &Redactor, orphan: &Orphan, reason: &str) {
         if !reason.is_empty() {
             self.kept.entry(redactor.text(reason)).or_default().push(orphan.label.clone());
         }

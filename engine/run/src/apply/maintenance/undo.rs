@@ -240,7 +240,7 @@ impl<'a> HostUndo<'a> {
             request.args.extend([("name".into(), name.into()), ("state".into(), "absent".into())]);
         }
         run.keep_undo_data(host, &mut request);
-        let _slot = run.limits.forks.acquire().await;
+        let _permit = run.limits.forks.acquire().await;
         let Some(reviewer) = run.reviewer(task, host) else {
             return run.remotes.run(connection, user.as_ref(), request).await;
         };

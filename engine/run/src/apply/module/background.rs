@@ -4,7 +4,7 @@
 use super::arguments::at_argument;
 use super::environment::environment;
 use super::journal;
-use super::request::{send, send_as};
+use super::request::{send, send_with_journal_step};
 use super::target::target;
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::action_result::{ActionResult, result_from_response};
@@ -163,7 +163,7 @@ async fn query_job(
     let args =
         args.into_iter().map(|(name, value)| (Value::from(name), Value::from(value))).collect();
     let result_step = result_step.map(|step| Box::new(Step { resumes: false, ..*step }));
-    let mut response = send_as(ctx, scope, target, "async_status", args, result_step).await?;
+    let mut response = send_with_journal_step(ctx, scope, target, "async_status", args, result_step).await?;
     let redactor = ctx.run.host_secrets.job_redactor(id);
     redactor.iter().for_each(|redactor| redactor.redact_response(&mut response));
     Ok(response)

@@ -6,7 +6,7 @@ use super::on_host;
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::UNKNOWN_RESULT;
 use crate::apply::outcome::action_result::ActionResult;
-use crate::apply::run::python_libraries::{Core, PythonModule, package_of};
+use crate::apply::run::python_libraries::{CoreLibrary, PythonModule, package_of};
 use crate::apply::run::redaction::Redactor;
 use crate::vars::HostScope;
 use crate::vars::prediction::{mark_dependent, must_not_execute};
@@ -33,7 +33,7 @@ pub(crate) fn find(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Opti
 /// Detects from a module's source, as Ansible does, how it takes its arguments: `packed` (uses
 /// `module_utils`), `json` (binary or `WANT_JSON`), `inserted` (into its source) or `pairs`
 /// (`key=value`).
-fn kind(source: &[u8]) -> &'static str {
+fn argument_style(source: &[u8]) -> &'static str {
     let text = String::from_utf8_lossy(source);
     let contains = |part: &str| text.contains(part);
     let imports = [
@@ -66,7 +66,7 @@ pub(crate) async fn run(
     args: Map,
 ) -> Result<ActionResult> {
     let source = language::files::inputs::read(path).map_err(|e| unreadable(path, &e))?;
-    let kind = kind(&source);
+    let kind = argument_style(&source);
     let name = library::plain_name(name);
     let supports_check_mode = (kind == "packed"
         || String::from_utf8_lossy(&source).contains("check_mode"))
@@ -84,7 +84,7 @@ pub(crate) async fn run(
     // With `ansible-playbook` options, a module without check mode support is reported as skipped.
     call.insert("_plans".into(), Value::Bool(!ctx.run.live && !ctx.run.settings.lockstep));
     let playbook = ctx.batch.instance.dir.join("site.yml");
-    let core = (kind == "packed").then(|| Core::of_playbook(&playbook));
+    let core = (kind == "packed").then(|| CoreLibrary::of_playbook(&playbook));
     if let Some(core) = &core {
         let source = String::from_utf8_lossy(&source);
         let module = PythonModule { path, source: &source, playbook: &playbook, core };
@@ -100,7 +100,7 @@ pub(crate) async fn run(
         }
     }
     call.insert("_blob".into(), contents.keep(source).into());
-    let python = text(ctx, scope, "ansible_python_interpreter")?
+    let python = string_variable(ctx, scope, "ansible_python_interpreter")?
         .or_else(|| ctx.run.more_settings.python.clone());
     if let Some(python) = python.filter(|python| !python.starts_with("auto")) {
         call.insert("_interpreter".into(), python.into());
@@ -131,7 +131,7 @@ pub(crate) async fn run(
             .iter_mut()
             .for_each(|change| change.fields.extend(planned_call.fields.iter().cloned()));
     }
-    if core == Some(Core::StandIns)
+    if core == Some(CoreLibrary::BuiltInShims)
         && result.message.as_ref().is_some_and(|text| text.contains("'ansible"))
     {
         result.hint = Some(
@@ -168,7 +168,7 @@ pub(crate) fn call_as_change(args: &Map) -> Change {
 }
 
 /// Returns a host variable as a string.
-fn text(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Result<Option<String>> {
+fn string_variable(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Result<Option<String>> {
     Ok(match scope.lookup(name) {
         Some(Binding::Value(value)) => Some(value),
         Some(Binding::Source(node)) => Some(ctx.run.templates.value(&node, &scope.shared())?),
@@ -182,7 +182,7 @@ fn text(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Result<Option<S
 fn internal_arguments(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Result<Map> {
     // Modules create files in this directory and then move them, so it must be on a disk filesystem
     // that preserves file attributes.
-    let remote_tmp = text(ctx, scope, "ansible_remote_tmp")?.unwrap_or_else(|| "/var/tmp".into());
+    let remote_tmp = string_variable(ctx, scope, "ansible_remote_tmp")?.unwrap_or_else(|| "/var/tmp".into());
     let arguments: [(&str, Value); 10] = [
         ("_ansible_remote_tmp", remote_tmp.into()),
         ("_ansible_check_mode", Value::Bool(!changes_host(ctx, scope)?)),
@@ -218,7 +218,7 @@ mod tests {
             (b"#!/bin/sh\nx='<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>'\n", "inserted"),
             (b"#!/bin/sh\n. $1\n", "pairs"),
         ] {
-            assert_eq!(kind(source), expected);
+            assert_eq!(argument_style(source), expected);
         }
     }
 }

@@ -11,7 +11,7 @@ use crate::apply::context::probes::Probe;
 use crate::apply::context::review::Attempt;
 use crate::apply::run::connection_options::Target;
 use crate::apply::run::package_tasks::can_batch_packages;
-use crate::apply::run::records::ledger::declarer;
+use crate::apply::run::records::ledger::stable_task_id;
 use crate::apply::run::redaction::Redactor;
 use crate::apply::run::review::Reviewer;
 use crate::vars::HostScope;
@@ -55,12 +55,12 @@ pub(crate) async fn send(
     let executes_in_plan =
         ctx.run.fleet.prediction.is_some() && target.user.is_some() && may_change(ctx, scope)?;
     let args_to_simulate = executes_in_plan.then(|| args.clone());
-    match (send_as(ctx, scope, target, module, args, step).await, args_to_simulate) {
+    match (send_with_journal_step(ctx, scope, target, module, args, step).await, args_to_simulate) {
         // An earlier task may create the user. Check mode would fail here, so the task is only
         // simulated.
         (Err(error), Some(args)) if error.kind == Kind::NoUser => {
             mark_dependent();
-            Box::pin(send_as(ctx, scope, target, module, args, None)).await
+            Box::pin(send_with_journal_step(ctx, scope, target, module, args, None)).await
         }
         (response, _) => response,
     }
@@ -68,7 +68,7 @@ pub(crate) async fn send(
 
 /// Sends a module call with the given journal entry (`None` for none), and returns the response
 /// with secrets redacted.
-pub(crate) async fn send_as(
+pub(crate) async fn send_with_journal_step(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     target: &Target,
@@ -151,7 +151,7 @@ pub(crate) async fn send_as(
         args: args.into_iter().map(|(k, v)| (k, v.revealed())).collect(),
         live,
         fresh: !live && (ctx.run.live || ctx.run.settings.forgetful),
-        declarer: declarer(ctx.host, &ctx.name.name, module, &ctx.name.place),
+        declarer: stable_task_id(ctx.host, &ctx.name.name, module, &ctx.name.place),
         first: !ctx.run.live && ctx.run.progress.is_at_start(),
         aside: live && !ctx.run.live,
         looks: is_read_only,
@@ -185,11 +185,11 @@ pub(crate) async fn send_as(
         ctx.run.keep_undo_data(ctx.host, &mut request);
     }
     let throttle = throttle(ctx, scope)?;
-    let _turn = match &throttle {
+    let _throttle_permit = match &throttle {
         Some(semaphore) => semaphore.acquire().await.ok(),
         None => None,
     };
-    let _offered = (!ctx.run.live
+    let _package_prediction = (!ctx.run.live
         && !live
         && !ctx.run.more_settings.lockstep
         && can_batch_packages(module, ctx.inherited))
@@ -342,7 +342,7 @@ async fn exchange(
         if !ctx.start().await {
             return Err(too_early_error());
         }
-        let _slot = ctx.slot.permit(&ctx.run.limits.forks).await;
+        let _permit = ctx.slot.permit(&ctx.run.limits.forks).await;
         return Box::pin(revert_after::run(ctx, target, *request, &guard)).await;
     }
     let may_release_next = ctx.may_release_next();

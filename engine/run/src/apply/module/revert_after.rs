@@ -33,7 +33,7 @@ pub(crate) fn rollback_timer(
         return Ok(None);
     }
     let text = value.reveal().to_string();
-    let Some(seconds) = seconds(&text) else {
+    let Some(seconds) = parse_seconds(&text) else {
         let error = Diagnostic::input(format!("`revert_after` must be a time, not `{text}`"))
             .at(node.place());
         return Err(Box::new(error.hint("write seconds or minutes: `60s`, `2m`")));
@@ -56,7 +56,7 @@ pub(crate) fn rollback_timer(
 }
 
 /// Parses a positive duration such as `60`, `60s`, `2m` or `2min` into seconds.
-fn seconds(text: &str) -> Option<u64> {
+fn parse_seconds(text: &str) -> Option<u64> {
     let text = text.trim();
     let (number, unit) =
         text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
@@ -180,8 +180,8 @@ mod tests {
             ("s", None),
             ("", None),
         ] {
-            assert_eq!(seconds(text), expected, "{text}");
+            assert_eq!(parse_seconds(text), expected, "{text}");
         }
-        assert_eq!(seconds("999999999999999999m"), None);
+        assert_eq!(parse_seconds("999999999999999999m"), None);
     }
 }

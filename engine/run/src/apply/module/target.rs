@@ -88,7 +88,7 @@ pub(crate) fn facts_owner(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Op
 
 /// Returns an error if the `delegate_to` template renders as empty. This is checked before the
 /// task's condition is evaluated.
-pub(crate) fn empty_delegate(ctx: &TaskContext<'_>, scope: &HostScope) -> Option<Diagnostic> {
+pub(crate) fn empty_delegate_error(ctx: &TaskContext<'_>, scope: &HostScope) -> Option<Diagnostic> {
     let node = ctx.inherited.nearest("delegate_to").filter(|node| has_template(node))?;
     let value = ctx.run.templates.value(node, &scope.shared()).ok()?;
     let error = || {

@@ -29,7 +29,8 @@ pub(crate) struct ActionResult {
     pub(crate) message: Option<String>,
     pub(crate) hint: Option<String>,
     pub(crate) fact_owner: FactOwner,
-    pub(crate) set: Vec<(String, Value)>,
+    /// The variables that `set_fact` assigns.
+    pub(crate) assignments: Vec<(String, Value)>,
     pub(crate) delegate: Option<String>,
     pub(crate) is_task_error: bool,
     /// The error that caused a failure, if it has more detail than the message.
@@ -50,7 +51,7 @@ impl ActionResult {
             message: None,
             hint: None,
             fact_owner: FactOwner::Own,
-            set: Vec::new(),
+            assignments: Vec::new(),
             delegate: None,
             is_task_error: false,
             problem: None,

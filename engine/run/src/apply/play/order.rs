@@ -52,10 +52,10 @@ pub(crate) fn with_turns(
     parent: Option<Ticket>,
     edit: GraphEdit<Vertex, Edge>,
 ) -> GraphEdit<Vertex, Edge> {
-    let grow = edit?;
+    let edit_graph = edit?;
     Some(Box::new(move |dag, current_node| {
         let first = dag.node_count();
-        grow(dag, current_node);
+        edit_graph(dag, current_node);
         add_turns(&run, &batch, dag, first, parent.as_ref());
     }))
 }

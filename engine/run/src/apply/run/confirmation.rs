@@ -30,7 +30,7 @@ impl Confirmation {
     /// Returns true if the user confirms this step's task. `meta` tasks run without a prompt.
     pub(crate) async fn allows(&self, batch: &Arc<Batch>, step: &Arc<Step>) -> bool {
         let Some(task) = step.task().filter(|_| step.module() != "meta") else { return true };
-        let _turn = self.prompt_lock.lock().await;
+        let _prompt_guard = self.prompt_lock.lock().await;
         if *lock(&self.skips_prompts) {
             return true;
         }

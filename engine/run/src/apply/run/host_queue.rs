@@ -1,7 +1,7 @@
 //! Each host's steps in program order. A step may be prepared and sent while earlier steps are
 //! still running (speculative execution), but its result takes effect only after they have finished
 //! (in-order commit). A slot also holds the step's ticket, which extends this rule to the other
-//! hosts of the batch. See [`super::turns`] for the invariant and `engine/README.md` for the
+//! hosts of the batch. See [`super::host_order`] for the invariant and `engine/README.md` for the
 //! overall design.
 
 use super::host_order::{Ticket, TurnRule};
@@ -158,7 +158,7 @@ impl QueueSlot {
     /// Waits until the step may commit: all earlier steps have finished on every host that could
     /// observe it.
     pub(crate) async fn wait_for_earlier(&self) {
-        self.wait_for_own_host().await;
+        self.wait_for_earlier_on_host().await;
         if self.is_before_turn() {
             self.wait_for_turn().await;
         }
@@ -190,7 +190,7 @@ impl QueueSlot {
         self.ticket.as_ref().map_or(0, Ticket::earlier_changes)
     }
 
-    async fn wait_for_own_host(&self) {
+    async fn wait_for_earlier_on_host(&self) {
         poll_fn(|context| {
             let mut state = lock(&self.queue.state);
             // The oldest step waits for nothing.

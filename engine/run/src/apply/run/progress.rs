@@ -58,7 +58,8 @@ struct HostProgress {
     roles_run: HashMap<usize, Arc<RoleInstance>>,
     counts: Counts,
     declared: DeclaredTasks,
-    undone: usize,
+    /// The number of tasks that were not reached.
+    unreached_count: usize,
     /// The first task that was not reached.
     first_unreached: Option<String>,
     /// The task that is running.
@@ -440,7 +441,7 @@ impl Progress {
     /// Records that the host did not reach a task.
     pub fn mark_task_unreached(&self, host: &str, name: impl FnOnce() -> String) {
         self.with(host, |h| {
-            h.undone += 1;
+            h.unreached_count += 1;
             h.first_unreached.get_or_insert_with(name);
         });
     }
@@ -463,7 +464,7 @@ impl Progress {
     pub fn undone(&self) -> Vec<UnfinishedHost> {
         let hosts = lock(&self.hosts);
         let is_unfinished = |h: &HostProgress| {
-            h.undone > 0
+            h.unreached_count > 0
                 || h.current.is_some()
                 || matches!(
                     h.host_exit,
@@ -474,7 +475,7 @@ impl Progress {
             let mut handlers: Vec<String> = h.pending.keys().cloned().collect();
             handlers.sort();
             // While a task is running, the number of remaining tasks is unknown.
-            let tasks = if h.current.is_some() { usize::MAX } else { h.undone };
+            let tasks = if h.current.is_some() { usize::MAX } else { h.unreached_count };
             UnfinishedHost {
                 host: host.clone(),
                 tasks,
@@ -487,7 +488,7 @@ impl Progress {
             }
         };
         let hosts = hosts.iter().filter(|(_, h)| is_unfinished(h)).map(to_unfinished);
-        hosts.filter(|undone| undone.tasks > 0 || !undone.handlers.is_empty()).collect()
+        hosts.filter(|host| host.tasks > 0 || !host.handlers.is_empty()).collect()
     }
 
     /// Records a skipped task.

@@ -32,23 +32,23 @@ type Files = BTreeMap<PathBuf, Vec<u8>>;
 
 /// The source of Ansible's module library.
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub(crate) enum Core {
+pub(crate) enum CoreLibrary {
     /// The `ansible` package that the user installed on the controller.
     Installed(PathBuf),
     /// The `ansible` package that `engine install` fetched.
     Fetched(PathBuf),
     /// The built-in replacements for its most common parts.
-    StandIns,
+    BuiltInShims,
 }
 
-impl Core {
+impl CoreLibrary {
     /// Returns the library for a playbook's modules.
-    pub(crate) fn of_playbook(playbook: &Path) -> Core {
+    pub(crate) fn of_playbook(playbook: &Path) -> CoreLibrary {
         if let Some(ansible) = library::installed() {
-            return Core::Installed(ansible.package.clone());
+            return CoreLibrary::Installed(ansible.package.clone());
         }
         language::collections::installed::core_package(playbook)
-            .map_or(Core::StandIns, Core::Fetched)
+            .map_or(CoreLibrary::BuiltInShims, CoreLibrary::Fetched)
     }
 }
 
@@ -58,13 +58,13 @@ pub(crate) struct PythonModule<'a> {
     pub(crate) source: &'a str,
     /// A file in the playbook's directory, from which collections are searched.
     pub(crate) playbook: &'a Path,
-    pub(crate) core: &'a Core,
+    pub(crate) core: &'a CoreLibrary,
 }
 
 /// The libraries of the modules that a run has used. As in Ansible, they are read when a module
 /// first runs.
 #[derive(Default)]
-pub(crate) struct PythonLibraries(Mutex<HashMap<(PathBuf, String, Core), String>>);
+pub(crate) struct PythonLibraries(Mutex<HashMap<(PathBuf, String, CoreLibrary), String>>);
 
 impl PythonLibraries {
     /// Offers a module's libraries to hosts, and returns the `_support` argument that names them.
@@ -116,19 +116,19 @@ fn split_at_collections_root(file: &Path) -> Option<(&Path, &Path)> {
 /// playbook. Those of a collection are importable only by the collection's name.
 fn core_files(module: &PythonModule<'_>) -> io::Result<Files> {
     let mut files = Files::new();
-    if let Core::Installed(package) | Core::Fetched(package) = module.core {
+    if let CoreLibrary::Installed(package) | CoreLibrary::Fetched(package) = module.core {
         let archive_path = Path::new("ansible/module_utils");
         add_python_files(&package.join("module_utils"), archive_path, &mut files)?;
         files.insert("ansible/release.py".into(), std::fs::read(package.join("release.py"))?);
     }
     let packages: &[&str] = match module.core {
-        Core::Installed(_) => &["ansible"],
-        Core::Fetched(_) => {
+        CoreLibrary::Installed(_) => &["ansible"],
+        CoreLibrary::Fetched(_) => {
             add_ansible_shims("ansible/_stand_ins", &mut files);
             files.insert("ansible/__init__.py".into(), VERSION_SWITCH.into());
             &["ansible", "ansible/_stand_ins"]
         }
-        Core::StandIns => {
+        CoreLibrary::BuiltInShims => {
             add_ansible_shims("ansible", &mut files);
             &["ansible"]
         }

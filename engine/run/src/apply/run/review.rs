@@ -110,13 +110,13 @@ impl Reviewer<'_> {
     }
 
     /// Awaits the `response` to request `id`, and meanwhile approves or refuses the changes that
-    /// its agent submits. `is_its_turn` must wait until the host's earlier tasks have finished, and
+    /// its agent submits. `wait_for_start` must wait until the host's earlier tasks have finished, and
     /// return false if the task was rolled back.
     pub(crate) async fn supervise<T, F>(
         &self,
         id: u64,
         response: impl Future<Output = T>,
-        is_its_turn: impl Fn() -> F,
+        wait_for_start: impl Fn() -> F,
     ) -> T
     where
         F: Future<Output = bool>,
@@ -124,7 +124,7 @@ impl Reviewer<'_> {
         let mut approver = self.run.remotes.approver(id);
         let decide = async {
             while let Some(request) = approver.requests.recv().await {
-                let is_approved = is_its_turn().await && self.approve(request.changes).await;
+                let is_approved = wait_for_start().await && self.approve(request.changes).await;
                 // If the connection has closed in the meantime, the response reports that.
                 let _ = request.verdict.send(is_approved);
             }

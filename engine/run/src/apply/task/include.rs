@@ -27,7 +27,7 @@ pub(crate) use unknown::plan_uncertain_include;
 
 /// Evaluates an include on a host, and stores the request until all hosts have reached the include.
 pub(crate) async fn request(ctx: &TaskContext<'_>, step: &Step, host: &Arc<str>) -> TaskOutcome {
-    match requests(ctx, step) {
+    match evaluate_include(ctx, step) {
         // The include was evaluated too early and will be evaluated again.
         Ok(
             IncludeDecision::Requested(_)
@@ -136,7 +136,7 @@ impl From<Box<Diagnostic>> for LoadError {
 
 /// Decides what this host includes across all loop items: a list of files or roles, or that the
 /// include is skipped or unknown at plan time.
-fn requests(ctx: &TaskContext<'_>, step: &Step) -> Result<IncludeDecision> {
+fn evaluate_include(ctx: &TaskContext<'_>, step: &Step) -> Result<IncludeDecision> {
     let Some(task_loop) = &ctx.task.looped else {
         return evaluate_item(ctx, step, &ctx.scope, Map::default());
     };

@@ -11,7 +11,7 @@ use protocol::change::Action;
 pub(super) fn note(ctx: &TaskContext<'_>, outcome: &TaskOutcome) {
     let has_changed = outcome.changed == Changed::Yes;
     let may_have_changed = outcome.status == Status::Failed && ctx.task.changed_when.is_none();
-    if !ctx.run.live || outcome.earlier || !(has_changed || may_have_changed) {
+    if !ctx.run.live || outcome.is_replayed || !(has_changed || may_have_changed) {
         return;
     }
     let module = short_name(&ctx.task.action.module);

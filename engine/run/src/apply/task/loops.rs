@@ -1,6 +1,6 @@
 //! Loops: evaluates the items of `loop` and `with_*`, and combines their results.
 
-use crate::apply::action::facts::is_name;
+use crate::apply::action::facts::is_valid_variable_name;
 use crate::apply::context::TaskContext;
 use crate::apply::context::keywords::{condition_list, keyword_type_error};
 use crate::apply::module::arguments::before_2_19;
@@ -114,7 +114,7 @@ impl TaskContext<'_> {
         let name =
             |key: &str, node: &Node| -> Result<String> {
                 let name = text(node)?;
-                if is_name(&name) {
+                if is_valid_variable_name(&name) {
                     return Ok(name);
                 }
                 let error = Diagnostic::input(format!(
@@ -234,7 +234,7 @@ impl TaskContext<'_> {
         // Items are prepared lazily and sent one after another, so that the host receives them in
         // order.
         let mut running = stream::iter(0..items.len())
-            .map(|number| self.item(&control, &items, number, &earlier_effects, &previous_result))
+            .map(|number| self.run_item(&control, &items, number, &earlier_effects, &previous_result))
             .buffered(max_in_flight);
         let mut outcomes = Vec::new();
         // As in ansible-core 2.21 and later, if one item ignores failures, the failures of all
@@ -360,7 +360,7 @@ impl TaskContext<'_> {
     }
 
     /// Runs the task for one item. Returns the scope used, the outcome and the duration.
-    async fn item(
+    async fn run_item(
         &self,
         control: &LoopControl,
         items: &[Value],
@@ -569,15 +569,15 @@ pub(super) fn combine_items(outcomes: Vec<TaskOutcome>, failure_ignored: bool) -
         hint: failure.and_then(|o| o.hint.clone()),
         problem: failure.and_then(|o| o.problem.clone()),
         delegate: outcomes.last().and_then(|o| o.delegate.clone()),
-        earlier: !outcomes.is_empty()
-            && outcomes.iter().all(|o| o.earlier || o.status == Status::Skipped)
+        is_replayed: !outcomes.is_empty()
+            && outcomes.iter().all(|o| o.is_replayed || o.status == Status::Skipped)
             && !all_skipped,
         facts,
         fact_owner: outcomes.last().map_or(FactOwner::Own, |o| o.fact_owner.clone()),
-        set: outcomes.iter().flat_map(|o| o.set.clone()).collect(),
+        assignments: outcomes.iter().flat_map(|o| o.assignments.clone()).collect(),
         may_set: outcomes.iter().flat_map(|o| o.may_set.clone()).collect(),
         warnings: outcomes.iter().flat_map(|o| o.warnings.clone()).collect(),
-        runs: outcomes.iter().any(|o| o.runs && !o.changes.is_empty()),
+        is_certain_to_run: outcomes.iter().any(|o| o.is_certain_to_run && !o.changes.is_empty()),
         unreported: outcomes.iter().flat_map(|o| o.unreported.clone()).collect(),
         changes: outcomes.into_iter().flat_map(|o| o.changes).collect(),
         value: value.into(),

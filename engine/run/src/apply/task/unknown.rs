@@ -52,7 +52,7 @@ impl TaskContext<'_> {
             return (outcome, None);
         }
         let mut outcome =
-            TaskOutcome { runs: false, ..TaskOutcome::unknown(self.register_name(), reason) };
+            TaskOutcome { is_certain_to_run: false, ..TaskOutcome::unknown(self.register_name(), reason) };
         let module = short_name(&self.task.action.module);
         let origin = self.variable_origin();
         without_executing(|| {
@@ -345,7 +345,7 @@ pub(crate) fn definitely_runs(ctx: &TaskContext<'_>, outcome: &TaskOutcome) -> b
             .args
             .iter()
             .any(|(name, _)| matches!(name.as_str(), "creates" | "removes"));
-    outcome.runs
+    outcome.is_certain_to_run
         && !is_conditional
         && outcome
             .changes

@@ -22,7 +22,7 @@ fn absolute_text(path: &Path) -> String {
 }
 
 /// Formats paths as a bulleted list of absolute paths, one per line.
-fn listed(paths: &[PathBuf]) -> String {
+fn bulleted_paths(paths: &[PathBuf]) -> String {
     paths.iter().map(|path| format!("\n  - {}", absolute_text(path))).collect()
 }
 
@@ -96,7 +96,7 @@ impl PlayExpander<'_> {
             .collect();
         let file = meta_files.iter().find(|path| path.is_file());
         let no_file_message =
-            || format!("A playbook meta file is required. Considered:{}", listed(&meta_files));
+            || format!("A playbook meta file is required. Considered:{}", bulleted_paths(&meta_files));
         let entry = match (value.as_bool(), value.as_str()) {
             (Some(false), _) => return Ok(()),
             (_, Some(name)) if name == language::template::OMIT => return Ok(()),

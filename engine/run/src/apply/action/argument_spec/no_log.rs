@@ -29,7 +29,7 @@ fn secret_variables(options: &Map) -> impl Iterator<Item = String> {
 /// redactor.
 pub(super) fn register_values(ctx: &TaskContext<'_>, options: &Map, provided: &Map) -> Redactor {
     let mut secrets = Vec::new();
-    collect(options, provided, &mut secrets);
+    collect_secrets(options, provided, &mut secrets);
     let redactor = Redactor::of(&secrets, ctx.run.templates.vault());
     ctx.run.host_secrets.register(ctx.host, &redactor);
     redactor
@@ -46,7 +46,7 @@ fn has_secret(option: &Value) -> bool {
             .is_some_and(|suboptions| suboptions.values().any(has_secret))
 }
 
-fn collect(options: &Map, provided: &Map, secrets: &mut Vec<Value>) {
+fn collect_secrets(options: &Map, provided: &Map, secrets: &mut Vec<Value>) {
     for (name, option) in options.iter().filter(|(_, option)| has_secret(option)) {
         let names = aliases(option).into_iter().chain([name.to_string()]);
         for value in
@@ -64,7 +64,7 @@ fn collect(options: &Map, provided: &Map, secrets: &mut Vec<Value>) {
                         entry
                             .as_map()
                             .into_iter()
-                            .for_each(|entry| collect(suboptions, entry, secrets));
+                            .for_each(|entry| collect_secrets(suboptions, entry, secrets));
                     }
                 }
             }

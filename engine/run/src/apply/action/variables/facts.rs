@@ -33,7 +33,7 @@ pub(crate) fn set_fact(
         Ok(args) => args,
         Err(failed) => return Ok(*failed),
     };
-    let mut set = Vec::new();
+    let mut assignments = Vec::new();
     for (name, value) in &args {
         let name = name.to_string();
         // Set immediately so that the next loop item can use it. Steps prepared with the old value
@@ -41,7 +41,7 @@ pub(crate) fn set_fact(
         if ctx.task.looped.is_some() {
             ctx.run.fleet.remember(&owner, &name, value.clone());
         }
-        set.push((name, value.clone()));
+        assignments.push((name, value.clone()));
     }
     if cacheable {
         ctx.run.fleet.add_facts(&owner, &args);
@@ -51,7 +51,7 @@ pub(crate) fn set_fact(
     // The registered result lists these under `ansible_facts`, but they are host variables, not
     // gathered facts.
     let mut result = ActionResult::ok(returns);
-    result.set = set;
+    result.assignments = assignments;
     result.fact_owner = fact_owner;
     Ok(result)
 }
@@ -76,7 +76,7 @@ fn render_variable_names(
             false => name,
         };
         let name_error = match name.reveal() {
-            Value::Str(text) if is_name(text) => None,
+            Value::Str(text) if is_valid_variable_name(text) => None,
             Value::Str(text) => Some(format!("Invalid variable name '{text}'.")),
             other => {
                 Some(format!("Invalid variable name '{other}' of type '{}'.", other.python_type()))
@@ -109,7 +109,7 @@ fn render_variable_names(
 }
 
 /// Returns true if `text` is a valid variable name.
-pub(crate) fn is_name(text: &str) -> bool {
+pub(crate) fn is_valid_variable_name(text: &str) -> bool {
     let mut chars = text.chars();
     let has_valid_start = chars.next().is_some_and(|c| c.is_ascii_alphabetic() || c == '_');
     let is_literal = matches!(text, "true" | "false" | "none" | "True" | "False" | "None");

@@ -116,10 +116,10 @@ pub(crate) fn files(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Vec
 }
 
 /// The files and their variables, or the failed result if they cannot be read.
-type Read = std::result::Result<(Vec<PathBuf>, Vars), Box<ActionResult>>;
+type LoadedVars = std::result::Result<(Vec<PathBuf>, Vars), Box<ActionResult>>;
 
 /// Reads the files specified by the arguments, without setting any variables.
-fn read(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Result<Read> {
+fn read(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Result<LoadedVars> {
     if let Some(reason) = argument_error(args) {
         return Ok(Err(Box::new(ActionResult::failed(reason))));
     }

@@ -72,7 +72,7 @@ impl HostHistory {
         tried_users: &BTreeSet<String>,
         may_need_root: bool,
     ) -> Option<(String, bool)> {
-        let run_users = self.stored().flat_map(|run| &run.ends).flat_map(|end| &end.users);
+        let run_users = self.runs_with_undo_data().flat_map(|run| &run.ends).flat_map(|end| &end.users);
         let required_users =
             self.users.iter().flat_map(|(_, user_history)| &user_history.users).chain(run_users);
         let mut candidates = required_users
@@ -85,15 +85,15 @@ impl HostHistory {
     }
 
     /// Returns the runs that have undo data, once for each user.
-    pub(super) fn stored(&self) -> impl Iterator<Item = &StoredRun> {
+    pub(super) fn runs_with_undo_data(&self) -> impl Iterator<Item = &StoredRun> {
         self.users.iter().flat_map(|(_, user_history)| &user_history.stored)
     }
 
     /// Returns the runs that are recorded only in a ledger.
-    pub(super) fn unrecorded(&self) -> Vec<&LedgerRun> {
-        let finished_run_ids = self.stored().flat_map(|run| &run.ends).map(|end| &end.run);
+    pub(super) fn ledger_only_runs(&self) -> Vec<&LedgerRun> {
+        let finished_run_ids = self.runs_with_undo_data().flat_map(|run| &run.ends).map(|end| &end.run);
         let known_ids: BTreeSet<&String> =
-            self.stored().map(|run| &run.id).chain(finished_run_ids).collect();
+            self.runs_with_undo_data().map(|run| &run.id).chain(finished_run_ids).collect();
         let recorded = self.users.iter().flat_map(|(_, user_history)| &user_history.recorded);
         recorded.filter(|run| !known_ids.contains(&run.id)).collect()
     }
@@ -113,21 +113,21 @@ impl HostHistory {
     }
 
     pub(super) fn ends_with_unfinished_undo(&self) -> bool {
-        let significant = self.stored().filter(|run| run.is_undo || run.is_significant());
+        let significant = self.runs_with_undo_data().filter(|run| run.is_undo || run.is_significant());
         significant.max_by_key(|run| run.started).is_some_and(StoredRun::is_unfinished_undo)
     }
 
     /// Returns what these runs have done without leaving undo data, each with the reason.
     pub(super) fn irreversible_changes(&self, runs: &[String]) -> Vec<(String, String)> {
         let mut irreversible_changes = Vec::new();
-        for run in self.stored().filter(|run| runs.contains(&run.id)) {
+        for run in self.runs_with_undo_data().filter(|run| runs.contains(&run.id)) {
             irreversible_changes
                 .extend(run.ends.iter().flat_map(|end| end.irreversible.iter().cloned()));
             for task in run.ends.iter().flat_map(|end| &end.unreported) {
                 let reason = "these commands reported no change, but undo cannot verify that";
                 irreversible_changes.push((task.clone(), reason.to_owned()));
             }
-            let same_run = self.stored().filter(|other| other.id == run.id);
+            let same_run = self.runs_with_undo_data().filter(|other| other.id == run.id);
             let has_ended = same_run.flat_map(|other| &other.ends).any(|end| end.run == run.id);
             if run.is_expired {
                 let reason = "their undo data has expired (see `undo_runs` and `undo_megabytes`)";
@@ -139,7 +139,7 @@ impl HostHistory {
                     .push((format!("any commands of the run {}", run.id), reason.to_owned()));
             }
         }
-        for run in self.unrecorded() {
+        for run in self.ledger_only_runs() {
             if run.has_changed && runs.contains(&run.id) {
                 let reason = "this host has no undo data for them";
                 irreversible_changes

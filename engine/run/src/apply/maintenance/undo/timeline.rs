@@ -23,7 +23,7 @@ struct KnownRun<'a> {
 fn merge<'a>(histories: &[&'a HostHistory]) -> IndexMap<&'a str, KnownRun<'a>> {
     let mut runs: IndexMap<&str, KnownRun<'_>> = IndexMap::new();
     for history in histories {
-        for stored in history.stored() {
+        for stored in history.runs_with_undo_data() {
             let run = runs.entry(&stored.id).or_default();
             run.started = run.started.max(stored.started);
             run.is_undo |= stored.is_undo;
@@ -31,7 +31,7 @@ fn merge<'a>(histories: &[&'a HostHistory]) -> IndexMap<&'a str, KnownRun<'a>> {
             run.is_significant |= stored.is_significant();
             run.aliases.extend(stored.ends.iter().map(|end| end.run.as_str()));
         }
-        for recorded in history.unrecorded() {
+        for recorded in history.ledger_only_runs() {
             let run = runs.entry(&recorded.id).or_default();
             run.is_undo |= recorded.is_undo;
             run.is_significant |= recorded.has_changed;

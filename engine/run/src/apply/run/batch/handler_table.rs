@@ -86,7 +86,7 @@ impl HandlerTable {
                     let (group, position) = self.place_at_end(&step, number);
                     let entry = &mut self.entries[number];
                     (entry.step, entry.group, entry.position) =
-                        (numbered(&step, number), group, position);
+                        (with_handler_number(&step, number), group, position);
                 }
                 None => self.push(&step),
             }
@@ -128,7 +128,7 @@ impl HandlerTable {
         let number = self.entries.len();
         let (group, position) = self.place_at_end(step, number);
         self.unindexed.push(number);
-        self.entries.push(Entry { step: numbered(step, number), name: None, group, position });
+        self.entries.push(Entry { step: with_handler_number(step, number), name: None, group, position });
     }
 
     /// Makes the handler `number` the last one, and returns its group and position.
@@ -181,7 +181,7 @@ impl HandlerTable {
     }
 }
 
-fn numbered(step: &Step, number: usize) -> Arc<Step> {
+fn with_handler_number(step: &Step, number: usize) -> Arc<Step> {
     let kind = step
         .task()
         .map_or_else(|| step.kind.clone(), |task| StepKind::Handler(task.clone(), number));

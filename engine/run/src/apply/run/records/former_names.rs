@@ -22,7 +22,7 @@ use std::sync::Mutex;
 #[derive(Default)]
 pub(crate) struct FormerNames {
     /// For each host, the former names whose entries are taken over.
-    formerly: Mutex<HashMap<String, Vec<Name>>>,
+    names_by_host: Mutex<HashMap<String, Vec<Name>>>,
     undeclared: Mutex<Vec<UndeclaredResources>>,
     /// Warnings about possible former names of the project, and about resources that other projects
     /// declare differently.
@@ -33,8 +33,8 @@ pub(crate) struct FormerNames {
 
 impl FormerNames {
     /// Returns the former names whose entries are taken over on a host.
-    pub(crate) fn formerly(&self, host: &str) -> Vec<Name> {
-        lock(&self.formerly).get(host).cloned().unwrap_or_default()
+    pub(crate) fn for_host(&self, host: &str) -> Vec<Name> {
+        lock(&self.names_by_host).get(host).cloned().unwrap_or_default()
     }
 }
 
@@ -159,7 +159,7 @@ impl Run {
         let former_names: Vec<Name> =
             former_names.map(|candidate| candidate.name.clone()).collect();
         if !former_names.is_empty() {
-            lock(&self.records.former_names.formerly).insert(host.to_owned(), former_names);
+            lock(&self.records.former_names.names_by_host).insert(host.to_owned(), former_names);
             ledger_inspections = inspections(host, inspect(self.run_report(host)?).await).await;
         }
         drop(permit);
@@ -176,7 +176,7 @@ impl Run {
         is_recorded: bool,
     ) {
         let Some(mut report) = self.run_report(host) else { return };
-        let former_names = self.records.former_names.formerly(host);
+        let former_names = self.records.former_names.for_host(host);
         for inspection in ledger_inspections {
             let similar = inspection.similar.iter().filter(|candidate| {
                 is_complete(&report) && !former_names.contains(&candidate.name)

@@ -194,7 +194,7 @@ impl Run {
     /// Queries a host for the IDs of the project's interrupted runs.
     pub(crate) async fn interrupted_runs(&self, host: &str, project: &str) -> Result<Vec<String>> {
         let (connection, _) = self.connection_and_user(host)?;
-        let _slot = self.limits.forks.acquire().await;
+        let _permit = self.limits.forks.acquire().await;
         self.remotes.broken(&connection, None, project).await
     }
 

@@ -20,7 +20,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 /// Returns a task ID that is stable across runs and controllers. It is derived from the host, the
 /// task name and the file name, and from the line if the task is unnamed.
-pub(crate) fn declarer(host: &str, name: &str, module: &str, place: &str) -> String {
+pub(crate) fn stable_task_id(host: &str, name: &str, module: &str, place: &str) -> String {
     let (file, line) = place.rsplit_once(':').unwrap_or((place, ""));
     let file = std::path::Path::new(file).file_name().unwrap_or_default().to_string_lossy();
     let name_without_role = name.rsplit(" : ").next().unwrap_or(name);
@@ -143,7 +143,7 @@ impl Run {
         let (name, claim) = (plan.name(), self.claim(String::new()));
         let mark_applied = async |host: &String| -> language::diagnostic::Result<Option<String>> {
             let (connection, _) = self.connection_and_user(host)?;
-            let _slot = self.limits.forks.acquire().await;
+            let _permit = self.limits.forks.acquire().await;
             self.remotes.use_plan(&connection, &name, &claim).await
         };
         let earlier_uses = futures::future::join_all(hosts.iter().map(mark_applied)).await;
@@ -169,7 +169,7 @@ impl Run {
         let (name, project) = (plan.name(), self.settings.project.clone().unwrap_or_default());
         let find_use = async |host: &String| -> language::diagnostic::Result<Option<PlanUse>> {
             let (connection, _) = self.connection_and_user(host)?;
-            let _slot = self.limits.forks.acquire().await;
+            let _permit = self.limits.forks.acquire().await;
             self.remotes.find_plan(&connection, &name).await
         };
         let uses = futures::future::join_all(hosts.iter().map(find_use)).await;
@@ -232,7 +232,7 @@ impl Run {
                 .connection_and_user(host)
                 .ok()
                 .filter(|_| !unreachable.iter().any(|unreachable| unreachable == host))?;
-            let _slot = self.limits.forks.acquire().await;
+            let _permit = self.limits.forks.acquire().await;
             self.remotes.find_plan(&connection, &name).await.ok()
         };
         // Unreachable hosts are ignored. A host that was rebuilt since has no record of the plan.
@@ -311,7 +311,7 @@ impl Run {
             && !self.stopped()
             && matches!(host_exit, None | Some(HostExit::Ended))
             && incomplete_count == 0;
-        let formerly = self.records.former_names.formerly(&host);
+        let formerly = self.records.former_names.for_host(&host);
         HostRun {
             host,
             ok: counts.ok,
@@ -343,7 +343,7 @@ impl Run {
         let rename_on_host = async |host: &String| {
             let rename = async {
                 let (connection, user) = self.connection_and_user(host)?;
-                let _slot = self.limits.forks.acquire().await;
+                let _permit = self.limits.forks.acquire().await;
                 let count =
                     self.remotes.rename_project(&connection, None, project, new_name).await?;
                 // Also rename what plays did as root, even if the command line does not enable

@@ -127,7 +127,7 @@ impl Run {
         (connection, user): &Login,
         query: &Query,
     ) -> Result<T> {
-        let _slot = self.limits.forks.acquire().await;
+        let _permit = self.limits.forks.acquire().await;
         let response = self
             .remotes
             .run(connection, user.as_ref(), query.request(self.request_id(), self.live))

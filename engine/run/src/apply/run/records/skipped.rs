@@ -55,12 +55,12 @@ impl DeclaredTasks {
 
     /// Adds a task whose name was never rendered.
     pub(super) fn add_unrendered_task(&mut self, task: &Task) {
-        let (name, place) = unrendered(task);
+        let (name, place) = unrendered_name_and_location(task);
         self.pass(task, name, &place);
     }
 }
 
-fn unrendered(task: &Task) -> (&str, String) {
+fn unrendered_name_and_location(task: &Task) -> (&str, String) {
     let name = task.name.as_ref().and_then(Node::as_str).unwrap_or(&task.action.module);
     (name, format!("{}:{}", task.place.source.path().display(), task.place.line))
 }
@@ -113,7 +113,7 @@ impl Run {
         if let Some(task) =
             step.task().filter(|_| self.tracks_skipped_tasks() && !step.context.handler)
         {
-            let (name, place) = unrendered(task);
+            let (name, place) = unrendered_name_and_location(task);
             self.progress.pass(host, task, name, &place);
         }
     }

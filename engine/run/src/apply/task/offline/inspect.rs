@@ -142,11 +142,11 @@ fn render(
     }
     let condition_result = ctx.evaluate_conditions(&ctx.inherited.when, scope);
     let (runs, reason) = match (&condition_result, reach) {
-        (_, Reach::Never(why)) => (Runs::No, Some(why.to_owned())),
+        (_, Reach::Never(reason)) => (Runs::No, Some(reason.to_owned())),
         (Ok((Condition::False, condition)), _) => {
             (Runs::No, Some(format!("`{}` is false", condition.as_deref().unwrap_or_default())))
         }
-        (_, Reach::Possible(why)) => (Runs::Maybe, Some(why.to_owned())),
+        (_, Reach::Possible(reason)) => (Runs::Maybe, Some(reason.to_owned())),
         (Ok((Condition::Unknown(cause), _)), _) => {
             (Runs::Maybe, Some(format!("its condition depends on {cause}")))
         }
@@ -318,7 +318,7 @@ pub(crate) fn record_assignments(
     for (name, value) in registered {
         record(host, name, AssignmentKind::Register, value.clone());
     }
-    for (name, value) in &outcome.set {
+    for (name, value) in &outcome.assignments {
         record(owner, name, AssignmentKind::SetFact, value.clone());
     }
     for (names, _) in &outcome.may_set {
@@ -327,14 +327,14 @@ pub(crate) fn record_assignments(
         }
     }
     if outcome.hidden {
-        inspector.add_secret_names(outcome.set.iter().map(|(name, _)| name.clone()));
+        inspector.add_secret_names(outcome.assignments.iter().map(|(name, _)| name.clone()));
     }
 }
 
 /// Notes a failure that would stop the host in an apply. `message` holds no secret.
 pub(super) fn note_failure(ctx: &TaskContext<'_>, message: &str) {
     if let Some(inspector) =
-        ctx.run.more_settings.offline.inspector.as_deref().filter(|one| one.covers(ctx.host))
+        ctx.run.more_settings.offline.inspector.as_deref().filter(|inspector| inspector.covers(ctx.host))
     {
         let (name, place) = (&ctx.name.name, &ctx.name.place);
         inspector.notes.add(format!("an apply would stop at `{name}` ({place}): {message}"));

@@ -34,7 +34,7 @@ const PACKAGE_LIST_ARGUMENTS: [&str; 2] = ["update_cache", "cache_valid_time"];
 const PATH_FAMILY: &str = "path";
 
 /// A task that is being converted to declarations.
-struct Declarer<'a> {
+struct DeclarationBuilder<'a> {
     ctx: &'a TaskContext<'a>,
     scope: &'a HostScope,
     module: &'a str,
@@ -63,7 +63,7 @@ pub(super) fn declare(
         });
     }
     let settings = attributes::normalize(ctx, scope, module, args);
-    let mut task = Declarer { ctx, scope, module, settings, error, declarations: Vec::new() };
+    let mut task = DeclarationBuilder { ctx, scope, module, settings, error, declarations: Vec::new() };
     let definition = modules::registry::find(module);
     if reports_facts(module) || modules::registry::only_reads(module) {
         task.declare_probe();
@@ -85,7 +85,7 @@ pub(super) fn declare(
     task.declarations
 }
 
-impl Declarer<'_> {
+impl DeclarationBuilder<'_> {
     /// Removes and returns the first of these arguments that is set.
     fn take(&mut self, names: &[&str]) -> Option<Setting> {
         let position = |name: &&str| self.settings.iter().position(|setting| setting.name == *name);
@@ -443,7 +443,7 @@ fn is_true(value: &Value) -> bool {
 fn has_unit_suffix(name: &str) -> bool {
     const TYPES: &str = "automount device mount path scope service slice socket swap target timer";
     name.rsplit_once('.')
-        .is_some_and(|(_, suffix)| TYPES.split(' ').any(|definition| definition == suffix))
+        .is_some_and(|(_, suffix)| TYPES.split(' ').any(|unit_type| unit_type == suffix))
 }
 
 /// Splits an argument that lists several resources.
